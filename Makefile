@@ -6,7 +6,7 @@ TEST := $(shell command -v cargo-nextest >/dev/null 2>&1 && echo "nextest run" |
 BUILD := cargo build --workspace --features testing
 NPM := client-js/node_modules/.package-lock.json
 
-.PHONY: test check fmt clippy deny docs test-rust test-client test-python test-redis test-openapi test-observability test-packages test-backup client fuzz bench soak storm
+.PHONY: test check fmt clippy deny docs test-rust test-client test-python test-redis test-openapi test-observability test-packages test-backup client fuzz bench gate soak storm
 
 test: test-rust test-client test-python test-redis test-openapi test-observability test-packages test-backup
 
@@ -113,3 +113,9 @@ bench:
 	cargo bench --bench codecs
 	cargo bench --bench store
 	cargo bench --bench sessions
+
+# Instructions of ten hot paths, against benches/gate/counts.json; UPDATE=1 writes that. Needs valgrind. It takes 40 seconds, but
+# the release build before it a quarter of an hour, so `check` does not have it.
+gate:
+	cargo build --release --bin helios
+	python3 -B benches/gate/gate.py target/release/helios

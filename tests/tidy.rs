@@ -27,9 +27,9 @@ const SOURCES: &[&str] = &["src", "crates"];
 /// Files over 300 lines and how long they may be. The numbers only ever go down.
 const LONG_FILES: &[(&str, usize)] = &[
     ("crates/protocol/src/json/decode.rs", 346),
-    ("crates/protocol/src/json/scan.rs", 425),
+    ("crates/protocol/src/json/scan.rs", 394),
     ("crates/session/src/connection.rs", 383),
-    ("crates/session/src/websocket/decoder.rs", 372),
+    ("crates/session/src/websocket/decoder.rs", 339),
 ];
 
 /// The longest that any other file may be.

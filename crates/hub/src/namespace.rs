@@ -76,6 +76,7 @@ impl Namespaces {
 
     /// Returns the namespace of a topic.
     pub(super) fn of(&self, topic: &str) -> Option<&Arc<TopicNamespace>> {
-        self.0.get(topic.split(':').next()?)
+        let end = topic.bytes().position(|byte| byte == b':');
+        self.0.get(&topic[..end.unwrap_or(topic.len())])
     }
 }

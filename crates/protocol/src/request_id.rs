@@ -19,10 +19,10 @@ impl RequestId {
     /// Parses an id: hexadecimal digits in groups of 8-4-4-4-12.
     pub fn parse(text: &str) -> Option<Self> {
         let bytes: &[u8; 36] = text.as_bytes().try_into().ok()?;
-        let shaped = bytes.iter().enumerate().all(|(place, byte)| match place {
-            8 | 13 | 18 | 23 => *byte == b'-',
-            _ => byte.is_ascii_hexdigit(),
-        });
+        // Counted without an early exit, so that the compiler tests many bytes at once.
+        let is_digit = |byte: &u8| (byte.wrapping_sub(b'0') < 10) | ((byte | 0x20).wrapping_sub(b'a') < 6);
+        let digits: u8 = bytes.iter().map(|byte| u8::from(is_digit(byte))).sum();
+        let shaped = digits == 32 && [8, 13, 18, 23].into_iter().all(|place| bytes[place] == b'-');
         shaped.then_some(Self(*bytes))
     }
 
@@ -74,6 +74,16 @@ impl fmt::Debug for RequestId {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn every_character_is_judged_at_every_place() {
+        let id = "e996f0d2-4115-4a64-b77f-e4ae77b0808c";
+        for (place, other) in (0..36).flat_map(|place| ('\0'..='\x7f').map(move |other| (place, other))) {
+            let fits = if &id[place..=place] == "-" { other == '-' } else { other.is_ascii_hexdigit() };
+            let text = format!("{}{other}{}", &id[..place], &id[place + 1..]);
+            assert_eq!(RequestId::parse(&text).is_some(), fits, "{text:?}");
+        }
+    }
 
     #[test]
     fn any_uuid_shape_is_kept_as_written() {

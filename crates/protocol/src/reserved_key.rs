@@ -26,6 +26,8 @@ impl Raw<'_> {
     /// If one has.
     pub fn check_keys(self) -> Result<(), PayloadError> {
         let found = match self.codec {
+            // A key begins with a dollar sign, which may be escaped.
+            Codec::Json if memchr::memchr2(b'$', b'\\', self.bytes).is_none() => false,
             Codec::Json => {
                 let suspicious = PART.find(self.bytes).is_some() || ESCAPE.find(self.bytes).is_some();
                 suspicious && is_in_json(self.bytes)

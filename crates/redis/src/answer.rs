@@ -1,7 +1,5 @@
 //! Writes responses of the Redis protocol.
 
-use std::io::Write;
-
 use store::{CommandError, StoreError};
 
 /// A buffer of responses, and the protocol version in which they are written.
@@ -111,14 +109,7 @@ impl ResponseBuffer {
     }
 
     fn number(&mut self, kind: u8, number: i64) {
-        // Most numbers have one digit; a formatter would cost more than the rest of the response.
-        if let Ok(digit @ 0..=9) = u8::try_from(number) {
-            self.bytes.extend_from_slice(&[kind, b'0' + digit, b'\r', b'\n']);
-        } else {
-            self.bytes.push(kind);
-            // Writing to memory cannot fail.
-            let _ = write!(self.bytes, "{number}\r\n");
-        }
+        self.line(kind, itoa::Buffer::new().format(number).as_bytes());
     }
 
     fn line(&mut self, kind: u8, text: &[u8]) {

@@ -37,9 +37,9 @@ impl Session {
         args: Args<'_>,
         batch: &mut Batch,
     ) -> Result<Option<OwnedArgs>, String> {
+        let Some(plugins) = self.plugins() else { return Ok(None) };
         let (spec, now) = (&COMMANDS[command], self.port.store.now_ms());
         let named = || spec.keys(args).map(CommandKey::named).collect::<Vec<_>>();
-        let Some(plugins) = self.plugins() else { return Ok(None) };
         let keys = match spec.kind {
             Kind::Session(_) => return Ok(None),
             Kind::Read(_) | Kind::Flush => named(),

@@ -186,6 +186,14 @@ fn parse_array(
 
 /// Parses a number up to the end of its line. Also returns where the next line begins.
 fn number(bytes: &[u8], at: usize, wrong: &'static str) -> Result<Option<(i64, usize)>, ProtocolError> {
+    // Most counts and lengths have one or two digits.
+    match bytes.get(at..).unwrap_or_default() {
+        [ones @ b'0'..=b'9', b'\r', b'\n', ..] => return Ok(Some(((ones - b'0').into(), at + 3))),
+        [tens @ b'1'..=b'9', ones @ b'0'..=b'9', b'\r', b'\n', ..] => {
+            return Ok(Some(((10 * (tens - b'0') + (ones - b'0')).into(), at + 4)));
+        }
+        _ => {}
+    }
     // A number has at most 20 characters; anything longer is invalid.
     let line = &bytes[at.min(bytes.len())..bytes.len().min(at + 24)];
     let Some(end) = memchr::memchr(b'\n', line) else {

@@ -35,7 +35,7 @@ impl ContentId {
 impl fmt::Display for ContentId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(SCHEME)?;
-        self.0.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
+        f.write_str(&blake3::Hash::from_bytes(self.0).to_hex())
     }
 }
 
@@ -115,8 +115,8 @@ impl<V: Content> Node<V> {
     /// Computes the id from the ids of the children.
     pub(super) fn compute_id(&self) -> ContentId {
         match self {
-            Self::Leaf(leaf) => **leaf.id.get_or_init(|| Box::new(leaf_id(leaf))),
-            Self::Branch(branch) => **branch.id.get_or_init(|| Box::new(branch_id(branch))),
+            Self::Leaf(leaf) => *leaf.id.get_or_init(|| Box::new(leaf_id(leaf))),
+            Self::Branch(branch) => *branch.id.get_or_init(|| Box::new(branch_id(branch))),
         }
     }
 }
@@ -128,7 +128,7 @@ impl<V> Node<V> {
             Self::Leaf(leaf) => leaf.id.get(),
             Self::Branch(branch) => branch.id.get(),
         }
-        .map(|id| **id)
+        .copied()
     }
 }
 

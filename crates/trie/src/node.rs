@@ -6,7 +6,9 @@
 //! order of insertion.
 
 use std::mem;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
+
+use once_cell::race::OnceBox;
 
 use super::id::ContentId;
 
@@ -20,7 +22,7 @@ pub(super) enum Node<V> {
 pub(super) struct Leaf<V> {
     pub(super) key: Arc<[u8]>,
     pub(super) value: V,
-    pub(super) id: OnceLock<Box<ContentId>>,
+    pub(super) id: OnceBox<ContentId>,
 }
 
 /// Two to seventeen children whose keys are equal before nibble `at`.
@@ -33,7 +35,7 @@ pub(super) struct Branch<V> {
     slots: u32,
     /// In the order of their slots.
     pub(super) children: Vec<Node<V>>,
-    pub(super) id: OnceLock<Box<ContentId>>,
+    pub(super) id: OnceBox<ContentId>,
 }
 
 /// The slot of a key in a branch at nibble `at`.
@@ -57,7 +59,7 @@ pub(super) fn first_difference(a: &[u8], b: &[u8]) -> Option<usize> {
 
 impl<V> Node<V> {
     pub(super) fn leaf(key: Arc<[u8]>, value: V) -> Self {
-        Self::Leaf(Arc::new(Leaf { key, value, id: OnceLock::new() }))
+        Self::Leaf(Arc::new(Leaf { key, value, id: OnceBox::new() }))
     }
 
     /// The number of keys at and below this node.
@@ -108,11 +110,11 @@ impl<V> Branch<V> {
     pub(super) fn of_two(at: usize, (a_slot, a): (u32, Node<V>), (b_slot, b): (u32, Node<V>)) -> Self {
         let (len, slots) = (a.len() + b.len(), 1 << a_slot | 1 << b_slot);
         let children = if a_slot < b_slot { vec![a, b] } else { vec![b, a] };
-        Self { at, len, slots, children, id: OnceLock::new() }
+        Self { at, len, slots, children, id: OnceBox::new() }
     }
 
     /// A branch of nodes in the order of their slots.
-    pub(super) fn of_many(at: usize, children: Vec<(u32, Node<V>)>, id: OnceLock<Box<ContentId>>) -> Self {
+    pub(super) fn of_many(at: usize, children: Vec<(u32, Node<V>)>, id: OnceBox<ContentId>) -> Self {
         let slots = children.iter().fold(0, |slots, (slot, _)| slots | 1 << slot);
         let len = children.iter().map(|(_, child)| child.len()).sum();
         Self { at, len, slots, children: children.into_iter().map(|(_, child)| child).collect(), id }
@@ -161,7 +163,7 @@ impl<V> Clone for Branch<V> {
     /// Copies the branch for a change, without its cached id.
     fn clone(&self) -> Self {
         let (at, len, slots) = (self.at, self.len, self.slots);
-        Self { at, len, slots, children: self.children.clone(), id: OnceLock::new() }
+        Self { at, len, slots, children: self.children.clone(), id: OnceBox::new() }
     }
 }
 

@@ -9,7 +9,9 @@
 //!
 //! Numbers are little endian. Any change here changes every id: raise [`VERSION`].
 
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
+
+use once_cell::race::OnceBox;
 
 use super::id::{Content, ContentId};
 use super::node::{Branch, Leaf, Node};
@@ -199,8 +201,8 @@ impl<V> PartialBranch<'_, V> {
     }
 }
 
-fn known(id: ContentId) -> OnceLock<Box<ContentId>> {
-    OnceLock::from(Box::new(id))
+fn known(id: ContentId) -> OnceBox<ContentId> {
+    OnceBox::with_value(Box::new(id))
 }
 
 /// The children of a branch, each with the node of `near` that is likely to be the same.

@@ -1,7 +1,9 @@
 //! The persistent map.
 
 use std::fmt;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
+
+use once_cell::race::OnceBox;
 
 use super::id::{Content, ContentId, empty_id};
 use super::iterate::{self, Entries};
@@ -196,7 +198,7 @@ fn add<V>(node: &mut Node<V>, at: usize, there: u32, here: u32, leaf: Node<V>) {
 /// id.
 fn changed<V>(branch: &mut Arc<Branch<V>>, count: impl Fn(usize) -> usize) -> &mut Branch<V> {
     let branch = Arc::make_mut(branch);
-    branch.id = OnceLock::new();
+    branch.id = OnceBox::new();
     branch.len = count(branch.len);
     branch
 }

@@ -74,7 +74,8 @@ pub(crate) fn encode(message: &Outgoing<'_>, now_ms: u64, out: &mut Vec<u8>) -> 
             if let Some(published) = published {
                 text(",\"position\":\"", &published.position, out);
                 if let Some(at) = published.at_ms {
-                    out.extend_from_slice(format!(",\"at\":{at}").as_bytes());
+                    out.extend_from_slice(b",\"at\":");
+                    number(at, out);
                 }
                 if let Some(pattern) = &published.pattern {
                     text(",\"pattern\":\"", pattern, out);
@@ -132,16 +133,6 @@ fn failure(failure: &Failure<'_>, out: &mut Vec<u8>) -> Result<(), PayloadError>
     Ok(())
 }
 
-fn number(mut value: u64, out: &mut Vec<u8>) {
-    let mut digits = [0; 20];
-    let mut at = digits.len();
-    loop {
-        at -= 1;
-        digits[at] = b'0' + (value % 10) as u8;
-        value /= 10;
-        if value == 0 {
-            break;
-        }
-    }
-    out.extend_from_slice(&digits[at..]);
+fn number(value: u64, out: &mut Vec<u8>) {
+    out.extend_from_slice(itoa::Buffer::new().format(value).as_bytes());
 }

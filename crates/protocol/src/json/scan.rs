@@ -5,6 +5,8 @@
 
 use thiserror::Error;
 
+use base::unescaped_len;
+
 /// The text is not valid JSON.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Error)]
 #[error("malformed JSON at byte {at}")]
@@ -171,7 +173,7 @@ impl<'a> Scanner<'a> {
         let bytes = self.text.as_bytes();
         self.at += 1;
         loop {
-            self.at = plain_end(bytes, self.at);
+            self.at += unescaped_len(bytes.get(self.at..).unwrap_or_default());
             match bytes.get(self.at) {
                 Some(b'"') => {
                     self.at += 1;
@@ -264,31 +266,6 @@ impl<'a> Scanner<'a> {
     fn wrong<T>(&self) -> Scan<T> {
         Err(MalformedJson { at: self.at })
     }
-}
-
-/// Finds the next quote, backslash or control character from `from` on, eight bytes at a time.
-#[inline]
-fn plain_end(bytes: &[u8], from: usize) -> usize {
-    const ONES: u64 = u64::MAX / 255;
-    const TOPS: u64 = ONES << 7;
-    let rest = bytes.get(from..).unwrap_or_default();
-    let (chunks, _) = rest.as_chunks::<8>();
-    for (index, chunk) in chunks.iter().enumerate() {
-        let word = u64::from_le_bytes(*chunk);
-        let quote = word ^ (ONES * u64::from(b'"'));
-        let slash = word ^ (ONES * u64::from(b'\\'));
-        // The top bit of a byte is set where the byte was zero; borrows only reach higher bytes,
-        // and the lowest hit is the one that counts. Bytes from 128 on are never below a space.
-        let hits = (quote.wrapping_sub(ONES) & !quote)
-            | (slash.wrapping_sub(ONES) & !slash)
-            | (word.wrapping_sub(ONES * 0x20) & !word);
-        if hits & TOPS != 0 {
-            return from + index * 8 + (hits & TOPS).trailing_zeros() as usize / 8;
-        }
-    }
-    let done = chunks.len() * 8;
-    let special = |byte: &u8| matches!(byte, b'"' | b'\\' | 0..0x20);
-    from + done + rest[done..].iter().position(special).unwrap_or(rest.len() - done)
 }
 
 /// The stack of open brackets: one bit each, and no allocation for the first 64.
@@ -412,14 +389,6 @@ mod tests {
             let json = serde_json::to_string(&texts).unwrap();
             prop_assert!(is_json(&json));
             prop_assert!(!is_json(&json[..json.len() - 1]));
-        }
-
-        #[test]
-        fn the_end_of_a_plain_run_is_found(bytes in prop::collection::vec(any::<u8>(), 0..40), from in 0usize..8) {
-            let special = |byte: &u8| *byte == b'"' || *byte == b'\\' || *byte < 0x20;
-            let from = from.min(bytes.len());
-            let expected = bytes[from..].iter().position(special).map_or(bytes.len(), |at| from + at);
-            prop_assert_eq!(plain_end(&bytes, from), expected);
         }
     }
 }

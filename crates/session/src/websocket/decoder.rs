@@ -5,6 +5,7 @@
 
 use thiserror::Error;
 
+use super::head::{HEAD_MAX, Head, check_start};
 use super::mask::unmask;
 use super::text::TextCheck;
 use protocol::CloseCode;
@@ -90,9 +91,6 @@ pub struct Decoder {
     lent: bool,
 }
 
-const HEAD_MAX: usize = 14;
-const CONTROL_MAX: usize = 125;
-
 /// Capacity that is kept for the next message: none, because most connections are idle.
 const KEEP_BYTES: usize = 0;
 
@@ -109,20 +107,6 @@ struct Message {
     len: u64,
     /// The last fragment had no FIN bit, so the next data frame continues the message.
     fragmented: bool,
-}
-
-#[derive(Clone, Copy, Debug, Default)]
-struct Head {
-    fin: bool,
-    opcode: u8,
-    len: usize,
-    mask: [u8; 4],
-}
-
-impl Head {
-    fn control(self) -> bool {
-        self.opcode & 0x8 != 0
-    }
 }
 
 impl Decoder {
@@ -174,6 +158,12 @@ impl Decoder {
     fn read_head(&mut self, input: &[u8]) -> Result<usize, Violation> {
         let before = usize::from(self.head_len);
         let mut used = 0;
+        // Mostly all of it is there. Bytes that are copied beyond its end are not looked at.
+        if let (0, Some(whole)) = (before, input.first_chunk()) {
+            self.head_bytes = *whole;
+            check_start(whole[0], whole[1])?;
+            used = self.head_needs(HEAD_MAX);
+        }
         loop {
             let have = before + used;
             let need = self.head_needs(have);
@@ -326,29 +316,6 @@ impl Message {
         }
         std::str::from_utf8(&self.bytes).map(Event::Text).map_err(|_| Violation::Utf8)
     }
-}
-
-/// Validates the first two bytes of a frame.
-fn check_start(first: u8, second: u8) -> Result<(), Violation> {
-    if first & 0x70 != 0 {
-        return Err(Violation::Framing("reserved bits are set"));
-    }
-    let opcode = first & 0x0f;
-    if matches!(opcode, 0x3..=0x7 | 0xB..=0xF) {
-        return Err(Violation::Framing("reserved opcode"));
-    }
-    if second & 0x80 == 0 {
-        return Err(Violation::Framing("a frame of the client is not masked"));
-    }
-    if opcode & 0x8 != 0 {
-        if first & 0x80 == 0 {
-            return Err(Violation::Framing("a control frame is fragmented"));
-        }
-        if usize::from(second & 0x7f) > CONTROL_MAX {
-            return Err(Violation::Framing("a control frame is longer than 125 bytes"));
-        }
-    }
-    Ok(())
 }
 
 /// Parses the payload of a close frame. Only some codes may be sent (RFC 6455, section 7.4).

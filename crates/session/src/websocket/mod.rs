@@ -6,6 +6,7 @@
 
 mod decoder;
 mod encoder;
+mod head;
 mod mask;
 mod text;
 

@@ -1,12 +1,11 @@
 //! Encodes log records.
 
-use std::io::Write;
-
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
 use crate::change::{Change, CommitRecord};
 use crate::value::{Key, Value, ValueKind};
+use base::unescaped_len;
 
 /// Appends the record of a commit. It ends with a line feed and contains no other.
 pub(crate) fn encode(committed: &CommitRecord, to: &mut Vec<u8>) {
@@ -109,7 +108,8 @@ fn with_value(value: &Value, to: &mut Vec<u8>) {
 /// Whether text stays about as long as a JSON string. Text full of control characters would grow to
 /// six times its size, while base64 is shorter.
 fn is_plain(text: &str) -> bool {
-    let controls = text.bytes().filter(|byte| *byte < 0x20).count();
+    let rest = &text.as_bytes()[unescaped_len(text.as_bytes())..];
+    let controls = rest.iter().filter(|byte| **byte < 0x20).count();
     controls <= 4 || controls * 8 <= text.len()
 }
 
@@ -119,8 +119,14 @@ fn expiry(at: u64, to: &mut Vec<u8>) {
 }
 
 fn string(text: &str, to: &mut Vec<u8>) {
-    // Writing text to memory cannot fail.
-    let _ = serde_json::to_writer(to, text);
+    if unescaped_len(text.as_bytes()) == text.len() {
+        to.push(b'"');
+        to.extend_from_slice(text.as_bytes());
+        to.push(b'"');
+    } else {
+        // Writing text to memory cannot fail.
+        let _ = serde_json::to_writer(to, text);
+    }
 }
 
 fn base64(bytes: &[u8], to: &mut Vec<u8>) {
@@ -130,6 +136,5 @@ fn base64(bytes: &[u8], to: &mut Vec<u8>) {
 }
 
 fn number(number: u64, to: &mut Vec<u8>) {
-    // Writing to memory cannot fail.
-    let _ = write!(to, "{number}");
+    to.extend_from_slice(itoa::Buffer::new().format(number).as_bytes());
 }

@@ -14,6 +14,7 @@ mod server;
 mod session_kills;
 mod session_storm;
 mod store_clock;
+mod store_combining;
 mod store_crash;
 mod store_faults;
 mod store_model;

@@ -15,6 +15,9 @@ use store::{Command, CommitOutcome, Done, Keyspace, ReadOp, StoreError, Value, W
 /// Commands above this total weight are sent to the store before more are read.
 const WORK_MAX: usize = 1_024;
 
+/// Up to this weight, commands may run on the thread of their connection, whose other clients wait meanwhile.
+const COMBINED_WORK_MAX: usize = 256;
+
 /// Maximum number of reads of unknown size that may wait for the writes before them.
 const READS_MAX: usize = 16;
 
@@ -216,9 +219,11 @@ impl Batch {
     /// Sends the queued work to the store, and writes the responses in order.
     pub(super) async fn finish(&mut self) {
         if !self.work.is_empty() {
-            let work = std::mem::take(&mut self.work);
+            let (store, work) = (&self.port.store, std::mem::take(&mut self.work));
+            let is_light = self.weight <= COMBINED_WORK_MAX;
             (self.weight, self.reads, self.written_bytes) = (0, 0, 0);
-            match self.port.store.run_all(work).await {
+            let done = if is_light { store.run_combined(work).await } else { store.run_all(work).await };
+            match done {
                 Ok(done) => self.write_responses(done.into_iter().map(Ok)),
                 Err(error) => self.write_responses(std::iter::repeat_with(|| Err(error.clone()))),
             }

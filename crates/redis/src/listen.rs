@@ -176,6 +176,8 @@ impl Worker {
         };
         let work = LocalSet::new();
         work.block_on(&runtime, async move {
+            // Not in the set, which is awaited to its end.
+            tokio::spawn(store::deliver_replies());
             if is_first {
                 let (port, closing) = (Arc::clone(&self.port), self.closing.clone());
                 tokio::task::spawn_local(async move { port.publish_changes(&closing).await });

@@ -7,13 +7,14 @@
 //!
 //! Reading order: `value`, `change`, `command`, `transaction`, `state`, `engine` (pure); `disk`, `log`,
 //! `snapshot`, `manifest`, `recovery`, `log_writer` (files); `queue`, `writer`,
-//! `snapshot_scheduler` (writer thread); `watch`, `watch_registry` (watches); `objects`, `tools`;
+//! `writer_thread`, `combining`, `snapshot_scheduler` (the writer); `watch`, `watch_registry` (watches); `objects`, `tools`;
 //! `replicated` (one node of a cluster, in place of the writer thread).
 
 mod archive;
 mod capped_list;
 mod change;
 mod clock_correction;
+mod combining;
 mod command;
 mod deps;
 pub mod disk;
@@ -54,6 +55,7 @@ mod value;
 mod watch;
 mod watch_registry;
 mod writer;
+mod writer_thread;
 
 use std::fmt::Debug;
 use std::sync::Arc;
@@ -91,6 +93,7 @@ use self::reply_batching::ReplyTo;
 use self::shared::StoreShared;
 use self::watch_registry::WatchRegistry;
 use self::writer::StoreWriter;
+use self::writer_thread::WriterSlot;
 use base::{Clock, Random};
 use telemetry::Metrics;
 
@@ -102,11 +105,12 @@ pub struct Store(Arc<Handle>);
 struct Handle {
     shared: Arc<StoreShared>,
     options: StoreOptions,
-    writer: Mutex<Option<JoinHandle<()>>>,
+    /// Empty on a node of a cluster.
+    writer: Arc<WriterSlot>,
+    thread: Option<JoinHandle<()>>,
+    /// Held by the caller that runs a batch on its own thread.
+    combining: Mutex<()>,
 }
-
-/// Stack of the writer thread: long keys and large commits need it. Unused stack takes no memory.
-const WRITER_STACK_BYTES: usize = 8 << 20;
 
 impl Store {
     /// Opens the store in a directory: locks it, recovers snapshot and log, and starts the writer.
@@ -138,8 +142,15 @@ impl Store {
         let engine = CommandEngine::new(state, StoreLimits::of(options));
         let writer = StoreWriter::new(Arc::clone(&shared), engine, log_writer, options.clone());
         writer.measure();
-        let thread = start(writer, lock)?;
-        Ok(Self(Arc::new(Handle { shared, options: options.clone(), writer: Mutex::new(Some(thread)) })))
+        let writer = Arc::new(Mutex::new(Some(Box::new(writer))));
+        let thread = Some(writer_thread::start(Arc::clone(&writer), Arc::clone(&shared), lock)?);
+        Ok(Self(Arc::new(Handle {
+            shared,
+            options: options.clone(),
+            writer,
+            thread,
+            combining: Mutex::default(),
+        })))
     }
 
     /// Returns the latest published version. It costs nothing and never changes.
@@ -177,7 +188,8 @@ impl Store {
     /// If the disk fails or the store is closed.
     pub async fn run_all(&self, work: Vec<Work>) -> Result<Vec<Done>, StoreError> {
         let (answer, answered) = oneshot::channel();
-        self.0.shared.queue.push_work(work, ReplyTo::batched(answer)).await?;
+        let queue = &self.0.shared.queue;
+        queue.push(queue.admit(work, ReplyTo::batched(answer)).await?)?;
         answered.await.unwrap_or(Err(StoreError::Closed))
     }
 
@@ -275,7 +287,7 @@ impl Store {
 impl Drop for Handle {
     fn drop(&mut self) {
         // On a node of a cluster there is none: the node closes the store.
-        let Some(writer) = self.writer.lock().take() else { return };
+        let Some(writer) = self.thread.take() else { return };
         let (answer, _) = oneshot::channel();
         // If the store is closed already, its thread is about to end.
         let _ = self.shared.queue.push(WriterMessage::Close { answer });
@@ -292,29 +304,4 @@ fn lock(disk: &dyn Disk, options: &StoreOptions) -> Result<Box<dyn Send + Sync +
         std::io::ErrorKind::WouldBlock => OpenError::Locked(options.data_dir.clone()),
         _ => OpenError::io(&path, "locked")(source),
     })
-}
-
-/// Runs the writer on its own thread. However the thread ends, no caller waits for it forever.
-fn start(writer: StoreWriter, lock: Box<dyn Send + Sync + Debug>) -> Result<JoinHandle<()>, OpenError> {
-    struct Guard(Arc<StoreShared>);
-    impl Drop for Guard {
-        fn drop(&mut self) {
-            if thread::panicking() {
-                self.0.health.set(Health::Broken("the writer thread has died".into()));
-                events::writer_died(&self.0.atlas);
-            }
-            self.0.queue.close();
-            self.0.watches.close();
-            self.0.ended.cancel();
-        }
-    }
-    let guard = Guard(Arc::clone(&writer.shared));
-    let work = move || {
-        // Dropped last, after all files are closed.
-        let _lock = lock;
-        let _guard = guard;
-        writer.run();
-    };
-    let builder = thread::Builder::new().name("atlas-writer".into()).stack_size(WRITER_STACK_BYTES);
-    builder.spawn(work).map_err(OpenError::Thread)
 }

@@ -24,9 +24,7 @@ impl StoreWriter {
             self.fail(error);
         }
         let health = self.shared.health.get();
-        let long = self.log_writer.segment_bytes() >= self.options.segment_bytes.0 as u64;
-        let tried = self.rotation_failed.is_some_and(|at| at.elapsed() < MAINTENANCE_INTERVAL);
-        if health == Health::Writable && long && !tried {
+        if health == Health::Writable && self.rotation_is_due() {
             self.rotate();
         }
         let rarely = self.last_maintenance.elapsed() >= MAINTENANCE_INTERVAL;
@@ -38,6 +36,12 @@ impl StoreWriter {
             }
         }
         self.snapshot_if_due(&health);
+    }
+
+    /// Whether the last segment of the log is full.
+    pub(super) fn rotation_is_due(&self) -> bool {
+        let long = self.log_writer.segment_bytes() >= self.options.segment_bytes.0 as u64;
+        long && self.rotation_failed.is_none_or(|at| at.elapsed() >= MAINTENANCE_INTERVAL)
     }
 
     fn rotate(&mut self) {

@@ -4,12 +4,15 @@ use std::sync::Arc;
 use std::sync::mpsc::{SyncSender, sync_channel};
 use std::thread;
 
-use super::change::CommitRecord;
+use super::change::{Change, CommitRecord};
 use super::shared::StoreShared;
 use super::state::StoreState;
 
 /// The most old versions that wait to be freed.
 const GARBAGE_MAX: usize = 64;
+
+/// Up to this many changes, freeing what they replace costs less than waking a thread for it.
+const FEW_CHANGES: usize = 64;
 
 /// An old version as it was published and as the watches had it, and commits that have left the
 /// watch history.
@@ -36,9 +39,18 @@ impl Publisher {
 
     /// Publishes a version and the commits that led to it.
     pub(super) fn publish(&self, state: StoreState, commits: Vec<CommitRecord>) {
+        let replaces_little = are_few(commits.iter());
         let published = self.shared.published.swap(Arc::new(state.clone()));
         let (watched, forgotten) = self.shared.watches.publish(state, commits);
-        // If the freeing thread is busy, the old version is freed here.
-        drop(self.garbage.try_send((published, watched, forgotten)));
+        if !(replaces_little && are_few(forgotten.iter().map(|commit| &**commit))) {
+            // If the freeing thread is busy, the old version is freed here.
+            drop(self.garbage.try_send((published, watched, forgotten)));
+        }
     }
+}
+
+/// Whether commits change only a few keys.
+fn are_few<'a>(commits: impl Iterator<Item = &'a CommitRecord>) -> bool {
+    let mut changes = commits.flat_map(|commit| commit.changes.iter()).enumerate();
+    changes.all(|(count, change)| count < FEW_CHANGES && !matches!(change, Change::Clear { .. }))
 }

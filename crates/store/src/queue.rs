@@ -1,9 +1,9 @@
 //! The bounded queue of the writer thread: first in, first out, taken a whole batch at a time.
 
 use std::mem;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use parking_lot::{Condvar, Mutex};
+use parking_lot::{Condvar, Mutex, MutexGuard};
 use tokio::sync::{Notify, Semaphore, oneshot};
 
 use super::command::Work;
@@ -48,11 +48,13 @@ enum Arrived {
 #[derive(Debug, Default)]
 struct PendingMessages {
     messages: Vec<WriterMessage>,
+    /// Whether the writer was asked to run. Until then, all messages were pushed quietly.
+    woken: bool,
     closed: bool,
 }
 
 impl WriterQueue {
-    /// Creates the queue of a writer thread, which takes messages with [`Self::take`].
+    /// Creates the queue of a writer thread, which waits for messages with [`Self::wait`].
     pub(super) fn new(capacity_max: usize) -> Self {
         Self::with(capacity_max, Arrived::Thread(Condvar::new()))
     }
@@ -68,55 +70,101 @@ impl WriterQueue {
         Self { pending: Mutex::default(), arrived, capacity, capacity_max }
     }
 
-    /// Enqueues requests, once the queue has capacity for them.
-    pub(super) async fn push_work(&self, work: Vec<Work>, answer: ReplyTo) -> Result<(), StoreError> {
+    /// Waits until the queue has capacity for requests, and returns the message that holds it.
+    pub(super) async fn admit(&self, work: Vec<Work>, answer: ReplyTo) -> Result<WriterMessage, StoreError> {
         // More permits than exist would wait forever.
         let weight: usize = work.iter().map(Work::weight).sum();
         let permits = u32::try_from(weight.min(self.capacity_max)).unwrap_or(u32::MAX);
         let permit = self.capacity.acquire_many(permits).await.map_err(|_| StoreError::Closed)?;
         permit.forget();
-        self.push(WriterMessage::Work { work, permits, answer })
+        Ok(WriterMessage::Work { work, permits, answer })
     }
 
-    /// Enqueues a message, even if the queue is full.
+    /// Enqueues a message, even if the queue is full, and wakes the writer.
     pub(super) fn push(&self, message: WriterMessage) -> Result<(), StoreError> {
+        self.append(message).map(|pending| self.notify(pending))
+    }
+
+    /// Enqueues a message and lets the writer sleep. The caller takes it itself
+    /// ([`Self::take_quiet`]), or calls [`Self::wake_for_messages`].
+    pub(super) fn push_quietly(&self, message: WriterMessage) -> Result<(), StoreError> {
+        self.append(message).map(drop)
+    }
+
+    fn append(&self, message: WriterMessage) -> Result<MutexGuard<'_, PendingMessages>, StoreError> {
         let mut pending = self.pending.lock();
         if pending.closed {
             return Err(StoreError::Closed);
         }
         pending.messages.push(message);
+        Ok(pending)
+    }
+
+    /// Wakes the writer, with or without a message.
+    pub(super) fn wake(&self) {
+        self.notify(self.pending.lock());
+    }
+
+    /// Wakes the writer if any message waits.
+    pub(super) fn wake_for_messages(&self) {
+        let pending = self.pending.lock();
+        if !pending.messages.is_empty() {
+            self.notify(pending);
+        }
+    }
+
+    fn notify(&self, mut pending: MutexGuard<'_, PendingMessages>) {
+        if mem::replace(&mut pending.woken, true) {
+            return;
+        }
         drop(pending);
         match &self.arrived {
             Arrived::Thread(arrived) => drop(arrived.notify_one()),
             Arrived::Task(arrived) => arrived.notify_one(),
         }
-        Ok(())
     }
 
-    /// Takes all queued messages; waits up to the given time for the first one.
-    pub(super) fn take(&self, timeout: Duration) -> Vec<WriterMessage> {
+    /// Blocks the writer thread until it is woken, at most until the deadline.
+    pub(super) fn wait(&self, deadline: Instant) {
         let mut pending = self.pending.lock();
-        if let (true, Arrived::Thread(arrived)) = (pending.messages.is_empty(), &self.arrived)
-            && !timeout.is_zero()
-        {
-            arrived.wait_for(&mut pending, timeout);
+        if let (false, Arrived::Thread(arrived)) = (pending.woken, &self.arrived) {
+            arrived.wait_until(&mut pending, deadline);
         }
+    }
+
+    /// Takes all queued messages.
+    pub(super) fn take(&self) -> Vec<WriterMessage> {
+        self.take_from(self.pending.lock())
+    }
+
+    /// Whether messages wait for which the writer was not woken.
+    pub(super) fn has_quiet(&self) -> bool {
+        let pending = self.pending.lock();
+        !pending.woken && !pending.messages.is_empty()
+    }
+
+    /// Takes all queued messages, unless the writer was woken for them.
+    pub(super) fn take_quiet(&self) -> Vec<WriterMessage> {
+        let pending = self.pending.lock();
+        if pending.woken { Vec::new() } else { self.take_from(pending) }
+    }
+
+    fn take_from(&self, mut pending: MutexGuard<'_, PendingMessages>) -> Vec<WriterMessage> {
+        pending.woken = false;
         let messages = mem::take(&mut pending.messages);
         drop(pending);
         self.release(&messages);
         messages
     }
 
-    /// Like [`Self::take`], for a task. Cancelling the call loses nothing.
+    /// [`Self::wait`] and [`Self::take`] for a task. Cancelling the call loses nothing.
     pub(super) async fn take_async(&self, timeout: Duration) -> Vec<WriterMessage> {
         let empty = self.pending.lock().messages.is_empty();
         if let (true, Arrived::Task(arrived)) = (empty, &self.arrived) {
             // A message that arrives in between is remembered.
             let _ = tokio::time::timeout(timeout, arrived.notified()).await;
         }
-        let messages = mem::take(&mut self.pending.lock().messages);
-        self.release(&messages);
-        messages
+        self.take()
     }
 
     /// Lets callers in for messages that were taken.

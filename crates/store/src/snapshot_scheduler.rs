@@ -107,8 +107,12 @@ impl StoreWriter {
         }
     }
 
-    fn snapshot_is_due(&self) -> bool {
+    /// Whether the schedule asks for a snapshot, and none is running.
+    pub(super) fn snapshot_is_due(&self) -> bool {
         let (options, snapshots) = (&self.options, &self.snapshots);
+        if snapshots.running.is_some() {
+            return false;
+        }
         let since = snapshots.began.elapsed();
         if snapshots.commits == 0 || since < options.snapshot_pause.get().max(snapshots.took * PAUSE_FACTOR) {
             return false;

@@ -1,9 +1,11 @@
-//! The writer thread, with group commit: it takes all queued requests, applies them, appends their
+//! The writer, with group commit: it takes all queued requests, applies them, appends their
 //! records in one write, flushes once, publishes the new version, and only then replies.
 
 use std::mem;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+
+use tokio::sync::oneshot;
 
 use super::change::CommitRecord;
 use super::command::Work;
@@ -34,6 +36,7 @@ pub(super) const SWEEP_INTERVAL: Duration = Duration::from_millis(100);
 pub(super) const MAINTENANCE_INTERVAL: Duration = Duration::from_secs(1);
 
 type Answer = (ReplyTo, Vec<Done>);
+type CloseAnswer = oneshot::Sender<Result<(), StoreError>>;
 
 /// The only owner of the log and the next version.
 #[derive(Debug)]
@@ -53,6 +56,8 @@ pub(super) struct StoreWriter {
     /// When starting a new log segment last failed.
     pub(super) rotation_failed: Option<Instant>,
     pub(super) last_maintenance: Instant,
+    /// When the writer thread wakes up by itself.
+    pub(super) wakes_at: Instant,
 }
 
 impl StoreWriter {
@@ -77,64 +82,51 @@ impl StoreWriter {
             unsynced_since: None,
             rotation_failed: None,
             last_maintenance: Instant::now(),
+            wakes_at: Instant::now(),
         }
     }
 
-    /// Processes requests until the store is closed.
-    pub(super) fn run(mut self) {
-        loop {
-            let messages = self.shared.queue.take(self.idle_timeout());
-            self.follow_clock();
-            let mut closing = Vec::new();
-            for message in messages {
-                match message {
-                    WriterMessage::Work { work, answer, .. } => self.work(work, answer),
-                    WriterMessage::Sync { answer } => {
-                        self.commit();
-                        let synced = self
-                            .shared
-                            .health
-                            .get()
-                            .check()
-                            .and_then(|()| self.sync().map_err(|error| self.fail(error)));
-                        // The caller may be gone; the data is flushed anyway.
-                        let _ = answer.send(synced);
-                    }
-                    WriterMessage::Snapshot { answer } => self.snapshots.add_request(answer),
-                    WriterMessage::SnapshotDone { revision, written, took } => {
-                        self.commit();
-                        self.snapshot_done(revision, written, took);
-                    }
-                    WriterMessage::Reschedule(options) => self.reschedule(&options),
-                    WriterMessage::Close { answer } => closing.push(answer),
+    /// Processes messages as one batch. Returns the callers who want the store to be closed.
+    pub(super) fn process(&mut self, messages: Vec<WriterMessage>) -> Vec<CloseAnswer> {
+        self.follow_clock();
+        let mut closing = Vec::new();
+        for message in messages {
+            match message {
+                WriterMessage::Work { work, answer, .. } => self.work(work, answer),
+                WriterMessage::Sync { answer } => {
+                    self.commit();
+                    let health = self.shared.health.get().check();
+                    let synced = health.and_then(|()| self.sync().map_err(|error| self.fail(error)));
+                    // The caller may be gone; the data is flushed anyway.
+                    let _ = answer.send(synced);
                 }
-            }
-            self.sweep();
-            self.commit();
-            self.maintain();
-            if !closing.is_empty() {
-                let closed = self.close();
-                // The caller may be gone; the store is closed anyway.
-                closing.into_iter().for_each(|answer| drop(answer.send(closed.clone())));
-                return;
+                WriterMessage::Snapshot { answer } => self.snapshots.add_request(answer),
+                WriterMessage::SnapshotDone { revision, written, took } => {
+                    self.commit();
+                    self.snapshot_done(revision, written, took);
+                }
+                WriterMessage::Reschedule(options) => self.reschedule(&options),
+                WriterMessage::Close { answer } => closing.push(answer),
             }
         }
+        self.sweep();
+        self.commit();
+        closing
     }
 
-    /// Returns how long to wait for the next request.
-    fn idle_timeout(&self) -> Duration {
-        let now_ms = self.shared.clock.now_ms();
-        if self.engine.state.overdue(now_ms).next().is_some() && self.shared.health.get().check().is_ok() {
-            return Duration::ZERO;
-        }
-        let mut idle_timeout = MAINTENANCE_INTERVAL;
-        if self.engine.state.has_deadlines() {
-            idle_timeout = SWEEP_INTERVAL;
+    /// Returns when the thread has something to do even if no request comes.
+    pub(super) fn next_duty(&self) -> Instant {
+        let (now, state) = (Instant::now(), &self.engine.state);
+        let mut next = now + MAINTENANCE_INTERVAL;
+        if state.has_deadlines() {
+            let overdue = state.overdue(self.shared.clock.now_ms()).next().is_some();
+            next =
+                if overdue && self.shared.health.get().check().is_ok() { now } else { now + SWEEP_INTERVAL };
         }
         if let (SyncMode::Interval, Some(since)) = (self.options.sync_mode, self.unsynced_since) {
-            idle_timeout = idle_timeout.min(self.options.sync_interval.get().saturating_sub(since.elapsed()));
+            next = since.checked_add(self.options.sync_interval.get()).map_or(next, |due| next.min(due));
         }
-        idle_timeout
+        next
     }
 
     fn work(&mut self, work: Vec<Work>, answer: ReplyTo) {

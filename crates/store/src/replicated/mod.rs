@@ -83,7 +83,13 @@ impl Replica {
 impl Store {
     /// The handle of a cluster node, whose writer is a task of the cluster.
     fn replicated(shared: Arc<StoreShared>, options: StoreOptions) -> Self {
-        Self(Arc::new(Handle { shared, options, writer: Mutex::new(None) }))
+        Self(Arc::new(Handle {
+            shared,
+            options,
+            writer: Arc::default(),
+            thread: None,
+            combining: Mutex::default(),
+        }))
     }
 
     /// Waits until [`Store::view`] includes every write that was answered before this call

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Fan-out of one topic (goal P5): Helios, a naive server with a channel for each subscriber, and NATS over WebSocket if it is
+# Fan-out of one topic (goal P5): Helios, a naive server with a channel for each subscriber, and Bun and NATS over WebSocket if they are
 # installed, in turn, RUNS times. Server and load on a processor each; quote medians and ratios of one run.
 #
 #   cargo build --release --bin helios --example naive_fanout
@@ -20,20 +20,26 @@ HELIOS__CONNECTIONS__MAX=200000 taskset -c 0 "$target/helios" serve --listen 127
 pids+=($!)
 taskset -c 0 "$target/examples/naive_fanout" 127.0.0.1:9302 >/dev/null 2>&1 & pids+=($!)
 servers=(helios naive)
+declare -A pid=([helios]=${pids[0]} [naive]=${pids[1]})
+if command -v bun >/dev/null; then
+  taskset -c 0 bun benches/load/bun_fanout.js 9305 & pids+=($!) pid[bun]=$!
+  servers+=(bun)
+fi
 if command -v nats-server >/dev/null; then
   printf 'port: 9304\nmax_connections: 100000\nwrite_deadline: "60s"\nwebsocket { port: 9303, no_tls: true }\n' >"$data/nats.conf"
-  GOMAXPROCS=1 taskset -c 0 nats-server -c "$data/nats.conf" >/dev/null 2>&1 & pids+=($!)
+  GOMAXPROCS=1 taskset -c 0 nats-server -c "$data/nats.conf" >/dev/null 2>&1 & pids+=($!) pid[nats]=$!
   servers+=(nats)
 fi
 for port in 9301 9302; do until (exec 3<>/dev/tcp/127.0.0.1/$port) 2>/dev/null; do sleep 0.05; done; done
 sleep 1
 
 load() { # server subscribers inflight
-  local common=(fanout -S "$2" --inflight "$3" --warmup 1 --seconds 4)
+  local common=(fanout -S "$2" --inflight "$3" --warmup 1 --seconds 4 --pid "${pid[$1]}")
   case $1 in
-    helios) set -- --addr 127.0.0.1:9301 --proto starling --pid "${pids[0]}" --topic demo:fan --sub-method topic:subscribe --pub-method topic:publish ;;
-    naive) set -- --addr 127.0.0.1:9302 --proto raw --pid "${pids[1]}" ;;
-    nats) set -- --addr 127.0.0.1:9303 --proto nats --pid "${pids[2]}" ;;
+    helios) set -- --addr 127.0.0.1:9301 --proto starling --topic demo:fan --sub-method topic:subscribe --pub-method topic:publish ;;
+    naive) set -- --addr 127.0.0.1:9302 --proto raw ;;
+    bun) set -- --addr 127.0.0.1:9305 --proto raw ;;
+    nats) set -- --addr 127.0.0.1:9303 --proto nats ;;
   esac
   taskset -c 1 "$LOADGEN" "${common[@]}" "$@" 2>/dev/null || true
 }

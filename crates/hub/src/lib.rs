@@ -1,7 +1,7 @@
 //! Topics: publish/subscribe with per-topic history and presence.
 //!
 //! `topic` describes a topic, `publication` a message, and `history` its replay buffer. `shard`
-//! does the fan-out of one publication to many subscribers, and `subscriber` tracks each of them.
+//! and `round` do the fan-out to many subscribers, and `subscriber` tracks each of them.
 //! `subscribe` and `publish` hold the public operations, `presence` knows which sessions are in a
 //! topic, `maintenance` runs the timers, and `durable_history` handles histories that outlive the
 //! process. A topic's lock orders its publications, so that every subscriber gets them in that
@@ -31,6 +31,7 @@ mod presence_page;
 mod publication;
 mod publish;
 mod queries;
+mod round;
 mod shard;
 mod subscribe;
 mod subscriber;

@@ -3,10 +3,10 @@
 //! A publication is queued once per shard, and a task on the shard's thread delivers it to the
 //! subscribers there. Their connections live on the same thread, so no other thread is woken and no
 //! lock is contended. A shard delivers everything in its queue before the connections write, so
-//! that one write carries several publications.
+//! that one write carries several publications; what arrives while they write joins the [`Round`].
 
 use std::cell::RefCell;
-use std::collections::HashMap;
+use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -15,12 +15,11 @@ use foldhash::fast::RandomState;
 use parking_lot::Mutex;
 use slab::Slab;
 use tokio::sync::Notify;
-use tokio::time::Instant;
 
-use super::batch::PublicationBatch;
 use super::fanout::Fanout;
 use super::namespace::TopicNamespace;
 use super::publication::Publication;
+use super::round::{QueuedPublication, Round, SLICE};
 use super::subscriber::{OfferOutcome, Subscriber};
 use super::topic::Topic;
 use super::{Hub, HubDeps};
@@ -29,18 +28,10 @@ use super::{Hub, HubDeps};
 #[derive(Debug)]
 pub(super) struct Shard {
     deps: HubDeps,
-    queue: Mutex<Vec<QueuedPublication>>,
+    queue: Mutex<VecDeque<QueuedPublication>>,
     wakeup: Notify,
     pub(super) topics: Mutex<ShardTopics>,
     closed: AtomicBool,
-}
-
-/// A publication in the queue of a shard.
-#[derive(Debug)]
-struct QueuedPublication {
-    topic: u64,
-    publication: Arc<Publication>,
-    fanout: Arc<Fanout>,
 }
 
 #[derive(Debug, Default)]
@@ -59,17 +50,6 @@ pub(super) struct LocalTopic {
 
 /// Deliveries after which the task yields, so that the connections of the thread can write.
 const DELIVERIES_PER_YIELD: usize = 50_000;
-
-/// The most publications in one batch.
-const BATCH_MAX: usize = 64;
-
-/// From this many subscribers on, a shard pauses after a fan-out for half the time that the
-/// connections took to write. What arrives meanwhile is written together: under load, writes are
-/// the cost of a delivery.
-const WRITES_MIN: usize = 1_000;
-
-/// The longest pause.
-const PAUSE_MAX: Duration = Duration::from_millis(50);
 
 /// How often the shard retries subscribers whose sockets do not keep up.
 const BACKLOG_RETRY: Duration = Duration::from_millis(10);
@@ -108,7 +88,7 @@ impl Shard {
     pub(super) fn push(&self, topic: u64, publication: &Arc<Publication>, fanout: &Arc<Fanout>) {
         let (publication, fanout) = (Arc::clone(publication), Arc::clone(fanout));
         let mut queue = self.queue.lock();
-        queue.push(QueuedPublication { topic, publication, fanout });
+        queue.push_back(QueuedPublication { topic, publication, fanout });
         if queue.len() == 1 {
             drop(queue);
             self.wakeup.notify_one();
@@ -165,18 +145,18 @@ impl Shard {
     }
 
     async fn run(self: Arc<Self>) {
-        let (mut lagging, mut next) = (false, None);
+        let (mut waiting, mut round) = (VecDeque::new(), Round::default());
         while !self.closed.load(Ordering::SeqCst) {
-            if lagging {
-                let _ = tokio::time::timeout(BACKLOG_RETRY, self.wakeup.notified()).await;
-            } else {
-                self.wakeup.notified().await;
+            waiting.append(&mut self.queue.lock());
+            let lapped = self.fan_out(&mut waiting, &mut round);
+            let is_idle = round.is_empty() && waiting.is_empty() && self.queue.lock().is_empty();
+            let lagging = (lapped || is_idle) && self.drain();
+            match (is_idle, lagging) {
+                // The tasks of a thread run in turn: this returns after the connections have written.
+                (false, _) => tokio::task::yield_now().await,
+                (true, true) => drop(tokio::time::timeout(BACKLOG_RETRY, self.wakeup.notified()).await),
+                (true, false) => self.wakeup.notified().await,
             }
-            if let Some(next) = next.filter(|next| *next > Instant::now()) {
-                tokio::time::sleep_until(next).await;
-            }
-            next = self.fan_out_queued().await;
-            lagging = self.drain();
         }
         // Drops the rest of the queue, which completes waiting publishers, and all subscribers.
         self.queue.lock().clear();
@@ -184,76 +164,64 @@ impl Shard {
         drop(topics);
     }
 
-    /// Delivers the queued publications and lets the connections write. Returns the end of the
-    /// pause, if there is one.
-    async fn fan_out_queued(&self) -> Option<Instant> {
-        let batch = std::mem::take(&mut *self.queue.lock());
-        let mut batch = batch.into_iter().peekable();
-        let (mut done, mut burst, mut writes) = (0, 0, 0);
-        while let Some(first) = batch.next() {
-            // Consecutive publications of one topic form a batch for subscribers that get all of
-            // them.
-            let (topic, mut bytes, mut run) = (first.topic, first.publication.data.len(), vec![first]);
-            while let Some(next) = batch
-                .next_if(|next| next.topic == topic && run.len() < BATCH_MAX && bytes < self.deps.burst_bytes)
-            {
-                bytes += next.publication.data.len();
-                run.push(next);
+    /// Delivers publications until there are no more, or it is time for the connections to write.
+    /// Returns whether a lap was completed.
+    fn fan_out(&self, waiting: &mut VecDeque<QueuedPublication>, round: &mut Round) -> bool {
+        let (mut subscribers, mut burst, mut lapped) = (0, 0, false);
+        // Ends before a burst can fill an outbox.
+        while subscribers < DELIVERIES_PER_YIELD && burst < self.deps.burst_bytes {
+            while let Some(next) = waiting.pop_front_if(|next| round.admits(next, self.deps.burst_bytes)) {
+                round.join(next);
             }
-            let subscribers = self.fan_out(&run);
-            // Dropping the batch completes its publishers before the connections write.
-            drop(run);
-            (done, burst, writes) = (done + subscribers, burst + bytes, writes.max(subscribers));
-            // Yields before a burst can fill an outbox.
-            if done >= DELIVERIES_PER_YIELD || burst >= self.deps.burst_bytes {
-                (done, burst) = (0, 0);
-                tokio::task::yield_now().await;
+            // While more is waiting, the same writes are to carry that, too.
+            if round.is_empty() || (waiting.is_empty() && subscribers >= SLICE) {
+                break;
             }
+            let (offered, slots) = self.offer_slice(round);
+            subscribers += offered;
+            burst += round.advance(slots);
+            lapped |= round.begins_lap();
         }
-        if !self.queue.lock().is_empty() {
-            self.wakeup.notify_one();
-        }
-        if writes < WRITES_MIN {
-            return None;
-        }
-        // The tasks of a thread run in turn, so this returns after all connections have written.
-        let begun = Instant::now();
-        tokio::task::yield_now().await;
-        Some(Instant::now() + (begun.elapsed() / 2).min(PAUSE_MAX))
+        lapped
     }
 
-    /// Delivers a batch of one topic to its subscribers on this thread. Returns their number.
-    fn fan_out(&self, works: &[QueuedPublication]) -> usize {
-        let run = PublicationBatch::new(works.iter().map(|work| &work.publication).collect());
-        let mut topics = self.topics.lock();
-        let topics = &mut *topics;
-        let Some(topic) = works.first().map(|work| work.topic) else { return 0 };
-        let Some(local) = topics.all.get_mut(&topic) else { return 0 };
-        let rules = local.namespace.options();
-        let (mut whole, mut parts, mut lost) = (0, vec![0; works.len()], DropCounts::default());
-        for (slot, sub) in &mut local.subscribers {
-            match sub.offer_all(&run, rules, &self.deps) {
-                Some(OfferOutcome::Dropped(reason)) => lost.add(reason, works.len()),
+    /// Offers a round to the subscribers whose turn it is. Returns their number, and that of all slots.
+    fn offer_slice(&self, round: &mut Round) -> (usize, usize) {
+        let ShardTopics { all, lagging } = &mut *self.topics.lock();
+        let topic = round.topic();
+        let Some(local) = all.get_mut(&topic) else { return (0, 0) };
+        let (slice, batch, progress) = round.slice();
+        let (publications, rules) = (batch.publications(), local.namespace.options());
+        let (slots, mut lost) = (local.subscribers.capacity(), DropCounts::default());
+        let (mut offered, mut whole, mut single) = (0, 0, 0);
+        for slot in slice.take_while(|slot| *slot < slots) {
+            let Some(sub) = local.subscribers.get_mut(slot) else { continue };
+            offered += 1;
+            match sub.offer_all(&batch, rules, &self.deps) {
+                Some(OfferOutcome::Dropped(reason)) => lost.add(reason, publications.len()),
                 Some(_) => whole += 1,
                 None => {
-                    for (publication, part) in run.publications().iter().zip(&mut parts) {
+                    for (publication, progress) in publications.iter().zip(&mut *progress) {
                         match sub.offer(publication, rules, &self.deps) {
-                            OfferOutcome::Sent | OfferOutcome::Queued => *part += 1,
+                            OfferOutcome::Sent | OfferOutcome::Queued => {
+                                progress.delivered += 1;
+                                single += 1;
+                            }
                             OfferOutcome::Dropped(reason) => lost.add(reason, 1),
                             OfferOutcome::Unwanted => {}
                         }
                     }
-                    track_backlog(&mut topics.lagging, sub, (topic, slot));
+                    track_backlog(lagging, sub, (topic, slot));
                 }
             }
         }
-        works.iter().zip(&parts).for_each(|(work, part)| work.fanout.delivered(whole + part));
+        progress.iter_mut().for_each(|progress| progress.delivered += whole);
         let metrics = &self.deps.metrics;
-        metrics.deliveries.inc_by((whole * works.len() + parts.iter().sum::<usize>()) as u64);
+        metrics.deliveries.inc_by((whole * publications.len() + single) as u64);
         for (reason, count) in lost.0 {
             metrics.drops.with_label_values(&[reason]).inc_by(count as u64);
         }
-        local.subscribers.len()
+        (offered, slots)
     }
 
     /// Drains backlogs as far as the sockets allow. Returns whether any remain.

@@ -12,10 +12,12 @@ RUNS=${RUNS:-5}
 target=${CARGO_TARGET_DIR:-target}/release
 data=$(mktemp -d)
 ulimit -n "$(ulimit -H -n)"
-HELIOS__CONNECTIONS__MAX=200000 HELIOS__RESEARCH__EVERYONE=true HELIOS__LIMITS__POLICIES__API__CAPACITY=1000000 taskset -c 0 "$target/helios" serve --listen 127.0.0.1:9301 --demo --data-dir "$data" \
+export HELIOS__CONNECTIONS__MAX=200000 HELIOS__RESEARCH__EVERYONE=true
+export HELIOS__LIMITS__POLICIES__API__CAPACITY=1000000 HELIOS__LIMITS__POLICIES__ADDRESS__CAPACITY=1000000
+taskset -c 0 "$target/helios" serve --listen 127.0.0.1:9301 --demo --data-dir "$data" \
   >/dev/null 2>&1 & server=$!
 taskset -c 0 "$target/examples/echo_limit" 127.0.0.1:9302 >/dev/null 2>&1 & limit=$!
-trap 'kill $server $limit 2>/dev/null; rm -rf "$data"' EXIT
+trap 'kill $server $limit 2>/dev/null; wait; rm -rf "$data"' EXIT
 until (exec 3<>/dev/tcp/127.0.0.1/9301) 2>/dev/null && (exec 3<>/dev/tcp/127.0.0.1/9302) 2>/dev/null; do sleep 0.05; done
 
 # The request of 64 bytes has 240 bytes with its envelope; the limit echoes as many.
@@ -56,20 +58,19 @@ p7() {
   echo "P7 VmRSS after $cycles cycles: $before KiB -> $after KiB ($(python3 -c "print(round(100*($after-$before)/$before, 1))") %)"
 }
 
-# A second server sends spans to a collector that takes everything. Both echo in turn.
+# A second server sends spans to a collector that takes everything. The difference is smaller than that between two runs
+# of one server, so both echo at the same time on the same processor: whatever disturbs one disturbs the other.
 p22() {
   taskset -c 1 python3 benches/load/measure_http.py collector 9303 & local collector=$!
   OTEL_EXPORTER_OTLP_ENDPOINT=http://127.0.0.1:9303 HELIOS__TELEMETRY__TRACES__RATIO=0.01 taskset -c 0 \
     "$target/helios" serve --listen 127.0.0.1:9304 --demo --data-dir "$data/traced" >/dev/null 2>&1 & local traced=$!
   until (exec 3<>/dev/tcp/127.0.0.1/9304) 2>/dev/null; do sleep 0.05; done
-  local without=() with=() port=9301 pid=$server
-  echo_on() { load rpc --addr "127.0.0.1:$1" --proto starling --method demo:echo --payload 64 --pid "$2" --warmup 1 --seconds 3 -c 64 -d 16 | field server_us_per_op; }
-  for _ in $(seq "$RUNS"); do without+=("$(echo_on "$port" "$pid")"); with+=("$(echo_on 9304 "$traced")"); done
-  kill "$traced" "$collector"
-  python3 -c "
+  echo_on() { load rpc --addr "127.0.0.1:$1" --proto starling --method demo:echo --payload 64 --pid "$2" --warmup 0.5 --seconds 6 -c 64 -d 16 | field server_us_per_op; }
+  for _ in $(seq "$RUNS"); do paste <(echo_on 9304 $traced) <(echo_on 9301 $server); done | python3 -c '
 import statistics, sys
-of = lambda text: statistics.median(map(float, text.split()))
-print('P22 echo with traces at 1 % / without:', round(of('${with[*]}') / of('${without[*]}'), 3))"
+ratios = [float(traced) / float(plain) for traced, plain in map(str.split, sys.stdin)]
+print(f"P22 echo with traces at 1 % / without: {statistics.median(ratios):.3f} ({min(ratios):.3f} to {max(ratios):.3f})")'
+  kill $traced $collector
 }
 scrape() {
   python3 benches/load/measure_http.py topics 9301 1000

@@ -74,8 +74,11 @@ impl InboundMessages {
         if let Some(peer) = request.peer {
             return proxy::request(in_flight, &self.starlings, request, peer);
         }
-        let admitted = Call::admit(&shared.registry, &shared.metrics, &self.starling, id, &request.method);
-        let admitted = admitted.map(|call| call.traced_by(request.trace.as_ref()));
+        let mut admitted =
+            Call::admit(&shared.registry, &shared.metrics, &self.starling, id, &request.method);
+        if let (Ok(call), Some(trace)) = (&mut admitted, &request.trace) {
+            call.continue_trace(trace);
+        }
         match (admitted, idempotent) {
             (Ok(call), Some(idempotent)) => self.run_once(call, payload, in_flight, idempotent),
             (Ok(call), None) => call.run(payload, move |answer, context| {

@@ -19,9 +19,17 @@ pub(super) const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0
 /// The metric whose buckets have exemplars.
 pub(super) const REQUEST_DURATION: &str = "helios_request_duration_seconds";
 
-/// The last requests with a trace, by bucket as it is written on the page. There are as many as buckets.
+/// The last request with a trace in each bucket, by endpoint.
 #[derive(Debug, Default)]
-pub(super) struct Exemplars(Mutex<HashMap<String, Exemplar>>);
+pub(super) struct Exemplars(Mutex<HashMap<String, Vec<Bucket>>>);
+
+#[derive(Debug)]
+struct Bucket {
+    method: String,
+    /// Its place in [`BUCKETS`]; the one behind them has no limit.
+    index: usize,
+    last: Exemplar,
+}
 
 #[derive(Clone, Copy, Debug)]
 struct Exemplar {
@@ -32,21 +40,44 @@ struct Exemplar {
 
 impl Exemplars {
     /// Remembers a request, if its trace is recorded.
+    #[inline]
     pub(super) fn record(&self, method: &str, endpoint: &str, took: Duration, trace: Option<TraceContext>) {
-        let Some(trace) = trace.filter(|trace| trace.is_sampled()) else { return };
-        let seconds = took.as_secs_f64();
-        let bucket = BUCKETS.iter().find(|limit| seconds <= **limit);
-        let bucket = bucket.map_or_else(|| "+Inf".to_owned(), f64::to_string);
-        let series = format!(
-            "{REQUEST_DURATION}_bucket{{endpoint=\"{endpoint}\",method=\"{method}\",le=\"{bucket}\"}}"
-        );
-        self.0.lock().insert(series, Exemplar { trace, seconds, at: Timestamp::now() });
+        if let Some(trace) = trace.filter(|trace| trace.is_sampled()) {
+            self.replace(method, endpoint, took, trace);
+        }
+    }
+
+    #[cold]
+    fn replace(&self, method: &str, endpoint: &str, took: Duration, trace: TraceContext) {
+        let last = Exemplar { trace, seconds: took.as_secs_f64(), at: Timestamp::now() };
+        let index = BUCKETS.partition_point(|limit| *limit < last.seconds);
+        let mut all = self.0.lock();
+        match all.get_mut(endpoint).into_iter().flatten().find(|it| it.index == index && it.method == method)
+        {
+            Some(bucket) => bucket.last = last,
+            None => {
+                all.entry(endpoint.into()).or_default().push(Bucket { method: method.into(), index, last })
+            }
+        }
+    }
+
+    /// All of them, by their bucket as it is written on the page.
+    fn by_series(&self) -> HashMap<String, Exemplar> {
+        let mut series = HashMap::new();
+        for (endpoint, buckets) in &*self.0.lock() {
+            for Bucket { method, index, last } in buckets {
+                let limit = BUCKETS.get(*index).map_or_else(|| "+Inf".to_owned(), f64::to_string);
+                let labels = format!("endpoint=\"{endpoint}\",method=\"{method}\",le=\"{limit}\"");
+                series.insert(format!("{REQUEST_DURATION}_bucket{{{labels}}}"), *last);
+            }
+        }
+        series
     }
 }
 
 /// Writes all metrics.
 pub(super) fn encode(families: &[MetricFamily], exemplars: &Exemplars) -> String {
-    let mut page = String::new();
+    let (mut page, exemplars) = (String::new(), exemplars.by_series());
     for family in families {
         let Ok(text) = TextEncoder::new().encode_to_string(std::slice::from_ref(family)) else { continue };
         let name = family.name();
@@ -65,7 +96,7 @@ pub(super) fn encode(families: &[MetricFamily], exemplars: &Exemplars) -> String
             } else {
                 page.push_str(line);
                 if name == REQUEST_DURATION {
-                    write_exemplar(&mut page, line, exemplars);
+                    write_exemplar(&mut page, line, &exemplars);
                 }
                 page.push('\n');
             }
@@ -75,9 +106,9 @@ pub(super) fn encode(families: &[MetricFamily], exemplars: &Exemplars) -> String
     page
 }
 
-fn write_exemplar(page: &mut String, sample: &str, exemplars: &Exemplars) {
+fn write_exemplar(page: &mut String, sample: &str, exemplars: &HashMap<String, Exemplar>) {
     let series = sample.rsplit_once(' ').map_or("", |(series, _)| series);
-    let Some(Exemplar { trace, seconds, at }) = exemplars.0.lock().get(series).copied() else { return };
+    let Some(Exemplar { trace, seconds, at }) = exemplars.get(series) else { return };
     let (trace, at) = (trace.trace_id(), at.as_millisecond() as f64 / 1_000.0);
     let _ = write!(page, " # {{trace_id=\"{trace}\"}} {seconds} {at}");
 }

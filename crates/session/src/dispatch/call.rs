@@ -113,15 +113,13 @@ impl Call {
     }
 
     /// Continues the trace of the caller, if it has sent a valid position in one.
-    pub fn traced_by(mut self, trace: Option<&TraceFields<'_>>) -> Self {
-        let Some(TraceFields { traceparent, tracestate }) = trace else { return self };
+    pub fn continue_trace(&mut self, TraceFields { traceparent, tracestate }: &TraceFields<'_>) {
         if let Ok(parent) = traceparent.parse() {
             if let Some(state) = tracestate {
                 telemetry::remember_trace_state(parent, state);
             }
             self.span = Span::begin(Some(parent));
         }
-        self
     }
 
     /// Runs the handler and passes its answer to `answer`, exactly once; `answer` sends it and

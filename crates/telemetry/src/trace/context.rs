@@ -1,6 +1,6 @@
 //! A position in a trace, as W3C Trace Context defines it.
 
-use std::cell::Cell;
+use std::cell::RefCell;
 use std::fmt;
 use std::str::FromStr;
 
@@ -11,14 +11,11 @@ use base::Random;
 
 thread_local! {
     /// Ids of traces must be unique, not secret.
-    static RANDOM: Cell<Option<Random>> = const { Cell::new(None) };
+    static RANDOM: RefCell<Random> = RefCell::new(Random::from_system());
 }
 
-pub(super) fn random() -> u64 {
-    let mut random = RANDOM.take().unwrap_or_else(Random::from_system);
-    let number = random.next_u64();
-    RANDOM.set(Some(random));
-    number
+fn random<const COUNT: usize>() -> [u64; COUNT] {
+    RANDOM.with_borrow_mut(|random| std::array::from_fn(|_| random.next_u64()))
 }
 
 /// A span of a trace: the parent of spans that it causes, here or in another process.
@@ -37,14 +34,22 @@ pub struct InvalidTraceParent;
 impl TraceContext {
     /// The first span of a new trace.
     pub(super) fn root(sampled: bool) -> Self {
+        let [high, low, span] = random();
         // Zero is no valid id.
-        let trace = u128::from(random()) << 64 | u128::from(random() | 1);
-        Self { trace, span: random() | 1, sampled }
+        Self { trace: u128::from(high) << 64 | u128::from(low | 1), span: span | 1, sampled }
+    }
+
+    /// Begins a trace that is sampled if the lower half of its id is below the threshold.
+    #[inline]
+    pub(super) fn root_by_chance(threshold: u64) -> Self {
+        let root = Self::root(false);
+        Self { sampled: (root.trace as u64) < threshold, ..root }
     }
 
     /// Another span of the same trace.
     pub(super) fn child(self) -> Self {
-        Self { span: random() | 1, ..self }
+        let [span] = random();
+        self.with_span(span)
     }
 
     /// The span with this id in the same trace. For spans whose id must be known before they are recorded.

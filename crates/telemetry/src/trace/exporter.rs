@@ -13,7 +13,6 @@ use std::time::{Duration, Instant};
 
 use parking_lot::RwLock;
 use prometheus::IntCounter;
-use prost::Message;
 
 use super::options::{TraceOptions, TraceProtocol};
 use super::otlp;
@@ -173,18 +172,18 @@ impl Target {
 
     /// Sends a batch, again if the collector fails. Returns whether it has arrived.
     fn send(&mut self, spans: Vec<SpanRecord>, attempts: u32) -> bool {
-        let request = otlp::request(&self.options.service, spans);
-        let json = || serde_json::to_vec(&request).unwrap_or_default();
+        let service = &self.options.service;
+        let json = |spans| serde_json::to_vec(&otlp::request(service, spans)).unwrap_or_default();
         let sent = match &mut self.place {
             Place::File(file) => {
-                let mut line = json();
+                let mut line = json(spans);
                 line.push(b'\n');
                 file.write_all(&line).map_err(|error| error.to_string())
             }
             Place::Collector(agent) => {
                 let (body, kind) = match self.options.protocol {
-                    TraceProtocol::Protobuf => (request.encode_to_vec(), "application/x-protobuf"),
-                    TraceProtocol::Json => (json(), "application/json"),
+                    TraceProtocol::Protobuf => (otlp::protobuf(service, spans), "application/x-protobuf"),
+                    TraceProtocol::Json => (json(spans), "application/json"),
                 };
                 let mut sent = post(agent, &self.options, kind, &body);
                 for attempt in 1..attempts {

@@ -6,9 +6,15 @@ use opentelemetry_proto::tonic::resource::v1::Resource;
 use opentelemetry_proto::tonic::trace::v1::span::{Link, SpanKind as Kind};
 use opentelemetry_proto::tonic::trace::v1::status::StatusCode;
 use opentelemetry_proto::tonic::trace::v1::{ResourceSpans, ScopeSpans, Span, Status};
+use prost::Message;
+use prost::encoding::{WireType, encode_key, encode_varint};
 
 use super::context::TraceContext;
 use super::span::{AttributeValue, EndedSpan, SpanKind, SpanRecord};
+
+/// The numbers of these fields in a request and in its [`ResourceSpans`].
+const RESOURCE_SPANS: u32 = 1;
+const SCOPE_SPANS: u32 = 2;
 
 /// The request that delivers these spans.
 pub(super) fn request(service: &str, spans: Vec<SpanRecord>) -> ExportTraceServiceRequest {
@@ -28,6 +34,29 @@ pub(super) fn request(service: &str, spans: Vec<SpanRecord>) -> ExportTraceServi
             ..Default::default()
         }],
     }
+}
+
+/// The same request in Protocol Buffers, where messages that follow each other are merged. So each span is encoded by
+/// itself, while its memory is in the cache, and its length is computed once instead of once for each message around it.
+pub(super) fn protobuf(service: &str, spans: Vec<SpanRecord>) -> Vec<u8> {
+    let mut resource = request(service, Vec::new()).resource_spans.remove(0);
+    let mut scope = resource.scope_spans.remove(0).encode_to_vec();
+    let mut one = ScopeSpans::default();
+    for record in spans {
+        one.spans.push(span(record));
+        one.encode_raw(&mut scope);
+        one.spans.clear();
+    }
+    let resource = with_field(resource.encode_to_vec(), SCOPE_SPANS, &scope);
+    with_field(Vec::new(), RESOURCE_SPANS, &resource)
+}
+
+/// Appends an encoded message to another one, as the field with this number.
+fn with_field(mut message: Vec<u8>, number: u32, field: &[u8]) -> Vec<u8> {
+    encode_key(number, WireType::LengthDelimited, &mut message);
+    encode_varint(field.len() as u64, &mut message);
+    message.extend_from_slice(field);
+    message
 }
 
 fn span(record: SpanRecord) -> Span {
@@ -78,4 +107,25 @@ fn attribute(key: &str, value: AttributeValue) -> KeyValue {
         AttributeValue::Number(number) => any_value::Value::IntValue(number),
     };
     KeyValue { key: key.to_owned(), value: Some(AnyValue { value: Some(value) }), ..Default::default() }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    #[test]
+    fn spans_that_are_encoded_one_by_one_are_the_same_request() {
+        let record = |number: i64| SpanRecord {
+            context: TraceContext::root(true),
+            parent: None,
+            span: EndedSpan::new(SpanKind::Server, "a:b", Duration::ZERO).with("number", number),
+            ended: 7,
+            error: (number == 3).then(|| "FAILED".to_owned()),
+        };
+        let spans: Vec<_> = (0..200).map(record).collect();
+        let encoded = protobuf("shop", spans.clone());
+        assert_eq!(ExportTraceServiceRequest::decode(&encoded[..]).unwrap(), request("shop", spans));
+    }
 }

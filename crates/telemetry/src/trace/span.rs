@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use super::context::{TraceContext, random};
+use super::context::TraceContext;
 use super::exporter;
 
 /// The sampling threshold: a new trace is sampled if a random number is below it. [`OFF`] if spans are not
@@ -112,6 +112,7 @@ impl EndedSpan {
 
 impl Span {
     /// Begins a span that was caused by `parent`, or a new trace.
+    #[inline]
     pub fn begin(parent: Option<TraceContext>) -> Self {
         let threshold = SAMPLING.load(Ordering::Relaxed);
         if threshold == OFF {
@@ -119,7 +120,7 @@ impl Span {
             return Self { context: parent, parent, on: false };
         }
         // Whether a trace is sampled is decided once, where it begins.
-        let context = parent.map_or_else(|| TraceContext::root(random() < threshold), TraceContext::child);
+        let context = parent.map_or_else(|| TraceContext::root_by_chance(threshold), TraceContext::child);
         Self { context: Some(context), parent, on: true }
     }
 
@@ -136,11 +137,15 @@ impl Span {
 
     /// Ends the span. It is recorded if its trace is sampled, or if it has failed with an `error`; only then
     /// `describe` is called.
+    #[inline]
     pub fn end(self, error: Option<&str>, describe: impl FnOnce() -> EndedSpan) {
-        let sampled = self.context.is_some_and(TraceContext::is_sampled);
-        if !self.on || !(sampled || error.is_some()) {
-            return;
+        if self.on && (self.context.is_some_and(TraceContext::is_sampled) || error.is_some()) {
+            self.record(error, describe);
         }
+    }
+
+    #[cold]
+    fn record(self, error: Option<&str>, describe: impl FnOnce() -> EndedSpan) {
         exporter::record(SpanRecord {
             context: self.context.map_or_else(|| TraceContext::root(true), TraceContext::sampled),
             parent: self.parent,

@@ -3,14 +3,14 @@
 use accounts::{Accounts, AuditEntry};
 use schemars::JsonSchema;
 use serde::Deserialize;
-use serde_json::{Value as Json, json};
+use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
 use super::accounts::audit;
 use super::sessions_admin::named;
 use crate::api::Ended;
 use crate::api::sessions::SessionFrames;
-use protocol::{Codec, ErrorCode, Raw};
+use protocol::{ErrorCode, msgpack};
 use session::WatchedFrame;
 use session::dispatch::{Context, MethodError, MethodOptions, Peer, RegistryBuilder, Starling};
 use tokio::sync::mpsc;
@@ -131,27 +131,31 @@ fn decoded(frame: &WatchedFrame) -> Option<String> {
         return Some(String::from_utf8_lossy(&frame.content).into_owned());
     }
     let is_whole = frame.content.len() == frame.bytes;
-    let raw = Raw { codec: Codec::MsgPack, bytes: &frame.content };
-    let value: Json = is_whole.then(|| raw.read().ok()).flatten()?;
-    Some(value.to_string())
+    Some(is_whole.then(|| msgpack::to_json(&frame.content))??.to_string())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use protocol::{Codec, Outgoing, Payload, RequestId};
 
     #[test]
-    fn secrets_are_found_in_both_codecs() {
-        let token = json!({ "method": "auth:authenticate", "payload": { "accessToken": "eyJ" } });
-        let harmless = json!({ "method": "kv:get", "payload": { "key": "a" } });
+    fn messages_are_read_and_their_secrets_found_in_both_codecs() {
+        let id = RequestId::generate();
         for codec in [Codec::Json, Codec::MsgPack] {
-            let frame = |value: &Json| {
-                let content = codec.write(value).unwrap();
+            let answer = |data: serde_json::Value| {
+                let (data, mut content) = (Payload::write(codec, &data).unwrap(), Vec::new());
+                let message = Outgoing::Response { id: &id, result: Ok(Some(data.as_raw())), peer: None };
+                codec.encode(&message, 0, &mut content).unwrap();
                 let (binary, bytes) = (codec == Codec::MsgPack, content.len());
-                WatchedFrame { inbound: true, binary, bytes, content, missed: 0 }
+                decoded(&WatchedFrame { inbound: false, binary, bytes, content, missed: 0 }).unwrap()
             };
-            assert!(has_secret(&decoded(&frame(&token)).unwrap()), "{codec:?}");
-            assert_eq!(decoded(&frame(&harmless)), Some(harmless.to_string()), "{codec:?}");
+            assert!(has_secret(&answer(json!({ "accessToken": "eyJ" }))), "{codec:?}");
+            let text = answer(json!({ "key": "a" }));
+            assert!(
+                text.contains(id.as_str()) && text.contains(r#"{"key":"a"}"#) && !has_secret(&text),
+                "{text}"
+            );
         }
         let cut = WatchedFrame { bytes: 9_000, binary: true, inbound: true, content: vec![0xa1], missed: 0 };
         assert_eq!(decoded(&cut), None);

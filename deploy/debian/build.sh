@@ -29,7 +29,7 @@ Package: helios
 Version: $version
 Architecture: $(dpkg --print-architecture)
 Maintainer: The Helios authors <helios@localhost>
-Depends: adduser, libc6 (>= 2.36), libgcc-s1
+Depends: adduser, libc6 (>= 2.36), libgcc-s1, procps
 Section: net
 Priority: optional
 Installed-Size: $(du -sk "$root" | cut -f1)

@@ -328,6 +328,8 @@ async fn every_metric_of_a_cluster_moves() {
         wait_for(name, || moved(&page(&cluster, leader), name).then_some(()));
     }
     assert!(moved(&page(&cluster, follower), "raft_node_follower_time_seconds"));
+    // An election may be over before the time in a role is counted again.
+    assert!(own.contains("\nraft_node_candidate_time_seconds"), "{own}");
     for name in ["raft_node_crashes_total", "raft_node_restarts_total", "raft_node_total_downtime_seconds"] {
         wait_for(name, || moved(&page(&cluster, killed), name).then_some(()));
     }
@@ -341,4 +343,27 @@ async fn every_metric_of_a_cluster_moves() {
         moved(&page(&cluster, follower), "raft_snapshot_errors_total").then_some(())
     });
     assert_eq!(cluster.ask(follower, "SET after it"), "+OK", "the node goes on with its last snapshot");
+}
+
+#[test]
+fn a_trace_goes_on_through_a_follower_to_the_write_on_the_leader() {
+    let directory = tempfile::tempdir().unwrap();
+    let spans = directory.path().join("spans.jsonl");
+    let traces = format!("[telemetry.traces]\nendpoint = \"file:{}\"\n", spans.display());
+    let cluster = Cluster::start("serve", &format!("{OPEN}{traces}"));
+    let follower = (cluster.leader() + 1) % 3;
+    cluster.serves(follower);
+    let trace = "4bf92f3577b34da6a3ce929d0e0e4736";
+    let request = agent().post(format!("http://{}/api/v1/rpc/kv:set", cluster.members[follower].web));
+    let request = request.header("traceparent", format!("00-{trace}-00f067aa0ba902b7-01"));
+    let answer = request.content_type("application/json").send(r#"{"key":"traced","value":1}"#).unwrap();
+    assert_eq!(answer.status(), 200);
+    for name in ["gateway.handle", "kv:set", "atlas.apply"] {
+        wait_for(name, || {
+            let text = std::fs::read_to_string(&spans).ok()?;
+            let batches = text.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
+            let of = |batch: Value| batch["resourceSpans"][0]["scopeSpans"][0]["spans"].as_array().cloned();
+            batches.filter_map(of).flatten().find(|span| span["name"] == name && span["traceId"] == trace)
+        });
+    }
 }

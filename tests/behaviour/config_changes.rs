@@ -6,7 +6,9 @@ use helios::client::{Client, ClientError, ClientOptions};
 use helios::testing::TestServer;
 use serde_json::{Value, json};
 
+use crate::accounts::{admin, server_with};
 use crate::cli::{Process, helios};
+use crate::rest::with;
 use crate::wait::found;
 
 pub(crate) fn administrated() -> TestServer {
@@ -140,7 +142,7 @@ async fn a_saved_file_and_a_signal_make_the_server_read_its_configuration_again(
 }
 
 #[tokio::test]
-async fn the_log_follows_a_new_level_at_once() {
+async fn the_log_follows_a_new_level_of_one_part_at_once() {
     let server = Process::with(
         "level",
         &["serve", "--demo"],
@@ -153,16 +155,34 @@ async fn the_log_follows_a_new_level_at_once() {
         let http = http.clone();
         tokio::task::spawn_blocking(move || drop(ureq::get(http).call().unwrap())).await.unwrap();
     };
+    let level = |level: &str| json!({ "values": { "telemetry.log_level": level } });
     asked().await;
-    assert_eq!(peer.request("logs:list", &wanted).await.unwrap()["lines"], json!([]));
-    let values = json!({ "values": { "telemetry.log_level": "debug" } });
-    peer.request("config:apply", &values).await.unwrap();
+    peer.request("config:apply", &level("info,helios_session=debug")).await.unwrap();
+    asked().await;
+    assert_eq!(peer.request("logs:list", &wanted).await.unwrap()["lines"], json!([]), "another part");
+    peer.request("config:apply", &level("info,helios::gateway=debug")).await.unwrap();
     asked().await;
     found("the log has more", async || {
         let lines = peer.request("logs:list", &wanted).await.unwrap();
         (lines["lines"] != json!([])).then_some(())
     })
     .await;
+}
+
+#[tokio::test]
+async fn it_is_compared_changed_and_taken_back_over_http() {
+    let server = server_with(|_| {});
+    let token = admin(&server).await;
+    let root = with(&server, &token);
+    let values = json!({ "values": { "connections.max": 77 } });
+    let limit = async || root.get("/admin/config").await.1["connections"]["max"].clone();
+    assert_eq!(with(&server, "").post("/admin/config", values.clone()).await.0, 401);
+    let (_, planned) = root.post("/admin/config/diff", values.clone()).await;
+    assert_eq!((&planned["changes"][0]["after"], limit().await), (&json!(77), json!(100_000)), "{planned}");
+    assert_eq!((root.post("/admin/config", values).await.0, limit().await), (200, json!(77)));
+    assert_eq!(root.get("/admin/config/history").await.1["versions"][0]["version"], 2);
+    let (status, _) = root.post("/admin/config/rollback", json!({ "version": 1 })).await;
+    assert_eq!((status, limit().await), (200, json!(100_000)));
 }
 
 #[tokio::test]

@@ -8,6 +8,7 @@ use helios::testing::TestServer;
 use serde_json::{Value, json};
 
 use crate::backups::{get, start};
+use crate::cli::Process;
 use crate::cluster_nodes::addresses;
 use crate::config_changes::administrated;
 
@@ -87,4 +88,37 @@ async fn the_processor_is_watched_for_administrators_alone() {
     let mut stranger = other.peer().await;
     let refused = stranger.request("system:profile", &json!({})).await.unwrap_err();
     assert!(refused.to_string().contains("PERMISSION_DENIED"), "{refused}");
+}
+
+#[test]
+fn a_file_of_a_compatible_server_is_translated_as_the_page_says() {
+    let command = "helios config migrate old.yaml > helios.toml";
+    assert!(include_str!("../../docs/operations.md").contains(command));
+    let home = tempfile::tempdir().unwrap();
+    std::fs::write(home.path().join("old.yaml"), "atlas: {aof_fsync: everysec}\n").unwrap();
+    let told = run(&format!("{command}\nhelios check-config --config helios.toml"), home.path(), "");
+    assert_eq!(told.matches("atlas.aof_fsync is read as store.sync_mode").count(), 1, "{told}");
+    let written = std::fs::read_to_string(home.path().join("helios.toml")).unwrap();
+    assert!(written.contains("sync_mode") && !written.contains("aof_fsync"), "{written}");
+}
+
+#[tokio::test]
+async fn the_log_goes_to_a_file_that_is_rotated() {
+    let directory = tempfile::tempdir().unwrap();
+    let file = |name: &str| directory.path().join(name);
+    let log = file("helios.log");
+    let variables = [
+        ("HELIOS__TELEMETRY__LOG_FILE", log.to_str().unwrap()),
+        ("HELIOS__TELEMETRY__LOG_FILE_BYTES_MAX", "4KiB"),
+        ("HELIOS__TELEMETRY__LOG_FILES_MAX", "1"),
+    ];
+    let mut server = Process::with_variables("log-file", &variables);
+    let page = server.url.replace("ws://", "http://").replace("/ws", "/console");
+    (0..100).for_each(|_| drop(ureq::get(&page).call().unwrap()));
+    server.signal("-TERM");
+    assert_eq!(server.exit_code().await, 0);
+    let older = std::fs::read_to_string(file("helios.log.1")).unwrap();
+    assert!(older.len() <= 4_096 && older.contains("/console"), "{older}");
+    assert!(older.lines().all(|line| serde_json::from_str::<Value>(line).is_ok()), "{older}");
+    assert!(log.exists() && !file("helios.log.2").exists());
 }

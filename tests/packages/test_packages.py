@@ -87,9 +87,10 @@ class Image(unittest.TestCase):
 class DebianPackage(unittest.TestCase):
     def test_it_is_installed_serves_and_is_removed_without_its_data(self):
         base = ROOT / "target" / "debian-bookworm"
-        if not (base / "etc" / "debian_version").exists():
+        # Only what the package depends on.
+        if not (base / "var/lib/dpkg/info/procps.list").exists():
             shutil.rmtree(base, ignore_errors=True)
-            run("debootstrap", "--variant=minbase", "--include=adduser", "bookworm", base)
+            run("debootstrap", "--variant=minbase", "--include=adduser,procps", "bookworm", base)
         with tempfile.TemporaryDirectory() as temporary:
             directory = pathlib.Path(temporary) / "root"
             run("cp", "-a", "--reflink=auto", base, directory)
@@ -102,6 +103,9 @@ class DebianPackage(unittest.TestCase):
             for file in ["share/man/man1/helios-serve.1.gz", "share/bash-completion/completions/helios"]:
                 self.assertTrue((directory / "usr" / file).exists(), file)
             unit = (directory / "lib/systemd/system/helios.service").read_text()
+            reload = re.search(r"^ExecReload=(\S+)", unit, re.M)[1]
+            owner = subprocess.check_output(["chroot", directory, "dpkg", "-S", reload], text=True).split(":")[0]
+            self.assertIn(owner, subprocess.check_output(["dpkg-deb", "-f", package, "Depends"], text=True))
             command = shlex.split(re.search(r"^ExecStart=(.*)", unit, re.M)[1])
             environment = dict([re.search(r"^Environment=(.*)", unit, re.M)[1].split("=")])
             with serving(directory, "helios:helios", command, environment) as inside:

@@ -201,6 +201,7 @@ fn a_run_without_an_end_is_a_crash_and_the_time_until_the_next_one_counts_as_dow
     );
     assert_eq!(report["uptime_percentage"]["all"], json!(75.0));
     assert_eq!(report["role_seconds"], json!({ "follower": 3_600, "leader": 3_600, "candidate": 3_600 }));
+    assert_eq!(third.values()[4..7], [3_600.0; 3], "the gauges of the three roles");
     assert_eq!(
         (report["events"].as_array().unwrap().len(), report["sessions"].as_array().unwrap().len()),
         (1, 3)

@@ -15,10 +15,11 @@ from scipy.optimize import quadratic_assignment
 RUNS, SECONDS = 10, 1.0
 # Published best costs: https://qaplib.mgi.polymtl.ca
 BEST = {"nug30": 6124, "tai30a": 1818146, "sko49": 23386}
+TAI100A = 21044752
 
 
-def ours(solve: str, file: Path, problem: str, algorithm: str) -> list[float]:
-    output = subprocess.run([solve, file, problem, algorithm, str(int(SECONDS * 1000))], capture_output=True, check=True)
+def ours(solve: str, file: Path, problem: str, algorithm: str, seconds: float = SECONDS) -> list[float]:
+    output = subprocess.run([solve, file, problem, algorithm, str(int(seconds * 1000))], capture_output=True, check=True)
     return [float(cost) for cost in re.findall(r"^seed \d+: ([\d.]+)", output.stdout.decode(), re.M)]
 
 
@@ -75,6 +76,8 @@ def main() -> None:
         row(name, "Helios, tabu_search", ours(solve, file, "qap", "tabu_search"), best)
         row(name, "Helios, memetic", ours(solve, file, "qap", "memetic"), best)
         row(name, "SciPy, faq and 2opt", scipy_qap(file), best)
+    # Goal P21 gives the large instance ten seconds.
+    row("tai100a, 10 s", "Helios, tabu_search", ours(solve, work / "tai100a.dat", "qap", "tabu_search", 10), TAI100A)
     for cities in (100, 400):
         file = work / f"random{cities}.tsp"
         between = write_tour(file, cities)

@@ -173,6 +173,16 @@ async fn the_leaderboard_has_what_was_measured_and_nothing_else() {
         );
         best = median;
     }
+    let entries = async |query: &str| {
+        http.get(&format!("/api/v1/leaderboard?domain=nas&{query}")).await.1["data"]["entries"].clone()
+    };
+    assert_eq!(entries("offset=1&limit=2").await, json!(ranked[1..3]));
+    for by in ["quality", "speedup"] {
+        let sorted = entries(&format!("sort_by={by}&limit=3")).await;
+        let sorted = sorted.as_array().unwrap();
+        assert!(sorted.iter().all(|it| it["measured"] == true), "samples come last: {sorted:?}");
+        assert!(sorted.is_sorted_by(|a, b| a[by].as_f64() >= b[by].as_f64()), "{by}: {sorted:?}");
+    }
     assert_eq!(http.post("/api/v1/benchmarks/nas", Value::Null).await.1["data"]["jobs"], json!([]));
     let (_, statistics) = http.get("/api/v1/domains/nas/stats").await;
     assert_eq!(
@@ -316,9 +326,23 @@ async fn a_project_shows_each_member_what_its_role_may_see() {
     );
     assert_eq!((bob_http.get(&path).await.0, ann_http.delete(&path).await.0), (404, 200));
     assert_eq!(ann_http.get(&hypothesis).await.0, 404, "its hypotheses go with it");
-    let (_, audit) = with(&server, &admin(&server).await).get("/api/v1/audit?resource_type=project").await;
-    let last = &audit["data"][0];
+    let root = admin(&server).await;
+    let audit = async |query: &str| {
+        let (_, found) =
+            with(&server, &root).get(&format!("/api/v1/audit?resource_type=project&{query}")).await;
+        found["data"].as_array().unwrap_or_else(|| panic!("{found}")).clone()
+    };
+    let all = audit("").await;
+    let last = &all[0];
     assert_eq!((&last["action"], &last["user_name"]), (&json!("delete"), &json!("ann")));
+    assert!(last["ip_address"] == "127.0.0.1" && text(&last["prev_hash"]).len() == 64, "{last}");
+    assert!(all.iter().any(|it| it["changes"]["after"].is_object()), "{all:?}");
+    let by_ann = audit(&format!("user_id={}", text(&last["user_id"]))).await;
+    assert!(by_ann.contains(last) && by_ann.iter().all(|it| it["user_name"] == "ann"));
+    assert!(audit("user_id=eve").await.is_empty());
+    let at = text(&last["timestamp"]);
+    let (since, until) = (audit(&format!("since={at}")).await, audit(&format!("until={at}")).await);
+    assert!(since.contains(last) && !until.is_empty() && [since, until].concat() == all);
 }
 
 #[tokio::test]

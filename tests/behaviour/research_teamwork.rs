@@ -165,3 +165,26 @@ async fn a_recorded_failure_warns_whoever_tries_the_same() {
     assert_eq!(ann.delete(&one).await.0, 200);
     assert_eq!(ann.get("/api/v1/failures").await.1["data"], json!([]));
 }
+
+#[tokio::test]
+async fn failures_are_found_by_their_words_and_their_circumstances() {
+    let server = server_with(|_| {});
+    let (ann, ..) = team(&server, "viewer").await;
+    for number in 0..7 {
+        let failure = json!({ "hypothesis": format!("Larger steps reach summit number{number}") });
+        assert_eq!(ann.post("/api/v1/failures", failure).await.0, 201);
+    }
+    let similar = async |to: Value| ann.post("/api/v1/failures/similar", to).await.1["data"].clone();
+    // The same words in another order: all of cosine and Jaccard, and 0.7 of the context without causes.
+    let turned = similar(json!({ "hypothesis": "number3 summit reach steps larger" })).await;
+    let found = turned["failures"].as_array().unwrap();
+    assert_eq!((found.len(), &turned["risk"]), (5, &json!("high")), "{turned}");
+    assert!(found[0].to_string().contains("number3") && found[0]["similarity"] == 0.94, "{turned}");
+    let other_kind =
+        json!({ "hypothesis": "number3 summit reach steps larger", "failure_type": "theoretical" });
+    assert_eq!(similar(other_kind).await["failures"][0]["similarity"], 0.84);
+    let some_words = similar(json!({ "hypothesis": "Larger steps exhaust number3" })).await;
+    assert_eq!(some_words["risk"], "medium", "{some_words}");
+    let unrelated = similar(json!({ "hypothesis": "Copper conducts heat well" })).await;
+    assert_eq!((&unrelated["failures"], &unrelated["risk"]), (&json!([]), &json!("low")));
+}

@@ -2,11 +2,13 @@
 //! and what it does with many records.
 
 use helios::base::DurationOption;
+use helios::client::{Client, ClientOptions};
 use helios::config::Config;
 use helios::testing::TestServer;
 use serde_json::{Value, json};
 
 use crate::accounts::{admin, logged_in, refused, server_with, text};
+use crate::cli::Process;
 use crate::rest::{call, with};
 use crate::wait::found;
 
@@ -43,6 +45,14 @@ async fn a_large_export_is_written_in_the_background_and_its_link_needs_no_login
     assert_eq!(file.headers["content-length"], written.len().to_string());
     assert!(file.headers["content-disposition"].contains("helios-hypotheses-"));
     assert_eq!(call(&server, "GET", &link[..link.len() - 1], "", None, &[]).await.status, 404, "another key");
+    let until =
+        text(&started["data"]["expires_at"]).parse::<jiff::Timestamp>().unwrap().as_millisecond() as u64;
+    let view = server.store().view();
+    assert!((86_300_000..=86_400_000).contains(&(until - view.now_ms())), "the link lasts a day");
+    let digits = text(&started["data"]["id"]).split_once('_').unwrap().1.to_owned();
+    let is_part = |(key, _): &(&[u8], _)| String::from_utf8_lossy(key).contains(&digits);
+    let ends: Vec<_> = view.prefix(b"research:").filter(is_part).map(|(_, it)| it.expires_at).collect();
+    assert!(ends.len() >= 3 && ends.iter().all(|end| *end == until), "its record and its bytes go: {ends:?}");
     let twenty = async || http.post("/api/v1/exports", json!({ "kind": "report", "format": "txt" })).await.0;
     for _ in 1..20 {
         assert_eq!(twenty().await, 202);
@@ -266,4 +276,21 @@ async fn six_hundred_idle_followers_do_not_stop_the_next_one() {
     let claim = json!({ "text": "Nobody listens to this", "domain": "ml" });
     assert_eq!(with(&server, "").post("/api/v1/hypotheses", claim).await.0, 201);
     drop(idle);
+}
+
+#[tokio::test]
+async fn the_log_has_the_beginning_and_the_end_of_each_examination() {
+    let server = Process::with_variables("examinations", &[("HELIOS__AUTH__ANONYMOUS", "admin:logs")]);
+    let mut peer = Client::connect(&server.url, &ClientOptions::default()).await.unwrap();
+    let claim = json!({ "text": "Our cache always answers faster", "domain": "ml" });
+    peer.request("research:examine", &claim).await.unwrap();
+    let mut invalid = claim;
+    invalid["strategies"] = json!([]);
+    peer.request("research:examine", &invalid).await.unwrap_err();
+    for (message, count) in [("validation started", 2), ("validation completed", 1), ("validation failed", 1)]
+    {
+        let lines = peer.request("logs:list", &json!({ "contains": message })).await.unwrap();
+        assert_eq!(lines["lines"].as_array().unwrap().len(), count, "{message}: {lines}");
+        assert!(lines.to_string().contains("hypothesis_id"), "{lines}");
+    }
 }

@@ -70,7 +70,11 @@ class ResearchTest(unittest.IsolatedAsyncioTestCase):
         text = subprocess.run(["pdftotext", "-layout", "-", "-"], input=pdf, capture_output=True, check=True).stdout.decode()
         self.assertIn("Research report: All domains", text)
         self.assertRegex(text, r"Grover.s Algorithm")
-        self.assertRegex(text, r"1 of \d+")
+        pages = text.rstrip("\f").split("\f")
+        self.assertGreater(len(pages), 1)
+        for number, page in enumerate(pages, 1):
+            self.assertIn(f"{number} of {len(pages)}", page)
+        self.assertIn(rows[-1][0].split()[0], pages[-1], "the last row is on the last page")
 
     async def test_the_charts_of_a_pdf_have_the_lengths_of_their_values(self) -> None:
         if shutil.which("pdftoppm") is None:

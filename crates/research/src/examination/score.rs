@@ -114,3 +114,42 @@ pub(super) fn examination(
 fn rounded(score: f64) -> f64 {
     (score * 100.0).round() / 100.0
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::examination::{Claim, examine};
+
+    /// Scores the five strategies, given the severity and the confidence of each.
+    fn scored(results: [(Strategy, f64, Confidence); 5]) -> Examination {
+        let of = |(strategy, severity, confidence)| {
+            let any = examine(&Claim::default(), Science::General, Mode::Strict, &[strategy], false);
+            StrategyResult { severity, confidence, passed: severity == 0.0, ..any.strategies[0].clone() }
+        };
+        examination((Mode::Strict, Science::General), results.map(of).into(), None)
+    }
+
+    #[test]
+    fn the_overall_score_is_a_weighted_mean_and_the_confidence_a_plain_one() {
+        let result = scored([
+            (Strategy::LogicalContradiction, 0.0, Confidence::VeryHigh),
+            (Strategy::EmpiricalCounterExample, 0.4, Confidence::VeryHigh),
+            (Strategy::AnalogicalFalsification, 0.0, Confidence::Medium),
+            (Strategy::BoundaryViolation, 0.8, Confidence::Medium),
+            (Strategy::MechanismImplausibility, 0.0, Confidence::Low),
+        ]);
+        assert_eq!((result.empirical_score, result.boundary_score), (Some(50.0), Some(40.0)));
+        assert_eq!(result.overall_score, 20.0 + 15.0 + 15.0 + 6.0 + 20.0);
+        assert_eq!((result.strength_score, result.verdict), (60.0 - 10.0 - 12.0, Verdict::MajorIssues));
+        assert_eq!((result.confidence, result.confidence.fraction()), (Confidence::High, 0.75));
+    }
+
+    #[test]
+    fn each_band_begins_at_its_score() {
+        use Verdict::{MajorIssues, MinorConcerns, ModerateConcerns, Reject, Strong};
+        let scores = [81.0, 61.0, 41.0, 21.0];
+        assert_eq!(scores.map(Verdict::of), [Strong, MinorConcerns, ModerateConcerns, MajorIssues]);
+        let below = scores.map(|score| Verdict::of(score - 0.01));
+        assert_eq!(below, [MinorConcerns, ModerateConcerns, MajorIssues, Reject]);
+    }
+}

@@ -227,8 +227,6 @@ mod tests {
             "{:?}",
             started.elapsed()
         );
-        let pages =
-            written.windows(11).filter(|part| part == b"/Type /Page" || part == b"/Type/Page\n").count();
-        assert!(written.len() < 2 << 20, "{} bytes, {pages} pages", written.len());
+        assert!(written.len() < 2 << 20, "{} bytes", written.len());
     }
 }

@@ -49,12 +49,12 @@ export const VIEWS = ['overview', 'logs', 'config', 'proxy', 'backups', 'plugins
 /** The administrator of a server that is started with these variables. */
 export const ADMIN = { HELIOS_ADMIN_USER: 'root', HELIOS_ADMIN_PASSWORD: 'root password' };
 
-export async function login(page) {
+export async function login(page, username = 'root', password = 'root password') {
   await page.view('login');
-  await page.fill('input[name=username]', 'root');
-  await page.fill('input[name=password]', 'root password');
+  await page.fill('input[name=username]', username);
+  await page.fill('input[name=password]', password);
   await page.press('Log in');
-  await page.locator('.account summary', { hasText: 'root' }).waitFor();
+  await page.locator('.account summary', { hasText: username }).waitFor();
 }
 
 /** Starts a server that ends with its test, however that ends. */

@@ -157,3 +157,26 @@ test('nothing moves for whoever wants less motion, and there are no cookies', op
   assert.deepEqual(await page.context().cookies(), []);
   assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));
 });
+
+test('the matrix says which role has which permission', options, async () => {
+  await page.view('accounts?tab=roles');
+  await page.press('New role');
+  await page.fill('dialog input[name=name]', 'reader');
+  await page.fill('dialog textarea[name=permissions]', 'books:read');
+  await page.answer('Save');
+  const matrix = page.locator('[aria-label="Which role has which permission"]');
+  const row = matrix.locator('tbody tr', { hasText: 'books:read' });
+  await row.waitFor();
+  const [roles, cells] = await Promise.all([matrix.locator('th').allInnerTexts(), row.locator('td').allInnerTexts()]);
+  assert.deepEqual(roles.filter((_, at) => cells[at] === '✓').map((name) => name.trim().toLowerCase()), ['reader']);
+});
+
+test('a sample is called one and has no numbers; an algorithm that has not run is none', options, async () => {
+  await page.view('research?tab=algorithms&domain=quantum');
+  await page.locator('tbody tr:has(.badge) a').first().click();
+  await page.locator('.facts', { hasText: 'sample, not measured' }).waitFor();
+  assert.doesNotMatch(await page.textContent('.facts'), /\d/);
+  await page.view('research/louvain?tab=algorithms&of=graph');
+  await page.locator('.facts', { hasText: 'Runs' }).waitFor();
+  assert.doesNotMatch(await page.textContent('.facts'), /sample/);
+});

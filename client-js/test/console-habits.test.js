@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 
+import { Starling } from '../src/node.js';
 import { ADMIN, VIEWS, login, openBrowser, openPage, options, startFor } from './console-browser.js';
 import { SEEDED, seed } from './console-seed.js';
 
@@ -69,6 +70,18 @@ test('whoever may not see a view learns which permission is missing', options, a
   }
   await page.view('login');
   await page.locator('code', { hasText: 'helios admin create' }).waitFor();
+  await page.view('methods/users%3Alist');
+  await page.press('Call Ctrl ⏎');
+  await page.locator('.problem.answer', { hasText: /permission/i }).waitFor();
+
+  const root = new Starling(server.url);
+  t.after(() => root.disconnect());
+  await root.connect();
+  await root.account.login('root', 'root password');
+  await root.request('users:create', { username: 'ann', password: 'correct horse' });
+  await login(page, 'ann', 'correct horse');
+  await page.view('audit');
+  await page.locator('main .failure', { hasText: /admin:audit.*You are ann/s }).waitFor();
   assert.deepEqual(page.problems, []);
   await page.context().close();
 });
@@ -77,7 +90,7 @@ test('whoever may not see a view learns which permission is missing', options, a
 const EMPTY = {
   'logs?contains=xyzzy': 'Nothing yet', 'config?search=xyzzy': 'No option has', proxy: 'No backends yet', backups: 'No backup yet', 'sessions?user=xyzzy': 'No session fits', 'topics?namespace=demo': 'No topic in this',
   'keys?prefix=xyzzy': 'No key begins', universes: 'No universes yet', jobs: 'No job', 'jobs?tab=schedules': 'No schedules yet', 'accounts?search=xyzzy': 'No account', 'audit?user=xyzzy': 'No record fits',
-  research: 'yet', 'research?tab=runs': 'yet', 'research?tab=studies': 'yet', 'research?tab=failures': 'yet', 'research?tab=projects': 'yet',
+  'methods?search=xyzzy': 'No method has', cluster: 'not part of a cluster', 'proxy?search=xyzzy': 'No name contains', research: 'yet', 'research?tab=runs': 'yet', 'research?tab=studies': 'yet', 'research?tab=failures': 'yet', 'research?tab=projects': 'yet',
 };
 
 test('an empty list says what to do', options, async (t) => {

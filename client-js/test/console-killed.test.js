@@ -7,6 +7,9 @@ import { ADMIN, VIEWS, login, openBrowser, openPage, options, startFor } from '.
 /** Views that need a login also on the playground. */
 const PRIVATE = ['accounts', 'proxy'];
 
+/** Views that follow one thing, and where they show what happens to it. */
+const FOLLOWED = { 'topics/demo%3Aafter': 'main .lines', 'keys?key=after': 'main .facts' };
+
 let browser;
 before(async () => {
   browser = options.skip ? null : await openBrowser();
@@ -17,7 +20,7 @@ test('every view waits for a server that was killed, and goes on', options, asyn
   const data = ['--data-dir', `${process.env.TMPDIR ?? '/tmp'}/helios-places-${process.pid}`];
   let server = await startFor(t, data, { ...ADMIN, HELIOS__PROXY__LISTEN: '127.0.0.1:0' });
   const pages = [];
-  for (const view of VIEWS) {
+  for (const view of [...VIEWS, ...Object.keys(FOLLOWED)]) {
     const page = await openPage(browser, server.http);
     if (PRIVATE.includes(view)) await login(page);
     await page.view(view);
@@ -35,8 +38,12 @@ test('every view waits for a server that was killed, and goes on', options, asyn
   for (const [view, page] of pages) {
     await page.waitForSelector('.state[data-state=connected]', { timeout: 40_000 });
     if (['keys', 'jobs', 'universes'].includes(view)) await page.locator('td a', { hasText: 'after' }).first().waitFor();
+    if (view in FOLLOWED) {
+      await call('topic:publish', { topic: 'demo:after', data: 'heard' });
+      await page.locator(FOLLOWED[view], { hasText: /heard|Version/ }).waitFor();
+    }
     if (PRIVATE.includes(view)) await page.locator('.account summary', { hasText: 'root' }).waitFor();
-    await page.waitForFunction(() => !document.querySelector('main .failure, main .loading'), null, { timeout: 15_000 }).catch(async () => assert.fail(`${view}: ${await page.textContent('main')}`));
+    await page.waitForFunction(() => !document.querySelector('main .failure, main .problem, main .loading'), null, { timeout: 15_000 }).catch(async () => assert.fail(`${view}: ${await page.textContent('main')}`));
     assert.deepEqual(page.problems, [], view);
     await page.context().close();
   }

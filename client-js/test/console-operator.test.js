@@ -7,7 +7,7 @@ import { after, before, test } from 'node:test';
 
 import { Starling } from '../src/node.js';
 import { openBrowser, openPage, options } from './console-browser.js';
-import { startServer } from './helper.js';
+import { startServer, until } from './helper.js';
 
 const PASSWORD = 'root password';
 
@@ -139,6 +139,45 @@ test('what a client and the server say is watched, without its secrets', options
   await client.account.register('quiet', 'correct horse').catch(() => {});
   await page.locator('.lines li', { hasText: 'it has a secret' }).first().waitFor();
   assert.doesNotMatch(await page.textContent('.lines'), /correct horse/);
+});
+
+test('the frames of a client that speaks MessagePack are decoded, too', options, async (t) => {
+  const compact = new Starling(server.url, { codec: 'msgpack' });
+  t.after(() => compact.disconnect());
+  await compact.connect();
+  await page.view(`sessions/${compact.session.id}`);
+  await page.press('Watch the frames');
+  await page.locator('.about', { hasText: 'Nothing was said' }).waitFor();
+  await compact.request('demo:echo', { word: 'compact' });
+  await page.locator('.lines li', { hasText: '{"word":"compact"}' }).nth(1).waitFor();
+});
+
+test('a session shows its data and the requests that run', options, async () => {
+  await client.request('starling:set', { name: 'colour', value: 'teal' });
+  // It runs until the client disconnects.
+  client.request('demo:slow', { ms: 25_000 }).catch(() => {});
+  await page.view(`sessions/${client.session.id}`);
+  await page.locator('pre[aria-label="Its data"]', { hasText: 'teal' }).waitFor();
+  await page.locator('.names a', { hasText: 'demo:slow' }).waitFor();
+});
+
+test('a job shows its progress, and then its result', options, async () => {
+  const { id } = await client.jobs.enqueue('watched', null);
+  const { jobs: [{ leaseToken }] } = await client.request('jobs:lease', { worker: 'test', types: ['watched'] });
+  await page.view(`jobs/${id}`);
+  await client.request('jobs:progress', { id, leaseToken, progress: 40, message: 'nearly half' });
+  await page.locator('p:has(progress)', { hasText: '40 % nearly half' }).waitFor();
+  await client.request('jobs:ack', { id, leaseToken, result: { pages: 7 } });
+  await page.locator('pre[aria-label=Result]', { hasText: '"pages": 7' }).waitFor();
+});
+
+test('a value that is no text is shown and changed as bytes', options, async () => {
+  await client.request('kv:set', { key: 'raw', value: '/wD+', encoding: 'base64' });
+  await page.view('keys?key=raw');
+  await page.waitForFunction(() => document.querySelector('textarea.code')?.value === '/wD+');
+  await page.fill('textarea.code', '/v8=');
+  await page.press('Save');
+  await until('it is stored', async () => (await client.request('kv:get', { key: 'raw' })).value === '/v8=');
 });
 
 /** Opens a WebSocket with as little as possible. */

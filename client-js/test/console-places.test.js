@@ -133,12 +133,12 @@ test('a cluster is seen, grows, gets another leader, and shrinks', options, asyn
   for (const colorScheme of ['light', 'dark']) {
     await page.emulateMedia({ colorScheme });
     assert.deepEqual(await findings(page), [], colorScheme);
+    await page.screenshot({ path: join(artifacts, `cluster-nodes-${colorScheme}.png`) });
   }
   assert.deepEqual(await unreachable(page), []);
-  await page.screenshot({ path: join(artifacts, 'cluster-light.png') });
   await page.setViewportSize({ width: 390, height: 800 });
   assert.equal(await overflow(page), 0);
-  await page.screenshot({ path: join(artifacts, 'cluster-phone.png') });
+  await page.screenshot({ path: join(artifacts, 'cluster-nodes-phone.png') });
   await page.setViewportSize({ width: 1360, height: 850 });
 
   await page.press('Change the leader');

@@ -169,6 +169,7 @@ test('universes are forked, changed and merged by hand where both have changed',
   await page.locator('.columns h2', { hasText: 'main' }).waitFor();
   await edit('{"hello":"changed"}');
   await page.click('.tabs a:text-is("Compare")');
+  await page.locator('[aria-label=Compare] tbody tr', { hasText: /hello.*"changed".*"draft"/s }).waitFor();
   await page.press('Merge into this one');
   await page.locator('dialog', { hasText: '1 conflict' }).waitFor();
   await page.selectOption('dialog select', 'theirs');
@@ -252,7 +253,10 @@ test('a method is called, and its answer is copied', options, async () => {
   await page.fill('textarea.code', '{"hello":"console"}');
   await page.press('Call Ctrl ⏎');
   await page.locator('pre[aria-label=Answer]', { hasText: 'console' }).waitFor();
+  await page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
   await page.press('Copy');
+  await page.said('Copied.');
+  assert.deepEqual(JSON.parse(await page.evaluate(() => navigator.clipboard.readText())), { hello: 'console' });
   assert.deepEqual(page.problems, []);
 });
 

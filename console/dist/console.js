@@ -1,5 +1,5 @@
 /* Helios console, MIT licence; with Preact and htm. Built from console/src by `make client`. */
-import{$ as ct,B as st,C as at,D as w,J as nt,K as U,L as rt,M as it,O as T,P as lt,Q as S,R as q,U as D,V as B,a as W,b as n,ba as K,c as v,d as Q,e as Z,f as M,h as k,i as J,j as o,k as x,l as m,m as O,n as X,o as Y,p as N,r as c,s as tt,t as et,u as ot,x as g,y as j,z as I}from"./chunk.js";function ut({title:t,about:e,action:s,autocomplete:r,send:l,fields:u,children:f}){let[h,L]=v(null),[d,y]=v(!1);return n`<${S} title=${t} about=${e}>
+import{A as st,B as at,C as w,I as nt,J as U,K as rt,L as it,N as T,O as lt,P as S,Q as q,T as D,U as B,_ as ct,a as W,aa as K,b as n,c as v,d as Q,e as Z,f as M,h as k,i as J,j as o,k as x,l as m,m as O,n as X,o as Y,p as N,q as c,r as tt,s as et,t as ot,w as g,x as j,y as I}from"./chunk.js";function ut({title:t,about:e,action:s,autocomplete:r,send:l,fields:u,children:f}){let[h,L]=v(null),[d,y]=v(!1);return n`<${S} title=${t} about=${e}>
     <form class="panel narrow" onSubmit=${async i=>{i.preventDefault();let{username:$,password:H,code:St}=i.target.elements;y(!0);try{await l($.value,H.value,St?.value),et("overview")}catch(Ct){L(Ct),y(!1)}}}>
       ${u}
       <${T} name="username" label=${o.account.name} autocomplete="username" />

@@ -51,5 +51,3 @@ export function clock(at, now = new Date()) {
   const [[day, time], [today]] = [new Date(at), now].map((of) => new Date(of - (zone.value === 'utc' ? 0 : of.getTimezoneOffset() * 60_000)).toISOString().slice(0, 19).split('T'));
   return day === today ? time : `${day} ${time}`;
 }
-
-export const plural = (count, one, many = `${one}s`) => `${number(count)} ${count === 1 ? one : many}`;

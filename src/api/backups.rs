@@ -15,6 +15,8 @@ answers! {
         keep: u64,
         encrypted: bool,
         backups: Vec<BackupEntry>,
+        /// How many there are in all pages.
+        total: usize,
     }
     BackupMade {
         name: String,

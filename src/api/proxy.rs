@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use proxy::{Backend, Route};
+use proxy::{Backend, BackendStatus, Route};
 
 answers! {
     /// A backend with its id.
@@ -16,6 +16,18 @@ answers! {
         id: String,
         #[serde(flatten)]
         route: Route,
+    }
+    /// A page of backends, by id.
+    BackendPage {
+        backends: Vec<BackendStatus>,
+        /// How many there are in all pages.
+        total: usize,
+    }
+    /// A page of routes, in the order in which they are tried.
+    RoutePage {
+        routes: Vec<RouteRecord>,
+        /// How many there are in all pages.
+        total: usize,
     }
     /// What the proxy has answered.
     ProxyAnswer {

@@ -150,5 +150,7 @@ answers! {
     }
     UniverseTags {
         tags: Vec<UniverseTag>,
+        /// How many there are in all pages.
+        total: usize,
     }
 }

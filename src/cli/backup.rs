@@ -104,7 +104,7 @@ pub(super) fn run(args: &BackupArgs) -> anyhow::Result<ExitCode> {
         }
         Command::List { dir: Some(dir), .. } => list(dir, args.json)?,
         Command::List { dir: None, server } => {
-            let known = server.call("backups:list", &serde_json::json!({}))?;
+            let known = server.list("backups:list", "backups")?;
             if args.json {
                 out!("{known}");
                 return Ok(ExitCode::SUCCESS);

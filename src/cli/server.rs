@@ -89,6 +89,34 @@ impl ServerArgs {
         block_on(async { self.request(&self.options(ANSWER_TIMEOUT).await?, method, payload).await })
     }
 
+    /// Calls a method that lists by `offset` and `total`. Returns its last answer, with the items of
+    /// all pages in `member`.
+    pub(super) fn list(&self, method: &str, member: &str) -> anyhow::Result<Value> {
+        let mut items = Vec::new();
+        loop {
+            let mut page =
+                self.call(method, &serde_json::json!({ "offset": items.len(), "limit": 1_000 }))?;
+            let more = page[member].as_array_mut().map(std::mem::take).unwrap_or_default();
+            let is_last =
+                more.is_empty() || Some((items.len() + more.len()) as u64) >= page["total"].as_u64();
+            items.extend(more);
+            if is_last {
+                page[member] = items.into();
+                return Ok(page);
+            }
+        }
+    }
+
+    /// Like [`ServerArgs::call`], but `None` if the server has not found what was asked for.
+    pub(super) fn find(&self, method: &str, payload: &Value) -> anyhow::Result<Option<Value>> {
+        match self.call(method, payload) {
+            Err(error) if error.downcast_ref().is_some_and(|CallError(it)| it.code == "NOT_FOUND") => {
+                Ok(None)
+            }
+            answer => answer.map(Some),
+        }
+    }
+
     /// Calls a method that notifies its caller, and prints the data of the notifications of a topic, one per line, until
     /// one says that it has ended.
     pub(super) fn follow(&self, method: &str, payload: &Value, topic: &str) -> anyhow::Result<ExitCode> {

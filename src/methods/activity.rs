@@ -155,3 +155,24 @@ pub(super) fn errors_by_code(metrics: &Metrics) -> impl Iterator<Item = (String,
         (code.unwrap_or_default(), metric.get_counter().get_value())
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_period_keeps_its_newest_samples_and_no_more() {
+        let metrics = Arc::default();
+        let activity =
+            actix_rt::System::new().block_on(async { Activity::start(&metrics, &Clock::default()) });
+        let now = Totals::read(&metrics);
+        for at in 1..=200 {
+            activity.0.lock().iter_mut().for_each(|samples| samples.add(&now, &metrics, at));
+        }
+        for (period, seconds) in [(Period::Minutes, 300), (Period::Hour, 3_600), (Period::Day, 86_400)] {
+            let ActivityHistory { step, samples } = activity.history(period);
+            assert_eq!(step * samples.len() as u64, seconds * 1_000, "{period:?}");
+            assert_eq!(samples.last().unwrap().at, 200);
+        }
+    }
+}

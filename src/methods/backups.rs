@@ -11,13 +11,11 @@ use tokio::sync::Mutex;
 
 use super::accounts::audit;
 use super::namespace::{MethodNamespace, NoParams};
+use super::page::{PageFilter, PageParams};
 use crate::api::backups::{BackupEntry, BackupList, BackupMade, BackupVerified};
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError, MethodOptions, RegistryBuilder};
 use store::Store;
-
-/// The most backups that a list has.
-const LISTED_MAX: usize = 1_000;
 
 const PERMISSION: &str = "admin:backups";
 
@@ -46,7 +44,7 @@ pub(super) fn add(
         busy: Arc::default(),
     };
     let mut space = MethodNamespace { to, deps: &deps, everyone: false };
-    let text = "Lists the backups in the place of backup.to, newest first, at most 1000.";
+    let text = "Lists the backups in the place of backup.to, newest first, in pages.";
     space.method("backups:list", PERMISSION, MethodOptions::described(text).read_only(), list);
     let text = "Makes a backup now, besides those on schedule.";
     space.method("backups:create", PERMISSION, MethodOptions::described(text).with_timeout(TIMEOUT), create);
@@ -68,16 +66,18 @@ async fn blocking<T: Send + 'static>(
     })
 }
 
-async fn list(_: Context, deps: BackupDeps, _: Option<NoParams>) -> Result<BackupList, MethodError> {
+async fn list(_: Context, deps: BackupDeps, params: Option<PageParams>) -> Result<BackupList, MethodError> {
     let options = Arc::clone(&deps.options);
     let names = blocking(move || Backups::open(&options)?.list()).await?;
     let entry = |name: String| BackupEntry { created_at: made_at(&name), name };
+    let mut page = PageFilter::new(params);
     Ok(BackupList {
         to: deps.options.to.clone(),
         every: deps.options.every.get().as_secs(),
         keep: deps.options.keep as u64,
         encrypted: !deps.options.key.reveal().is_empty(),
-        backups: names.into_iter().rev().take(LISTED_MAX).map(entry).collect(),
+        backups: names.into_iter().rev().filter(|name| page.takes(name)).map(entry).collect(),
+        total: page.total,
     })
 }
 

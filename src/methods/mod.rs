@@ -20,6 +20,7 @@ mod metrics;
 mod namespace;
 mod options;
 mod overview;
+mod page;
 mod plugins;
 mod proxy;
 mod research;

@@ -1,10 +1,14 @@
 //! What the console is made of: its page, and the methods that it needs.
 
+use std::io::{BufRead, BufReader};
+use std::process::Stdio;
+
 use helios::client::Received;
 use helios::testing::TestServer;
 use serde_json::{Value, json};
 
 use crate::accounts::{PASSWORD, admin, logged_in, peer_of, refused, server_with, text};
+use crate::cli::helios;
 use crate::rest::{call, with};
 use crate::wait::found;
 
@@ -104,4 +108,59 @@ async fn nobody_becomes_an_administrator_without_the_code() {
             "INVALID_CREDENTIALS"
         );
     }
+}
+
+#[tokio::test]
+async fn the_pages_of_the_playground_lead_to_their_views() {
+    let server = TestServer::start();
+    let agent: ureq::Agent = ureq::Agent::config_builder().max_redirects(0).build().into();
+    for (path, view) in
+        [("/", "overview"), ("/live", "topics"), ("/universes", "universes"), ("/jobs", "jobs")]
+    {
+        let answer = agent.get(format!("{}{path}", server.http_url())).call().unwrap();
+        assert_eq!(answer.headers()["location"], format!("console#/{view}"), "{path}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_methods_behind_the_views_have_verbs_on_the_command_line() {
+    let server = server_with(|config| config.proxy.listen = "127.0.0.1:0".into());
+    let token = admin(&server).await;
+    let command = |line: &str| {
+        let mut command = helios(&line.split(' ').collect::<Vec<_>>());
+        command.env("HELIOS_URL", server.ws_url()).env("HELIOS_KEY", &token);
+        command
+    };
+    let run = |line: &str| {
+        let output = command(line).output().unwrap();
+        assert!(output.status.success(), "{line}: {}", String::from_utf8_lossy(&output.stderr));
+        String::from_utf8(output.stdout).unwrap()
+    };
+    let mut root = peer_of(&server, &token).await;
+    root.request("kv:set", &json!({ "key": "user:ann", "value": 1 })).await.unwrap();
+    assert!(run("kv folders").contains("user:"));
+    run("jobs pause mail");
+    assert_eq!(root.request("jobs:stats", &json!({})).await.unwrap()["paused"], json!(["mail"]));
+    run(&format!("proxy backends set own {}", server.address()));
+    run("proxy routes set all --to own --path /*");
+    assert!(run("proxy try localhost /livez").contains("200"));
+
+    let mut ann = peer_of(&server, &text(&logged_in(&server, "ann").await["accessToken"])).await;
+    let listed = root.request("sessions:list", &json!({ "user": "ann" })).await.unwrap();
+    let id = text(&listed["sessions"][0]["id"]);
+    assert!(run(&format!("sessions get {id}")).contains("\"ann\""));
+    let mut watching = command(&format!("sessions frames {id}")).stdout(Stdio::piped()).spawn().unwrap();
+    let (lines, (printed, frames)) =
+        (BufReader::new(watching.stdout.take().unwrap()).lines(), std::sync::mpsc::channel());
+    std::thread::spawn(move || lines.map_while(Result::ok).try_for_each(|line| printed.send(line)));
+    found("the frames are watched", async || {
+        ann.request("system:ping", &json!({})).await.unwrap();
+        frames.try_recv().ok()
+    })
+    .await;
+    run(&format!("sessions notify {id} server:notice \"lunch\""));
+    ann.expect(|it| format!("{it:?}").contains("lunch")).await.unwrap();
+    run(&format!("sessions disconnect {id} --end"));
+    assert_eq!(crate::accounts_sockets::closed(&mut ann).await, 1008);
+    assert!(watching.wait().unwrap().success() && frames.iter().any(|frame| frame.contains("lunch")));
 }

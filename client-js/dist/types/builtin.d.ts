@@ -108,8 +108,15 @@ export interface BuiltinMethods {
   }; answer: Done };
   /** Makes a backup now, besides those on schedule. */
   "backups:create": { params: {} | null; answer: BackupMade };
-  /** Lists the backups in the place of backup.to, newest first, at most 1000. */
-  "backups:list": { params: {} | null; answer: BackupList };
+  /** Lists the backups in the place of backup.to, newest first, in pages. */
+  "backups:list": { params: {
+    /** The maximum number of items: 100 by default, at most 1000. */
+    limit?: number | null;
+    /** How many items to skip. */
+    offset?: number;
+    /** Only the items whose name contains this text. */
+    search?: string;
+  } | null; answer: BackupList };
   /** Verifies every byte of a backup. */
   "backups:verify": { params: {
     /** The name of the backup, as `backups:list` returns it. */
@@ -1036,6 +1043,15 @@ export interface BuiltinMethods {
     /** Only checks them. */
     dryRun?: boolean;
   }; answer: PluginList };
+  /** Lists the backends of the reverse proxy with their state, in pages. */
+  "proxy:backends": { params: {
+    /** The maximum number of items: 100 by default, at most 1000. */
+    limit?: number | null;
+    /** How many items to skip. */
+    offset?: number;
+    /** Only the items whose name contains this text. */
+    search?: string;
+  } | null; answer: BackendPage };
   /** Returns the configuration of the reverse proxy: its backends and routes. */
   "proxy:config": { params: {} | null; answer: ProxyConfig };
   /** Deletes a backend of the reverse proxy that no route uses. */
@@ -1055,6 +1071,25 @@ export interface BuiltinMethods {
     /** The id of the backend. */
     id: string;
   }; answer: BackendDraining };
+  /** Returns the settings of a backend of the reverse proxy. */
+  "proxy:getBackend": { params: {
+    /** Its id. */
+    id: string;
+  }; answer: BackendRecord };
+  /** Returns a route of the reverse proxy. */
+  "proxy:getRoute": { params: {
+    /** Its id. */
+    id: string;
+  }; answer: RouteRecord };
+  /** Lists the routes of the reverse proxy in the order in which they are tried, in pages. */
+  "proxy:routes": { params: {
+    /** The maximum number of items: 100 by default, at most 1000. */
+    limit?: number | null;
+    /** How many items to skip. */
+    offset?: number;
+    /** Only the items whose name contains this text. */
+    search?: string;
+  } | null; answer: RoutePage };
   /** Creates a backend of the reverse proxy, or replaces it. */
   "proxy:setBackend": { params: {
     /** The backend. */
@@ -2274,8 +2309,17 @@ export interface BuiltinMethods {
     /** The universe whose last commit is tagged. */
     universe?: string | null;
   }; answer: UniverseTagged };
-  /** Lists all tags with their commits. */
-  "universe:tags": { params: Record<string, unknown> | null; answer: UniverseTags };
+  /** Lists tags by name, with their commits, in pages. */
+  "universe:tags": { params: {
+    /** Only the tags on the commits with these ids. */
+    commits?: string[] | null;
+    /** The maximum number of tags: 1000 by default, and at most. */
+    limit?: number | null;
+    /** Only the tag of this name. */
+    name?: string | null;
+    /** How many tags to skip. */
+    offset?: number;
+  } | null; answer: UniverseTags };
   /** Changes the state with a JSON Merge Patch, or replaces it. */
   "universe:update": { params: {
     /** Whether `updates` is a patch; otherwise it replaces the whole state. */
@@ -2558,6 +2602,13 @@ export type BackendDraining = {
   id: string;
 };
 
+/** A page of backends, by id. */
+export type BackendPage = {
+  backends: BackendStatus[];
+  /** How many there are in all pages. */
+  total: number;
+};
+
 /** A backend with its id. */
 export type BackendRecord = {
   /** Host and port, such as "127.0.0.1:3000" or "app.internal:80". A name is resolved again when its DNS record expires. */
@@ -2637,6 +2688,8 @@ export type BackupList = {
   keep: number;
   /** The directory or bucket. */
   to: string;
+  /** How many there are in all pages. */
+  total: number;
 };
 
 export type BackupMade = {
@@ -4361,6 +4414,13 @@ export type RouteLimit = {
   window: Duration;
 };
 
+/** A page of routes, in the order in which they are tried. */
+export type RoutePage = {
+  routes: RouteRecord[];
+  /** How many there are in all pages. */
+  total: number;
+};
+
 /** A route with its id. */
 export type RouteRecord = {
   /** How a backend is chosen. */
@@ -5107,6 +5167,8 @@ export type UniverseTagged = {
 
 export type UniverseTags = {
   tags: UniverseTag[];
+  /** How many there are in all pages. */
+  total: number;
 };
 
 export type UniverseUpdated = {

@@ -2,7 +2,7 @@
 import { html } from 'htm/preact';
 
 import { bytes, duration, number } from '../format.js';
-import { call, useQuery } from '../server.js';
+import { call, following, usePages } from '../server.js';
 import { texts } from '../texts.js';
 import { Answer, Button, Copy, Facts, Page, Time } from '../ui/parts.js';
 import { Table } from '../ui/table.js';
@@ -10,7 +10,7 @@ import { Table } from '../ui/table.js';
 const t = texts.backups;
 
 export function Backups() {
-  const found = useQuery('backups:list', undefined, { every: 10_000 });
+  const found = usePages('backups:list', {}, 'backups', following('backups'), { every: 10_000 });
   const create = async () => {
     const { name, problem } = await call('backups:create');
     found.reload();
@@ -18,9 +18,9 @@ export function Backups() {
     return name;
   };
   return html`<${Page} title=${texts.titles.backups} about=${t.about} actions=${html`<${Button} primary run=${create} done=${t.created}>${t.create}<//>`}>
-    <${Answer} of=${found}>${({ to, every, keep, encrypted, backups }) => html`
+    <${Answer} of=${{ ...found, data: found.answer }}>${({ to, every, keep, encrypted }) => html`
       <${Facts} of=${{ [t.to]: html`<code>${to}</code>`, [t.every]: every ? t.schedule(duration(every * 1_000), keep) : t.byHand, [t.encrypted]: encrypted ? t.yes : t.readable }} />
-      <${Table} label=${texts.titles.backups} rows=${backups} empty=${t.none} columns=${[
+      <${Table} label=${texts.titles.backups} rows=${found.rows} more=${found.more} empty=${t.none} columns=${[
         [t.name, ({ name }) => html`<code>${name}</code> <${Copy} text=${name} />`],
         [t.when, ({ createdAt }) => html`<${Time} at=${createdAt} />`],
         ['', ({ name }) => html`<${Button} run=${() => call('backups:verify', { name })} done=${(it) => t.intact(number(it.keys), bytes(it.bytes))}>${t.verify}<//>`],

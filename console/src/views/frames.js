@@ -21,7 +21,7 @@ const frames = signal([]);
 const paused = signal(false);
 
 /** Tokens and passwords do not belong on a screen. */
-const hidden = (name, value) => (/token|password|secret/i.test(name) || /^h(k|rt)_/.test(String(value)) || (name === 'code' && /^[\w-]{22}$/.test(value)) ? '(hidden)' : value);
+const hidden = (name, value) => (/token|password|secret/i.test(name) || /^h(k|rt)_/.test(String(value)) || (name === 'code' && /^[\w-]{22}$/.test(value)) ? t.secret : value);
 
 function shown(data) {
   try {

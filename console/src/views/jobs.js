@@ -1,7 +1,7 @@
 // Background jobs: queues, what has failed and why, and schedules.
 import { html } from 'htm/preact';
 
-import { clock, duration, number, plural } from '../format.js';
+import { clock, duration, number } from '../format.js';
 import { go, refine, route, to } from '../router.js';
 import { call, query, usePages, useQuery } from '../server.js';
 import { texts } from '../texts.js';
@@ -82,7 +82,7 @@ async function all(method, { type, status }) {
   const replay = method === 'jobs:replay';
   const { counts, types } = await query('jobs:stats');
   const count = (type ? types[type] : counts)?.[COUNTS[status]] ?? 0;
-  const what = `${plural(count, 'job')}, ${t.status[status]}${type ? ` · ${type}` : ''}`;
+  const what = `${t.some(count, t.status[status])}${type ? ` · ${type}` : ''}`;
   if (!(await confirmed(replay ? t.replayTitle(what) : t.purgeTitle(what), replay ? t.replayText : t.purgeText, replay ? t.replay : t.purge))) return false;
   const { replayed, purged } = await call(method, { type: type || undefined, status });
   return replayed ?? purged;
@@ -93,8 +93,8 @@ function List({ id }) {
   const list = usePages('jobs:list', { type: type || undefined, status: status || undefined, search: search || undefined, limit: 50 }, 'jobs', undefined, { every: 2_000 });
   // They know no search.
   const bulk = status && !search && html`<div class="actions">
-    ${['DLQ', 'FAILED', 'CANCELLED'].includes(status) && html`<${Button} run=${() => all('jobs:replay', { type, status })} done=${(count) => t.replayed(plural(count, 'job'))}>${t.replay}<//>`}
-    ${ENDED.includes(status) && html`<${Button} danger run=${() => all('jobs:purge', { type, status })} done=${(count) => t.purged(plural(count, 'job'))}>${t.purge}<//>`}
+    ${['DLQ', 'FAILED', 'CANCELLED'].includes(status) && html`<${Button} run=${() => all('jobs:replay', { type, status })} done=${t.replayed}>${t.replay}<//>`}
+    ${ENDED.includes(status) && html`<${Button} danger run=${() => all('jobs:purge', { type, status })} done=${t.purged}>${t.purge}<//>`}
   </div>`;
   return html`<${Queues} />
     <div class="filters">

@@ -1,5 +1,4 @@
 // Keys as files: one JSON object in each line, with key, value, encoding and time to live.
-import { plural } from '../format.js';
 import { call, query } from '../server.js';
 import { texts } from '../texts.js';
 import { confirmed } from '../ui/dialog.js';
@@ -46,7 +45,7 @@ export async function importKeys() {
   const file = await pick('.ndjson,.jsonl,.json');
   if (!file) return false;
   const operations = parseKeys(await file.text());
-  if (!(await confirmed(t.importTitle(plural(operations.length, 'key'), file.name), t.importText, t.import))) return false;
+  if (!(await confirmed(t.importTitle(operations.length, file.name), t.importText, t.import))) return false;
   for (let at = 0; at < operations.length; at += TOGETHER) {
     await call('kv:commit', { operations: operations.slice(at, at + TOGETHER) });
   }

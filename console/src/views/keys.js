@@ -4,7 +4,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 
 import { KeyValue } from '../../../client-js/src/kv.js';
 import { draftOf, keepDraft } from '../drafts.js';
-import { clock, duration, number, plural } from '../format.js';
+import { clock, duration, number } from '../format.js';
 import { go, refine, route, to } from '../router.js';
 import { call, client, identity, query, usePages } from '../server.js';
 import { texts } from '../texts.js';
@@ -127,7 +127,7 @@ async function removeAll(prefix) {
     keys.push(...page.entries.map((entry) => entry.key));
     cursor = page.cursor;
   }
-  if (!keys.length || !(await confirmed(t.removeTitle(plural(keys.length, 'key'), prefix), t.removeText, t.delete))) return false;
+  if (!keys.length || !(await confirmed(t.removeTitle(keys.length, prefix), t.removeText, t.delete))) return false;
   for (let at = 0; at < keys.length; at += 100) {
     await call('kv:commit', { operations: keys.slice(at, at + 100).map((key) => ({ op: 'delete', key })) });
   }
@@ -141,9 +141,9 @@ export function Keys() {
   const open = (name) => to('keys', null, { prefix, key: name });
   const bring = () => importKeys().then((count) => { list.reload(); return count; });
   const actions = html`<${Button} primary run=${() => create(prefix)}>${t.create}<//>
-    <${Button} run=${bring} done=${(count) => t.imported(plural(count, 'key'))}>${t.import}<//>
-    <${Button} run=${() => exportKeys(prefix)} done=${(count) => t.exported(plural(count, 'key'))}>${t.export}<//>
-    ${prefix && html`<${Button} danger run=${() => removeAll(prefix)} done=${(count) => t.removed(plural(count, 'key'))}>${t.removeAll}<//>`}`;
+    <${Button} run=${bring} done=${t.imported}>${t.import}<//>
+    <${Button} run=${() => exportKeys(prefix)} done=${t.exported}>${t.export}<//>
+    ${prefix && html`<${Button} danger run=${() => removeAll(prefix)} done=${t.removed}>${t.removeAll}<//>`}`;
   return html`<${Page} title=${texts.titles.keys} about=${t.about} actions=${actions}>
     <div class="filters">
       <${Filter} label=${t.prefix} value=${prefix} change=${(value) => refine({ prefix: value })} />

@@ -3,47 +3,50 @@ import { html } from 'htm/preact';
 import { useState } from 'preact/hooks';
 
 import { duration, number } from '../format.js';
-import { call, query, useQuery } from '../server.js';
+import { refine, route } from '../router.js';
+import { call, following, query, usePages } from '../server.js';
 import { texts } from '../texts.js';
 import { confirmed, fill } from '../ui/dialog.js';
 import { act } from '../ui/notices.js';
-import { Answer, Badge, Button, Json, Page, Panel } from '../ui/parts.js';
+import { Answer, Badge, Button, Filter, Json, Page, Panel } from '../ui/parts.js';
 import { Table } from '../ui/table.js';
 
 const t = texts.proxy;
 const KINDS = { ready: 'good', draining: 'warn', trial: 'warn' };
 
-const free = (names, name) => {
-  if (names.includes(name)) throw new Error(texts.exists(name));
-};
+/** Refuses the name of a new record if there is one of that name, which it would replace. */
+async function free(method, id) {
+  const taken = await query(method, { id }).then(() => true, (error) => {
+    if (error.code === 'NOT_FOUND') return false;
+    throw error;
+  });
+  if (taken) throw new Error(texts.exists(id));
+}
 
-const backend = (names) => fill({
+const backend = () => fill({
   title: t.newBackend,
   action: texts.save,
   fields: [{ name: 'id', label: t.id }, { name: 'address', label: t.address, value: '127.0.0.1:3000' }, { name: 'weight', label: t.weight, type: 'number', value: 1, min: 1 }],
   send: async ({ id, ...values }) => {
-    free(names, id);
+    await free('proxy:getBackend', id);
     return call('proxy:setBackend', { id, backend: values });
   },
 });
 
 /** A backend as JSON: it has more options than most people need. */
-const editBackend = async (id) => {
-  const { backends } = await query('proxy:config');
-  return fill({
-    title: id,
-    action: texts.save,
-    fields: [{ name: 'backend', label: t.backend, type: 'json', rows: 12, value: backends[id] }],
-    send: ({ backend: changed }) => call('proxy:setBackend', { id, backend: changed }),
-  });
-};
+const editBackend = ({ id, ...known }) => fill({
+  title: id,
+  action: texts.save,
+  fields: [{ name: 'backend', label: t.backend, type: 'json', rows: 12, value: known }],
+  send: ({ backend: changed }) => call('proxy:setBackend', { id, backend: changed }),
+});
 
-const editRoute = (names, id, known) => fill({
+const editRoute = ({ id, ...known } = { path_match: '/', backend_pool: [] }) => fill({
   title: id ?? t.newRoute,
   action: texts.save,
-  fields: [{ name: 'id', label: t.id, value: id ?? '', readonly: Boolean(id) }, { name: 'route', label: t.route, type: 'json', rows: 18, value: known ?? { path_match: '/', backend_pool: [] } }],
+  fields: [{ name: 'id', label: t.id, value: id ?? '', readonly: Boolean(id) }, { name: 'route', label: t.route, type: 'json', rows: 18, value: known }],
   send: async (values) => {
-    if (!id) free(names, values.id);
+    if (!id) await free('proxy:getRoute', values.id);
     return call('proxy:setRoute', values);
   },
 });
@@ -69,22 +72,24 @@ function Try() {
 }
 
 export function Proxy() {
-  const status = useQuery('proxy:status', undefined, { every: 2_000 });
-  const config = useQuery('proxy:config');
-  const after = (run) => () => run().then((answer) => { status.reload(); config.reload(); return answer ?? false; });
+  const { search = '' } = route.value.query;
+  const backends = usePages('proxy:backends', { search }, 'backends', following('backends'), { every: 2_000 });
+  const routes = usePages('proxy:routes', { search }, 'routes', following('routes'));
+  const after = (run) => () => run().then((answer) => { backends.reload(); routes.reload(); return answer ?? false; });
   return html`<${Page} title=${texts.titles.proxy} about=${t.about}>
-    <${Answer} of=${status}>${({ backends }) => html`<${Panel} title=${t.backends} actions=${html`<${Button} primary run=${after(() => backend(backends.map((one) => one.id)))} done=${texts.saved}>${t.newBackend}<//>`}>
-      <${Table} label=${t.backends} rows=${backends} empty=${t.noBackends} columns=${[
+    <div class="filters"><${Filter} label=${t.search} value=${search} change=${(value) => refine({ search: value })} /></div>
+    <${Answer} of=${{ ...backends, data: backends.rows }}>${(rows) => html`<${Panel} title=${t.backends} actions=${html`<${Button} primary run=${after(backend)} done=${texts.saved}>${t.newBackend}<//>`}>
+      <${Table} label=${t.backends} rows=${rows} more=${backends.more} empty=${search ? t.noMatch : t.noBackends} columns=${[
         [t.id, (one) => one.id], [t.address, (one) => one.address],
         [t.state, (one) => html`<${Badge} kind=${KINDS[one.state] ?? 'bad'}>${one.state}<//> ${one.last_failure ?? ''}`],
         [t.active, (one) => number(one.active_connections), 'number'], [t.p50, (one) => duration(one.latency_p50_ms), 'number'], [t.p99, (one) => duration(one.latency_p99_ms), 'number'],
         [t.errors, (one) => `${number(one.recent_errors)} / ${number(one.recent_responses)}`, 'number'],
-        ['', (one) => html`<${Button} run=${after(() => call('proxy:drainBackend', { id: one.id, draining: !one.draining }))} done=${texts.saved}>${one.draining ? t.undrain : t.drain}<//> <${Button} run=${after(() => editBackend(one.id))} done=${texts.saved}>${texts.change}<//> <${Button} danger run=${after(() => remove('proxy:deleteBackend', one.id))} done=${texts.deleted}>${texts.delete}<//>`],
+        ['', (one) => html`<${Button} run=${after(() => call('proxy:drainBackend', { id: one.id, draining: !one.draining }))} done=${texts.saved}>${one.draining ? t.undrain : t.drain}<//> <${Button} run=${after(() => query('proxy:getBackend', { id: one.id }).then(editBackend))} done=${texts.saved}>${texts.change}<//> <${Button} danger run=${after(() => remove('proxy:deleteBackend', one.id))} done=${texts.deleted}>${texts.delete}<//>`],
       ]} /><//>`}<//>
-    ${config.data && html`<${Panel} title=${t.routes} actions=${html`<${Button} primary run=${after(() => editRoute(Object.keys(config.data.routes)))} done=${texts.saved}>${t.newRoute}<//>`}>
-      <${Table} label=${t.routes} rows=${Object.entries(config.data.routes)} empty=${t.noRoutes} columns=${[
-        [t.id, ([id]) => id], [t.match, ([, one]) => html`<code>${one.host_match}${one.path_match}</code>`], [t.pool, ([, one]) => one.backend_pool.join(', ')], [t.algorithm, ([, one]) => one.algorithm],
-        ['', ([id, one]) => html`<${Button} run=${after(() => editRoute([], id, one))} done=${texts.saved}>${texts.change}<//> <${Button} danger run=${after(() => remove('proxy:deleteRoute', id))} done=${texts.deleted}>${texts.delete}<//>`],
+    ${routes.rows && html`<${Panel} title=${t.routes} actions=${html`<${Button} primary run=${after(editRoute)} done=${texts.saved}>${t.newRoute}<//>`}>
+      <${Table} label=${t.routes} rows=${routes.rows} more=${routes.more} empty=${search ? t.noMatch : t.noRoutes} columns=${[
+        [t.id, (one) => one.id], [t.match, (one) => html`<code>${one.host_match}${one.path_match}</code>`], [t.pool, (one) => one.backend_pool.join(', ')], [t.algorithm, (one) => one.algorithm],
+        ['', (one) => html`<${Button} run=${after(() => editRoute(one))} done=${texts.saved}>${texts.change}<//> <${Button} danger run=${after(() => remove('proxy:deleteRoute', one.id))} done=${texts.deleted}>${texts.delete}<//>`],
       ]} /><//><${Try} />`}
   <//>`;
 }

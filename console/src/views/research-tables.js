@@ -31,12 +31,14 @@ export function Domains() {
   ]} />`}<//>`;
 }
 
+const quality = (one) => (one.quality === null ? '–' : `${number(one.quality)} %`);
+
 /** What is known of an algorithm, and how it does. */
 function Algorithm({ id, domain }) {
   const found = useQuery('research:algorithm', { id, domain: domain || undefined });
   return html`<${Answer} of=${found}>${(one) => html`<${Panel} title=${one.name}>
     <p>${one.description}</p>
-    <${Facts} of=${{ [t.domain]: t.domains[one.domain], [t.kind]: one.type, [t.quality]: one.quality === null ? t.sample : `${number(one.quality)} %`, [t.tests]: number(one.tests) }} />
+    <${Facts} of=${{ [t.domain]: t.domains[one.domain], [t.kind]: one.type, ...(one.measured ? { [t.quality]: quality(one), [t.tests]: number(one.tests) } : { [t.quality]: t.sample }) }} />
   <//>`}<//>`;
 }
 
@@ -48,7 +50,7 @@ export function Algorithms({ id }) {
     <div class=${id ? 'columns detail' : ''}><${Answer} of=${list}>${({ algorithms }) => html`<${Table} label=${t.algorithms} rows=${algorithms} isCurrent=${(one) => one.id === id && (!of || one.domain === of)} columns=${[
       [t.algorithm, (one) => html`<a href=${to('research', one.id, { ...route.value.query, of: one.domain })}>${one.name}</a> ${!one.measured && html`<${Badge}>${t.sample}<//>`}`, '', (one) => one.name],
       [t.domain, (one) => t.domains[one.domain], '', (one) => one.domain], [t.kind, (one) => one.type, '', (one) => one.type],
-      [t.quality, (one) => (one.quality === null ? '–' : `${number(one.quality)} %`), 'number', (one) => one.quality],
+      [t.quality, quality, 'number', (one) => one.quality],
     ]} />`}<//>${id && html`<${Algorithm} key=${`${id} ${of}`} id=${id} domain=${of} />`}</div>`;
 }
 

@@ -86,12 +86,12 @@ function History({ id, reload }) {
     reload();
     return true;
   };
-  const tags = useQuery('universe:tags');
+  const tags = useQuery('universe:tags', { commits: (log.rows ?? []).map(({ commitId }) => commitId) });
   const tag = ({ commitId }) => fill({
     title: t.tag, text: t.tagText, action: t.tag,
     fields: [{ name: 'name', label: t.name }],
     send: async ({ name }) => {
-      if (tags.data?.tags.some((one) => one.name === name)) throw new Error(texts.exists(name));
+      if ((await query('universe:tags', { name })).total) throw new Error(texts.exists(name));
       return call('universe:tag', { name, at: commitId });
     },
   }).then((answer) => { tags.reload(); return answer ?? false; });

@@ -24,8 +24,9 @@ use crate::endpoint::{Endpoint, RequestOutcome};
 use crate::health::{Availability, FailureOptions, probe};
 use crate::http1::{BodyLength, write_request};
 use crate::metrics::ProxyMetrics;
-use crate::proxy::resolver;
-use crate::upstream::{Connection, Connector, Exchange, Failure, IdleConnections, Outgoing, follow_name};
+use crate::upstream::{
+    Connection, Connector, Exchange, Failure, IdleConnections, Outgoing, follow_name, resolver,
+};
 
 /// An HTTP endpoint that is called with JSON. Clones share its connections.
 #[derive(Clone, Debug)]

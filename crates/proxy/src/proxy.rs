@@ -5,9 +5,6 @@ use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
-use hickory_resolver::ResolverBuilder;
-use hickory_resolver::config::{ConnectionConfig, NameServerConfig, ResolverConfig};
-use hickory_resolver::net::runtime::TokioRuntimeProvider;
 use prometheus::Registry;
 use thiserror::Error;
 use tokio::runtime::{Builder, Handle};
@@ -15,15 +12,15 @@ use tokio::sync::Mutex;
 
 use listener::{CertificateStore, ListenError};
 
-use crate::config::{Backend, ConfigProblem, InvalidConfig, ProxyConfig};
+use crate::config::{Backend, ConfigProblem, InvalidConfig, ProxyConfig, Route};
 use crate::endpoint::Endpoint;
 use crate::health::{keep_health, probe};
 use crate::metrics::ProxyMetrics;
-use crate::options::{ProxyOptions, resolver_address};
+use crate::options::ProxyOptions;
 use crate::shared::Shared;
-use crate::status::ProxyStatus;
+use crate::status::{BackendStatus, ProxyStatus};
 use crate::table::{Endpoints, Table};
-use crate::upstream::{Connector, IdleConnections, Resolver, follow_name};
+use crate::upstream::{Connector, IdleConnections, Resolver, follow_name, resolver};
 use crate::worker::{ProxyListener, Worker};
 
 /// The listening sockets of a proxy. They are bound before anything else is started, so that an
@@ -154,6 +151,28 @@ impl Proxy {
         ProxyStatus::of(&self.shared.table.load())
     }
 
+    /// The state of the backends whose id is `wanted`, which is asked in the order of the ids.
+    pub fn backends(&self, wanted: impl FnMut(&str) -> bool) -> Vec<BackendStatus> {
+        BackendStatus::of_some(&self.shared.table.load(), wanted)
+    }
+
+    /// The routes whose id is `wanted`, which is asked in the order in which they are tried.
+    pub fn routes(&self, mut wanted: impl FnMut(&str) -> bool) -> Vec<(String, Route)> {
+        let table = self.shared.table.load();
+        let ids = table.routes.iter().map(|route| &route.id).filter(|id| wanted(id));
+        ids.filter_map(|id| Some((id.clone(), table.config.routes.get(id)?.clone()))).collect()
+    }
+
+    /// The settings of a backend.
+    pub fn backend(&self, id: &str) -> Option<Backend> {
+        self.shared.table.load().config.backends.get(id).cloned()
+    }
+
+    /// The settings of a route.
+    pub fn route(&self, id: &str) -> Option<Route> {
+        self.shared.table.load().config.routes.get(id).cloned()
+    }
+
     /// Replaces the configuration. The next request sees it; running requests are finished as they
     /// began. What is known about unchanged backends is kept. The first call opens the proxy, even if
     /// its configuration is refused: then requests are answered with 404.
@@ -279,24 +298,4 @@ impl Drop for Proxy {
 
 fn spawn(name: String, work: impl FnOnce() + Send + 'static) -> Result<JoinHandle<()>, StartError> {
     thread::Builder::new().name(name).spawn(work).map_err(StartError::Threads)
-}
-
-/// Resolves names by these servers, or by those of the system.
-pub(crate) fn resolver(servers: &[String]) -> Result<Resolver, StartError> {
-    let wrong = |error: &dyn std::fmt::Display| StartError::Resolver(error.to_string());
-    if servers.is_empty() {
-        return Resolver::builder_tokio().and_then(ResolverBuilder::build).map_err(|error| wrong(&error));
-    }
-    let servers = servers.iter().filter_map(|text| resolver_address(text)).map(|address| {
-        let mut server = NameServerConfig::udp_and_tcp(address.ip());
-        server
-            .connections
-            .iter_mut()
-            .for_each(|connection: &mut ConnectionConfig| connection.port = address.port());
-        server
-    });
-    let config = ResolverConfig::from_name_servers(servers.collect());
-    Resolver::builder_with_config(config, TokioRuntimeProvider::default())
-        .build()
-        .map_err(|error| wrong(&error))
 }

@@ -88,10 +88,6 @@ pub struct RouteStatus {
 
 impl ProxyStatus {
     pub(crate) fn of(table: &Table) -> Self {
-        let backends = table.config.backends.iter().filter_map(|(id, backend)| {
-            let endpoint = table.endpoints.get(id)?;
-            Some(BackendStatus::of(endpoint, (backend.weight, backend.draining)))
-        });
         let routes = table.routes.iter().map(|route| {
             let ready = route.pool.members().iter().filter(|member| {
                 !member.draining
@@ -102,11 +98,18 @@ impl ProxyStatus {
                 available: ready.map(|it| it.endpoint.id.to_string()).collect(),
             }
         });
-        Self { backends: backends.collect(), routes: routes.collect() }
+        Self { backends: BackendStatus::of_some(table, |_| true), routes: routes.collect() }
     }
 }
 
 impl BackendStatus {
+    pub(crate) fn of_some(table: &Table, mut wanted: impl FnMut(&str) -> bool) -> Vec<Self> {
+        let backends = table.config.backends.iter().filter(|(id, _)| wanted(id));
+        backends
+            .filter_map(|(id, it)| Some(Self::of(table.endpoints.get(id)?, (it.weight, it.draining))))
+            .collect()
+    }
+
     fn of(endpoint: &Endpoint, (weight, draining): (u32, bool)) -> Self {
         let (condition, check) = (endpoint.condition(), endpoint.last_check.lock().clone());
         let (recent_responses, recent_errors) = endpoint.latency.counts();

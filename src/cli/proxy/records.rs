@@ -96,11 +96,11 @@ pub(super) fn backends(command: Option<BackendCommand>, server: &ServerArgs) -> 
     let call = |method: &str, payload: Json| server.call(method, &payload);
     match command.unwrap_or(BackendCommand::List { json: false }) {
         BackendCommand::List { json } => {
-            let status = call("proxy:status", json!({}))?;
+            let status = server.list("proxy:backends", "backends")?;
             if json { print(&status["backends"]) } else { show_backends(&status) }
         }
         BackendCommand::Set { id, address, weight, zone, health, http2 } => {
-            let mut backend = existing(server, "backends", &id)?;
+            let mut backend = existing(server, "proxy:getBackend", &id)?;
             let health = health.map(|path| {
                 let mut health = backend.get("health").cloned().unwrap_or_else(|| json!({}));
                 health["path"] = path.into();
@@ -123,14 +123,13 @@ pub(super) fn routes(command: Option<RouteCommand>, server: &ServerArgs) -> anyh
     let call = |method: &str, payload: Json| server.call(method, &payload);
     match command.unwrap_or(RouteCommand::List { json: false }) {
         RouteCommand::List { json } => {
-            let config = call("proxy:config", json!({}))?;
-            if json {
-                return print(&config["routes"]);
-            }
-            show_routes(&call("proxy:status", json!({}))?, &config)
+            let listed = server.list("proxy:routes", "routes")?;
+            let routes = listed["routes"].as_array().map_or(&[][..], Vec::as_slice);
+            let by_id = routes.iter().map(|route| (text(&route["id"]), settings(route)));
+            if json { print(&by_id.collect()) } else { show_routes(routes) }
         }
         RouteCommand::Set { id, to, host, path, algorithm } => {
-            let mut route = existing(server, "routes", &id)?;
+            let mut route = existing(server, "proxy:getRoute", &id)?;
             let algorithm = algorithm.and_then(|it| Some(it.to_possible_value()?.get_name().to_owned()));
             let changes = json!({
                 "backend_pool": to, "host_match": host, "path_match": path, "algorithm": algorithm,
@@ -143,9 +142,14 @@ pub(super) fn routes(command: Option<RouteCommand>, server: &ServerArgs) -> anyh
 }
 
 /// The settings that a record has now; none if it is new.
-fn existing(server: &ServerArgs, kind: &str, id: &str) -> anyhow::Result<Map<String, Json>> {
-    let config = server.call("proxy:config", &json!({}))?;
-    Ok(config[kind].get(id).and_then(Json::as_object).cloned().unwrap_or_default())
+fn existing(server: &ServerArgs, method: &str, id: &str) -> anyhow::Result<Map<String, Json>> {
+    Ok(server.find(method, &json!({ "id": id }))?.as_ref().map(settings).unwrap_or_default())
+}
+
+/// A record without its id.
+fn settings(record: &Json) -> Map<String, Json> {
+    let members = record.as_object().into_iter().flatten().filter(|(name, _)| *name != "id");
+    members.map(|(name, value)| (name.clone(), value.clone())).collect()
 }
 
 /// Sets the members that are given.
@@ -192,14 +196,13 @@ fn show_backends(status: &Json) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-fn show_routes(status: &Json, config: &Json) -> anyhow::Result<ExitCode> {
+fn show_routes(routes: &[Json]) -> anyhow::Result<ExitCode> {
     out!("{:16} {:24} {:24} {:16} backends", "route", "host", "path", "algorithm");
-    for route in status["routes"].as_array().into_iter().flatten() {
-        let record = &config["routes"][text(&route["id"])];
+    for record in routes {
         let any = |name: &str| Some(text(&record[name])).filter(|value| !value.is_empty()).unwrap_or("any");
         out!(
             "{:16} {:24} {:24} {:16} {}",
-            text(&route["id"]),
+            text(&record["id"]),
             any("host_match"),
             any("path_match"),
             text(&record["algorithm"]),

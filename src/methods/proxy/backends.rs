@@ -5,22 +5,37 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
-use super::{OneRecord, PERMISSION, ProxyDeps};
+use super::{OneRecord, PERMISSION, ProxyDeps, not_found};
 use crate::api::Deleted;
-use crate::api::proxy::{BackendDraining, BackendRecord};
+use crate::api::proxy::{BackendDraining, BackendPage, BackendRecord};
 use crate::methods::namespace::MethodNamespace;
+use crate::methods::page::{PageFilter, PageParams};
 use accounts::AuditEntry;
-use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError, MethodOptions};
 
 pub(super) fn add(to: &mut MethodNamespace<'_, ProxyDeps>) {
     let about = |text: &str| MethodOptions::described(text).idempotent();
+    let text = "Lists the backends of the reverse proxy with their state, in pages.";
+    to.method("proxy:backends", PERMISSION, about(text).read_only(), list);
+    let text = "Returns the settings of a backend of the reverse proxy.";
+    to.method("proxy:getBackend", PERMISSION, about(text).read_only(), get);
     let text = "Creates a backend of the reverse proxy, or replaces it.";
     to.method("proxy:setBackend", PERMISSION, about(text), set);
     let text = "Deletes a backend of the reverse proxy that no route uses.";
     to.method("proxy:deleteBackend", PERMISSION, MethodOptions::described(text), delete);
     let text = "Drains a backend of the reverse proxy: it finishes its requests and gets no new ones.";
     to.method("proxy:drainBackend", PERMISSION, about(text), drain);
+}
+
+async fn list(_: Context, deps: ProxyDeps, params: Option<PageParams>) -> Result<BackendPage, MethodError> {
+    let mut page = PageFilter::new(params);
+    let backends = deps.records.proxy().backends(|id| page.takes(id));
+    Ok(BackendPage { backends, total: page.total })
+}
+
+async fn get(_: Context, deps: ProxyDeps, OneRecord { id }: OneRecord) -> Result<BackendRecord, MethodError> {
+    let backend = deps.records.proxy().backend(&id).ok_or_else(|| not_found("backend", &id))?;
+    Ok(BackendRecord { id, backend })
 }
 
 /// Parameters of `proxy:setBackend`.
@@ -90,7 +105,6 @@ async fn drain(ctx: Context, deps: ProxyDeps, params: DrainBackend) -> Result<Ba
 fn existing(deps: &ProxyDeps, id: String) -> Result<String, MethodError> {
     match deps.records.stored()?.backends.contains_key(&id) {
         true => Ok(id),
-        false => Err(MethodError::of(ErrorCode::NotFound, format!("There is no backend \"{id}\""))
-            .with_details(&json!({ "what": "backend" }))),
+        false => Err(not_found("backend", &id)),
     }
 }

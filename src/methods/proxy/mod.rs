@@ -15,6 +15,7 @@ use serde_json::{Value as Json, json};
 pub use self::records::ProxyRecords;
 use super::accounts::audit;
 use super::namespace::{MethodNamespace, NoParams};
+use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError, MethodOptions, RegistryBuilder};
 
 const PERMISSION: &str = "admin:proxy";
@@ -93,6 +94,11 @@ impl ProxyDeps {
         audit(self.accounts.as_ref(), ctx, entry.with_change(of(before), of(after))).await?;
         self.records.change(edit).await
     }
+}
+
+fn not_found(what: &str, id: &str) -> MethodError {
+    let error = MethodError::of(ErrorCode::NotFound, format!("There is no {what} \"{id}\""));
+    error.with_details(&json!({ "what": what }))
 }
 
 /// Names each problem with its place.

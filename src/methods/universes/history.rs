@@ -1,5 +1,6 @@
 //! `universe:commit`, `log`, `restore`, `diff`, `tag`, `tags`, `gc`, `materialize`.
 
+use std::collections::HashSet;
 use std::time::Instant;
 
 use schemars::JsonSchema;
@@ -7,7 +8,7 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::super::errors;
-use super::super::namespace::IgnoredParams;
+use super::super::page::{PageFilter, PageParams};
 use super::{UniverseDeps, id, shapes};
 use crate::api::json_bytes;
 use crate::api::universes::{
@@ -195,13 +196,35 @@ pub(super) async fn tag(_: Context, deps: UniverseDeps, params: Tag) -> Result<U
     Ok(UniverseTagged { name: Some(name), commit_id: Some(commit.to_string()), deleted: None })
 }
 
+/// Parameters of `universe:tags`.
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default)]
+pub(super) struct Tags {
+    /// Only the tag of this name.
+    name: Option<String>,
+    /// Only the tags on the commits with these ids.
+    commits: Option<HashSet<String>>,
+    /// How many tags to skip.
+    offset: usize,
+    /// The maximum number of tags: 1000 by default, and at most.
+    limit: Option<usize>,
+}
+
 pub(super) async fn tags(
     _: Context,
     deps: UniverseDeps,
-    _: Option<IgnoredParams>,
+    params: Option<Tags>,
 ) -> Result<UniverseTags, MethodError> {
+    let Tags { name, commits, offset, limit } = params.unwrap_or_default();
+    let limit = limit.or(Some(usize::MAX));
+    let mut page = PageFilter::new(Some(PageParams { offset, limit, ..PageParams::default() }));
     let tag = |(name, commit): (String, ContentId)| UniverseTag { name, commit_id: commit.to_string() };
-    Ok(UniverseTags { tags: deps.universes.tags().into_iter().map(tag).collect() })
+    let is_wanted = |tag: &UniverseTag| {
+        name.as_ref().is_none_or(|name| *name == tag.name)
+            && commits.as_ref().is_none_or(|commits| commits.contains(&tag.commit_id))
+    };
+    let wanted = deps.universes.tags().into_iter().map(tag).filter(is_wanted);
+    Ok(UniverseTags { tags: wanted.filter(|tag| page.takes(&tag.name)).collect(), total: page.total })
 }
 
 /// Parameters of `universe:gc`.

@@ -191,7 +191,12 @@ pub(super) fn add(to: &mut RegistryBuilder, universes: &Universes, kv: &KvOption
     );
     open.method("universe:diff", READ, reads("Compares two states."), history::diff);
     open.method("universe:tag", WRITE, writes("Sets or deletes a tag on a commit."), history::tag);
-    open.method("universe:tags", READ, reads("Lists all tags with their commits."), history::tags);
+    open.method(
+        "universe:tags",
+        READ,
+        reads("Lists tags by name, with their commits, in pages."),
+        history::tags,
+    );
     open.method("universe:merge", WRITE, writes("Merges the states of universes into one."), merge::merge);
     open.method(
         "universe:analyze",

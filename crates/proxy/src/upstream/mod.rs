@@ -12,4 +12,4 @@ pub(crate) use exchange::{Exchange, Outgoing};
 pub(crate) use failure::Failure;
 pub(crate) use http2::{Http2Connection, is_stale, open_http2};
 pub(crate) use idle::{Connection, IdleConnections};
-pub(crate) use resolver::{Resolver, follow_name};
+pub(crate) use resolver::{Resolver, follow_name, resolver};

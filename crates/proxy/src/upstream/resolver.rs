@@ -4,9 +4,13 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use hickory_resolver::TokioResolver;
+use hickory_resolver::config::{ConnectionConfig, NameServerConfig, ResolverConfig};
+use hickory_resolver::net::runtime::TokioRuntimeProvider;
+use hickory_resolver::{ResolverBuilder, TokioResolver};
 
 use crate::endpoint::Endpoint;
+use crate::options::resolver_address;
+use crate::proxy::StartError;
 
 pub(crate) type Resolver = TokioResolver;
 
@@ -46,4 +50,24 @@ pub(crate) async fn follow_name(endpoint: Arc<Endpoint>, resolver: Arc<Resolver>
             () = endpoint.retired.cancelled() => return,
         }
     }
+}
+
+/// Resolves names by these servers, or by those of the system.
+pub(crate) fn resolver(servers: &[String]) -> Result<Resolver, StartError> {
+    let wrong = |error: &dyn std::fmt::Display| StartError::Resolver(error.to_string());
+    if servers.is_empty() {
+        return Resolver::builder_tokio().and_then(ResolverBuilder::build).map_err(|error| wrong(&error));
+    }
+    let servers = servers.iter().filter_map(|text| resolver_address(text)).map(|address| {
+        let mut server = NameServerConfig::udp_and_tcp(address.ip());
+        server
+            .connections
+            .iter_mut()
+            .for_each(|connection: &mut ConnectionConfig| connection.port = address.port());
+        server
+    });
+    let config = ResolverConfig::from_name_servers(servers.collect());
+    Resolver::builder_with_config(config, TokioRuntimeProvider::default())
+        .build()
+        .map_err(|error| wrong(&error))
 }

@@ -15,7 +15,7 @@ from scipy.optimize import quadratic_assignment
 RUNS, SECONDS = 10, 1.0
 # Published best costs: https://qaplib.mgi.polymtl.ca
 BEST = {"nug30": 6124, "tai30a": 1818146, "sko49": 23386}
-TAI100A = 21044752
+TAI100A = 21052466
 
 
 def ours(solve: str, file: Path, problem: str, algorithm: str, seconds: float = SECONDS) -> list[float]:

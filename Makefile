@@ -2,8 +2,8 @@
 
 # nextest runs each test in a process of its own and is faster; plain cargo runs the same tests.
 TEST := $(shell command -v cargo-nextest >/dev/null 2>&1 && echo "nextest run" || echo test)
-# What the Rust tests have built: after them, nothing is compiled again.
-BUILD := cargo build --workspace --features testing
+# What the Rust tests have built, so that nothing is compiled again: the examples bring the features of their dependencies.
+BUILD := cargo build --workspace --features testing --bins --examples
 NPM := client-js/node_modules/.package-lock.json
 
 .PHONY: test check fmt clippy deny docs test-rust test-client test-python test-redis test-openapi test-observability test-packages test-backup client fuzz bench gate soak storm

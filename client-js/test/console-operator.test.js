@@ -197,10 +197,14 @@ test('ten thousand sessions are paged', options, async () => {
   }
   await page.view('overview');
   await page.locator('.tile', { hasText: /1\d,\d\d\d/ }).first().waitFor();
-  const began = performance.now();
-  await page.view('sessions');
-  await page.waitForFunction(() => document.querySelectorAll('tbody tr').length === 100);
-  const took = performance.now() - began;
+  // By the clock of the page, until the rows are painted: steering a browser takes longer than that.
+  const took = await page.evaluate(async () => {
+    const began = performance.now();
+    location.hash = '#/sessions';
+    while (document.querySelectorAll('tbody tr').length !== 100) await new Promise(requestAnimationFrame);
+    await new Promise((resolve) => setTimeout(resolve));
+    return performance.now() - began;
+  });
   await page.press('More');
   await page.waitForFunction(() => document.querySelectorAll('tbody tr').length === 200);
   console.log(`sessions are listed after ${Math.round(took)} ms, with ${sockets.length} open`);

@@ -18,6 +18,14 @@ fn run(arguments: &[&str], key: &str) -> (bool, String) {
     (output.status.success(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
 }
 
+/// The backups in a place. There are none while the place does not exist.
+fn list(place: &str, key: &str) -> Vec<String> {
+    match run(&["backup", "list", place], key) {
+        (true, text) => text.lines().map(str::to_owned).collect(),
+        (false, _) => Vec::new(),
+    }
+}
+
 pub(crate) fn start(data: &Path) -> TestServer {
     let data = data.to_owned();
     TestServer::start_with(|config| config.store.data_dir = data, |builder| builder)
@@ -42,10 +50,7 @@ async fn a_server_makes_backups_on_schedule_and_keeps_the_newest() {
             |builder| builder,
         );
         server.peer().await.request("kv:set", &json!({ "key": "a", "value": 1 })).await.unwrap();
-        let list = || match run(&["backup", "list", &backups], key) {
-            (true, text) => text.lines().map(str::to_owned).collect::<Vec<_>>(),
-            (false, _) => Vec::new(),
-        };
+        let list = || list(&backups, key);
         let first = found("there is one", async || list().first().cloned()).await;
         let last = found("the first is gone", async || {
             let listed = list();
@@ -92,18 +97,15 @@ fn the_store_alone_makes_backups_too_and_its_log_follows_a_signal() {
         &path("helios.toml"),
     ]);
     let mut atlas = Ended(command.stdout(log).stderr(Stdio::null()).spawn().unwrap());
-    wait_for("there is a backup", || {
-        run(&["backup", "list", &path("backups")], "").1.lines().next().map(drop)
-    });
+    let newest = || list(&path("backups"), "").pop();
+    wait_for("there is a backup", newest);
     config("error");
     let hang_up = Command::new("kill").args(["-HUP", &atlas.0.id().to_string()]).status().unwrap();
     assert!(hang_up.success() && atlas.0.try_wait().unwrap().is_none());
     let lines = || std::fs::read_to_string(path("log")).unwrap().matches("a backup was made").count();
     wait_for("it says nothing more about backups", || {
-        let (before, made) = (lines(), run(&["backup", "list", &path("backups")], "").1);
-        wait_for("there is another one", || {
-            (run(&["backup", "list", &path("backups")], "").1 != made).then_some(())
-        });
+        let (before, made) = (lines(), newest());
+        wait_for("there is another one", || newest().filter(|newest| Some(newest) != made.as_ref()));
         (lines() == before).then_some(())
     });
 }

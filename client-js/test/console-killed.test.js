@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 
 import { ADMIN, VIEWS, login, openBrowser, openPage, options, startFor } from './console-browser.js';
+import { until } from './helper.js';
 
 /** Views that need a login also on the playground. */
 const PRIVATE = ['accounts', 'proxy'];
@@ -39,8 +40,11 @@ test('every view waits for a server that was killed, and goes on', options, asyn
     await page.waitForSelector('.state[data-state=connected]', { timeout: 40_000 });
     if (['keys', 'jobs', 'universes'].includes(view)) await page.locator('td a', { hasText: 'after' }).first().waitFor();
     if (view in FOLLOWED) {
-      await call('topic:publish', { topic: 'demo:after', data: 'heard' });
-      await page.locator(FOLLOWED[view], { hasText: /heard|Version/ }).waitFor();
+      // The page is connected before its subscription is confirmed.
+      await until(`${view} follows again`, async () => {
+        await call('topic:publish', { topic: 'demo:after', data: 'heard' });
+        return (await page.locator(FOLLOWED[view], { hasText: /heard|Version/ }).count()) > 0;
+      });
     }
     if (PRIVATE.includes(view)) await page.locator('.account summary', { hasText: 'root' }).waitFor();
     await page.waitForFunction(() => !document.querySelector('main .failure, main .problem, main .loading'), null, { timeout: 15_000 }).catch(async () => assert.fail(`${view}: ${await page.textContent('main')}`));

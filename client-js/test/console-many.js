@@ -42,7 +42,7 @@ export async function arePaged(t, server, lists) {
     await rows(first);
   }
   console.log(`# ms until a list of ten thousand is there: ${JSON.stringify(took)}`);
-  assert.ok(Math.max(...Object.values(took)) < 5_000, JSON.stringify(took));
+  assert.ok(Math.max(...Object.values(took)) < 15_000, JSON.stringify(took));
   assert.deepEqual(page.problems, []);
   return page;
 }

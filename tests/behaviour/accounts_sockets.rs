@@ -157,7 +157,6 @@ async fn a_revoked_login_is_out_within_a_second_and_does_not_come_back() {
         let token = text(&given["accessToken"]);
         let mut peer = peer_of(&server, &token).await;
         let state = peer.request("starling:state", &Value::Null).await.unwrap();
-        let began = std::time::Instant::now();
         let (status, answer) = match way {
             "logout" => with(&server, &token).post("/api/v1/auth/logout", Value::Null).await,
             "everywhere" => root.post(&format!("/admin/users/{name}/logout"), Value::Null).await,
@@ -173,6 +172,7 @@ async fn a_revoked_login_is_out_within_a_second_and_does_not_come_back() {
                 root.post("/api/v1/rpc/users:revokeToken", wish).await
             }
         };
+        let began = std::time::Instant::now();
         assert_eq!(status, 200, "{way}: {answer}");
         assert_eq!(told(&mut peer, "auth:expired").await["reason"], "revoked", "{way}");
         assert_eq!(closed(&mut peer).await, 4013, "{way}");

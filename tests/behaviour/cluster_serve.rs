@@ -233,15 +233,16 @@ async fn backups_go_on_when_the_node_that_makes_them_is_lost() {
         Cluster::start("serve", &format!("[backup]\nevery = \"4s\"\nkeep = 3\nto = \"{to}\"\n"));
     let leader = cluster.leader();
     cluster.serves(0);
-    let made = || std::fs::read_dir(place.path()).unwrap().filter_map(|it| Some(it.ok()?.file_name())).max();
+    let names = || std::fs::read_dir(place.path()).unwrap().filter_map(|it| it.ok()?.file_name().into_string().ok());
+    let made = || names().filter(|name| name.starts_with("backup-")).max();
     let first = wait_for("a backup is made", made);
     let page = format!("http://{}/metrics", cluster.members[leader].metrics);
     let metrics = agent().get(&page).call().unwrap().body_mut().read_to_string().unwrap();
     let made_by_leader = metrics.lines().find_map(|line| line.strip_prefix("helios_backups_total "));
     assert_eq!(made_by_leader, Some("0"), "the leader has other work");
     cluster.kill((leader + 1) % 3);
-    wait_for("somebody else goes on", || made().filter(|last| *last > first));
-    wait_for("and again", || made().filter(|last| *last > first));
+    let second = wait_for("somebody else goes on", || made().filter(|last| *last > first));
+    wait_for("and again", || made().filter(|last| *last > second));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -457,6 +457,16 @@ impl Drop for Hand {
     }
 }
 
+/// Enqueues a job that sleeps, and waits until a worker runs it: a lease alone may still be on its way there.
+async fn sleeping_job(peer: &mut Client, seconds: &str) -> Value {
+    let directory = tempfile::tempdir().unwrap();
+    let marker = directory.path().join("begun");
+    let command = format!("touch {}; sleep {seconds}", marker.display());
+    let job = ask(peer, "jobs:enqueue", json!({ "type": "shell", "payload": { "command": command } })).await;
+    until("it is at work", || marker.exists()).await;
+    job
+}
+
 #[tokio::test]
 async fn the_worker_has_handlers_built_in() {
     let server =
@@ -515,8 +525,7 @@ async fn the_worker_has_handlers_built_in() {
         assert!(text(&failed["error"]).contains(reason), "{failed}");
     }
     // In order: what runs comes to its end.
-    let slow = ask(&mut peer, "jobs:enqueue", json!({ "type": "sleep", "payload": { "ms": 700 } })).await;
-    until("it is at work", || server.store().view().count(b"queue:leased:") == 1).await;
+    let slow = sleeping_job(&mut peer, "0.7").await;
     let stopped = tokio::task::spawn_blocking(move || hand.stop()).await.unwrap();
     assert_eq!(stopped.0, Some(0), "{}", stopped.1);
     assert_eq!(ask(&mut peer, "jobs:get", json!({ "id": slow["id"] })).await["status"], "DONE");
@@ -526,9 +535,8 @@ async fn the_worker_has_handlers_built_in() {
 async fn the_worker_gives_back_what_does_not_end_in_time_and_refuses_what_it_may_not() {
     let server = TestServer::start();
     let mut peer = server.peer().await;
-    let hand = Hand::start(&server, &["--grace", "50ms", "--concurrency", "2"]);
-    let slow = ask(&mut peer, "jobs:enqueue", json!({ "type": "sleep", "payload": { "ms": 60_000 } })).await;
-    until("it is at work", || server.store().view().count(b"queue:leased:") == 1).await;
+    let hand = Hand::start(&server, &["--shell", "--grace", "50ms", "--concurrency", "2"]);
+    let slow = sleeping_job(&mut peer, "60").await;
     let (code, told) = tokio::task::spawn_blocking(move || hand.stop()).await.unwrap();
     assert!(code == Some(0) && told.contains("1 jobs were released"), "{code:?} {told}");
     let job = ask(&mut peer, "jobs:get", json!({ "id": slow["id"] })).await;

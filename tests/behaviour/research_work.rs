@@ -287,6 +287,12 @@ async fn the_log_has_the_beginning_and_the_end_of_each_examination() {
     let mut invalid = claim;
     invalid["strategies"] = json!([]);
     peer.request("research:examine", &invalid).await.unwrap_err();
+    // The log has a thread of its own.
+    found("the last line is written", async || {
+        let last = peer.request("logs:list", &json!({ "contains": "validation failed" })).await.unwrap();
+        last["lines"].get(0).cloned()
+    })
+    .await;
     for (message, count) in [("validation started", 2), ("validation completed", 1), ("validation failed", 1)]
     {
         let lines = peer.request("logs:list", &json!({ "contains": message })).await.unwrap();

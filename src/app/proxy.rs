@@ -52,6 +52,8 @@ pub(super) async fn start(
             actix_rt::spawn(records.clone().follow());
         }
         Some(source) => {
+            // Before the file is read, so that no change is missed.
+            let watcher = FileWatcher::new(file.clone());
             let first = if to.is_empty() { read(file) } else { Ok(ProxyConfig::to(to)) };
             let interval = config.proxy.health_interval;
             let first = first.map(|mut first| {
@@ -65,7 +67,7 @@ pub(super) async fn start(
             };
             applied.map_err(|text| ProxyError::Source { source_name: source, text })?;
             if to.is_empty() {
-                actix_rt::spawn(follow_file(Arc::downgrade(&proxy), file.clone()));
+                actix_rt::spawn(follow_file(Arc::downgrade(&proxy), file.clone(), watcher));
             }
         }
     }
@@ -76,8 +78,7 @@ pub(super) async fn start(
 }
 
 /// Applies the file whenever it has changed, until the proxy is gone.
-async fn follow_file(proxy: Weak<Proxy>, file: PathBuf) {
-    let mut watcher = FileWatcher::new(file.clone());
+async fn follow_file(proxy: Weak<Proxy>, file: PathBuf, mut watcher: FileWatcher) {
     loop {
         tokio::time::sleep(INTERVAL).await;
         let Some(proxy) = proxy.upgrade() else { return };

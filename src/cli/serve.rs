@@ -143,10 +143,11 @@ pub(super) fn run(args: ServeArgs, profile: Profile) -> anyhow::Result<ExitCode>
     let pages = Pages::of(&config.gateway);
     let console = config.console.enabled;
     serve(sources, move |server| {
-        announce(server, pages, (console, demo));
+        // First, so that a change right after the announcement is not missed.
         if watch {
             actix_rt::spawn(server.config().clone().follow_file());
         }
+        announce(server, pages, (console, demo));
     })
 }
 

@@ -120,13 +120,15 @@ impl RunningConfig {
         }
     }
 
-    /// Reads the sources again whenever the configuration file was saved. Never completes.
-    pub async fn follow_file(self) {
+    /// Reads the sources again whenever the configuration file was saved after this call. Never completes.
+    pub fn follow_file(self) -> impl Future<Output = ()> + use<> {
         let path = self.0.sources.as_ref().and_then(|sources| sources.file.clone());
         let mut watcher = FileWatcher::new(path.unwrap_or_default());
-        loop {
-            watcher.saved().await;
-            self.reload("file").await;
+        async move {
+            loop {
+                watcher.saved().await;
+                self.reload("file").await;
+            }
         }
     }
 

@@ -233,7 +233,8 @@ async fn backups_go_on_when_the_node_that_makes_them_is_lost() {
         Cluster::start("serve", &format!("[backup]\nevery = \"4s\"\nkeep = 3\nto = \"{to}\"\n"));
     let leader = cluster.leader();
     cluster.serves(0);
-    let names = || std::fs::read_dir(place.path()).unwrap().filter_map(|it| it.ok()?.file_name().into_string().ok());
+    let names =
+        || std::fs::read_dir(place.path()).unwrap().filter_map(|it| it.ok()?.file_name().into_string().ok());
     let made = || names().filter(|name| name.starts_with("backup-")).max();
     let first = wait_for("a backup is made", made);
     let page = format!("http://{}/metrics", cluster.members[leader].metrics);

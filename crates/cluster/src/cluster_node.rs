@@ -5,7 +5,7 @@ use std::net::{SocketAddr, TcpListener};
 use std::sync::Arc;
 
 use listener::ListenError;
-use store::{FlushMode, ReplicaStart, Store, StoreDeps, StoreOptions, open_replica};
+use store::{FlushMode, ReplicaStart, Store, StoreDeps, StoreOptions, Tenure, open_replica};
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinHandle;
@@ -96,6 +96,11 @@ impl ClusterNode {
     /// Returns a handle to the store.
     pub fn store(&self) -> Store {
         self.node.store()
+    }
+
+    /// Returns a handle to the store that writes in one tenure only ([`Relay::tenure`]).
+    pub fn store_of(&self, tenure: Tenure) -> Store {
+        self.node.replica.store_of(tenure)
     }
 
     /// Returns the address on which it listens for other nodes.

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use openraft::async_runtime::watch::WatchReceiver;
+use store::Tenure;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, copy, sink};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_util::sync::CancellationToken;
@@ -47,9 +48,9 @@ impl Relay {
         self.node.leads()
     }
 
-    /// The term in which this node leads: it changes whenever another one may have led meanwhile.
-    pub fn leading_term(&self) -> Option<u64> {
-        self.node.replica.leads_in().filter(|_| self.node.has_majority())
+    /// The tenure in which this node leads: it changes whenever another one may have led meanwhile.
+    pub fn tenure(&self) -> Option<Tenure> {
+        self.node.replica.tenure().filter(|_| self.node.has_majority())
     }
 
     /// Waits until the leader was silent for so long that there would be another one, if there were a

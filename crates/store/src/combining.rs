@@ -29,7 +29,7 @@ impl Store {
     pub async fn run_combined(&self, work: Vec<Work>) -> Result<Vec<Done>, StoreError> {
         let (answer, answered) = oneshot::channel();
         let queue = &self.0.shared.queue;
-        queue.push_quietly(queue.admit(work, ReplyTo::batched(answer)).await?)?;
+        queue.push_quietly(queue.admit(work, self.0.tenure, ReplyTo::batched(answer)).await?)?;
         let mut fallback = WakeWriter { queue, needed: true };
         tokio::task::yield_now().await;
         // Mostly, the first of the tasks has seen to the requests of all.

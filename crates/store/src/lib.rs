@@ -110,6 +110,8 @@ struct Handle {
     thread: Option<JoinHandle<()>>,
     /// Held by the caller that runs a batch on its own thread.
     combining: Mutex<()>,
+    /// On a node of a cluster: the only tenure in which this handle may write.
+    tenure: Option<Tenure>,
 }
 
 impl Store {
@@ -150,6 +152,7 @@ impl Store {
             writer,
             thread,
             combining: Mutex::default(),
+            tenure: None,
         })))
     }
 
@@ -189,7 +192,7 @@ impl Store {
     pub async fn run_all(&self, work: Vec<Work>) -> Result<Vec<Done>, StoreError> {
         let (answer, answered) = oneshot::channel();
         let queue = &self.0.shared.queue;
-        queue.push(queue.admit(work, ReplyTo::batched(answer)).await?)?;
+        queue.push(queue.admit(work, self.0.tenure, ReplyTo::batched(answer)).await?)?;
         answered.await.unwrap_or(Err(StoreError::Closed))
     }
 
@@ -202,6 +205,7 @@ impl Store {
         self.0.shared.queue.push(WriterMessage::Work {
             work,
             permits: 0,
+            tenure: self.0.tenure,
             answer: ReplyTo::direct(answer),
         })?;
         answered.blocking_recv().unwrap_or(Err(StoreError::Closed))

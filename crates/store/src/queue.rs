@@ -9,13 +9,15 @@ use tokio::sync::{Notify, Semaphore, oneshot};
 use super::command::Work;
 use super::error::StoreError;
 use super::options::StoreOptions;
+use super::replicated::Tenure;
 use super::reply_batching::ReplyTo;
 
 /// A message to the writer thread.
 #[derive(Debug)]
 pub(super) enum WriterMessage {
-    /// Execute requests and return their results. `permits` is the queue capacity they hold.
-    Work { work: Vec<Work>, permits: u32, answer: ReplyTo },
+    /// Execute requests and return their results. `permits` is the queue capacity they hold. With a
+    /// `tenure`, writes are refused in any other.
+    Work { work: Vec<Work>, permits: u32, tenure: Option<Tenure>, answer: ReplyTo },
     /// Flush all answered writes to disk, whatever the sync mode.
     Sync { answer: oneshot::Sender<Result<(), StoreError>> },
     /// Write a snapshot and return its revision.
@@ -71,13 +73,18 @@ impl WriterQueue {
     }
 
     /// Waits until the queue has capacity for requests, and returns the message that holds it.
-    pub(super) async fn admit(&self, work: Vec<Work>, answer: ReplyTo) -> Result<WriterMessage, StoreError> {
+    pub(super) async fn admit(
+        &self,
+        work: Vec<Work>,
+        tenure: Option<Tenure>,
+        answer: ReplyTo,
+    ) -> Result<WriterMessage, StoreError> {
         // More permits than exist would wait forever.
         let weight: usize = work.iter().map(Work::weight).sum();
         let permits = u32::try_from(weight.min(self.capacity_max)).unwrap_or(u32::MAX);
         let permit = self.capacity.acquire_many(permits).await.map_err(|_| StoreError::Closed)?;
         permit.forget();
-        Ok(WriterMessage::Work { work, permits, answer })
+        Ok(WriterMessage::Work { work, permits, tenure, answer })
     }
 
     /// Enqueues a message, even if the queue is full, and wakes the writer.

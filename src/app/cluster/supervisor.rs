@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ::cluster::{ClientPort, ClusterNode, Forwarded};
+use store::Tenure;
 use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
@@ -145,14 +146,14 @@ impl Supervisor {
         wait_for(before).await;
         let relay = self.node.relay();
         // What the server reads at its start is new as long as nobody else has led since.
-        let term = relay.leading_term();
-        let Some(mut server) = self.start_server(term).await? else { return Ok(Next::Follow) };
+        let Some(tenure) = relay.tenure() else { return Ok(Next::Follow) };
+        let Some(mut server) = self.start_server(tenure).await? else { return Ok(Next::Follow) };
         info!("this node leads the cluster and serves all clients");
         first.into_iter().for_each(|client| server.serve(client));
         let store = self.node.store();
         loop {
             tokio::select! {
-                () = tokio::time::sleep(LOOK) => if relay.leading_term() != term {
+                () = tokio::time::sleep(LOOK) => if relay.tenure() != Some(tenure) {
                     info!("this node does not lead any more: clients are forwarded");
                     // It ends in the background; the ports are open again at once.
                     *before = Some(tokio::spawn(server.abandon()));
@@ -167,7 +168,7 @@ impl Supervisor {
                     arriving.others.close();
                     tokio::select! {
                         () = server.drain() => {}
-                        () = self.lost(term) => warn!("the node stops without a majority: unfinished requests are lost"),
+                        () = self.lost(tenure) => warn!("the node stops without a majority: unfinished requests are lost"),
                     }
                     return Ok(Next::Stop);
                 }
@@ -175,25 +176,25 @@ impl Supervisor {
         }
     }
 
-    /// Completes a moment after this node has lost the leadership of a term: nothing can be written then.
-    async fn lost(&self, term: Option<u64>) {
+    /// Completes a moment after this node has lost a tenure: nothing can be written then.
+    async fn lost(&self, tenure: Tenure) {
         let relay = self.node.relay();
-        while relay.leading_term() == term {
+        while relay.tenure() == Some(tenure) {
             tokio::time::sleep(LOOK).await;
         }
         tokio::time::sleep(LAST_WORDS).await;
     }
 
     /// Starts the server. Returns `None` if another node leads by now.
-    async fn start_server(&self, term: Option<u64>) -> Result<Option<Leading>, ClusterServerError> {
+    async fn start_server(&self, tenure: Tenure) -> Result<Option<Leading>, ClusterServerError> {
         let mut attempt = 1;
         loop {
-            if term.is_none() || self.node.relay().leading_term() != term {
+            if self.node.relay().tenure() != Some(tenure) {
                 return Ok(None);
             }
-            match Leading::start(Arc::clone(&self.make), self.place()?).await {
+            match Leading::start(Arc::clone(&self.make), self.place(tenure)?).await {
                 Ok(server) => return Ok(Some(server)),
-                Err(_) if self.node.relay().leading_term() != term => return Ok(None),
+                Err(_) if self.node.relay().tenure() != Some(tenure) => return Ok(None),
                 Err(error) if attempt == STARTS_MAX => return Err(error.into()),
                 Err(error) => {
                     warn!(%error, attempt, "the server did not start on the leader: it is tried again");
@@ -218,8 +219,8 @@ impl Supervisor {
     }
 
     /// What the server needs while this node leads.
-    fn place(&self) -> Result<ClusterPlace, ClusterServerError> {
-        let store = self.node.store();
+    fn place(&self, tenure: Tenure) -> Result<ClusterPlace, ClusterServerError> {
+        let store = self.node.store_of(tenure);
         Ok(ClusterPlace {
             sockets: self.sockets.try_clone()?,
             config: self.config.as_changed_since(self.configured_ms, &store),

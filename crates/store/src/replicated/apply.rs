@@ -3,10 +3,10 @@
 use std::collections::VecDeque;
 use std::{io, mem};
 
-use super::Replica;
 use super::entry::{LogEntry, LogPayload, LogPosition, Members};
 use super::proposals::InFlight;
 use super::reads::HeldReplies;
+use super::{Replica, Tenure};
 use crate::change::CommitRecord;
 use crate::engine::CommandEngine;
 use crate::error::StoreError;
@@ -32,6 +32,8 @@ pub(super) struct ReplicaState {
     /// The term of the last blank entry: when it is applied, so is everything before it, and a
     /// leader elected in this term may execute requests.
     pub(super) barrier: Option<u64>,
+    /// The number of times that this node has begun to execute requests.
+    pub(super) tenures: u32,
     /// Where the leader serves clients, if it is another node.
     pub(super) leader: Option<String>,
 }
@@ -49,6 +51,17 @@ impl ReplicaState {
     /// Whether this node executes requests.
     pub(super) fn leads(&self) -> bool {
         self.elected.is_some() && self.elected == self.barrier
+    }
+
+    /// The current tenure, if this node executes requests.
+    pub(super) fn tenure(&self) -> Option<Tenure> {
+        self.leads().then_some(Tenure(self.tenures))
+    }
+
+    /// Begins to execute requests, on what is committed.
+    pub(super) fn begin_tenure(&mut self) {
+        self.tenures = self.tenures.wrapping_add(1);
+        self.engine.state = self.committed.clone();
     }
 
     pub(super) fn not_leader(&self) -> StoreError {
@@ -76,7 +89,7 @@ impl ReplicaState {
                 // After several refusals there are several: only the first one ends what was before.
                 if self.leads() && !led {
                     applied.replies.extend(self.fail_in_flight(&self.not_leader()));
-                    self.engine.state = self.committed.clone();
+                    self.begin_tenure();
                 }
             }
             LogPayload::Records(records) => {

@@ -51,6 +51,11 @@ pub use snapshots::{SnapshotFile, SnapshotMeta, SnapshotWriter};
 #[cfg(all(test, feature = "testing"))]
 mod tests;
 
+/// An unbroken time in which a node executes requests. It ends when another node may have written, and when the
+/// outcome of a write is unknown; so one term of Raft may have several.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Tenure(u32);
+
 /// The state machine of one node. Clones share it.
 #[derive(Clone, Debug)]
 pub struct Replica(Arc<Inner>);
@@ -76,20 +81,32 @@ impl Replica {
 
     /// Returns a handle to the store, for requests.
     pub fn store(&self) -> Store {
-        Store::replicated(Arc::clone(&self.0.shared), self.0.options.clone())
+        Store::replicated(Arc::clone(&self.0.shared), self.0.options.clone(), None)
+    }
+
+    /// Returns a handle whose writes are refused once the tenure is over, also if this node leads again
+    /// (fencing). It is for a writer that decides by what it remembers: that may be outdated then.
+    pub fn store_of(&self, tenure: Tenure) -> Store {
+        Store::replicated(Arc::clone(&self.0.shared), self.0.options.clone(), Some(tenure))
     }
 }
 
 impl Store {
     /// The handle of a cluster node, whose writer is a task of the cluster.
-    fn replicated(shared: Arc<StoreShared>, options: StoreOptions) -> Self {
+    fn replicated(shared: Arc<StoreShared>, options: StoreOptions, tenure: Option<Tenure>) -> Self {
         Self(Arc::new(Handle {
             shared,
             options,
             writer: Arc::default(),
             thread: None,
             combining: Mutex::default(),
+            tenure,
         }))
+    }
+
+    /// Whether this store is a node of a cluster.
+    pub fn is_replicated(&self) -> bool {
+        self.0.shared.reads.is_some()
     }
 
     /// Waits until [`Store::view`] includes every write that was answered before this call

@@ -132,6 +132,7 @@ impl Replica {
             in_flight: VecDeque::new(),
             elected: None,
             barrier: None,
+            tenures: 0,
             leader: None,
         };
         Self(Arc::new(Inner {

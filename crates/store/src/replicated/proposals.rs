@@ -8,9 +8,9 @@ use bytes::Bytes;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
-use super::Replica;
 use super::apply::ReplicaState;
 use super::reads::{HeldReplies, ReadGate};
+use super::{Replica, Tenure};
 use crate::change::CommitRecord;
 use crate::clock_correction::is_correction;
 use crate::command::Work;
@@ -111,8 +111,8 @@ impl Replica {
         state.prepare(self.0.shared.clock.now_ms(), &mut batch);
         for message in messages {
             match message {
-                WriterMessage::Work { work, answer, .. } => {
-                    let done = state.execute(work, self, &mut batch);
+                WriterMessage::Work { work, tenure, answer, .. } => {
+                    let done = state.execute(work, tenure, self, &mut batch);
                     batch.answers.push((answer, done));
                     if batch.records.len() >= BATCH_BYTES_MAX {
                         events.extend(state.propose(mem::take(&mut batch), self.0.shared.reads.as_ref()));
@@ -136,7 +136,7 @@ impl Replica {
         let led = state.leads();
         (state.elected, state.leader) = (elected, leader);
         if state.leads() && !led {
-            state.engine.state = state.committed.clone();
+            state.begin_tenure();
         }
     }
 
@@ -154,6 +154,11 @@ impl Replica {
     pub fn leads_in(&self) -> Option<u64> {
         let state = self.0.state.lock();
         state.elected.filter(|_| state.leads())
+    }
+
+    /// Returns the tenure in which this node executes requests.
+    pub fn tenure(&self) -> Option<Tenure> {
+        self.0.state.lock().tenure()
     }
 
     /// A proposal was not accepted: its requests fail. No other is executed until a blank entry tells
@@ -214,10 +219,16 @@ impl ReplicaState {
         }
     }
 
-    fn execute(&mut self, work: Vec<Work>, replica: &Replica, batch: &mut Batch) -> Vec<Done> {
+    fn execute(
+        &mut self,
+        work: Vec<Work>,
+        tenure: Option<Tenure>,
+        replica: &Replica,
+        batch: &mut Batch,
+    ) -> Vec<Done> {
         let shared = &replica.0.shared;
         let refused = match shared.health.get().check() {
-            Ok(()) if self.leads() => None,
+            Ok(()) if self.leads() && (tenure.is_none() || tenure == self.tenure()) => None,
             Ok(()) => Some(self.not_leader()),
             Err(error) => Some(error),
         };

@@ -211,3 +211,23 @@ async fn a_request_waits_for_the_cluster_and_learns_what_became_of_it() {
     assert_eq!(lost.await.unwrap().err(), Some(StoreError::NotLeader { leader: None }));
     assert_eq!(store.view().len(), 1);
 }
+
+#[tokio::test]
+async fn a_handle_of_an_earlier_tenure_cannot_write() {
+    let replica = open(&MemoryDisk::new(1)).unwrap().replica;
+    let lead = |term: u64| {
+        replica.set_leader(Some(term), None);
+        let blank = LogEntry { at: LogPosition { term, index: term }, payload: LogPayload::Blank };
+        replica.apply(&[blank]).unwrap();
+        replica.store_of(replica.tenure().unwrap())
+    };
+    let (earlier, current) = (lead(1), lead(3));
+    let write = async |store: &Store| {
+        tokio::select! {
+            refused = store.run(Command::set(*b"key", Value::bytes(*b"value"))) => refused.map(|_| 0),
+            proposed = replica.next_events() => Ok(proposed.len()),
+        }
+    };
+    assert_eq!(write(&earlier).await, Err(StoreError::NotLeader { leader: None }));
+    assert_eq!(write(&current).await, Ok(1), "it is proposed");
+}

@@ -304,12 +304,15 @@ impl RunningServer {
     /// Ends all connections at once, without writing anything: another node serves the clients now.
     pub(super) async fn abandon(self) {
         // First, so that nobody reads what is old by now.
-        drop(self.forwarded);
+        drop((self.forwarded, self.port, self.console));
         self.gateway.starlings.close_all(CloseCode::Restart, "another node serves all clients now");
         self.gateway.shared.hub.close();
         self.handle.stop(false).await;
         // An error does not matter any more.
         let _ = self.server.await;
         self.gateway.starlings.abandon_all();
+        if let Some(universes) = &self.domain.universes {
+            universes.close().await;
+        }
     }
 }

@@ -7,13 +7,13 @@ use anyhow::Context;
 use super::serve::SIGNALS;
 use super::service_manager;
 use crate::app::{ClusterServer, Helios, Signaled, Signals};
-use crate::config::{ConfigFlag, ConfigSources, FileWatcher};
+use crate::config::{ConfigSources, FileWatcher};
 use crate::telemetry;
 
 /// Runs a node. `watch` also applies changes of the configuration file when it is saved.
-pub(super) fn run(mut sources: ConfigSources, watch: bool) -> anyhow::Result<ExitCode> {
-    // Universes do not run on a cluster, whatever the file says when it is read again.
-    sources.flags.push(ConfigFlag { name: "--raft", key: "universes.enabled", value: false.into() });
+pub(super) fn run(sources: ConfigSources, watch: bool) -> anyhow::Result<ExitCode> {
+    // Before the file is read, so that no change is missed.
+    let file = FileWatcher::new(sources.file.clone().unwrap_or_default());
     let config = sources.clone().load()?;
     let _telemetry = telemetry::init(&config.telemetry)?;
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build()?;
@@ -22,7 +22,6 @@ pub(super) fn run(mut sources: ConfigSources, watch: bool) -> anyhow::Result<Exi
         if sources.file.is_some() {
             signals = signals.with_reload().context(SIGNALS)?;
         }
-        let file = FileWatcher::new(sources.file.clone().unwrap_or_default());
         let name = config.cluster.node.clone();
         let server = ClusterServer::start(config, move || Helios::builder().sources(sources.clone())).await?;
         announce(&server, &name);
@@ -44,7 +43,6 @@ fn announce(server: &ClusterServer, name: &str) {
         err!("  Metrics     http://{address}/metrics");
     }
     err!("  Health      http://{http}/health  http://{http}/ready");
-    err!("  Universes   off: they do not run on a cluster yet");
     err!("  Node        {name} at {node}; helios cluster status --address {node}");
 }
 

@@ -13,7 +13,7 @@ use crate::cluster_nodes::wait_for;
 use crate::wait::found;
 
 /// Runs a command of `helios`.
-fn run(arguments: &[&str], key: &str) -> (bool, String) {
+pub(crate) fn run(arguments: &[&str], key: &str) -> (bool, String) {
     let output = helios(arguments).env("HELIOS__BACKUP__KEY", key).output().unwrap();
     (output.status.success(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
 }

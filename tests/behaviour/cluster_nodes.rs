@@ -70,11 +70,18 @@ impl Cluster {
 
     /// The same, with a limit of the file descriptors that each node may have.
     pub(crate) fn start_limited(program: &'static str, config: &str, descriptors_max: Option<u32>) -> Self {
+        let mut cluster = Self::planned(program, config);
+        cluster.descriptors_max = descriptors_max;
+        (0..3).for_each(|number| cluster.run(number));
+        cluster
+    }
+
+    /// Three nodes that do not run yet.
+    pub(crate) fn planned(program: &'static str, config: &str) -> Self {
         let directory = tempfile::tempdir().unwrap();
         std::fs::write(directory.path().join("helios.toml"), config).unwrap();
-        let mut cluster = Self { members: Vec::new(), program, descriptors_max, directory };
+        let mut cluster = Self { members: Vec::new(), program, descriptors_max: None, directory };
         (0..3).for_each(|_| cluster.add_member());
-        (0..3).for_each(|number| cluster.run(number));
         cluster
     }
 

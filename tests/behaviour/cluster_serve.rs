@@ -12,8 +12,10 @@ use crate::http::agent;
 use crate::jobs::held;
 
 /// Everybody may do what these tests do.
-const OPEN: &str = "
+pub(crate) const OPEN: &str = "
 [kv]
+everyone = true
+[universes]
 everyone = true
 [jobs]
 everyone = true
@@ -25,12 +27,12 @@ history_size = 100
 ";
 
 impl Cluster {
-    fn url(&self, number: usize) -> String {
+    pub(crate) fn url(&self, number: usize) -> String {
         format!("ws://{}/ws", self.members[number].web)
     }
 
     /// Waits until clients of a node are served by a leader other than a lost one.
-    fn serves(&self, number: usize) {
+    pub(crate) fn serves(&self, number: usize) {
         wait_for("a node serves clients", || {
             self.http(number, "GET /ready", "", &Value::Null).filter(|(status, _)| *status == 200)
         });
@@ -243,7 +245,9 @@ async fn backups_go_on_when_the_node_that_makes_them_is_lost() {
     assert_eq!(made_by_leader, Some("0"), "the leader has other work");
     cluster.kill((leader + 1) % 3);
     let second = wait_for("somebody else goes on", || made().filter(|last| *last > first));
-    wait_for("and again", || made().filter(|last| *last > second));
+    let third = wait_for("and again", || made().filter(|last| *last > second));
+    let (is_whole, text) = crate::backups::run(&["backup", "verify", &format!("{to}/{third}")], "");
+    assert!(is_whole, "{text}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -27,6 +27,7 @@ mod cluster_faults;
 mod cluster_nodes;
 mod cluster_port;
 mod cluster_serve;
+mod cluster_universes;
 mod config_changes;
 mod conformance;
 mod connections;

@@ -8,7 +8,6 @@ use std::sync::Arc;
 
 use super::Store;
 use super::disk::{self, Disk};
-use super::objects::{ObjectStore, ObjectStoreError};
 
 /// Prefix of the names of archive files.
 const PREFIX: &str = "archive-";
@@ -32,14 +31,6 @@ impl Store {
     /// Returns the archive files. Reading and writing them blocks.
     pub fn archive(&self) -> ArchiveFiles {
         ArchiveFiles { disk: Arc::clone(&self.0.shared.disk), directory: self.options().data_dir.clone() }
-    }
-
-    /// Opens the object store beside the log, with a cache of `cache_bytes`.
-    ///
-    /// # Errors
-    /// If its file is damaged or the disk fails.
-    pub fn objects(&self, cache_bytes: usize) -> Result<ObjectStore, ObjectStoreError> {
-        ObjectStore::open_on(Arc::clone(&self.0.shared.disk), &self.options().data_dir, cache_bytes)
     }
 
     /// Prevents backups from starting until the guard is dropped: garbage collection must not

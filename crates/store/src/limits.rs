@@ -1,9 +1,10 @@
 //! Size limits of keys, values, commits and the whole store.
 
 use super::command::Command;
+use super::objects::OBJECT_PREFIXES;
 use super::options::StoreOptions;
 use super::outcome::CommandError;
-use super::state::StoreState;
+use super::state::{StoreState, View};
 use super::value::Entry;
 
 /// The most bytes that one commit may change, unless two values of the largest size are larger.
@@ -88,13 +89,28 @@ impl StoreLimits {
         let grows = value + if existing.is_none() { key.len() + self.entry_bytes } else { 0 };
         let after = (before + grows).saturating_sub(existing.unwrap_or(0));
         let kept = !matches!(command, Command::Emit { .. });
-        let vital = ADMINISTRATION.iter().any(|family| key.starts_with(family.as_bytes()));
-        let limit = self.data_bytes.saturating_add(if vital { self.data_bytes / 8 } else { 0 });
         // Writes that shrink the data are allowed even above the limit.
-        if kept && after > limit && after > before {
+        if kept && after > self.data_bytes && after > before && after - self.data_bytes > self.headroom(key) {
             return Err(CommandError::Quota { limit: self.data_bytes });
         }
         Ok(())
+    }
+
+    /// By how much the write of a key may exceed the limit of the whole store. Objects get some too: they must leave
+    /// the log before garbage collection can make room.
+    fn headroom(&self, key: &[u8]) -> usize {
+        let is_in = |families: &[&str]| families.iter().any(|family| key.starts_with(family.as_bytes()));
+        match (is_in(&ADMINISTRATION), is_in(&OBJECT_PREFIXES)) {
+            (true, _) => self.data_bytes / 8,
+            (_, true) => self.data_bytes / 16,
+            _ => 0,
+        }
+    }
+
+    /// Checks that a store has room for so many more bytes, without any headroom.
+    pub(super) fn check_room(&self, view: &View, bytes: usize) -> Result<(), CommandError> {
+        let after = view.bytes() + self.entry_bytes * view.len() + bytes;
+        if after > self.data_bytes { Err(CommandError::Quota { limit: self.data_bytes }) } else { Ok(()) }
     }
 }
 

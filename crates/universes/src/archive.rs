@@ -3,13 +3,16 @@
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
+use std::{io, thread};
 
 use parking_lot::{Mutex, RwLock};
 
 use super::commit::Commit;
 use super::error::UniverseError;
+use super::events::Events;
+use super::options::UniverseOptions;
 use super::universe::NODE_BYTES;
-use store::{Entry, Key, ObjectStore, ObjectStoreError};
+use store::{Entry, Key, ObjectStore, ObjectStoreError, Store};
 use trie::{ContentId, Tree};
 
 /// Index keys in the object store: from a state to its last commit, and from an alias to its
@@ -81,6 +84,24 @@ impl ObjectArchive {
         Self { objects, overlay, write_lock, pinned, unreadable }
     }
 
+    /// Opens the objects of a store. That may wait for the store, so it has a thread: the caller's may be that
+    /// of a runtime.
+    pub(super) fn open(store: &Store, options: &UniverseOptions) -> io::Result<Self> {
+        let open = || {
+            let unavailable = |error| Events::unavailable(&store.options().data_dir, &error);
+            let objects = store.objects(options.cache_bytes.0).unwrap_or_else(unavailable);
+            if objects.is_empty() {
+                // A new object store has no cut histories. If this write fails, the first sweep repeats it.
+                let _ = objects.put([], [(CUTS_NAMED.to_vec(), Vec::new())]);
+            }
+            Self::new(objects)
+        };
+        thread::scope(|scope| {
+            let opened = thread::Builder::new().spawn_scoped(scope, open)?.join();
+            opened.map_err(|_| io::Error::other("it has panicked"))
+        })
+    }
+
     /// Reads an object that must exist because something refers to it.
     pub(super) fn fetch(&self, id: ContentId) -> Result<Arc<[u8]>, UniverseError> {
         if let Some((_, object)) = self.overlay.read().objects.get(&id) {
@@ -124,7 +145,7 @@ impl ObjectArchive {
     pub(super) fn commit_in_history(&self, id: ContentId) -> Result<Option<Commit>, UniverseError> {
         let found = self.commit(id)?;
         if found.is_none() && !is_cut(&self.objects, id)? {
-            return Err(UniverseError::Damaged(format!("the commit {id} is missing in objects.redb")));
+            return Err(UniverseError::Damaged(format!("the commit {id} is missing in the object store")));
         }
         Ok(found)
     }

@@ -33,7 +33,7 @@ pub fn check_backup(directory: &Path) -> Result<(), ToolError> {
         return Ok(());
     }
     let unfit = |reason: String| ToolError::Invalid { path: directory.to_owned(), reason };
-    let objects = ObjectStore::open_read_only(directory).map_err(|error| unfit(error.to_string()))?;
+    let objects = ObjectStore::open_read_only(directory, &view).map_err(|error| unfit(error.to_string()))?;
     let archive = ObjectArchive::new(objects);
     let table = journal::recover(&view, &archive).table;
     let mut seen = HashSet::new();

@@ -109,6 +109,11 @@ pub enum UniverseError {
 }
 
 impl UniverseError {
+    /// Whether another node of the cluster has the universes now.
+    pub(super) fn is_not_leader(&self) -> bool {
+        matches!(self, Self::Store(StoreError::NotLeader { .. }))
+    }
+
     /// Whether an object does not exist, for example because it was swept.
     pub(super) fn is_missing(&self) -> bool {
         matches!(self, Self::Objects(error) if matches!(**error, ObjectStoreError::Missing { .. }))
@@ -117,7 +122,11 @@ impl UniverseError {
 
 impl From<ObjectStoreError> for UniverseError {
     fn from(error: ObjectStoreError) -> Self {
-        Self::Objects(Arc::new(error))
+        match error {
+            ObjectStoreError::Store(error) => error.into(),
+            ObjectStoreError::Refused(refusal) => refusal.into(),
+            error => Self::Objects(Arc::new(error)),
+        }
     }
 }
 

@@ -58,7 +58,12 @@ impl Events {
     /// Logs that the object store cannot be opened, and returns one that refuses every access.
     /// Keys, jobs and topics do not need it.
     pub(super) fn unavailable(directory: &Path, error: &ObjectStoreError) -> ObjectStore {
-        tracing::error!(%error, "the object store cannot be opened and universes are disabled: restore objects.redb from a backup, or remove it to start without history");
+        let remedy = match error {
+            ObjectStoreError::Refused(_) => "raise store.data_bytes_max, so that the history fits",
+            ObjectStoreError::Store(_) => "the next start tries again",
+            _ => "restore objects.redb from a backup, or remove it to start without history",
+        };
+        tracing::error!(%error, "the object store cannot be opened and universes are disabled: {remedy}");
         ObjectStore::unavailable(directory, error)
     }
 
@@ -66,7 +71,7 @@ impl Events {
     pub(super) fn lost(universes: usize) {
         tracing::error!(
             universes,
-            "objects.redb is missing or empty: the states of existing universes are lost; restore it from a backup"
+            "objects.redb is missing or empty: the states of existing universes are lost; restore it from a backup. In a cluster, let the node lead that has it"
         );
     }
 

@@ -88,13 +88,22 @@ impl UniverseWriter {
                 name.strip_prefix(BY_TREE).and_then(|id| id.try_into().ok()).map(ContentId::from_bytes);
             commit && tree.is_none_or(|tree| marked.contains(&tree) || trie::Tree::<()>::is_empty_id(tree))
         };
-        let ObjectTotals { objects: gone, bytes } = objects.sweep(|id| marked.contains(id), keep_name)?;
+        // On a cluster a sweep may be cut short. No history may lead to a commit whose state is partly gone then.
+        let first = match self.shared.store.is_replicated() && !cut.is_empty() {
+            true => objects.sweep(|id| !cut.contains(id), |_, _| true)?,
+            false => ObjectTotals::default(),
+        };
+        let rest = objects.sweep(|id| marked.contains(id), keep_name)?;
         // A state whose last commit was deleted stays addressable by its id through another commit.
         let named = |(tree, commit): (ContentId, ContentId)| {
             ([BY_TREE, tree.as_bytes()].concat(), commit.as_bytes().to_vec())
         };
         objects.put([], by_tree.into_iter().map(named))?;
-        Ok(SweepResult { objects: gone, bytes, kept: marked.len() as u64 })
+        Ok(SweepResult {
+            objects: first.objects + rest.objects,
+            bytes: first.bytes + rest.bytes,
+            kept: marked.len() as u64,
+        })
     }
 }
 

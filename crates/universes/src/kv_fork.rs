@@ -194,6 +194,7 @@ impl KvForkBase {
 }
 
 fn put(shared: &Shared, batch: Vec<(ContentId, Vec<u8>)>) -> Result<(), UniverseError> {
+    shared.archive.objects.check_room(batch.iter().map(|(_, record)| record.len()).sum())?;
     shared.archive.objects.put(batch.iter().map(|(id, record)| (*id, record.as_slice())), [])?;
     Ok(())
 }

@@ -106,18 +106,11 @@ impl Universes {
     /// # Errors
     /// If a thread cannot be started.
     pub fn open(store: &Store, options: &UniverseOptions) -> Result<Self, OpenUniversesError> {
-        let unavailable = |error| Events::unavailable(&store.options().data_dir, &error);
-        let objects = store.objects(options.cache_bytes.0).unwrap_or_else(unavailable);
-        let archive = Arc::new(ObjectArchive::new(objects));
+        let archive = Arc::new(ObjectArchive::open(store, options).map_err(OpenUniversesError::Thread)?);
         let Recovered { table, last, truncated } = journal::recover(&store.view(), &archive);
         let waits = !archive.overlay.read().objects.is_empty() && archive.objects.usable().is_ok();
-        if archive.objects.is_empty() {
-            // A new object store has no cut histories. If this write fails, the first sweep repeats
-            // it.
-            let _ = archive.objects.put([], [(archive::CUTS_NAMED.to_vec(), Vec::new())]);
-            if table.len() > 0 && !waits {
-                Events::lost(table.len());
-            }
+        if archive.objects.is_empty() && table.len() > 0 && !waits {
+            Events::lost(table.len());
         }
         // Creates the lock file as the user of the server, so that a backup run by another user
         // finds it and does not create it under its own name.

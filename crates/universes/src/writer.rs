@@ -149,6 +149,7 @@ impl UniverseWriter {
         let journaled = entry_bytes <= limit;
         if !journaled {
             // A large batch goes to the object store only, with everything that it refers to.
+            self.shared.archive.objects.check_room(batch.bytes)?;
             let below = batch.objects.iter().flat_map(|(_, object)| referenced_ids(object)).collect();
             let below = pending_objects(&self.shared.archive, below);
             let objects = batch.objects.iter().chain(&below).map(|(id, object)| (*id, &**object));
@@ -236,6 +237,7 @@ impl UniverseWriter {
         self.failed = truncated.is_err();
         match truncated {
             Ok(()) => {}
+            Err(error) if error.is_not_leader() => {}
             Err(error) => {
                 self.shared.events.checkpoint_failed(&error);
                 // The checkpoint is retried after the interval.
@@ -268,7 +270,7 @@ impl UniverseWriter {
     /// Runs a last checkpoint, so that the next start has little to recover.
     fn close(mut self) {
         self.checkpointer.end();
-        if let Err(error) = self.checkpoint_now() {
+        if let Some(error) = self.checkpoint_now().err().filter(|error| !error.is_not_leader()) {
             tracing::warn!(%error, "the last checkpoint failed: changes to universes stay in the log until the next start");
         }
     }

@@ -1,6 +1,6 @@
 //! A server on several nodes. One of them, the leader of the store, serves all clients; the others forward
 //! theirs to it. When it fails, another one takes over with everything that the store has, as after a
-//! restart: sessions, requests in progress, jobs, accounts, durable topics.
+//! restart: sessions, requests in progress, jobs, accounts, universes, durable topics.
 
 mod backup_turns;
 mod client_ports;
@@ -75,12 +75,12 @@ pub struct ClusterServer {
 impl ClusterServer {
     /// Joins the cluster that the configuration names, and serves clients: here while this node leads,
     /// otherwise through the leader. `make` builds the server whenever this node becomes the leader.
-    /// Universes and the reverse proxy do not run on a cluster.
+    /// The reverse proxy does not run on a cluster.
     ///
     /// # Errors
     /// If an option is invalid, an address is in use, or files are damaged.
     pub async fn start(
-        mut config: Config,
+        config: Config,
         make: impl Fn() -> HeliosBuilder + Send + Sync + 'static,
     ) -> Result<Self, ClusterServerError> {
         if config.proxy.enabled() {
@@ -92,8 +92,6 @@ impl ClusterServer {
             let text = "\"refuse\" is for helios atlas: here, each node forwards its clients to the leader";
             return Err(ClusterServerError::Option { key: "cluster.writes", text });
         }
-        // Their history is in files that the nodes do not share.
-        config.universes.enabled = false;
         let sockets = ServerSockets::bind(&config)?;
         let (address, atlas_address) = sockets.addresses()?;
         let clients = config.atlas.address().map_or_else(String::new, |address| address.to_string());

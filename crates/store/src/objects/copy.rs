@@ -10,7 +10,7 @@ use redb::{
 
 use super::super::disk::RealDisk;
 use super::database::{PAGES_BYTES, catch_panics, open};
-use super::{NAMES, OBJECTS};
+use super::file::{NAMES, OBJECTS};
 
 /// Entries in each write transaction.
 const BATCH: usize = 10_000;

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use crate::{CommandError, StoreError};
 use trie::ContentId;
 
 /// Why an object cannot be read or written.
@@ -18,6 +19,12 @@ pub enum ObjectStoreError {
         #[source]
         source: Box<redb::Error>,
     },
+    /// The store, whose keys hold the objects on a cluster, cannot be written.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    /// The store has no room for the objects.
+    #[error(transparent)]
+    Refused(#[from] CommandError),
     /// The content of the object does not match its id.
     #[error("the object {id} in {path} is damaged")]
     Damaged {

@@ -1,6 +1,8 @@
 //! An object is durable, verified on every read, and deleted by a sweep.
 
 use super::*;
+use crate::{Store, StoreDeps, StoreOptions};
+use base::{ByteSize, Random};
 
 fn some(count: u8) -> Vec<(ContentId, Vec<u8>)> {
     let object = |number: u8| vec![number; usize::from(number) * 40];
@@ -75,7 +77,7 @@ fn a_flipped_bit_is_detected() {
     // Only bytes that are in use: most of the file is empty.
     let used: Vec<usize> = (0..good.len()).filter(|at| good[*at] != 0).collect();
     let seed = std::env::var("HELIOS_SEED").ok().and_then(|seed| seed.parse().ok()).unwrap_or(1);
-    let mut random = base::Random::seeded(seed);
+    let mut random = Random::seeded(seed);
     let (mut found, mut harmless) = (0, 0);
     for _ in 0..150 {
         let at = used[random.next_u64() as usize % used.len()];
@@ -106,4 +108,26 @@ fn a_flipped_bit_is_detected() {
         harmless += usize::from(matches!(verified, Ok(60)));
     }
     assert!(found > 4, "seed {seed}: {found} were found, {harmless} were harmless");
+}
+
+#[test]
+fn objects_in_keys_have_any_size_and_move_to_the_file_of_a_store_by_itself() {
+    let directory = tempfile::tempdir().unwrap();
+    let (data_dir, value_bytes_max) = (directory.path().to_owned(), ByteSize::kib(4));
+    let options = StoreOptions { data_dir, value_bytes_max, ..StoreOptions::default() };
+    let store = Store::open(&options, StoreDeps::default()).unwrap();
+    let keys = ObjectStore::of(directory.path(), Backend::Keys(ObjectKeys::new(&store)));
+    let mut random = Random::seeded(1);
+    let noise = |bytes| (0..bytes).map(|_| random.next_u64() as u8).collect::<Vec<_>>();
+    let all = [0, 4_095, 4_096, 8_191, 3 << 20].map(noise).map(|object| (ContentId::of(&object), object));
+    assert_eq!(put(&keys, &all).objects, 5);
+    assert_eq!(put(&keys, &all), ObjectTotals::default(), "nothing is written twice");
+    assert_eq!(keys.sweep(|id| *id != all[3].0, |_, _| true).unwrap().objects, 1);
+
+    let file = store.objects(0).unwrap();
+    assert_eq!(store.view().len(), 0, "no key is left");
+    for (number, (id, object)) in all.iter().enumerate() {
+        assert_eq!(file.find(*id).unwrap().as_deref(), (number != 3).then_some(object.as_slice()));
+    }
+    assert_eq!(file.named(b"last").unwrap(), Some(vec![5]));
 }

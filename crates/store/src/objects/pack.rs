@@ -3,6 +3,8 @@
 
 use std::sync::Arc;
 
+use trie::ContentId;
+
 /// The size from which objects are compressed, if that makes them smaller.
 const COMPRESSED_FROM: usize = 256;
 
@@ -34,6 +36,11 @@ pub(super) fn unpack(packed: &[u8]) -> Option<Arc<[u8]>> {
         }
         _ => None,
     }
+}
+
+/// Unpacks an object; `None` unless it is the one with this id.
+pub(super) fn unpack_verified(packed: &[u8], id: ContentId) -> Option<Arc<[u8]>> {
+    unpack(packed).filter(|object| ContentId::of(object) == id)
 }
 
 #[cfg(test)]

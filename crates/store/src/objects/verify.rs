@@ -13,8 +13,11 @@ use redb::{Database, ReadableDatabase, ReadableTable, StorageBackend};
 
 use super::super::disk::RealDisk;
 use super::database::{catch_panics, open};
-use super::pack::unpack;
-use super::{FILE, OBJECTS, ObjectStore, ObjectStoreError};
+use super::file::{FILE, OBJECTS, ObjectFile};
+use super::keys::{ObjectKeys, has_object_keys};
+use super::pack::unpack_verified;
+use super::{Backend, ObjectStore, ObjectStoreError};
+use crate::View;
 use trie::ContentId;
 
 /// Verifies every object of a file and returns their number.
@@ -29,7 +32,7 @@ pub(crate) fn verify(path: &Path) -> Result<u64, redb::Error> {
         for entry in transaction.open_table(OBJECTS)?.iter()? {
             let (id, packed) = entry?;
             let id = ContentId::from_bytes(*id.value());
-            if unpack(packed.value()).is_none_or(|object| ContentId::of(&object) != id) {
+            if unpack_verified(packed.value(), id).is_none() {
                 return Err(redb::Error::Corrupted(format!("the object {id} is damaged")));
             }
             count += 1;
@@ -62,17 +65,20 @@ impl ObjectStore {
         catch_panics(check).map(drop).map_err(failed)
     }
 
-    /// Opens the object store of a directory read-only: writes stay in memory.
+    /// Opens the object store of a directory, whose store has the keys of `view`, without changing its files.
     ///
     /// # Errors
     /// If the file is missing or damaged.
-    pub fn open_read_only(directory: &Path) -> Result<Self, ObjectStoreError> {
+    pub fn open_read_only(directory: &Path, view: &View) -> Result<Self, ObjectStoreError> {
+        if has_object_keys(view) {
+            return Ok(Self::of(directory, Backend::Keys(ObjectKeys::read_only(directory, view.clone()))));
+        }
         let path = directory.join(FILE);
         let opened = catch_panics(|| Ok(Database::builder().create_with_backend(OverlayFile::open(&path)?)?));
         let failed =
             |source| ObjectStoreError::File { path: path.clone(), what: "opened", source: Box::new(source) };
         let database = opened.map_err(failed)?;
-        Ok(Self::of((Arc::new(RealDisk), path), Some(database), 0, None))
+        Ok(Self::of(&path.clone(), Backend::File(ObjectFile::of(Arc::new(RealDisk), path, database, 0))))
     }
 }
 

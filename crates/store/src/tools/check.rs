@@ -127,7 +127,9 @@ fn check_directory(path: &Path) -> Result<CheckReport, ToolError> {
 }
 
 /// Describes what a start would find. Damage to the objects affects universes only.
-fn describe(report: &mut CheckReport, found: &RecoveredStore, has_objects: bool) {
+fn describe(report: &mut CheckReport, found: &RecoveredStore, has_file: bool) {
+    // The backup of a cluster has them in its keys.
+    let has_objects = has_file || found.state.entries().prefix_len(objects::OBJECT_KEYS.as_bytes()) > 0;
     let universes = found.state.entries().prefix_len(b"universe:head:");
     if universes > 0 && !has_objects {
         let reason = format!("it is missing, but holds the states of {universes} universes");

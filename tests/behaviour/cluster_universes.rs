@@ -1,0 +1,141 @@
+//! Universes on a cluster: they survive the loss of each node, and come and go with the data of a store by itself.
+
+use helios::base::Random;
+use helios::client::{Client, ClientOptions};
+use serde_json::{Value, json};
+
+use crate::backups::{run, start};
+use crate::cluster_nodes::{Cluster, wait_for};
+use crate::cluster_serve::OPEN;
+use crate::jobs::ask;
+use crate::wait::found;
+
+async fn peer(cluster: &Cluster, number: usize) -> Client {
+    cluster.serves(number);
+    Client::connect(&cluster.url(number), &ClientOptions::default()).await.unwrap()
+}
+
+/// A text that does not shrink, and needs several keys.
+fn large_text() -> String {
+    let mut random = Random::seeded(1);
+    (0..40_000).map(|_| format!("{:016x}", random.next_u64())).collect()
+}
+
+/// Creates a universe with two commits; the first has a large state. Returns its id and that commit.
+async fn with_history(peer: &mut Client) -> (Value, Value) {
+    let made = ask(peer, "universe:create", json!({ "state": { "text": large_text(), "n": 0 } })).await;
+    let universe = made["universes"][0]["id"].clone();
+    let first = ask(peer, "universe:commit", json!({ "universe": universe, "message": "first" })).await;
+    ask(peer, "universe:update", json!({ "universe": universe, "updates": { "text": null } })).await;
+    ask(peer, "universe:commit", json!({ "universe": universe, "message": "second" })).await;
+    (universe, first["commitId"].clone())
+}
+
+async fn state(peer: &mut Client, universe: &Value) -> Value {
+    ask(peer, "universe:get", json!({ "universe": universe })).await["state"].clone()
+}
+
+async fn goes_back(peer: &mut Client, (universe, first): &(Value, Value)) {
+    ask(peer, "universe:restore", json!({ "universe": universe, "to": first })).await;
+    assert!(state(peer, universe).await == json!({ "text": large_text(), "n": 0 }));
+}
+
+async fn checkpoint(peer: &mut Client) {
+    found("the journal is empty", async || {
+        (ask(peer, "universe:stats", json!({})).await["overlayBytes"] == 0).then_some(())
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn universes_and_their_history_survive_the_loss_of_each_leader() {
+    let mut cluster = Cluster::start("serve", OPEN);
+    let mut leader = cluster.leader();
+    let mut ann = peer(&cluster, (leader + 1) % 3).await;
+    let history = with_history(&mut ann).await;
+    let universe = &history.0;
+    // A fork of the keys does not pass the journal.
+    ask(&mut ann, "kv:set", json!({ "key": "forked", "value": 1 })).await;
+    let fork = ask(&mut ann, "universe:fork", json!({ "from": "main" })).await["universes"][0]["id"].clone();
+    for round in 1..=3 {
+        ask(&mut ann, "universe:update", json!({ "universe": universe, "updates": { "n": round } })).await;
+        // In the other rounds, the change is still in the journal.
+        if round == 2 {
+            checkpoint(&mut ann).await;
+        }
+        cluster.kill(leader);
+        ann = peer(&cluster, (leader + 1) % 3).await;
+        assert_eq!(state(&mut ann, universe).await, json!({ "n": round }));
+        // It comes back without its disk.
+        std::fs::remove_dir_all(&cluster.members[leader].directory).unwrap();
+        cluster.run(leader);
+        wait_for("it has taken the place of the lost one", || {
+            let status = cluster.admin(leader, &["status"])?;
+            let is_voter = |peer: &&Value| peer["id"] == status["node"]["id"] && peer["votes"] == true;
+            status["peers"].as_array()?.iter().find(is_voter).map(drop)
+        });
+        leader = cluster.leader();
+    }
+    let token = cluster.login(leader);
+    let sweep = |retention: Value| {
+        cluster.http(leader, "POST /api/v1/rpc/universe:gc", &token, &retention).unwrap().1
+    };
+    assert!(sweep(json!({}))["data"]["objects"].as_u64() > Some(0));
+    assert_eq!(ask(&mut ann, "kv:get", json!({ "key": "forked", "universe": fork })).await["value"], 1);
+    goes_back(&mut ann, &history).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_cluster_begins_with_the_universes_of_one_server_and_its_backup_has_them() {
+    let mut cluster = Cluster::planned("serve", OPEN);
+    let alone = start(&cluster.members[0].directory);
+    let history = with_history(&mut alone.peer().await).await;
+    drop(alone);
+    (0..3).for_each(|number| cluster.run(number));
+    assert_eq!(cluster.leader(), 0);
+    cluster.serves(0);
+    cluster.kill(0);
+    let mut ann = peer(&cluster, 1).await;
+    goes_back(&mut ann, &history).await;
+
+    let home = tempfile::tempdir().unwrap();
+    let (backup, restored) = (home.path().join("backup"), home.path().join("restored"));
+    let [node, to, data] = [&cluster.members[1].directory, &backup, &restored].map(|it| it.to_str().unwrap());
+    for command in [
+        &["backup", "create", "--data-dir", node, to][..],
+        &["backup", "verify", to],
+        &["backup", "restore", to, "--data-dir", data],
+        &["aof", "check", data],
+    ] {
+        let (done, text) = run(command, "");
+        assert!(done, "{command:?}: {text}");
+    }
+    let alone = start(&restored);
+    goes_back(&mut alone.peer().await, &history).await;
+    assert_eq!(alone.store().view().count(b"universe:object:"), 0, "the history has left the memory");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn garbage_collection_makes_room_in_a_cluster_that_history_has_filled() {
+    let cluster = Cluster::start(
+        "serve",
+        "[store]\ndata_bytes_max = \"2MiB\"\n[universes]\neveryone = true\ncheckpoint_interval = \"10ms\"\n",
+    );
+    let leader = cluster.leader();
+    let (token, mut ann, text) = (cluster.login(leader), peer(&cluster, leader).await, large_text());
+    let mut made = Vec::new();
+    let mut states = (0..).map(|number| json!({ "state": { "text": text[number..number + 20_000] } }));
+    while let Ok(answer) = ann.request("universe:create", &states.next().unwrap()).await {
+        made.push(answer["universes"][0]["id"].clone());
+        if made.len() % 5 == 0 {
+            checkpoint(&mut ann).await;
+        }
+    }
+    assert!(made.len() > 50, "{}", made.len());
+    for universe in made {
+        ask(&mut ann, "universe:delete", json!({ "universe": universe })).await;
+    }
+    let (_, swept) = cluster.http(leader, "POST /api/v1/rpc/universe:gc", &token, &json!({})).unwrap();
+    assert!(swept["data"]["bytes"].as_u64() > Some(1 << 20), "{swept}");
+    ask(&mut ann, "universe:create", states.next().unwrap()).await;
+}

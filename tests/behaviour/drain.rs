@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use helios::app::DrainOutcome;
 use helios::base::DurationOption;
 use helios::client::{Client, ClientError, ClientOptions, ConnectError, Received};
-use helios::testing::TestServer;
+use helios::testing::{MockFrame, MockStarling, MockWebSocket, TestServer};
 use serde_json::json;
 
 use crate::http::get;
@@ -41,6 +41,22 @@ async fn peers_are_told_requests_are_finished_and_everybody_is_closed() {
     }
     let drained = tokio::task::spawn_blocking(move || drained.recv_timeout(PATIENCE)).await.unwrap();
     assert_eq!(drained.unwrap(), DrainOutcome::Completely);
+}
+
+#[tokio::test]
+async fn a_client_that_resumes_in_the_last_moment_is_not_told_that_its_session_has_ended() {
+    let server = TestServer::start();
+    let mut ann = MockStarling::connect(server.ws_url()).await;
+    ann.cut();
+    let mut socket =
+        MockWebSocket::connect_with(server.ws_url(), "helios-starling.v1, helios-starling.resume").await;
+    server.starlings().abandon_all();
+    let resume = json!({
+        "protocol": "helios-starling", "version": "1.0.0", "timestamp": 1, "type": "notification",
+        "notification": { "topic": "starling:resume", "data": { "token": ann.token() } },
+    });
+    socket.send_text(resume.to_string()).await;
+    assert_eq!(socket.receive().await, MockFrame::Close { code: 1012, reason: "the server restarts".into() });
 }
 
 #[tokio::test]

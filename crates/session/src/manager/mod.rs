@@ -22,7 +22,7 @@ use self::slots::ConnectionSlots;
 use super::account_sessions;
 use super::recovery::{Ended, SessionEvent, emit};
 use super::session::Session;
-use super::shared::ServerState;
+use super::shared::{DrainPhase, ServerState};
 use crate::dispatch::{Peer, SendError, Starling};
 use base::{Random, StarlingId};
 use identity::{AccountError, Principal};
@@ -204,7 +204,7 @@ impl Starlings {
 
     /// Persists the state of all sessions for the next process. Without storage, ends them.
     pub async fn persist_or_end_all(&self) {
-        let sessions = self.shared.table.write().clear();
+        let sessions = self.take_sessions();
         let journal = &self.shared.journal;
         if journal.is_kept() {
             sessions.iter().flat_map(|session| session.collect(true)).for_each(|entry| journal.append(entry));
@@ -220,8 +220,13 @@ impl Starlings {
     /// Ends all sessions in this process only. Nothing is written: another server has them now.
     pub fn abandon_all(&self) {
         self.shared.journal.close();
-        let sessions = self.shared.table.write().clear();
-        sessions.iter().for_each(|session| session.end(Ended::Moved));
+        self.take_sessions().iter().for_each(|session| session.end(Ended::Moved));
+    }
+
+    /// Empties the table. Clients that still come to resume are sent away, not told that their session has ended.
+    fn take_sessions(&self) -> Vec<Arc<Session>> {
+        self.shared.drain(DrainPhase::Refusing);
+        self.shared.table.write().clear()
     }
 
     fn sessions(&self) -> Vec<Arc<Session>> {

@@ -16,7 +16,7 @@ use crate::error::ClusterError;
 use crate::node::Node;
 use crate::options::{ClusterOptions, ReadConsistency};
 use crate::raft_types::{FEATURE_LEVEL, Member};
-use crate::relay::Relay;
+use crate::relay::{DIALS_MAX, Relay};
 use crate::server::{Forwarded, Server, bind};
 use crate::tcp::Dialer;
 use crate::tls;
@@ -30,6 +30,7 @@ const STACK_BYTES: usize = 8 << 20;
 pub struct ClusterNode {
     node: Arc<Node>,
     dialer: Dialer,
+    dials: Arc<Semaphore>,
     /// The address on which it listens for other nodes.
     address: SocketAddr,
     runtime: Option<Runtime>,
@@ -89,8 +90,8 @@ impl ClusterNode {
         let connections = Arc::new(Semaphore::new(options.connections_max));
         let server = Server { node: Arc::clone(&node), acceptor, forward, connections };
         spawn_server(&runtime, server, listener);
-        let handle = runtime.handle().clone();
-        Ok((Self { node, dialer, address, runtime: Some(runtime), handle }, forwarded))
+        let (handle, dials) = (runtime.handle().clone(), Arc::new(Semaphore::new(DIALS_MAX)));
+        Ok((Self { node, dialer, dials, address, runtime: Some(runtime), handle }, forwarded))
     }
 
     /// Returns a handle to the store.
@@ -130,7 +131,11 @@ impl ClusterNode {
 
     /// Returns what takes clients to the leader.
     pub fn relay(&self) -> Relay {
-        Relay { node: Arc::clone(&self.node), dialer: self.dialer.for_clients() }
+        Relay {
+            node: Arc::clone(&self.node),
+            dialer: self.dialer.for_clients(),
+            dials: Arc::clone(&self.dials),
+        }
     }
 }
 

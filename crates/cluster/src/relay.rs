@@ -10,6 +10,7 @@ use std::time::Duration;
 use openraft::async_runtime::watch::WatchReceiver;
 use store::Tenure;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, copy, sink};
+use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_util::sync::CancellationToken;
 
@@ -22,11 +23,17 @@ use crate::wire::{ClientPort, Request, Response};
 /// How long a new client waits for a leader: an election takes about a second.
 const LEADER_WAIT: Duration = Duration::from_secs(5);
 
+/// Connections that a node opens to the leader at the same time. Their handshakes run on the threads that send the
+/// heartbeats: after a fail-over, all clients at once would delay those until the next election.
+pub(crate) const DIALS_MAX: usize = 16;
+
 /// Takes clients of this node to the leader.
 #[derive(Clone)]
 pub struct Relay {
     pub(crate) node: Arc<Node>,
     pub(crate) dialer: Dialer,
+    /// Places for connections to the leader that are being opened; all relays of a node share them.
+    pub(crate) dials: Arc<Semaphore>,
 }
 
 impl Debug for Relay {
@@ -120,6 +127,7 @@ impl Relay {
 
     /// Opens a connection to a port of the leader.
     async fn connect(&self, client: SocketAddr, port: ClientPort) -> io::Result<Box<dyn Stream>> {
+        let _place = self.dials.acquire().await.map_err(io::Error::other)?;
         let leader = self.node.leader().filter(|(id, _)| *id != self.node.id());
         let (id, member) = leader.ok_or_else(|| io::Error::other("the cluster has no leader"))?;
         let mut stream = self.dialer.connect(&member.address, Some(id)).await?;

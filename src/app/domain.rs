@@ -44,6 +44,13 @@ impl Domain {
         let store = &storage.store;
         let hub = open_hub(config, storage).await?;
         let topics = TopicDeps::new(&hub);
+        if let Some(administrator) = storage.administrator.clone() {
+            actix_rt::spawn(methods::publish_cluster_events(
+                administrator,
+                hub.clone(),
+                storage.clock.clone(),
+            ));
+        }
         let universes = match config.universes.enabled {
             true => Some(Universes::open(store, &config.universes)?),
             false => None,
@@ -102,6 +109,9 @@ async fn open_hub(config: &Config, storage: &Storage) -> Result<Hub, StartError>
     }
     if config.research.enabled {
         methods::add_research_topics(&mut topics);
+    }
+    if storage.administrator.is_some() {
+        methods::add_cluster_topics(&mut topics);
     }
     let durable = topics.namespaces.values().any(|rules| rules.durable);
     let histories = if durable {

@@ -24,6 +24,10 @@ const CONNECTIONS_MAX: usize = 1_000;
 /// How long a client may take to send its request: idle connections must not keep a monitor out.
 const REQUEST: Duration = Duration::from_secs(1);
 
+/// The committed entries that a node may lack and still be ready. A rolling restart must wait for one that lacks more:
+/// until then it does not count for a majority.
+const LAG_MAX: u64 = 1_000;
+
 /// The open port. It closes when this is dropped.
 #[derive(Debug)]
 pub struct MetricsPort {
@@ -134,9 +138,30 @@ impl Observed {
         match self.store.health() {
             Health::Full(_) => Some("disk full"),
             Health::Broken(_) => Some("disk failed"),
-            Health::Writable => {
-                cluster.filter(|it| it["leader"].is_null() || it["majority"] == false).map(|_| "no leader")
-            }
+            Health::Writable => cluster.as_ref().and_then(cluster_problem),
         }
+    }
+}
+
+/// Why clients cannot use a node with this status.
+fn cluster_problem(status: &Json) -> Option<&'static str> {
+    let index = |name: &str| status["indices"][name].as_u64().unwrap_or(0);
+    if status["leader"].is_null() || status["majority"] == false {
+        return Some("no leader");
+    }
+    (index("commit_index").saturating_sub(index("applied_index")) > LAG_MAX).then_some("catching up")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_node_is_ready_once_it_has_caught_up() {
+        let status = |applied: u64| json!({ "leader": {}, "majority": true, "indices": { "commit_index": 5_000, "applied_index": applied } });
+        assert_eq!(
+            (cluster_problem(&status(10)), cluster_problem(&status(4_990))),
+            (Some("catching up"), None)
+        );
     }
 }

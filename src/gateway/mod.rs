@@ -3,6 +3,7 @@
 mod authentication;
 mod caller;
 mod client_address;
+mod cluster_socket;
 mod components;
 mod compress;
 mod console;

@@ -2,6 +2,7 @@
 
 use std::io;
 use std::net::IpAddr;
+use std::sync::Arc;
 
 use actix_codec::Framed;
 use actix_http::h1::Codec;
@@ -14,7 +15,11 @@ use super::http_connections::HttpStream;
 use super::state::GatewayState;
 use super::upgrade::{self, RequestedProtocol};
 use protocol::{Dialect, RequestId};
-use session::{Connection, ConnectionHandler, SocketStream, VirtualConnection};
+use session::websocket::Opcode;
+use session::{
+    Caller, Connection, ConnectionHandler, Link, MessageSocket, SessionCaller, SocketMessages, SocketStream,
+    VirtualConnection,
+};
 
 /// What sessions behind other protocols speak, if they need the positions of publications.
 pub(super) const EXTENDED: Dialect = Dialect { codec: protocol::Codec::Json, extensions: true };
@@ -57,6 +62,32 @@ pub(super) async fn accept(
     }
     let address = client_address(request.peer_addr, request.headers(), &gateway.proxies);
     Ok((response, open_session(gateway, request, address, dialect).await?, address))
+}
+
+/// Accepts a socket of plain messages. `talk` serves it by calling methods, until it returns or the session ends.
+pub(super) async fn accept_messages<
+    Talk: AsyncFnOnce(Caller, Arc<Link>, SocketMessages) + Unpin + 'static,
+>(
+    gateway: &GatewayState,
+    request: &RequestHead,
+    talk: Talk,
+) -> Result<(Response<()>, impl ConnectionHandler + use<Talk>, Option<IpAddr>), HandshakeRejection> {
+    let (response, connection, address) = accept(gateway, request, None, EXTENDED).await?;
+    let serve = move |link: Arc<Link>, messages: SocketMessages| {
+        actix_rt::spawn(async move {
+            let (caller, commands) = Caller::new();
+            tokio::select! {
+                () = talk(caller, Arc::clone(&link), messages) => {}
+                Some((code, reason)) = SessionCaller::run(connection, commands) => link.close_with(code, reason.into()),
+            }
+        });
+    };
+    Ok((response, MessageSocket::new(serve), address))
+}
+
+/// Sends a plain message. If the client does not read, the link closes itself.
+pub(super) async fn send_json(link: &Link, message: &serde_json::Value) {
+    let _ = link.send_in_turn(Opcode::Text, message.to_string().as_bytes(), || true).await;
 }
 
 /// Opens a session whose messages travel in another protocol.

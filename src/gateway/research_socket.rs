@@ -12,14 +12,10 @@ use futures_util::StreamExt;
 use serde_json::{Value as Json, json};
 
 use super::handshake_rejection::HandshakeRejection;
-use super::other_protocol;
+use super::other_protocol::{self, send_json};
 use super::rest::to_snake_case;
 use super::state::GatewayState;
-use session::websocket::Opcode;
-use session::{
-    Caller, ConnectionHandler, Feed, FeedItem, Link, MessageSocket, SessionCaller, SocketMessages,
-    VirtualConnection,
-};
+use session::{Caller, ConnectionHandler, Feed, FeedItem, Link, SocketMessages};
 
 const STREAM: &str = "/stream";
 const LEADERBOARD: &str = "/ws/leaderboard";
@@ -40,30 +36,8 @@ pub(super) async fn negotiate(
 ) -> Result<(Response<()>, impl ConnectionHandler + use<>, Option<IpAddr>), HandshakeRejection> {
     let begins_with = if request.uri.path() == LEADERBOARD { &CHANNELS[..1] } else { &[] };
     let followed = begins_with.iter().map(|channel| (*channel).to_owned()).collect();
-    let (response, connection, address) =
-        other_protocol::accept(gateway, request, None, other_protocol::EXTENDED).await?;
-    let serve = move |link: Arc<Link>, messages: SocketMessages| {
-        actix_rt::spawn(serve(link, messages, connection, followed));
-    };
-    Ok((response, MessageSocket::new(serve), address))
-}
-
-async fn serve(
-    link: Arc<Link>,
-    messages: SocketMessages,
-    connection: VirtualConnection,
-    followed: Vec<String>,
-) {
-    let (caller, commands) = Caller::new();
-    tokio::select! {
-        () = talk(&caller, &link, messages, followed) => {}
-        Some((code, reason)) = SessionCaller::run(connection, commands) => link.close_with(code, reason.into()),
-    }
-}
-
-async fn send(link: &Link, message: &Json) {
-    // If the client does not read, the link closes itself.
-    let _ = link.send_in_turn(Opcode::Text, message.to_string().as_bytes(), || true).await;
+    let serve = async move |caller, link: Arc<Link>, messages| talk(&caller, &link, messages, followed).await;
+    other_protocol::accept_messages(gateway, request, serve).await
 }
 
 async fn talk(caller: &Caller, link: &Link, messages: SocketMessages, mut followed: Vec<String>) {
@@ -89,7 +63,7 @@ async fn talk(caller: &Caller, link: &Link, messages: SocketMessages, mut follow
                 }
                 Some(Ok(_)) => {}
                 Some(Err(failure)) => {
-                    send(link, &json!({ "type": "error", "message": failure.message })).await;
+                    send_json(link, &json!({ "type": "error", "message": failure.message })).await;
                     return link.close_with(1011, failure.code.into());
                 }
                 None => return,
@@ -101,30 +75,30 @@ async fn talk(caller: &Caller, link: &Link, messages: SocketMessages, mut follow
 /// Does what a client wants.
 async fn answer(caller: &Caller, link: &Link, text: &str, followed: &mut Vec<String>) {
     match wanted(text) {
-        Ok(Wanted::Ping) => send(link, &json!({ "type": "pong" })).await,
-        Ok(Wanted::List) => send(link, &json!({ "type": "channels", "channels": CHANNELS })).await,
+        Ok(Wanted::Ping) => send_json(link, &json!({ "type": "pong" })).await,
+        Ok(Wanted::List) => send_json(link, &json!({ "type": "channels", "channels": CHANNELS })).await,
         Ok(Wanted::Channels(channels, true)) => {
             let new = |it: &&String| !followed.contains(it);
             let has_new_board = channels.iter().filter(new).any(|it| it == CHANNELS[0]);
             followed.retain(|it| !channels.contains(it));
             followed.extend(channels);
-            send(link, &json!({ "type": "subscribed", "channels": followed })).await;
+            send_json(link, &json!({ "type": "subscribed", "channels": followed })).await;
             if has_new_board {
                 send_leaderboard(caller, link).await;
             }
         }
         Ok(Wanted::Channels(channels, false)) => {
             followed.retain(|it| !channels.contains(it));
-            send(link, &json!({ "type": "unsubscribed", "channels": channels })).await;
+            send_json(link, &json!({ "type": "unsubscribed", "channels": channels })).await;
         }
-        Err(problem) => send(link, &json!({ "type": "error", "message": problem })).await,
+        Err(problem) => send_json(link, &json!({ "type": "error", "message": problem })).await,
     }
 }
 
 /// The whole leaderboard, for a client that begins.
 async fn send_leaderboard(caller: &Caller, link: &Link) {
     if let Ok(board) = caller.call("research:leaderboard", None).await {
-        send(link, &json!({ "type": "leaderboard_update", "data": to_snake_case(board) })).await;
+        send_json(link, &json!({ "type": "leaderboard_update", "data": to_snake_case(board) })).await;
     }
 }
 
@@ -214,7 +188,7 @@ async fn pass_on(caller: &Caller, link: &Link, event: &Json, closed: &mut Closed
         }),
     };
     match (message, project) {
-        (Some(message), _) => send(link, &to_snake_case(message)).await,
+        (Some(message), _) => send_json(link, &to_snake_case(message)).await,
         (None, Some(project)) => drop(closed.insert(project.to_owned(), Instant::now())),
         (None, None) => {}
     }

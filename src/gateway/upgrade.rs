@@ -18,7 +18,8 @@ use super::handshake_rejection::{HandshakeRejection, name, refuse};
 use super::http_connections::HttpStream;
 use super::state::GatewayState;
 use super::{
-    authentication, graphql, observe, other_protocol, research_socket, same_origin, socket_io, token,
+    authentication, cluster_socket, graphql, observe, other_protocol, research_socket, same_origin,
+    socket_io, token,
 };
 use ::socket_io::SUBPROTOCOL_EVENTS;
 use base::{AllowedOrigins, network};
@@ -81,6 +82,10 @@ async fn open<T: SocketStream>(
     if research_socket::serves(&gateway, head) {
         let negotiated = research_socket::negotiate(&gateway, head).await;
         return other_protocol::begin(&gateway, framed, id, negotiated).await;
+    }
+    if cluster_socket::serves(head) {
+        return other_protocol::begin(&gateway, framed, id, cluster_socket::negotiate(&gateway, head).await)
+            .await;
     }
     if gateway.socket_io.is_some() && other_protocol::offers(head, SUBPROTOCOL_EVENTS) {
         return other_protocol::begin(

@@ -11,7 +11,7 @@ use super::namespace::MethodNamespace;
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError, MethodOptions, RegistryBuilder};
 
-const PERMISSION: &str = "admin:cluster";
+pub(super) const PERMISSION: &str = "admin:cluster";
 
 /// The state that the methods share.
 #[derive(Clone, Debug)]
@@ -77,6 +77,9 @@ pub(super) fn add(
     administrator: Option<&Administrator>,
     accounts: Option<&Accounts>,
 ) {
+    if administrator.is_some() {
+        super::cluster_events::add_access_rule(to);
+    }
     let deps = ClusterDeps { administrator: administrator.cloned(), accounts: accounts.cloned() };
     let mut space = MethodNamespace { to, deps: &deps, everyone: false };
     let mut read = |name, about, request: fn(&AboutNode) -> AdminRequest| {

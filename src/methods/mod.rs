@@ -8,6 +8,7 @@ mod accounts;
 mod activity;
 mod backups;
 mod cluster;
+mod cluster_events;
 mod config;
 mod demo;
 mod diagnosis;
@@ -34,6 +35,7 @@ mod topics;
 mod universes;
 
 pub use crate::api::config::{ConfigVersion, OptionChange, OptionDescription};
+pub use cluster_events::{add_cluster_topics, publish_cluster_events};
 pub use config::{ChangedBy, ConfigControl, ConfigError, NewConfig, config_entry};
 pub use http_hooks::{HookOptions, add_http_hooks};
 pub use jobs::{JobAuditTrail, publish_job_events};

@@ -1,0 +1,83 @@
+//! Administrators follow what happens to the nodes: in the topic `cluster:events`, or at `/ws/cluster`.
+
+use helios::testing::{MockFrame, MockStarling, MockWebSocket};
+use serde_json::{Value, json};
+
+use crate::cluster_nodes::Cluster;
+
+/// The data of the next event of a type.
+async fn event(starling: &mut MockStarling, kind: &str) -> Value {
+    loop {
+        let event = starling.expect_publication("cluster:events").await;
+        if event["type"] == kind {
+            return event["data"].clone();
+        }
+    }
+}
+
+/// The data of the next message of a type.
+async fn message(socket: &mut MockWebSocket, kind: &str) -> Value {
+    loop {
+        let MockFrame::Text(text) = socket.receive().await else { panic!("it is closed before {kind}") };
+        let message: Value = serde_json::from_str(&text).unwrap();
+        assert!(message["timestamp"].is_string(), "{message}");
+        if message["type"] == kind {
+            return message["data"].clone();
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_subscriber_learns_of_lost_nodes_and_of_the_fail_over_that_has_cut_it_off() {
+    let mut cluster = Cluster::start("serve", "");
+    let leader = cluster.leader();
+    let (lost, other) = ((leader + 1) % 3, (leader + 2) % 3);
+    let token = cluster.login(other);
+    let mut stranger = MockStarling::connect(&cluster.url(other)).await;
+    assert!(stranger.request("topic:subscribe", json!({ "topic": "cluster:events" })).await.is_err());
+    let mut admin = MockStarling::connect(&format!("{}?token={token}", cluster.url(other))).await;
+    admin.subscribe("cluster:events").await;
+    let (name, address) = (cluster.members[lost].name.clone(), cluster.members[lost].address.clone());
+    let change = |change: &str| json!({ "change": change, "name": name, "address": address });
+
+    cluster.kill(lost);
+    while event(&mut admin, "peer_change").await != change("unreachable") {}
+    cluster.run(lost);
+    assert_eq!(event(&mut admin, "peer_change").await, change("reachable"));
+
+    admin.cut();
+    cluster.kill(leader);
+    cluster.serves(other);
+    assert!(admin.resume().await.recovered);
+    let elected = event(&mut admin, "state_change").await;
+    assert!(elected["state"] == "leader" && elected["name"] != cluster.members[leader].name.as_str());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_dashboard_gets_the_status_and_what_it_subscribes_to() {
+    let cluster = Cluster::start("serve", "");
+    let leader = cluster.leader();
+    let (token, url) = (cluster.login(leader), format!("{}/cluster", cluster.url((leader + 1) % 3)));
+    let mut stranger = MockWebSocket::connect(&url).await;
+    assert!(message(&mut stranger, "error").await["code"].is_string());
+    assert!(matches!(stranger.receive().await, MockFrame::Close { code: 1008, .. }));
+
+    let mut socket = MockWebSocket::connect(&format!("{url}?token={token}")).await;
+    assert_eq!(message(&mut socket, "status").await["leader"]["name"], cluster.members[leader].name.as_str());
+    socket.send_text(r#"{"type":"ping"}"#).await;
+    message(&mut socket, "pong").await;
+    socket.send_text(r#"{"type":"subscribe","data":{"latncy":true}}"#).await;
+    assert!(
+        message(&mut socket, "error").await["message"].as_str().unwrap().contains("\"latncy\" is none of")
+    );
+    socket.send_text(r#"{"type":"subscribe"}"#).await;
+    assert!(message(&mut socket, "latency").await["peers"].is_object());
+    assert!(message(&mut socket, "uptime").await["role_seconds"].is_object());
+    assert!(message(&mut socket, "custom_metrics").await["metrics"].is_array());
+    cluster.admin(leader, &["snapshot"]).unwrap();
+    assert!(message(&mut socket, "snapshot").await["revision"].is_u64());
+    socket.send_text(r#"{"type":"unsubscribe","data":{"uptime":true}}"#).await;
+    let subscribed = message(&mut socket, "subscribed").await;
+    assert_eq!((&subscribed["uptime"], &subscribed["latency"]), (&json!(false), &json!(true)));
+    assert_eq!(message(&mut socket, "status_update").await["peers"].as_array().unwrap().len(), 3);
+}

@@ -38,6 +38,7 @@
 //! | [`proxy`] | the reverse proxy: HTTP/1.1 and HTTP/2, load balancing, health checks | sessions, the store |
 //! | [`redis`] | the TCP port of the store, which speaks the Redis protocol | sessions, HTTP |
 //! | [`cluster`] | several nodes that are one store: Raft, transport, membership | the Redis protocol, HTTP |
+//! | [`nats`] | topics between servers and clusters, through NATS (feature `nats`) | sessions, the store |
 //! | [`plugins`] | plugins: compiled in or in WebAssembly, with permissions and limits | sockets, HTTP |
 //! | [`research`] | the research workspace: hypotheses, measured algorithms, projects | sockets, HTTP routes |
 //! | [`backup`] | backups in directories and buckets, on schedule | sessions, HTTP |
@@ -56,6 +57,8 @@
 //! | [`cli`] | the command line, one file for each subcommand |
 //! | `testing` | a server on a free port and fault injection, for tests (feature `testing`) |
 
+#[cfg(feature = "nats")]
+pub use nats;
 pub use session::dispatch;
 pub use {
     accounts, backup, base, client, cluster, graphql, hub, identity, jobs, listener, plugins, protocol,

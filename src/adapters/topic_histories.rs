@@ -72,6 +72,7 @@ impl StoreHistories {
                     tracing::warn!(
                         "publications are written faster than they are sent to subscribers; catching up from the history"
                     );
+                    hub.forward_durable_gap();
                     from = None;
                 }
             }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::proxy;
+use super::remote_topics::RemoteTopics;
 use super::start::StartError;
 use super::storage::Storage;
 use crate::adapters::{RateLimitCheckpoints, StoreHistories};
@@ -22,6 +23,7 @@ use universes::Universes;
 pub(super) struct Domain {
     pub(super) hub: Hub,
     pub(super) topics: TopicDeps,
+    remote_topics: RemoteTopics,
     /// The universes, if they are enabled.
     pub(super) universes: Option<Universes>,
     /// The job queue, if it is enabled.
@@ -42,7 +44,8 @@ impl Domain {
         sockets: Option<ProxySockets>,
     ) -> Result<Self, StartError> {
         let store = &storage.store;
-        let hub = open_hub(config, storage).await?;
+        let remote_topics = RemoteTopics::connect(&config.topics, &storage.metrics).await?;
+        let hub = open_hub(config, storage, &remote_topics).await?;
         let topics = TopicDeps::new(&hub);
         if let Some(administrator) = storage.administrator.clone() {
             actix_rt::spawn(methods::publish_cluster_events(
@@ -67,7 +70,31 @@ impl Domain {
         let limit_checkpoints = RateLimitCheckpoints::open(store, &limits, config.limits.checkpoint_interval);
         actix_rt::spawn(limit_checkpoints.clone().run());
         let proxy = proxy::start(sockets, config, storage).await?;
-        Ok(Self { hub, topics, universes, queue, job_audit, research, limits, limit_checkpoints, proxy })
+        Ok(Self {
+            hub,
+            topics,
+            remote_topics,
+            universes,
+            queue,
+            job_audit,
+            research,
+            limits,
+            limit_checkpoints,
+            proxy,
+        })
+    }
+
+    /// Stops, and writes what is in memory only. No request runs any more.
+    pub(super) async fn close(&self) {
+        if let Some(records) = &self.proxy {
+            records.proxy().stop();
+        }
+        if let Some(universes) = &self.universes {
+            universes.close().await;
+        }
+        self.job_audit.flush().await;
+        self.limit_checkpoints.write().await;
+        self.remote_topics.close().await;
     }
 }
 
@@ -93,7 +120,7 @@ fn open_research(
 }
 
 /// Creates the pub/sub hub and starts its background tasks.
-async fn open_hub(config: &Config, storage: &Storage) -> Result<Hub, StartError> {
+async fn open_hub(config: &Config, storage: &Storage, remote: &RemoteTopics) -> Result<Hub, StartError> {
     let mut topics = config.topics.clone();
     if !topics.enabled {
         topics.namespaces.clear();
@@ -125,8 +152,10 @@ async fn open_hub(config: &Config, storage: &Storage) -> Result<Hub, StartError>
         frame: write_message_frame,
         burst_bytes: config.connections.outbox_bytes_max.0 / 4,
         histories: histories.clone().map(|histories| Arc::new(histories) as Arc<dyn HistoryStore>),
+        outlet: remote.outlet(),
     };
     let hub = Hub::new(&topics, hub_deps);
+    remote.start(&hub);
     actix_rt::spawn(hub.clone().run_maintenance());
     if let Some(histories) = histories {
         actix_rt::spawn(histories.follow(hub.clone()));

@@ -7,6 +7,7 @@ mod live_options;
 mod proxy;
 mod publish_queue;
 mod registry;
+mod remote_topics;
 mod run;
 mod running;
 mod shutdown;

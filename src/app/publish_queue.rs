@@ -183,7 +183,10 @@ mod tests {
         options.namespaces.insert("demo".to_owned(), NamespaceOptions::open());
         let frame = |_, message: &[u8], to: &mut Vec<u8>| to.extend_from_slice(message);
         let (clock, metrics) = (base::Clock::default(), telemetry::Metrics::new().group());
-        Hub::new(&options, HubDeps { clock, metrics, frame, burst_bytes: 1 << 20, histories: None })
+        Hub::new(
+            &options,
+            HubDeps { clock, metrics, frame, burst_bytes: 1 << 20, histories: None, outlet: None },
+        )
     }
 
     #[test]

@@ -251,6 +251,10 @@ impl RunningServer {
                 queue.drain();
             }
             self.workers.stop().await;
+            if self.gateway.shared.metrics.in_flight.get() > 0 {
+                // Unfinished requests may still commit publications.
+                self.gateway.shared.hub.forward_durable_gap();
+            }
             // Before the HTTP workers end: their unfinished requests must not look answered.
             self.gateway.starlings.close_all(CloseCode::Restart, "the server restarts");
             self.gateway.starlings.persist_or_end_all().await;
@@ -264,14 +268,7 @@ impl RunningServer {
                 tracing::error!(%error, "the server ended with an error");
             }
             drop((self.port, self.console));
-            if let Some(records) = &self.domain.proxy {
-                records.proxy().stop();
-            }
-            if let Some(universes) = &self.domain.universes {
-                universes.close().await;
-            }
-            self.domain.job_audit.flush().await;
-            self.domain.limit_checkpoints.write().await;
+            self.domain.close().await;
             if self.storage.administrator.is_none()
                 && let Err(error) = self.gateway.store.close().await
             {

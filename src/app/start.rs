@@ -68,6 +68,9 @@ pub enum StartError {
     /// A topic cannot be a channel for Redis clients.
     #[error("atlas.topics")]
     Channels(#[from] SubscribeError),
+    /// Topics cannot be shared with other servers.
+    #[error("cannot use NATS")]
+    Nats(#[source] Box<dyn std::error::Error + Send + Sync>),
     /// The keys of research are invalid.
     #[error("research.keys: {0}")]
     Research(String),

@@ -109,7 +109,7 @@ pub struct Config {
 }
 
 /// The secret values, as JSON Pointers.
-const SECRETS: [&str; 10] = [
+const SECRETS: [&str; 11] = [
     "/atlas/password",
     "/auth/admin_password",
     "/backup/key",
@@ -120,6 +120,7 @@ const SECRETS: [&str; 10] = [
     "/telemetry/traces/header",
     "/tokens/key",
     "/tokens/previous_key",
+    "/topics/nats/password",
 ];
 
 impl Config {

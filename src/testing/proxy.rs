@@ -59,6 +59,11 @@ impl TestProxy {
         format!("ws://{}/ws", self.address)
     }
 
+    /// The address that it listens on, for other protocols.
+    pub fn address(&self) -> SocketAddr {
+        self.address
+    }
+
     /// Forwards new connections to another server, for one that restarts on another port.
     pub fn forward_to(&self, server: &str) {
         server.clone_into(&mut self.state.server.lock());

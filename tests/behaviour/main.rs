@@ -54,6 +54,8 @@ mod messages;
 mod method_spec;
 mod methods;
 mod metrics;
+#[cfg(feature = "nats")]
+mod nats;
 mod numbers;
 mod operations;
 mod outside;

@@ -12,7 +12,7 @@ use crate::jobs::{ask, workers};
 use crate::restarts::Server;
 use crate::wait::{found, until};
 
-struct Killed(Child);
+pub(crate) struct Killed(pub(crate) Child);
 
 impl Drop for Killed {
     fn drop(&mut self) {
@@ -20,7 +20,7 @@ impl Drop for Killed {
     }
 }
 
-fn is_there(program: &str, arguments: &[&str]) -> bool {
+pub(crate) fn is_there(program: &str, arguments: &[&str]) -> bool {
     let there =
         Command::new(program).args(arguments).stderr(Stdio::null()).status().is_ok_and(|it| it.success());
     if !there {

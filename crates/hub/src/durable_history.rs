@@ -14,6 +14,7 @@ use tokio::sync::oneshot;
 use super::Hub;
 use super::filter::Tags;
 use super::history::History;
+use super::notices::LAGGED;
 use super::position::Position;
 use super::publication::{About, Kind, Publication};
 use super::publish::{PublishError, PublishRequest, Sender};
@@ -108,10 +109,7 @@ impl Hub {
     /// # Errors
     /// If the topic name is invalid, its namespace is not configured, or the data is too long.
     pub fn encode_publication(&self, request: &PublishRequest) -> Result<Vec<u8>, PublishError> {
-        let (limit, bytes) = (self.check(request)?, request.data.len());
-        if bytes > limit {
-            return Err(PublishError::TooLarge { bytes, limit });
-        }
+        self.check(request)?;
         self.entry(request, None).write()
     }
 
@@ -159,8 +157,11 @@ impl Hub {
         // it already.
         let Some(namespace) = self.namespace(name) else { return };
         let at = (Position { epoch: namespace.epoch(), offset }, self.next_sequence());
-        let about = About { except: entry.except, ..About::new(entry.tags, entry.from) };
-        let publication = Publication::new(Kind::Message, &name.into(), at, entry.at_ms, entry.data, about);
+        let PublicationRecord { data, tags, from, except, at_ms, .. } = entry;
+        let request = PublishRequest { tags, from, ..PublishRequest::new(name, data) };
+        self.forward(namespace, &request);
+        let about = About { except, ..About::new(request.tags, request.from) };
+        let publication = Publication::new(Kind::Message, &name.into(), at, at_ms, request.data, about);
         namespace.patterns.enqueue_on_shards(&publication, &fanout);
     }
 
@@ -182,7 +183,7 @@ impl Hub {
     fn notify_pattern_gaps(&self) {
         for namespace in self.0.namespaces.all().filter(|namespace| namespace.options().durable) {
             for pattern in namespace.patterns.list() {
-                self.notify_gap(&pattern, &pattern.state.lock(), 0);
+                self.notify_gap(&pattern, &pattern.state.lock(), 0, LAGGED);
             }
         }
     }
@@ -196,7 +197,7 @@ impl Hub {
             let mut state = topic.state.lock();
             self.history_changed(state.history.bytes(), 0);
             state.history = History::after(0);
-            self.notify_gap(&topic, &state, 0);
+            self.notify_gap(&topic, &state, 0, LAGGED);
         }
         self.notify_pattern_gaps();
     }

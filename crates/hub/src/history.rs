@@ -46,7 +46,7 @@ impl History {
         self.entries.len()
     }
 
-    /// Advances to `offset` without storing anything.
+    /// Advances to `offset` without storing anything: no earlier position can be recovered.
     pub(super) fn skip_to(&mut self, offset: u64) {
         self.offset = offset;
         self.lost = offset;
@@ -85,7 +85,7 @@ impl History {
     fn drop_first(&mut self) {
         let Some(first) = self.entries.pop_front() else { return };
         self.bytes -= first.weight();
-        self.lost = first.position.offset;
+        self.lost = self.lost.max(first.position.offset);
         if self.entries.is_empty() {
             self.entries = VecDeque::new();
         }

@@ -3,9 +3,9 @@
 //! `topic` describes a topic, `publication` a message, and `history` its replay buffer. `shard`
 //! and `round` do the fan-out to many subscribers, and `subscriber` tracks each of them.
 //! `subscribe` and `publish` hold the public operations, `presence` knows which sessions are in a
-//! topic, `maintenance` runs the timers, and `durable_history` handles histories that outlive the
-//! process. A topic's lock orders its publications, so that every subscriber gets them in that
-//! order.
+//! topic, `maintenance` runs the timers, `durable_history` handles histories that outlive the
+//! process, and `outlet` publications between servers. A topic's lock orders its publications, so
+//! that every subscriber gets them in that order.
 //!
 //! Not here on purpose: sockets and sessions (a subscriber is anything that implements
 //! [`Listener`]), keys and values, and authorization, which callers check first.
@@ -23,7 +23,10 @@ mod loading;
 mod maintenance;
 mod metrics;
 mod namespace;
+mod nats_options;
+mod notices;
 mod options;
+mod outlet;
 mod patterns;
 mod position;
 mod presence;
@@ -44,7 +47,9 @@ pub use filter::{Filter, Tags};
 pub use listener::{DeliveryError, Frame, FrameBatch, Listener};
 pub use metrics::TopicMetrics;
 pub use namespace::TopicNamespace;
+pub use nats_options::NatsOptions;
 pub use options::{Access, InvalidAccess, NamespaceOptions, SenderOption, SlowPolicy, TopicOptions};
+pub use outlet::Outlet;
 pub use position::Position;
 pub use presence_page::{PresenceGrouping, PresenceMember, PresencePage};
 pub use publish::{PublishError, PublishReceipt, PublishRequest, Sender, StartedPublication};
@@ -84,6 +89,8 @@ pub struct HubDeps {
     pub burst_bytes: usize,
     /// Stores durable histories, if the server has a store.
     pub histories: Option<Arc<dyn HistoryStore>>,
+    /// Takes publications to other servers, if there are any.
+    pub outlet: Option<Arc<dyn Outlet>>,
 }
 
 #[derive(Debug)]

@@ -37,6 +37,7 @@ fn hub(histories: &Arc<GrowingHistory>) -> Hub {
     let durable = NamespaceOptions { durable: true, ..NamespaceOptions::open() };
     options.namespaces.insert("log".to_owned(), durable);
     let deps = HubDeps {
+        outlet: None,
         clock: Clock::manual(1),
         metrics: Metrics::new().group(),
         frame: |_, _, _| {},

@@ -7,6 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
+use super::nats_options::NatsOptions;
 use base::{ByteSize, DurationOption};
 use protocol::{is_method_name, is_topic_name};
 
@@ -39,6 +40,8 @@ pub struct TopicOptions {
     /// Rules by namespace, which is the first segment of a topic name. Topics of other namespaces
     /// are closed.
     pub namespaces: BTreeMap<String, NamespaceOptions>,
+    /// Publications between servers and clusters, through NATS (docs/nats.md).
+    pub nats: NatsOptions,
 }
 
 /// The rules of one namespace. "Who may" is one of: nobody; everyone; users (callers with a user
@@ -195,6 +198,7 @@ impl Default for TopicOptions {
             in_flight_max: 1_024,
             stats: Access::Permission,
             namespaces: BTreeMap::new(),
+            nats: NatsOptions::default(),
         }
     }
 }
@@ -295,6 +299,9 @@ impl TopicOptions {
             for (field, text) in options.problems() {
                 check(&key(&format!(".{field}")), false, text);
             }
+        }
+        for (key, text) in self.nats.problems(&self.namespaces) {
+            check(&format!("nats.{key}"), false, &text);
         }
         problems
     }

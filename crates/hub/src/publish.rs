@@ -13,6 +13,7 @@ use super::Hub;
 use super::durable_history::{NotPersisted, PendingPublish, PublicationRecord};
 use super::fanout::{Fanout, FanoutCompletion};
 use super::filter::Tags;
+use super::notices::LAGGED;
 use super::position::Position;
 use super::publication::{About, Kind, Publication};
 use super::subscribe::SubscribeError;
@@ -119,6 +120,13 @@ pub enum PublishError {
     Stopped,
 }
 
+/// Whether a publication was made on this server.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Origin {
+    Local,
+    Remote,
+}
+
 /// How long a publisher waits for the number of deliveries.
 const DELIVERED_WAIT: Duration = Duration::from_secs(10);
 
@@ -145,13 +153,7 @@ impl Hub {
         &self,
         request: PublishRequest,
     ) -> Result<StartedPublication, PublishError> {
-        let limit = self.check(&request)?;
-        let bytes = request.data.len();
-        if bytes > limit {
-            return Err(PublishError::TooLarge { bytes, limit });
-        }
-        let permit =
-            Arc::clone(&self.0.in_flight).acquire_owned().await.map_err(|_| PublishError::Stopped)?;
+        let permit = self.admit(&request).await?;
         let durable = !request.ephemeral
             && self.namespace(&request.topic).is_some_and(|namespace| namespace.options().durable);
         if request.ephemeral {
@@ -168,13 +170,19 @@ impl Hub {
                 _permit: Some(permit),
             });
         }
-        let position =
-            self.publish_here(request, FanoutCompletion { told: Some(told), _permit: Some(permit) })?;
+        let completion = FanoutCompletion { told: Some(told), _permit: Some(permit) };
+        let position = self.publish_here(request, Origin::Local, completion)?;
         Ok(StartedPublication { position, delivered, _pending: None, _permit: None })
     }
 
-    /// Validates a request. Returns the limit for the length of its data.
-    pub(super) fn check(&self, request: &PublishRequest) -> Result<usize, PublishError> {
+    /// Validates a request, and waits for a place among the publications on their way.
+    pub(super) async fn admit(&self, request: &PublishRequest) -> Result<OwnedSemaphorePermit, PublishError> {
+        self.check(request)?;
+        Arc::clone(&self.0.in_flight).acquire_owned().await.map_err(|_| PublishError::Stopped)
+    }
+
+    /// Validates a request.
+    pub(super) fn check(&self, request: &PublishRequest) -> Result<(), PublishError> {
         if !is_topic_name(&request.topic) {
             return Err(PublishError::Name(request.topic.clone()));
         }
@@ -184,12 +192,17 @@ impl Hub {
             return Err(PublishError::Tags);
         }
         request.data.as_raw().check_portable().map_err(PublishError::NotPortable)?;
-        Ok(namespace.options().max_size.0)
+        let (bytes, limit) = (request.data.len(), namespace.options().max_size.0);
+        if bytes > limit { Err(PublishError::TooLarge { bytes, limit }) } else { Ok(()) }
     }
 
     /// Publishes without writing to the store.
-    fn publish_here(&self, request: PublishRequest, end: FanoutCompletion) -> Result<Position, PublishError> {
-        let about = About { except: request.except, ..About::new(request.tags, request.from) };
+    pub(super) fn publish_here(
+        &self,
+        request: PublishRequest,
+        origin: Origin,
+        end: FanoutCompletion,
+    ) -> Result<Position, PublishError> {
         let fanout = self.fanout(end);
         loop {
             let topic = self.topic(&request.topic)?;
@@ -197,6 +210,10 @@ impl Hub {
             if state.gone {
                 continue;
             }
+            if origin == Origin::Local {
+                self.forward(&topic.namespace, &request);
+            }
+            let about = About { except: request.except, ..About::new(request.tags, request.from) };
             let (offset, now_ms) = (state.history.offset(), self.0.deps.clock.now_ms());
             let publication = if request.ephemeral {
                 self.publish_ephemeral(&topic, &mut state, now_ms, request.data, about, &fanout)
@@ -229,7 +246,7 @@ impl Hub {
             return;
         }
         if offset > last + 1 {
-            self.notify_gap(topic, &state, offset - last - 1);
+            self.notify_gap(topic, &state, offset - last - 1, LAGGED);
         }
         let about = About { except: entry.except, ..About::new(entry.tags, entry.from) };
         self.publish_locked(topic, &mut state, (offset, entry.at_ms), entry.data, about, fanout);
@@ -296,21 +313,5 @@ impl Hub {
         for (shard, _) in &state.shards {
             shard.push(topic.id, publication, fanout);
         }
-    }
-
-    /// Notifies the subscribers of a topic that publications are missing.
-    pub(super) fn notify_gap(&self, topic: &Topic, state: &State, missed: u64) {
-        let data = serde_json::json!({ "topic": &*topic.name, "missed": missed, "reason": "lagged" });
-        if let Ok(data) = Payload::json(&data) {
-            self.notify_subscribers(topic, state, Kind::Gap, data);
-        }
-    }
-
-    /// Sends the subscribers of a topic a notification that has no position.
-    pub(super) fn notify_subscribers(&self, topic: &Topic, state: &State, kind: Kind, data: Payload) {
-        let at = (topic.position(state.history.offset()), self.next_sequence());
-        let now_ms = self.0.deps.clock.now_ms();
-        let publication = Arc::new(Publication::new(kind, &topic.name, at, now_ms, data, About::default()));
-        self.enqueue_on_shards(topic, state, &publication, &self.fanout(FanoutCompletion::default()));
     }
 }

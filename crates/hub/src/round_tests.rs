@@ -46,7 +46,7 @@ fn hub() -> Hub {
     options.namespaces.insert("open".to_owned(), NamespaceOptions::open());
     let frame = |_, payload: &[u8], to: &mut Vec<u8>| to.extend_from_slice(payload);
     let (clock, metrics) = (Clock::manual(1), Metrics::new().group());
-    Hub::new(&options, HubDeps { clock, metrics, frame, burst_bytes: 20, histories: None })
+    Hub::new(&options, HubDeps { clock, metrics, frame, burst_bytes: 20, histories: None, outlet: None })
 }
 
 fn subscribe(hub: &Hub, topics: &[&str]) -> (Arc<Received>, Vec<Subscription>) {

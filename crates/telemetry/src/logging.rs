@@ -121,6 +121,7 @@ fn filter(level: &str) -> Result<EnvFilter, LoggingError> {
     let quiet = [
         "actix_server=warn",
         "actix_http=off",
+        "async_nats=off",
         "h2=off",
         "openraft=off",
         "rustls=off",

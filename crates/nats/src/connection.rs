@@ -1,0 +1,171 @@
+//! The connection to NATS, and the subjects on it.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+use async_nats::connection::State;
+use async_nats::{Client, ConnectError, ConnectOptions, Event, Subscriber};
+use serde::Serialize;
+use thiserror::Error;
+
+use crate::metrics::NatsMetrics;
+use base::Random;
+use hub::NatsOptions;
+
+/// Messages that wait for NATS, and for each task here. What is dropped beyond them is fetched later.
+const QUEUE_MAX: usize = 256;
+
+/// The time between pings. After three without an answer, the connection is opened again.
+const PING: Duration = Duration::from_secs(5);
+
+/// What a message needs beside its publications.
+const ENVELOPE_BYTES: usize = 256;
+
+/// Why NATS cannot be used.
+#[derive(Debug, Error)]
+pub enum NatsError {
+    /// An address is invalid.
+    #[error("topics.nats.servers")]
+    Servers(#[from] ConnectError),
+    /// The file of the certificate authority cannot be read.
+    #[error("topics.nats.ca: {} cannot be read", .0.display())]
+    Authority(PathBuf, #[source] std::io::Error),
+}
+
+/// What all tasks share.
+#[derive(Clone, Debug)]
+pub(crate) struct NatsConnection {
+    client: Client,
+    prefix: String,
+    /// The id of this server until it stops.
+    pub(crate) origin: String,
+    pub(crate) heartbeat: Duration,
+    pub(crate) metrics: Arc<NatsMetrics>,
+    began: Instant,
+}
+
+impl NatsConnection {
+    pub(crate) async fn open(options: &NatsOptions, metrics: Arc<NatsMetrics>) -> Result<Self, NatsError> {
+        let origin = format!("{:016x}", Random::from_system().next_u64());
+        let events = ConnectionEvents { metrics: Arc::clone(&metrics), warned: AtomicBool::new(false) };
+        let client = credentials(options)?
+            .name(format!("helios-{origin}"))
+            .no_echo()
+            .retry_on_initial_connect()
+            .max_reconnects(None)
+            .ping_interval(PING)
+            .client_capacity(QUEUE_MAX)
+            .subscription_capacity(QUEUE_MAX)
+            .custom_inbox_prefix(format!("{}._inbox", options.prefix))
+            .event_callback(move |event| {
+                events.note(&event);
+                std::future::ready(())
+            })
+            .connect(&options.servers)
+            .await?;
+        let (prefix, heartbeat) = (options.prefix.clone(), options.heartbeat.get());
+        Ok(Self { client, prefix, origin, heartbeat, metrics, began: Instant::now() })
+    }
+
+    /// The milliseconds since this server began.
+    pub(crate) fn now_ms(&self) -> u64 {
+        self.began.elapsed().as_millis() as u64
+    }
+
+    pub(crate) fn is_connected(&self) -> bool {
+        self.client.connection_state() == State::Connected
+    }
+
+    /// The most bytes of publications in one message.
+    pub(crate) fn segment_bytes_max(&self) -> usize {
+        self.client.max_payload().saturating_sub(ENVELOPE_BYTES)
+    }
+
+    /// The subject on which all servers publish the messages of a namespace.
+    pub(crate) fn live_subject(&self, namespace: &str) -> String {
+        format!("{}.{namespace}.live", self.prefix)
+    }
+
+    /// The subject on which an origin takes fetches.
+    pub(crate) fn fetch_subject(&self, namespace: &str, origin: &str) -> String {
+        format!("{}.{namespace}.fetch.{origin}", self.prefix)
+    }
+
+    /// A new subject for answers.
+    pub(crate) fn inbox(&self) -> String {
+        self.client.new_inbox()
+    }
+
+    /// Subscribes, also to later connections. `None` if the client has ended.
+    pub(crate) async fn subscribe(&self, subject: String) -> Option<Subscriber> {
+        let subscribed = self.client.subscribe(subject).await;
+        subscribed.inspect_err(|error| tracing::error!(%error, "cannot subscribe at NATS")).ok()
+    }
+
+    /// Sends a message. Like any other it may be lost, so an error is only logged.
+    pub(crate) async fn send(&self, subject: String, reply: Option<String>, message: &impl Serialize) {
+        let Ok(bytes) = serde_json::to_vec(message) else { return };
+        let sent = match reply {
+            Some(reply) => self.client.publish_with_reply(subject, reply, bytes.into()).await,
+            None => self.client.publish(subject, bytes.into()).await,
+        };
+        if let Err(error) = sent {
+            tracing::debug!(%error, "a message was not sent to NATS");
+        }
+    }
+
+    /// Writes all messages to the socket, if there is one, and ends the client.
+    pub(crate) async fn close(&self) {
+        if self.is_connected() {
+            // If it fails, other servers report a gap.
+            let _ = self.client.flush().await;
+        }
+        let _ = self.client.drain().await;
+    }
+}
+
+fn credentials(options: &NatsOptions) -> Result<ConnectOptions, NatsError> {
+    let NatsOptions { user, password, ca, .. } = options;
+    let connect = match (user.is_empty(), password.is_empty()) {
+        (true, true) => ConnectOptions::new(),
+        (true, false) => ConnectOptions::with_token(password.reveal().to_owned()),
+        (false, _) => ConnectOptions::with_user_and_password(user.clone(), password.reveal().to_owned()),
+    };
+    if ca.as_os_str().is_empty() {
+        return Ok(connect);
+    }
+    std::fs::File::open(ca).map_err(|error| NatsError::Authority(ca.clone(), error))?;
+    Ok(connect.add_root_certificates(ca.clone()).require_tls(true))
+}
+
+/// Logs what happens to the connection. It ends with the client.
+struct ConnectionEvents {
+    metrics: Arc<NatsMetrics>,
+    /// Whether the log has the cause of the current outage. Attempts go on without end.
+    warned: AtomicBool,
+}
+
+impl ConnectionEvents {
+    fn note(&self, event: &Event) {
+        match event {
+            Event::Connected => {
+                self.metrics.connected.set(1);
+                self.warned.store(false, Ordering::Relaxed);
+                tracing::info!("connected to NATS");
+            }
+            Event::Disconnected | Event::Closed => self.metrics.connected.set(0),
+            Event::ServerError(_) | Event::ClientError(_) if !self.warned.swap(true, Ordering::Relaxed) => {
+                tracing::warn!(error = %event, "NATS cannot be used: publications reach local subscribers only");
+            }
+            _ => tracing::debug!(%event, "an event of NATS"),
+        }
+    }
+}
+
+impl Drop for ConnectionEvents {
+    fn drop(&mut self) {
+        self.metrics.connected.set(0);
+    }
+}

@@ -1,0 +1,98 @@
+//! Sends the publications of one namespace to other servers, and answers their fetches.
+
+use std::sync::Arc;
+
+use futures_util::StreamExt;
+use parking_lot::Mutex;
+use tokio::sync::Notify;
+use tokio::time::{MissedTickBehavior, interval};
+use tokio_util::sync::CancellationToken;
+
+use crate::connection::NatsConnection;
+use crate::send_buffer::SendBuffer;
+use crate::wire::{Encoded, Fetch, Message};
+use hub::NatsOptions;
+
+#[derive(Debug)]
+pub(crate) struct Exporter {
+    connection: NatsConnection,
+    namespace: String,
+    buffer: Mutex<SendBuffer>,
+    pushed: Notify,
+}
+
+impl Exporter {
+    pub(crate) fn new(connection: &NatsConnection, namespace: &str, options: &NatsOptions) -> Self {
+        let buffer = Mutex::new(SendBuffer::new(options.buffer_bytes.0));
+        Self {
+            connection: connection.clone(),
+            namespace: namespace.to_owned(),
+            buffer,
+            pushed: Notify::new(),
+        }
+    }
+
+    /// Takes a publication, or `None` for some that cannot be sent. Publishers never wait for NATS.
+    pub(crate) fn push(&self, publication: Option<Encoded>) {
+        let mut buffer = self.buffer.lock();
+        buffer.push(publication, self.connection.now_ms());
+        drop(buffer);
+        self.pushed.notify_one();
+    }
+
+    pub(crate) async fn run(self: Arc<Self>, closing: CancellationToken) {
+        let subject = self.connection.fetch_subject(&self.namespace, &self.connection.origin);
+        let Some(mut fetches) = self.connection.subscribe(subject).await else { return };
+        let mut heartbeats = interval(self.connection.heartbeat);
+        heartbeats.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut next = 0;
+        loop {
+            tokio::select! {
+                () = self.pushed.notified() => self.broadcast(&mut next, false).await,
+                _ = heartbeats.tick() => self.broadcast(&mut next, false).await,
+                Some(request) = fetches.next() => self.answer(request).await,
+                () = closing.cancelled() => break,
+            }
+        }
+        while self.connection.is_connected() && next < self.buffer.lock().end() {
+            self.broadcast(&mut next, false).await;
+        }
+        self.broadcast(&mut next, true).await;
+    }
+
+    /// Sends one message from the number `next` on. What has gathered during the last one goes together.
+    async fn broadcast(&self, next: &mut u64, closed: bool) {
+        if !self.connection.is_connected() {
+            return;
+        }
+        let message = self.read(Fetch::From(*next), closed);
+        *next = message.segment.end();
+        self.connection.metrics.exported.inc_by(message.segment.publications.len() as u64);
+        if message.segment.lost > 0 {
+            let (namespace, lost) = (&self.namespace, message.segment.lost);
+            tracing::warn!(
+                namespace,
+                lost,
+                "publications do not fit topics.nats.buffer_bytes, or max_payload of NATS"
+            );
+        }
+        self.connection.send(self.connection.live_subject(&self.namespace), None, &message).await;
+        if *next < self.buffer.lock().end() {
+            self.pushed.notify_one();
+        }
+    }
+
+    async fn answer(&self, request: async_nats::Message) {
+        let (Some(inbox), Ok(fetch)) = (request.reply, serde_json::from_slice(&request.payload)) else {
+            return tracing::debug!(subject = %request.subject, "a fetch from NATS is invalid");
+        };
+        self.connection.send(inbox.into_string(), None, &self.read(fetch, false)).await;
+    }
+
+    fn read(&self, fetch: Fetch, closed: bool) -> Message {
+        let connection = &self.connection;
+        let segment = self.buffer.lock().read(fetch, connection.segment_bytes_max(), connection.now_ms());
+        let heartbeat_ms = connection.heartbeat.as_millis() as u32;
+        Message { origin: connection.origin.clone(), heartbeat_ms, closed, segment }
+    }
+}

@@ -1,0 +1,161 @@
+//! Publishes what other servers have published in one namespace.
+
+use std::collections::HashMap;
+use std::time::Duration;
+
+use futures_util::StreamExt;
+use serde_json::value::RawValue;
+use tokio::time::{MissedTickBehavior, interval, timeout};
+
+use crate::connection::NatsConnection;
+use crate::receive_window::{Arrival, PATIENCE_HEARTBEATS, ReceiveWindow};
+use crate::wire::{Message, decode_publication};
+use hub::{Hub, PublishError, PublishRequest};
+
+/// The origins that are remembered. Each start of a server is a new one.
+const ORIGINS_MAX: usize = 100_000;
+
+/// How long a fetch may wait for room on the connection. It is repeated anyway, and timeouts must go on.
+const SEND_WAIT: Duration = Duration::from_millis(50);
+
+pub(crate) struct Importer {
+    connection: NatsConnection,
+    namespace: String,
+    hub: Hub,
+    /// The subject for the answers to fetches.
+    inbox: String,
+    origins: HashMap<String, ReceiveWindow>,
+    /// The heartbeats since this server was connected to NATS last.
+    disconnected: u64,
+    /// Whether a gap was reported since the last heartbeat, and the reason of one that waits for the next: each is
+    /// work for all topics and their subscribers.
+    reported: bool,
+    unreported: Option<&'static str>,
+    /// Why a publication was refused since the last heartbeat, for the log.
+    refused: Option<String>,
+}
+
+impl Importer {
+    pub(crate) fn new(connection: &NatsConnection, namespace: &str, hub: &Hub) -> Self {
+        let (connection, namespace, hub) = (connection.clone(), namespace.to_owned(), hub.clone());
+        Self {
+            inbox: connection.inbox(),
+            connection,
+            namespace,
+            hub,
+            origins: HashMap::new(),
+            disconnected: 0,
+            reported: false,
+            unreported: None,
+            refused: None,
+        }
+    }
+
+    pub(crate) async fn run(mut self) {
+        let subject = self.connection.live_subject(&self.namespace);
+        let Some(mut answers) = self.connection.subscribe(self.inbox.clone()).await else { return };
+        let Some(mut live) = self.connection.subscribe(subject).await else { return };
+        let mut ticks = interval(self.connection.heartbeat);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        loop {
+            tokio::select! {
+                // An answer comes before the broadcasts that follow it, or they would leave the next hole.
+                biased;
+                _ = ticks.tick() => self.tick(),
+                Some(answer) = answers.next() => self.receive(&answer.payload, Arrival::Fetched).await,
+                Some(message) = live.next() => self.receive(&message.payload, Arrival::Broadcast).await,
+            }
+        }
+    }
+
+    async fn receive(&mut self, bytes: &[u8], arrival: Arrival) {
+        // NATS itself answers with an empty message if the origin is not there.
+        let message = serde_json::from_slice(bytes).ok().filter(|message| self.admits(message));
+        let Some(message): Option<Message> = message else {
+            return tracing::debug!(namespace = self.namespace, "a message from NATS is ignored");
+        };
+        let (origin, now_ms) = (message.origin.clone(), self.connection.now_ms());
+        let window = self.origins.entry(origin.clone()).or_insert_with(|| ReceiveWindow::new(now_ms));
+        let accepted = window.receive(message, arrival, now_ms);
+        self.fetch(&origin).await;
+        if accepted.gap {
+            self.report_gap("another server cannot send them any more");
+        }
+        for publication in &accepted.publications {
+            self.publish(publication).await;
+        }
+    }
+
+    /// The id of an origin becomes part of a subject.
+    fn admits(&self, Message { origin, .. }: &Message) -> bool {
+        let is_id = origin.len() == 16 && origin.bytes().all(|it| it.is_ascii_hexdigit());
+        is_id && (self.origins.len() < ORIGINS_MAX || self.origins.contains_key(origin))
+    }
+
+    async fn publish(&mut self, encoded: &RawValue) {
+        let is_ours = |request: &PublishRequest| request.topic.split(':').next() == Some(&self.namespace);
+        let Some(request) = decode_publication(encoded).ok().filter(is_ours) else {
+            return self.report_gap("a publication is invalid, or of another namespace than its subject");
+        };
+        match self.hub.publish_remote(request).await {
+            Ok(()) => self.connection.metrics.imported.inc(),
+            Err(PublishError::Stopped) => {}
+            Err(error) => {
+                self.connection.metrics.gaps.inc();
+                self.refused = Some(error.to_string());
+            }
+        }
+    }
+
+    /// Asks an origin for what is missing, if that is due.
+    async fn fetch(&mut self, origin: &str) {
+        let connection = &self.connection;
+        let window = self.origins.get_mut(origin).filter(|_| connection.is_connected());
+        let Some(fetch) = window.and_then(|window| window.fetch(connection.now_ms())) else { return };
+        connection.metrics.fetches.inc();
+        let (subject, inbox) = (connection.fetch_subject(&self.namespace, origin), self.inbox.clone());
+        let _ = timeout(SEND_WAIT, connection.send(subject, Some(inbox), &fetch)).await;
+    }
+
+    fn tick(&mut self) {
+        if let Some(error) = self.refused.take() {
+            tracing::warn!(namespace = self.namespace, error, "publications of another server are refused");
+        }
+        self.reported = false;
+        let (outage, silence) = (self.check_connection(), self.check_origins());
+        if let Some(reason) = self.unreported.take().or(outage).or(silence) {
+            self.report_gap(reason);
+        }
+    }
+
+    /// Returns the reason of a gap if NATS has been away for too long: there may be origins that were never heard.
+    fn check_connection(&mut self) -> Option<&'static str> {
+        let (is_connected, now_ms) = (self.connection.is_connected(), self.connection.now_ms());
+        if is_connected && self.disconnected > 0 {
+            self.origins.values_mut().for_each(|window| window.expect_again(now_ms));
+        }
+        self.disconnected = if is_connected { 0 } else { self.disconnected + 1 };
+        (self.disconnected == PATIENCE_HEARTBEATS + 1).then_some("NATS cannot be reached")
+    }
+
+    /// Returns the reason of a gap if an origin has become silent. There is another when it is given up: it may have
+    /// gone on publishing for those who have subscribed since.
+    fn check_origins(&mut self) -> Option<&'static str> {
+        let now_ms = self.connection.now_ms();
+        let forgotten = self.origins.extract_if(|_, window| window.is_forgotten(now_ms));
+        let lost = forgotten.filter(|(_, window)| !window.is_over()).count();
+        let silent =
+            self.origins.values_mut().map(|window| window.times_out(now_ms)).filter(|it| *it).count();
+        (lost + silent > 0).then_some("another server does not answer")
+    }
+
+    fn report_gap(&mut self, reason: &'static str) {
+        if std::mem::replace(&mut self.reported, true) {
+            self.unreported = Some(reason);
+            return;
+        }
+        tracing::warn!(namespace = self.namespace, reason, "publications of other servers may be missing");
+        self.connection.metrics.gaps.inc();
+        self.hub.report_remote_gap(&self.namespace);
+    }
+}

@@ -1,0 +1,35 @@
+//! The metrics of NATS.
+
+use prometheus::{IntCounter, IntGauge, Registry};
+
+use telemetry::MetricGroup;
+use telemetry::register::{counter, gauge};
+
+#[derive(Debug)]
+pub(crate) struct NatsMetrics {
+    pub(crate) connected: IntGauge,
+    pub(crate) exported: IntCounter,
+    pub(crate) imported: IntCounter,
+    pub(crate) fetches: IntCounter,
+    pub(crate) gaps: IntCounter,
+}
+
+impl MetricGroup for NatsMetrics {
+    fn register(of: &Registry) -> Self {
+        Self {
+            connected: gauge(of, "helios_nats_connected", "1 while this server is connected to NATS"),
+            exported: counter(of, "helios_nats_exported_total", "Publications sent to other servers"),
+            imported: counter(of, "helios_nats_imported_total", "Publications received from other servers"),
+            fetches: counter(
+                of,
+                "helios_nats_fetches_total",
+                "Requests to other servers for missed publications",
+            ),
+            gaps: counter(
+                of,
+                "helios_nats_gaps_total",
+                "Gaps reported to the subscribers of a namespace or a topic",
+            ),
+        }
+    }
+}

@@ -1,0 +1,188 @@
+//! What a server has received from one origin: puts its publications in order, drops duplicates, and decides when
+//! to fetch and when to report a gap. Pure.
+//!
+//! It keeps nothing that arrives early: after a hole, everything is fetched again from there (go-back-N).
+
+use std::mem;
+use std::ops::Range;
+
+use crate::wire::{Encoded, Fetch, Message, Segment};
+
+/// The heartbeats of an origin that may be missing before a gap is reported.
+pub(crate) const PATIENCE_HEARTBEATS: u64 = 5;
+
+/// How long a silent origin is remembered.
+const FORGET_MS: u64 = 600_000;
+
+/// The oldest publications that a server asks an unknown origin for. It is less than [`FORGET_MS`], so that one which
+/// was forgotten brings no duplicates.
+const AGE_MAX_MS: u64 = FORGET_MS / 2;
+
+/// What the first fetch asks for from before this server began: the origin measures the age a moment later.
+const MARGIN_MS: u64 = 500;
+
+/// How a message has come.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Arrival {
+    /// To all servers.
+    Broadcast,
+    /// As the answer to a fetch.
+    Fetched,
+}
+
+/// What a message means for subscribers.
+#[derive(Debug, Default)]
+pub(crate) struct Accepted {
+    /// Whether publications are lost before these.
+    pub(crate) gap: bool,
+    pub(crate) publications: Vec<Encoded>,
+}
+
+/// The state of one origin. Times are milliseconds of a monotonic clock that began when this server did.
+#[derive(Debug)]
+pub(crate) struct ReceiveWindow {
+    /// The number that subscribers get next; unknown until the first fetch is answered.
+    next: Option<u64>,
+    /// The numbers that the origin is known to have sent.
+    known: Option<Range<u64>>,
+    /// Whether the last answer began with a gap.
+    lagging: bool,
+    closed: bool,
+    heartbeat_ms: u64,
+    heard_ms: u64,
+    /// When nothing was missing last, or something missing arrived; `None` once a gap was reported for it.
+    progress_ms: Option<u64>,
+    /// When the fetch was sent that is not answered yet.
+    fetched_ms: Option<u64>,
+}
+
+impl ReceiveWindow {
+    pub(crate) fn new(now_ms: u64) -> Self {
+        let (next, known, progress_ms, fetched_ms) = (None, None, Some(now_ms), None);
+        Self {
+            next,
+            known,
+            lagging: false,
+            closed: false,
+            heartbeat_ms: 0,
+            heard_ms: now_ms,
+            progress_ms,
+            fetched_ms,
+        }
+    }
+
+    /// Takes a message of the origin.
+    pub(crate) fn receive(&mut self, message: Message, arrival: Arrival, now_ms: u64) -> Accepted {
+        let Message { segment, closed, heartbeat_ms, .. } = message;
+        (self.heard_ms, self.heartbeat_ms) = (now_ms, u64::from(heartbeat_ms));
+        self.closed |= closed;
+        let known = self.known.take().unwrap_or(segment.first..segment.first);
+        let known = known.start.min(segment.first)..known.end.max(segment.end());
+        let before = self.next;
+        if before.is_none() && arrival == Arrival::Fetched {
+            self.next = Some(known.start);
+        }
+        let mut accepted = self.accept(segment);
+        if before != self.next && arrival == Arrival::Fetched {
+            // The origin publishes faster than this server fetches: it goes on with what is new.
+            if mem::replace(&mut self.lagging, accepted.gap) && accepted.gap {
+                (self.next, self.lagging, accepted.publications) = (Some(known.end), false, Vec::new());
+            }
+            // Earlier ones were too old to ask for, but not too old for this server.
+            accepted.gap |= before.is_none() && now_ms > AGE_MAX_MS && known.start > 0;
+        }
+        self.known = Some(known);
+        if before != self.next || self.is_complete() {
+            (self.progress_ms, self.fetched_ms) = (Some(now_ms), None);
+        }
+        accepted
+    }
+
+    /// Takes what is new in a segment, unless there is a hole before it.
+    fn accept(&mut self, mut segment: Segment) -> Accepted {
+        let Some(next) = self.next.filter(|next| segment.first <= *next) else { return Accepted::default() };
+        self.next = Some(next.max(segment.end()));
+        let sent_from = segment.first.saturating_add(segment.lost);
+        let duplicates = next.saturating_sub(sent_from).min(segment.publications.len() as u64);
+        Accepted { gap: sent_from > next, publications: segment.publications.split_off(duplicates as usize) }
+    }
+
+    fn is_complete(&self) -> bool {
+        self.known.as_ref().is_some_and(|known| self.next == Some(known.end))
+    }
+
+    /// Whether the origin has stopped, and nothing of it is missing.
+    pub(crate) fn is_over(&self) -> bool {
+        self.closed && self.is_complete()
+    }
+
+    /// Returns what to ask the origin for now. A fetch without an answer is repeated after a heartbeat.
+    pub(crate) fn fetch(&mut self, now_ms: u64) -> Option<Fetch> {
+        // An origin that was not heard since the last fetch would not hear this one.
+        let waits = |sent_ms| now_ms < sent_ms + self.heartbeat_ms || self.heard_ms <= sent_ms;
+        if self.is_complete() || self.fetched_ms.is_some_and(waits) {
+            return None;
+        }
+        self.fetched_ms = Some(now_ms);
+        Some(self.next.map_or(Fetch::WithinMs(now_ms.min(AGE_MAX_MS) + MARGIN_MS), Fetch::From))
+    }
+
+    /// Whether a gap is to be reported now, because the origin is silent or does not answer. That is so once for each
+    /// such time.
+    pub(crate) fn times_out(&mut self, now_ms: u64) -> bool {
+        let is_late = |since_ms: &mut u64| now_ms > *since_ms + PATIENCE_HEARTBEATS * self.heartbeat_ms;
+        !self.is_over() && self.progress_ms.take_if(is_late).is_some()
+    }
+
+    /// This server can hear the origin again. If it does not, that is another gap.
+    pub(crate) fn expect_again(&mut self, now_ms: u64) {
+        self.progress_ms = Some(now_ms);
+    }
+
+    /// Whether the origin has been silent for so long that it can be forgotten.
+    pub(crate) fn is_forgotten(&self, now_ms: u64) -> bool {
+        now_ms > self.heard_ms + FORGET_MS
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A message whose publications are their own numbers.
+    fn message(first: u64, lost: u64, count: u64) -> Message {
+        let numbers = first + lost..first + lost + count;
+        let publications = numbers.map(|it| serde_json::value::to_raw_value(&it).unwrap().into()).collect();
+        Message {
+            origin: String::new(),
+            heartbeat_ms: 100,
+            closed: false,
+            segment: Segment { first, lost, publications },
+        }
+    }
+
+    #[test]
+    fn what_was_heard_before_a_late_first_answer_is_fetched() {
+        let mut window = ReceiveWindow::new(0);
+        window.receive(message(7, 0, 2), Arrival::Broadcast, 0);
+        assert!(window.receive(message(9, 0, 1), Arrival::Fetched, 2_000).publications.is_empty());
+        assert_eq!(window.fetch(2_000), Some(Fetch::From(7)));
+    }
+
+    #[test]
+    fn an_origin_that_was_never_heard_for_long_is_a_gap_unless_it_is_whole() {
+        let first_answer =
+            |first| ReceiveWindow::new(FORGET_MS).receive(message(first, 0, 1), Arrival::Fetched, FORGET_MS);
+        assert!(first_answer(5).gap && !first_answer(0).gap);
+    }
+
+    #[test]
+    fn a_server_that_cannot_catch_up_goes_on_with_what_is_new() {
+        let mut window = ReceiveWindow::new(0);
+        window.receive(message(0, 0, 1), Arrival::Fetched, 0);
+        window.receive(message(1_000, 0, 1), Arrival::Broadcast, 1);
+        assert!(window.receive(message(1, 100, 10), Arrival::Fetched, 2).gap);
+        assert!(window.receive(message(111, 100, 10), Arrival::Fetched, 3).gap);
+        assert_eq!(window.receive(message(1_001, 0, 1), Arrival::Broadcast, 4).publications.len(), 1);
+    }
+}

@@ -1,0 +1,79 @@
+//! The messages between servers. They are JSON, so that `nats sub` shows them.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
+
+use hub::{PublishRequest, Sender, Tags};
+use protocol::{Codec, Raw};
+
+/// A publication, encoded once for all messages that carry it.
+pub(crate) type Encoded = Arc<RawValue>;
+
+/// Consecutive publications of one origin in one namespace. Without any, it is a heartbeat.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Message {
+    /// The id of the server that has numbered them. It has another one after each start.
+    pub(crate) origin: String,
+    /// The time between its heartbeats.
+    pub(crate) heartbeat_ms: u32,
+    /// Whether it stops, and publishes nothing after these.
+    pub(crate) closed: bool,
+    pub(crate) segment: Segment,
+}
+
+/// A range of sequence numbers.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Segment {
+    /// The first number.
+    pub(crate) first: u64,
+    /// How many publications from there on cannot be sent. The others follow them.
+    pub(crate) lost: u64,
+    pub(crate) publications: Vec<Encoded>,
+}
+
+impl Segment {
+    /// The number after the last one.
+    pub(crate) fn end(&self) -> u64 {
+        self.first.saturating_add(self.lost).saturating_add(self.publications.len() as u64)
+    }
+}
+
+/// A request to an origin. It answers with a [`Message`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) enum Fetch {
+    /// The publications from this number on.
+    From(u64),
+    /// Those of the last so many milliseconds, for a server that has none of this origin yet. It is a duration
+    /// because their clocks need not agree.
+    WithinMs(u64),
+}
+
+#[derive(Serialize, Deserialize)]
+struct Publication<'a> {
+    topic: String,
+    #[serde(borrow)]
+    data: &'a RawValue,
+    #[serde(default, skip_serializing_if = "Tags::is_empty")]
+    tags: Tags,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    from: Option<Sender>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    ephemeral: bool,
+}
+
+/// Encodes a publication; `None` if its data has no form in JSON.
+pub(crate) fn encode_publication(request: &PublishRequest) -> Option<Encoded> {
+    let PublishRequest { topic, data, tags, from, ephemeral, except: _ } = request.clone();
+    let json = data.as_raw().translate(Codec::Json).ok()?;
+    let data = serde_json::from_slice(json.as_ref()).ok()?;
+    serde_json::value::to_raw_value(&Publication { topic, data, tags, from, ephemeral }).ok().map(Arc::from)
+}
+
+pub(crate) fn decode_publication(encoded: &RawValue) -> Result<PublishRequest, serde_json::Error> {
+    let Publication { topic, data, tags, from, ephemeral } = serde_json::from_str(encoded.get())?;
+    Ok(PublishRequest { topic, data: Raw::json(data.get()).to_owned(), tags, from, ephemeral, except: None })
+}

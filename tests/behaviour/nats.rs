@@ -1,0 +1,240 @@
+//! Servers that share topics through a real NATS server.
+
+use std::net::TcpStream;
+use std::process::{Command, Stdio};
+
+use helios::base::{ByteSize, DurationOption};
+use helios::client::{ClientOptions, Received};
+use helios::config::Config;
+use helios::hub::{NamespaceOptions, PublishRequest};
+use helios::protocol::Payload;
+use helios::testing::{MockStarling, TestProxy, TestServer};
+use serde_json::{Value, json};
+
+use crate::cluster_nodes::{Cluster, addresses};
+use crate::outside::{Killed, is_there};
+use crate::wait::{found, until};
+
+const TOPIC: &str = "chat:lobby";
+
+struct Nats {
+    address: String,
+    process: Option<Killed>,
+}
+
+impl Nats {
+    /// `None` if it is not installed.
+    async fn start() -> Option<Self> {
+        let [address] = addresses();
+        let mut nats = is_there("nats-server", &["-v"]).then_some(Self { address, process: None })?;
+        nats.run().await;
+        Some(nats)
+    }
+
+    async fn run(&mut self) {
+        let (host, port) = self.address.split_once(':').unwrap();
+        let mut command = Command::new("nats-server");
+        command.args(["-a", host, "-p", port, "--user", "helios", "--pass", "secret"]);
+        self.process = Some(Killed(command.stderr(Stdio::null()).spawn().unwrap()));
+        until("NATS listens", || TcpStream::connect(&self.address).is_ok()).await;
+    }
+}
+
+/// A server that exports and imports `chat`.
+fn server(nats: &str, configure: impl FnOnce(&mut Config)) -> TestServer {
+    let configure = |config: &mut Config| {
+        for name in ["chat", "own"] {
+            let rules = NamespaceOptions { history_size: 10_000, ..NamespaceOptions::open() };
+            config.topics.namespaces.insert(name.to_owned(), rules);
+        }
+        let options = &mut config.topics.nats;
+        (options.servers, options.export, options.import) =
+            (vec![nats.into()], vec!["chat".into()], vec!["chat".into()]);
+        (options.user, options.password) = ("helios".into(), "secret".into());
+        configure(config);
+    };
+    TestServer::start_with(configure, |builder| builder)
+}
+
+/// Gaps are reported after half a second.
+fn hasty(config: &mut Config) {
+    config.topics.nats.heartbeat = DurationOption::millis(100);
+}
+
+async fn subscriber(server: &TestServer) -> MockStarling {
+    let mut starling = MockStarling::connect(server.ws_url()).await;
+    starling.subscribe(TOPIC).await;
+    starling
+}
+
+async fn publish(server: &TestServer, data: impl Into<Value>) {
+    server.hub().publish(PublishRequest::new(TOPIC, Payload::json(&data.into()).unwrap())).await.unwrap();
+}
+
+fn metric(server: &TestServer, name: &str) -> u64 {
+    let page = server.metrics().page("").1;
+    page.lines().find_map(|line| line.strip_prefix(&format!("helios_nats_{name} "))).unwrap().parse().unwrap()
+}
+
+#[tokio::test]
+async fn publications_reach_all_servers_once_with_their_tags_and_other_namespaces_stay() {
+    let Some(nats) = Nats::start().await else { return };
+    let (here, there) = (server(&nats.address, |_| {}), server(&nats.address, |_| {}));
+    let (mut ann, mut bob) = (subscriber(&here).await, there.peer().await);
+    bob.request("topic:subscribe", &json!({ "topic": "chat:*" })).await.unwrap();
+    bob.request("topic:subscribe", &json!({ "topic": "own:news" })).await.unwrap();
+    let mut compact = here.connect(&ClientOptions { msgpack: true, ..ClientOptions::default() }).await;
+    compact.request("topic:publish", &json!({ "topic": "own:news", "data": 0 })).await.unwrap();
+    let publication = json!({ "topic": TOPIC, "data": { "é": [1.5] }, "tags": { "kind": "text" } });
+    compact.request("topic:publish", &publication).await.unwrap();
+
+    let received = bob.expect(|it| matches!(it, Received::Notification { published: Some(_), .. })).await;
+    let Ok(Received::Notification { topic, data, published: Some(about), .. }) = received else { panic!() };
+    assert_eq!(json!({ "topic": topic, "data": data, "tags": about.tags }), publication);
+    publish(&there, "answer").await;
+    assert_eq!(ann.expect_publication(TOPIC).await, publication["data"]);
+    assert_eq!(ann.expect_publication(TOPIC).await, "answer", "nothing comes back");
+}
+
+#[tokio::test]
+async fn what_a_cut_link_loses_is_fetched_in_order() {
+    let Some(nats) = Nats::start().await else { return };
+    let cables = [TestProxy::to(&nats.address).await, TestProxy::to(&nats.address).await];
+    let [here, there] = cables.each_ref().map(|cable| server(&cable.address().to_string(), |_| {}));
+    let mut bob = subscriber(&there).await;
+    let cuts: u64 = std::env::var("HELIOS_NATS_CUTS").map_or(50, |cuts| cuts.parse().unwrap());
+    for cut in 0..cuts {
+        // In the middle of a message, on the way to NATS or from it.
+        match cut % 2 {
+            0 => cables[0].cut_after_sent_to_server(cut % 97 + 1),
+            _ => cables[1].cut_after_sent_to_client(cut % 97 + 1),
+        }
+        let numbers = cut * 20..(cut + 1) * 20;
+        for number in numbers.clone() {
+            publish(&here, number).await;
+        }
+        // One after the hole shows it sooner than a heartbeat.
+        let filler = PublishRequest::new("chat:other", Payload::json(&0).unwrap());
+        found("they have arrived", async || {
+            here.hub().publish(filler.clone()).await.unwrap();
+            (there.hub().totals().deliveries >= numbers.end).then_some(())
+        })
+        .await;
+        for number in numbers {
+            assert_eq!(bob.expect_publication(TOPIC).await, number);
+        }
+        bob.acknowledge().await;
+    }
+    assert!(metric(&there, "fetches_total") > cuts / 2 && metric(&there, "gaps_total") == 0);
+}
+
+#[tokio::test]
+async fn without_nats_local_delivery_goes_on_and_the_gap_is_told_also_to_those_who_are_away() {
+    let Some(mut nats) = Nats::start().await else { return };
+    let (here, there) = (server(&nats.address, hasty), server(&nats.address, hasty));
+    let (mut ann, mut bob, mut away) =
+        (subscriber(&here).await, subscriber(&there).await, subscriber(&there).await);
+    publish(&here, "before").await;
+    for starling in [&mut ann, &mut bob, &mut away] {
+        assert_eq!(starling.expect_publication(TOPIC).await, "before");
+    }
+    away.cut();
+
+    nats.process = None;
+    until("it knows", || metric(&here, "connected") == 0).await;
+    publish(&here, "meanwhile").await;
+    assert_eq!(ann.expect_publication(TOPIC).await, "meanwhile");
+    let gap = bob.expect_notification("topic:gap").await;
+    assert_eq!(gap, json!({ "topic": TOPIC, "missed": 0, "reason": "unreachable" }));
+    assert_eq!(away.resume().await.topics[TOPIC]["recovered"], false);
+
+    nats.run().await;
+    assert_eq!(bob.expect_publication(TOPIC).await, "meanwhile", "it was still in the buffer");
+}
+
+#[tokio::test]
+async fn what_has_left_the_buffer_or_is_too_large_here_is_a_gap() {
+    let Some(mut nats) = Nats::start().await else { return };
+    nats.process = None;
+    let there = server(&nats.address, |config| {
+        config.topics.nats.heartbeat = DurationOption::secs(60);
+        config.topics.namespaces.get_mut("chat").unwrap().max_size = ByteSize(100);
+    });
+    let here = server(&nats.address, |config| config.topics.nats.buffer_bytes = ByteSize::kib(1));
+    let mut bob = subscriber(&there).await;
+    for number in 0..100 {
+        publish(&here, number).await;
+    }
+    nats.run().await;
+    bob.expect_notification("topic:gap").await;
+    let first = bob.expect_publication(TOPIC).await.as_u64().unwrap();
+    assert!(first > 0);
+    for number in first + 1..100 {
+        assert_eq!(bob.expect_publication(TOPIC).await, number);
+    }
+    publish(&here, "x".repeat(100)).await;
+    bob.expect_notification("topic:gap").await;
+}
+
+#[tokio::test]
+async fn a_server_gets_nothing_from_before_its_start_and_one_that_stops_leaves_no_gap() {
+    let Some(nats) = Nats::start().await else { return };
+    let here = server(&nats.address, |config| config.topics.nats.heartbeat = DurationOption::millis(400));
+    publish(&here, "earlier").await;
+    // Its age counts, and a fetch takes time.
+    let clock = here.store().clock().clone();
+    let published_ms = clock.now_ms();
+    until("it is old", || clock.now_ms() > published_ms + 2_000).await;
+    let there = server(&nats.address, hasty);
+    let mut bob = subscriber(&there).await;
+    publish(&here, "later").await;
+    assert_eq!(bob.expect_publication(TOPIC).await, "later");
+    publish(&here, "last").await;
+    drop(here);
+    assert_eq!(bob.expect_publication(TOPIC).await, "last");
+    let stopped_ms = clock.now_ms();
+    until("five heartbeats are missing", || clock.now_ms() > stopped_ms + 2_500).await;
+    assert_eq!((metric(&there, "imported_total"), metric(&there, "gaps_total")), (2, 0));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_edge_follows_the_durable_topics_of_a_cluster_through_a_fail_over() {
+    let Some(nats) = Nats::start().await else { return };
+    let config = format!(
+        "[topics.namespaces.chat]\npublish = \"everyone\"\ndurable = true\n[topics.nats]\nservers = [\"{}\"]\n\
+         export = [\"chat\"]\nuser = \"helios\"\npassword = \"secret\"\nheartbeat = \"200ms\"\n",
+        nats.address
+    );
+    let edge = server(&nats.address, |config| config.topics.nats.export.clear());
+    let (mut cluster, mut bob) = (Cluster::start("serve", &config), subscriber(&edge).await);
+    let leader = cluster.leader();
+    let follower = (leader + 1) % 3;
+    let publish = |cluster: &Cluster, data: &str| {
+        cluster.serves(follower);
+        let publication = json!({ "topic": TOPIC, "data": data });
+        assert_eq!(
+            cluster.http(follower, "POST /api/v1/rpc/topic:publish", "", &publication).unwrap().0,
+            200
+        );
+    };
+    publish(&cluster, "before");
+    assert_eq!(bob.expect_publication(TOPIC).await, "before");
+    cluster.kill(leader);
+    publish(&cluster, "after");
+    assert_eq!(bob.expect_publication(TOPIC).await, "after");
+    // The lost leader may have committed more than it has sent.
+    bob.expect_notification("topic:gap").await;
+}
+
+#[test]
+fn wrong_options_are_named() {
+    let mut topics = Config::default().topics;
+    topics
+        .namespaces
+        .insert("kept".into(), NamespaceOptions { durable: true, ..NamespaceOptions::default() });
+    topics.nats.servers = vec!["nats://ann:secret@localhost".into()];
+    (topics.nats.export, topics.nats.import, topics.nats.prefix) =
+        (vec!["chat".into()], vec!["kept".into()], "a.>".into());
+    let keys: Vec<_> = topics.problems().into_iter().map(|(key, _)| key).collect();
+    assert_eq!(keys, ["nats.servers", "nats.prefix", "nats.export", "nats.import"]);
+}

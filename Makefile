@@ -79,7 +79,7 @@ test-packages:
 	tests/packages/run.sh
 
 # More of what chance decides: a thousand kills and power cuts, ten thousand lives of clients over a bad cable, half an
-# hour of subscribers that come and go.
+# hour of subscribers that come and go, twenty minutes of nodes that fail under 2,000 sessions.
 soak: $(NPM)
 	HELIOS_RUNS=1000 cargo test --features testing --test properties -- --skip topic_soak --skip job_crash
 	HELIOS_RUNS=10 HELIOS_JOBS=10000 cargo test --features testing --test properties job_crash
@@ -87,8 +87,11 @@ soak: $(NPM)
 	  cargo test --release --features testing --test properties topic_soak -- --nocapture
 	HELIOS_PROXY_SOAK=120 HELIOS_PROXY_RATE=2000 cargo test --release -p helios-proxy --test proxy chaos -- --nocapture
 	HELIOS_CLUSTER_FAULTS=200 cargo test --features testing --test behaviour cluster_faults -- --nocapture
+	HELIOS_NATS_CUTS=10000 cargo test --features testing --test behaviour nats::what_a_cut_link
 	HELIOS_CLUSTERS=10000 cargo test --release -p helios-cluster --lib -- whatever --nocapture
 	$(BUILD)
+	ulimit -n 65536 2>/dev/null || ulimit -n "$$(ulimit -H -n)"; cargo build --release && cd client-js && HELIOS_BIN=../target/release/helios \
+	  HELIOS_CLUSTER_SECONDS=600 HELIOS_CLUSTER_SESSIONS=2000 node --test test/cluster.test.js
 	cd client-js && HELIOS_RUNS=10000 node --test --test-timeout=3600000 test/*simulation.test.js
 
 # Ten thousand sessions cut off at once and resumed, with and without topics (goal P6). Needs as many file descriptors.

@@ -6,7 +6,7 @@ const first = Number(process.env.HELIOS_SEED ?? 1);
 const AT_ONCE = 20;
 
 /** The same seed gives the same numbers from 0 to 1. */
-function chance(seed) {
+export function chance(seed) {
   let state = seed >>> 0;
   return () => {
     state = (state + 0x6d2b79f5) >>> 0;

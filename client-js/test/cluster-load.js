@@ -1,0 +1,202 @@
+// Clients that work on a cluster, and check what it promises them.
+import assert from 'node:assert/strict';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import { Starling } from '../src/node.js';
+import { Worker } from '../src/worker.js';
+import { until } from './helper.js';
+
+export const CONFIG = `
+kv.everyone = true
+jobs.everyone = true
+universes.everyone = true
+[topics.namespaces]
+ledger = { subscribe = "everyone", publish = "everyone", durable = true, history_size = 10000, history_age = "1h" }
+chat = { subscribe = "everyone", publish = "everyone", presence = true, presence_grace = "3s" }
+`;
+
+const ROOMS = 4;
+const PATIENCE = 180_000;
+
+/** Errors after which a request may have run or not. Any other is a violation. */
+const UNKNOWN = ['REQUEST_INTERRUPTED', 'STORE_UNAVAILABLE'];
+
+export class Load {
+  /** What must not happen. */
+  violations = [];
+
+  counts = { requests: 0, deliveries: 0, jobs: 0, gaps: 0, resumes: 0, failures: {}, longestAwayMs: 0 };
+
+  clients = [];
+
+  /** The subscribers: each has a durable and a volatile topic of one room. */
+  members = [];
+
+  /** For each topic, the numbers whose publication was answered. */
+  published = new Map();
+
+  /** What runs until the end, and returns the check of its results. */
+  loops = [];
+
+  running = true;
+
+  /** @param {(number: number) => string[]} urlsOf the addresses of each client */
+  constructor(urlsOf) {
+    this.urlsOf = urlsOf;
+  }
+
+  async start(sessions) {
+    for (let room = 0; room < ROOMS; room += 1) for (const kind of ['ledger', 'chat']) this.published.set(`${kind}:r${room}`, new Set());
+    while (this.members.length < sessions) await Promise.all(Array.from({ length: Math.min(50, sessions - this.members.length) }, () => this.join()));
+    // At most 2,000 deliveries a second.
+    this.pauseMs = Math.max(100, sessions);
+    for (const topic of this.published.keys()) this.loops.push(this.publish(await this.connect(), topic));
+    for (let number = 0; number < 4; number += 1) this.loops.push(this.count(await this.connect(), `count:${number}`));
+    for (let number = 0; number < 2; number += 1) await this.work(await this.connect(), `worker-${number}`);
+    this.loops.push(this.enqueue(await this.connect()), this.update(await this.connect()));
+    this.inspector = await this.connect();
+  }
+
+  async connect() {
+    const client = new Starling(this.urlsOf(this.clients.length), { timeout: 0, heartbeat: 3_000, backoffMin: 100, backoffMax: 2_000 });
+    this.clients.push(client);
+    let lostAt = null;
+    client.events.on('disconnected', () => (lostAt ??= performance.now()));
+    client.events.on('recovered', (event) => {
+      this.counts.resumes += 1;
+      this.counts.longestAwayMs = Math.max(this.counts.longestAwayMs, Math.round(performance.now() - (lostAt ?? Infinity)));
+      lostAt = null;
+      if (!event.same || !event.recovered) this.violations.push(`a session was not resumed: ${JSON.stringify(event)}`);
+    });
+    await Promise.all([client.events.once('token'), client.connect()]);
+    return client;
+  }
+
+  async join() {
+    const client = await this.connect();
+    const room = this.members.length % ROOMS;
+    const feeds = ['ledger', 'chat'].map((kind) => this.follow(client, `${kind}:r${room}`));
+    this.members.push({ client, room, feeds });
+    await Promise.all(feeds.map((feed) => feed.subscription.ready));
+  }
+
+  /** Numbers grow, and no answered one is left out unless a gap was reported. A durable topic has no gaps. */
+  follow(client, topic) {
+    const feed = { topic, last: 0, warned: false };
+    const onGap = (gap) => {
+      [feed.warned, this.counts.gaps] = [true, this.counts.gaps + 1];
+      if (topic.startsWith('ledger')) this.violations.push(`a gap: ${JSON.stringify(gap)}`);
+    };
+    feed.subscription = client.subscribe(topic, (number) => {
+      const skipped = Array.from({ length: Math.max(0, number - feed.last - 1) }, (_, at) => feed.last + 1 + at);
+      const isSilent = !feed.warned && skipped.some((it) => this.published.get(topic).has(it));
+      if (number <= feed.last || isSilent) this.violations.push(`${topic}: ${number} after ${feed.last}`);
+      [feed.last, feed.warned, this.counts.deliveries] = [number, false, this.counts.deliveries + 1];
+    }, { onGap });
+    return feed;
+  }
+
+  /** Makes requests one after the other, with the numbers from 1. Returns the last one. */
+  async repeat(pauseMs, answered, request) {
+    let number = 0;
+    while (this.running || !answered.has(number)) {
+      number += 1;
+      try {
+        await request(number);
+        answered.add(number);
+        this.counts.requests += 1;
+      } catch (error) {
+        if (this.closed) break;
+        this.counts.failures[error.code] = (this.counts.failures[error.code] ?? 0) + 1;
+        if (!UNKNOWN.includes(error.code)) this.violations.push(`a request has failed: ${error.code} ${error.message}`);
+      }
+      await sleep(pauseMs);
+    }
+    return number;
+  }
+
+  async publish(client, topic) {
+    const last = await this.repeat(this.pauseMs, this.published.get(topic), (number) => client.publish(topic, number));
+    const feeds = () => this.members.flatMap((member) => member.feeds).filter((feed) => feed.topic === topic);
+    return () => until(`all have the end of ${topic}`, () => feeds().every((feed) => feed.last === last || feed.warned), PATIENCE);
+  }
+
+  /** No call runs twice, and none that was answered is lost. */
+  async count(client, key) {
+    const answered = new Set();
+    let value = 0;
+    let at = 0;
+    await this.repeat(50, answered, async (number) => {
+      const now = (await client.request('kv:increment', { key, by: 1 })).value;
+      if (now <= value || now - value > number - at) this.violations.push(`${key} is ${now} after call ${number}, and was ${value} after call ${at}`);
+      [value, at] = [now, number];
+    });
+    return () => {};
+  }
+
+  /** No update that was answered is lost. */
+  async update(client) {
+    const answered = new Set();
+    const universe = (await client.request('universe:create', {})).universes[0].id;
+    await this.repeat(200, answered, (number) => client.request('universe:update', { universe, updates: { [number]: true } }));
+    return async () => {
+      const { state } = await client.request('universe:get', { universe });
+      assert.deepEqual([...answered].filter((number) => !state[number]), [], 'updates are lost');
+    };
+  }
+
+  work(client, name) {
+    const mark = async (number, { effects }) => {
+      await sleep(50);
+      effects.push({ op: 'increment', key: `job:${number}` });
+    };
+    return new Worker(client, { mark }, { name, concurrency: 4 }).ready;
+  }
+
+  /** Each job has its effect once. */
+  async enqueue(client) {
+    const answered = new Set();
+    const last = await this.repeat(100, answered, (number) => client.jobs.enqueue('mark', number, { maxAttempts: 100 }));
+    const effects = async (number) => (await client.request('kv:get', { key: `job:${number}` }))?.value ?? 0;
+    return async () => {
+      for (let number = 1; number <= last; number += 1) {
+        if (answered.has(number)) await until(`job ${number} is done`, async () => (await effects(number)) > 0, PATIENCE);
+        assert.ok((await effects(number)) <= 1, `job ${number} has run twice`);
+      }
+      this.counts.jobs = answered.size;
+    };
+  }
+
+  /** One member leaves without a word. */
+  vanish() {
+    const { client } = this.members.pop();
+    this.clients.splice(this.clients.indexOf(client), 1);
+    client.disconnect();
+  }
+
+  /** Waits until all are connected, requests are answered, and presence has exactly those who are there. */
+  async settled() {
+    const before = this.counts.requests;
+    const isBack = () => this.clients.every((client) => client.state === 'connected') && this.counts.requests > before + 20;
+    await until('all are back', isBack, PATIENCE);
+    for (let room = 0; room < ROOMS; room += 1) {
+      const expected = this.members.filter((member) => member.room === room).length;
+      const present = async () => (await this.inspector.request('topic:presence', { topic: `chat:r${room}`, limit: 1 })).sessions;
+      await until(`${expected} are present in room ${room}`, async () => (await present()) === expected || sleep(100), PATIENCE);
+    }
+    assert.deepEqual(this.violations.slice(0, 10), []);
+  }
+
+  /** Ends the work, and checks its results. */
+  async finish() {
+    this.running = false;
+    for (const check of await Promise.all(this.loops)) await check();
+    assert.ok(this.counts.resumes >= this.members.length, 'the faults have not reached the clients');
+    assert.deepEqual(this.violations.slice(0, 10), []);
+  }
+
+  close() {
+    this.closed = true;
+    for (const client of this.clients) client.disconnect();
+  }
+}

@@ -1,0 +1,104 @@
+// Nodes of a cluster on machines of their own, as far as they can tell: network namespaces, with a cable each to one switch.
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, openSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { binary, until } from './helper.js';
+
+const ID = process.pid % 10_000;
+const NET = `10.78.${ID % 250}`;
+const ip = (words) => execFileSync('ip', words.split(' '), { stdio: 'pipe' });
+
+/** Why there can be no machines here, or false. */
+export const skip = (() => {
+  try {
+    ip(`netns add j${ID}`);
+    ip(`netns del j${ID}`);
+    return false;
+  } catch {
+    return 'this user may not make network namespaces';
+  }
+})();
+
+export class Machines {
+  /** @param {number} count @param {string} config the text of the configuration file */
+  constructor(count, config) {
+    this.numbers = Array.from({ length: count }, (_, at) => at + 1);
+    this.home = mkdtempSync(join(tmpdir(), 'helios-machines-'));
+    this.children = new Map();
+    writeFileSync(join(this.home, 'helios.toml'), config);
+    execFileSync(binary, ['cluster', 'certs', '--out', this.home, '--nodes', this.numbers.map((node) => `node-${node}`).join()], { stdio: 'pipe' });
+    ip(`link add jb${ID} type bridge`);
+    ip(`addr add ${NET}.254/24 dev jb${ID}`);
+    ip(`link set jb${ID} up`);
+    for (const node of this.numbers) {
+      ip(`netns add j${ID}-${node}`);
+      ip(`link add jc${ID}-${node} type veth peer name eth0 netns j${ID}-${node}`);
+      ip(`link set jc${ID}-${node} master jb${ID} up`);
+      ip(`-n j${ID}-${node} addr add ${NET}.${node}/24 dev eth0`);
+      ip(`-n j${ID}-${node} link set eth0 up`);
+      this.powerOn(node);
+    }
+  }
+
+  /** Host and port for clients. */
+  address(node) {
+    return `${NET}.${node}:8080`;
+  }
+
+  powerOn(node) {
+    const file = (name) => join(this.home, name);
+    const peers = this.numbers.map((other) => `node-${other}:${NET}.${other}:7001`).join();
+    const args = ['serve', '--raft', '--raft-node-id', `node-${node}`, '--raft-addr', `${NET}.${node}:7001`, '--raft-peers', peers];
+    args.push('--listen', this.address(node), '--data-dir', file(`${node}`), '--config', file('helios.toml'));
+    const env = {
+      ...process.env,
+      HELIOS__TELEMETRY__LISTEN: `${NET}.${node}:9100`,
+      HELIOS__CLUSTER__TLS__CA: file('ca.pem'),
+      HELIOS__CLUSTER__TLS__CERT: file(`node-${node}.pem`),
+      HELIOS__CLUSTER__TLS__KEY: file(`node-${node}-key.pem`),
+    };
+    const log = openSync(file(`${node}.log`), 'a');
+    this.children.set(node, spawn('ip', ['netns', 'exec', `j${ID}-${node}`, binary, ...args], { env, stdio: ['ignore', log, log] }));
+  }
+
+  /** Ends a node by a signal. Throws if it has ended by itself. */
+  async end(node, signal) {
+    const child = this.children.get(node);
+    if (child.exitCode !== null || child.signalCode) throw new Error(`node ${node} has ended by itself: see ${this.home}`);
+    child.kill(signal);
+    return (await once(child, 'exit'))[0];
+  }
+
+  signal(node, signal) {
+    this.children.get(node).kill(signal);
+  }
+
+  /** @param {number} node @param {'up' | 'down'} state */
+  plug(node, state) {
+    ip(`link set jc${ID}-${node} ${state}`);
+  }
+
+  /** Waits until all nodes vote and follow one leader, and returns it. */
+  async whole() {
+    const status = async (node) => (await (await fetch(`http://${NET}.${node}:9100/health`, { signal: AbortSignal.timeout(2_000) })).json()).cluster;
+    let leaders = [];
+    await until('the cluster is whole', async () => {
+      const all = await Promise.all(this.numbers.map((node) => status(node).catch(() => null)));
+      leaders = all.map((it) => it?.majority && it.peers.filter((peer) => peer.votes).length === all.length && it.leader?.name);
+      return leaders.every((name) => name && name === leaders[0]) || new Promise((resolve) => setTimeout(resolve, 100));
+    }, 120_000);
+    return Number(leaders[0].slice('node-'.length));
+  }
+
+  /** HELIOS_KEEP=1 keeps the logs and the data. */
+  async remove() {
+    await Promise.allSettled(this.numbers.map((node) => this.end(node, 'SIGKILL')));
+    // Connections that are not closed yet keep a namespace alive, and its cable with it.
+    for (const node of this.numbers) [`link del jc${ID}-${node}`, `netns del j${ID}-${node}`].forEach(ip);
+    ip(`link del jb${ID}`);
+    if (!process.env.HELIOS_KEEP) rmSync(this.home, { recursive: true, force: true });
+  }
+}

@@ -20,7 +20,7 @@ use universes::Universes;
 
 /// What the methods work with.
 #[derive(Debug)]
-pub(super) struct Domain {
+pub(super) struct ServerDomain {
     pub(super) hub: Hub,
     pub(super) topics: TopicDeps,
     remote_topics: RemoteTopics,
@@ -37,7 +37,7 @@ pub(super) struct Domain {
     pub(super) proxy: Option<ProxyRecords>,
 }
 
-impl Domain {
+impl ServerDomain {
     pub(super) async fn open(
         config: &Config,
         storage: &Storage,

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::builder::Addition;
-use super::domain::Domain;
+use super::domain::ServerDomain;
 use super::start::StartError;
 use super::storage::Storage;
 use crate::config::{Config, RunningConfig};
@@ -17,12 +17,12 @@ use session::{Hooks, ProxyHook, ProxyMode, ProxyRequest};
 pub(super) fn build(
     (config, running): (&Config, &RunningConfig),
     storage: &Storage,
-    domain: &Domain,
+    domain: &ServerDomain,
     additions: Vec<Addition>,
     mut hooks: Hooks,
 ) -> Result<(Registry, Hooks), StartError> {
     let Storage { clock, metrics, store, tokens, .. } = storage;
-    let Domain { topics, limits, .. } = domain;
+    let ServerDomain { topics, limits, .. } = domain;
     let (accounts, universes) = (storage.accounts.as_ref(), domain.universes.as_ref());
     let registry = RegistryBuilder::new(config.methods.clone(), Arc::clone(metrics));
     let mut registry = registry.with_limits(limits);

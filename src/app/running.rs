@@ -9,10 +9,10 @@ use serde::Serialize;
 use tokio::io::AsyncWriteExt;
 use tokio::task::JoinHandle;
 
-use super::domain::Domain;
+use super::domain::ServerDomain;
 use super::shutdown::{self, DrainOutcome};
 use super::storage::Storage;
-use super::workers::Workers;
+use super::workers::JobWorkers;
 use crate::config::RunningConfig;
 use crate::gateway::{
     ConsolePort, ForwardedConnections, GatewayServer, GatewayState, MetricsPort, MountedRoutes,
@@ -43,8 +43,8 @@ pub struct RunningServer {
     port: Option<AtlasPort>,
     console: Option<ConsolePort>,
     storage: Storage,
-    domain: Domain,
-    workers: Workers,
+    domain: ServerDomain,
+    workers: JobWorkers,
     /// On the leader of a cluster: clients of the other nodes.
     forwarded: Option<ForwardedConnections>,
 }
@@ -55,8 +55,8 @@ impl RunningServer {
         listening: GatewayServer,
         (port, console): (Option<AtlasPort>, Option<ConsolePort>),
         storage: Storage,
-        domain: Domain,
-        workers: Workers,
+        domain: ServerDomain,
+        workers: JobWorkers,
     ) -> Self {
         let GatewayServer { address, handle, server } = listening;
         let server = actix_rt::spawn(server);

@@ -10,14 +10,14 @@ use tracing::info;
 
 use super::builder::HeliosBuilder;
 use super::cluster::PortRelay;
-use super::domain::Domain;
+use super::domain::ServerDomain;
 use super::live_options::LiveOptions;
 use super::proxy::ProxyError;
 use super::registry;
 use super::running::RunningServer;
 use super::storage::Storage;
 use super::topic_channels::TopicChannels;
-use super::workers::{self, JobHandler, Workers};
+use super::workers::{self, JobHandler, JobWorkers};
 use crate::adapters::SessionArchive;
 use crate::config::{Config, RunningConfig};
 use crate::gateway::{self, ConsolePort, GatewayState};
@@ -159,7 +159,7 @@ async fn start_on(
 
     let cluster = cluster.map(|(store, _, administrator)| (store, administrator));
     let storage = Storage::open(&config, clock, cluster, &listener, plugins).await?;
-    let domain = Domain::open(&config, &storage, proxy).await?;
+    let domain = ServerDomain::open(&config, &storage, proxy).await?;
     let live = LiveOptions::new(&config, &domain.limits, &storage.store);
     // The log has begun with the configuration of this process; a leader before may have had another.
     live.put_into_effect(&config);
@@ -189,7 +189,7 @@ async fn start_on(
     info!(address = %listening.address, tls = gateway.options.get().tls.enabled(), "listening");
     let console = ConsolePort::open(&config.console, &gateway)?;
     let jobs = jobs.into_iter().chain(workers::research_handlers(&config, domain.research.as_ref()));
-    let workers = Workers::start(domain.queue.as_ref(), jobs.collect());
+    let workers = JobWorkers::start(domain.queue.as_ref(), jobs.collect());
     if storage.administrator.is_none() {
         let patience = || std::future::ready(Duration::ZERO);
         actix_rt::spawn(backup::run_schedule(config.backup.clone(), storage.store.clone(), patience));
@@ -208,7 +208,7 @@ fn with_topics(socket: AtlasSocket, topics: &[String], hub: &Hub) -> Result<Atla
 fn server_state(
     (config, live): (&Config, &LiveOptions),
     storage: &Storage,
-    domain: &Domain,
+    domain: &ServerDomain,
     (registry, hooks, providers): (Registry, Hooks, Vec<StateProvider>),
 ) -> ServerState {
     let sessions = config.sessions.durable.then(|| SessionArchive::new(&storage.store));
@@ -231,7 +231,7 @@ fn server_state(
 fn gateway_state(
     (config, live): (&Config, &LiveOptions),
     storage: &Storage,
-    domain: &Domain,
+    domain: &ServerDomain,
     shared: Arc<ServerState>,
 ) -> GatewayState {
     let starlings = Starlings::start(&shared);

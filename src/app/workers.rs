@@ -70,12 +70,12 @@ const GRACE: Duration = Duration::from_secs(5);
 
 /// All workers of the server process.
 #[derive(Debug)]
-pub(super) struct Workers {
+pub(super) struct JobWorkers {
     stop: CancellationToken,
     tasks: Vec<JoinHandle<()>>,
 }
 
-impl Workers {
+impl JobWorkers {
     pub(super) fn start(queue: Option<&JobQueue>, handlers: Vec<JobHandler>) -> Self {
         let stop = CancellationToken::new();
         let run = |(queue, handler): (JobQueue, JobHandler)| {

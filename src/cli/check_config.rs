@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use clap::Args;
 
-use super::serve::{Profile, ServeArgs, load};
+use super::serve::{ServeArgs, ServeProfile, load};
 
 /// Checks the configuration and reports all problems at once, without starting a server.
 #[derive(Args, Debug)]
@@ -16,7 +16,7 @@ pub(super) struct CheckConfigArgs {
 }
 
 pub(super) fn run(args: &CheckConfigArgs) -> anyhow::Result<ExitCode> {
-    load(ServeArgs::with_file(args.config.clone()).sources(Profile::Production))?;
+    load(ServeArgs::with_file(args.config.clone()).sources(ServeProfile::Production))?;
     out!("the configuration is fine");
     Ok(ExitCode::SUCCESS)
 }

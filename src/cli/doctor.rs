@@ -11,7 +11,7 @@ use rustix::process::{Resource, getrlimit};
 use serde::Serialize;
 
 use super::health::{agent, http_url, own_url};
-use super::serve::{Profile, ServeArgs};
+use super::serve::{ServeArgs, ServeProfile};
 use crate::config::Config;
 
 /// Checks this machine and a configuration: limits, memory, the disk and its speed, the clock, and whether a server
@@ -52,7 +52,7 @@ fn error(check: &'static str, text: impl Into<String>) -> Finding {
 
 pub(super) fn run(args: &DoctorArgs) -> anyhow::Result<ExitCode> {
     let mut findings = Vec::new();
-    let config = ServeArgs::with_file(args.config.clone()).sources(Profile::Production).load();
+    let config = ServeArgs::with_file(args.config.clone()).sources(ServeProfile::Production).load();
     let config = config.unwrap_or_else(|problems| {
         findings.push(error("configuration", problems.to_string()));
         Config::default()

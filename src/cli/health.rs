@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use anyhow::bail;
 use clap::Args;
 
-use super::serve::{Profile, ServeArgs};
+use super::serve::{ServeArgs, ServeProfile};
 use crate::config::Config;
 
 /// Asks a server whether it accepts requests. The exit code is 0 if it does, otherwise 1.
@@ -36,7 +36,8 @@ const INTERVAL: Duration = Duration::from_millis(200);
 
 pub(super) fn run(args: &HealthArgs) -> anyhow::Result<ExitCode> {
     let end = Instant::now() + Duration::from_secs(args.wait);
-    let own = || Ok(own_url(&ServeArgs::with_file(args.config.clone()).sources(Profile::Production).load()?));
+    let own =
+        || Ok(own_url(&ServeArgs::with_file(args.config.clone()).sources(ServeProfile::Production).load()?));
     let (is_own, url) =
         (args.url.is_none(), args.url.as_deref().map_or_else(own, |url| anyhow::Ok(http_url(url)))?);
     let url = format!("{url}/{}", if args.live { "livez" } else { "ready" });

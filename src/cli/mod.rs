@@ -118,8 +118,8 @@ enum Command {
 pub fn main() -> ExitCode {
     let cli = Cli::parse();
     let done = match cli.command {
-        None => serve::run(cli.playground, serve::Profile::Playground),
-        Some(Command::Serve(args)) => serve::run(args, serve::Profile::Production),
+        None => serve::run(cli.playground, serve::ServeProfile::Playground),
+        Some(Command::Serve(args)) => serve::run(args, serve::ServeProfile::Production),
         Some(Command::New(args)) => new::run(&args),
         Some(Command::Atlas(args)) => atlas::run(args),
         Some(Command::Cluster(args)) => cluster::run(args),

@@ -2,14 +2,14 @@
 
 use std::path::PathBuf;
 
-use super::serve::{Profile, ServeArgs};
+use super::serve::{ServeArgs, ServeProfile};
 use crate::config::Config;
 use store::{OpenError, Store, StoreDeps};
 
 /// Opens the store that a server with this configuration file and data directory would open.
 pub(super) fn open(file: Option<PathBuf>, data_dir: Option<String>) -> anyhow::Result<(Config, Store)> {
     let args = ServeArgs::with_file(file).and_data_dir(data_dir);
-    let config = args.sources(Profile::Production).load()?;
+    let config = args.sources(ServeProfile::Production).load()?;
     let directory = config.store.data_dir.display().to_string();
     anyhow::ensure!(config.store.data_dir.exists(), "there is no data directory {directory}");
     let store = Store::open(&config.store, StoreDeps::default()).map_err(|error| match error {

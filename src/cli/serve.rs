@@ -52,7 +52,7 @@ pub(super) struct ServeArgs {
 
 /// The defaults of the configuration.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Profile {
+pub(super) enum ServeProfile {
     /// For trying things out: page and demo methods enabled, keys, jobs and universes open to
     /// everybody, loopback interface only.
     Playground,
@@ -87,9 +87,9 @@ impl ServeArgs {
     }
 
     /// The sources of the configuration: defaults of the profile, file, environment and flags.
-    pub(super) fn sources(self, profile: Profile) -> ConfigSources {
+    pub(super) fn sources(self, profile: ServeProfile) -> ConfigSources {
         let mut base = Config::default();
-        if profile == Profile::Playground {
+        if profile == ServeProfile::Playground {
             base.gateway.playground = true;
             base.demo.enabled = true;
             base.kv.everyone = true;
@@ -126,12 +126,12 @@ pub(super) fn load(sources: ConfigSources) -> anyhow::Result<Config> {
     Ok(config)
 }
 
-pub(super) fn run(args: ServeArgs, profile: Profile) -> anyhow::Result<ExitCode> {
+pub(super) fn run(args: ServeArgs, profile: ServeProfile) -> anyhow::Result<ExitCode> {
     let watch = args.watch;
     let sources = args.sources(profile);
     let config = load(sources.clone())?;
     let address = config.gateway.listen;
-    if profile == Profile::Playground && !is_loopback(address.ip()) {
+    if profile == ServeProfile::Playground && !is_loopback(address.ip()) {
         bail!(
             "the playground listens on loopback only, not on {address}: use `helios serve` to accept connections from other machines"
         );

@@ -31,7 +31,7 @@ pub(super) struct ServerArgs {
     /// The API key or access token to authenticate with. Prefer the environment variable
     /// HELIOS_KEY.
     #[arg(long, value_name = "KEY", env = "HELIOS_KEY", hide_env_values = true, global = true)]
-    credential: Option<Key>,
+    credential: Option<SecretKey>,
     /// The login file to authenticate with, instead of the one that `helios auth login` has saved
     /// for this server. Its token is renewed before it expires.
     #[arg(long, value_name = "FILE", env = "HELIOS_LOGIN", global = true, conflicts_with = "credential")]
@@ -40,15 +40,15 @@ pub(super) struct ServerArgs {
 
 /// An API key or an access token. Its debug output does not contain the secret.
 #[derive(Clone)]
-pub(super) struct Key(String);
+pub(super) struct SecretKey(String);
 
-impl From<&str> for Key {
+impl From<&str> for SecretKey {
     fn from(text: &str) -> Self {
         Self(text.to_owned())
     }
 }
 
-impl fmt::Debug for Key {
+impl fmt::Debug for SecretKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Key")
     }
@@ -64,7 +64,10 @@ impl ServerArgs {
     /// The given credential. An empty one counts as none: `export HELIOS_KEY=$(…)` leaves an empty
     /// variable if its command fails.
     fn credential(&self) -> Option<Credential> {
-        self.credential.clone().filter(|Key(text)| !text.is_empty()).map(|Key(text)| Credential(text))
+        self.credential
+            .clone()
+            .filter(|SecretKey(text)| !text.is_empty())
+            .map(|SecretKey(text)| Credential(text))
     }
 
     /// Returns the options to connect with; `timeout` is the longest wait for an answer.

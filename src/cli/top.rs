@@ -35,7 +35,7 @@ type Page = BTreeMap<String, f64>;
 
 /// The metrics at a moment.
 #[derive(Clone, Debug)]
-pub(super) struct Reading {
+pub(super) struct MetricsReading {
     pub(super) page: Page,
     pub(super) at: Instant,
 }
@@ -43,9 +43,9 @@ pub(super) struct Reading {
 pub(super) fn run(args: &TopArgs) -> anyhow::Result<ExitCode> {
     let url = format!("{}/metrics", http_url(&args.url));
     let agent: ureq::Agent = ureq::Agent::config_builder().timeout_global(Some(INTERVAL * 5)).build().into();
-    let read = || -> anyhow::Result<Reading> {
+    let read = || -> anyhow::Result<MetricsReading> {
         let text = agent.get(&url).call().and_then(|mut answer| answer.body_mut().read_to_string());
-        Ok(Reading {
+        Ok(MetricsReading {
             page: parse(&text.with_context(|| format!("{url} cannot be read"))?),
             at: Instant::now(),
         })
@@ -59,12 +59,16 @@ pub(super) fn run(args: &TopArgs) -> anyhow::Result<ExitCode> {
 }
 
 /// Writes what is new as text: for scripts, and where there is no terminal.
-fn print(first: Reading, read: impl Fn() -> anyhow::Result<Reading>, count: usize) -> anyhow::Result<()> {
+fn print(
+    first: MetricsReading,
+    read: impl Fn() -> anyhow::Result<MetricsReading>,
+    count: usize,
+) -> anyhow::Result<()> {
     let (mut before, mut shown) = (first, 0);
     while count == 0 || shown < count {
         std::thread::park_timeout(INTERVAL);
         let now = read()?;
-        out!("{}", render(&Activity::between(&before, &now)));
+        out!("{}", render(&ServerActivity::between(&before, &now)));
         (before, shown) = (now, shown + 1);
     }
     Ok(())
@@ -86,7 +90,7 @@ fn sum(page: &Page, name: &str) -> f64 {
 
 /// What a server does between two readings.
 #[derive(Debug)]
-pub(super) struct Activity {
+pub(super) struct ServerActivity {
     /// Uptime, load and whether it can write.
     pub(super) summary: String,
     /// Names with values.
@@ -95,8 +99,8 @@ pub(super) struct Activity {
     pub(super) methods: Vec<(String, f64, f64)>,
 }
 
-impl Activity {
-    pub(super) fn between(before: &Reading, now: &Reading) -> Self {
+impl ServerActivity {
+    pub(super) fn between(before: &MetricsReading, now: &MetricsReading) -> Self {
         let seconds = now.at.duration_since(before.at).as_secs_f64().max(0.001);
         let value = |name| sum(&now.page, name);
         let rate = |name| (value(name) - sum(&before.page, name)).max(0.0) / seconds;
@@ -125,7 +129,7 @@ impl Activity {
     }
 }
 
-fn render(activity: &Activity) -> String {
+fn render(activity: &ServerActivity) -> String {
     let mut text = format!("{}\n\n", activity.summary);
     for pair in activity.figures.chunks(2) {
         for (name, value) in pair {
@@ -179,9 +183,9 @@ mod tests {
             ])
         };
         let at = Instant::now();
-        let before = Reading { page: page(100.0), at };
-        let now = Reading { page: page(300.0), at: at + Duration::from_secs(2) };
-        let text = render(&Activity::between(&before, &now));
+        let before = MetricsReading { page: page(100.0), at };
+        let now = MetricsReading { page: page(300.0), at: at + Duration::from_secs(2) };
+        let text = render(&ServerActivity::between(&before, &now));
         assert!(text.contains("requests/s               100"), "{text}");
         let methods: Vec<_> = busiest(&page(100.0), &page(300.0), 2.0).into_iter().map(|it| it.0).collect();
         assert_eq!(methods, ["a:slow", "a:b"]);

@@ -11,7 +11,7 @@ use ratatui::style::{Color, Style, Stylize};
 use ratatui::text::Line;
 use ratatui::widgets::{Block, Paragraph, Row, Sparkline, Table};
 
-use super::top::{Activity, Reading};
+use super::top::{MetricsReading, ServerActivity};
 
 /// Seconds of requests that are drawn.
 const HISTORY: usize = 240;
@@ -28,7 +28,7 @@ enum Order {
 /// What is on the screen.
 #[derive(Default)]
 struct Screen {
-    activity: Option<Activity>,
+    activity: Option<ServerActivity>,
     requests: VecDeque<u64>,
     /// Why there is nothing new.
     problem: Option<String>,
@@ -38,8 +38,8 @@ struct Screen {
 
 /// Shows what `read` gives, until a key ends it. The terminal is as before afterwards, also after a panic.
 pub(super) fn run(
-    first: Reading,
-    read: impl Fn() -> anyhow::Result<Reading>,
+    first: MetricsReading,
+    read: impl Fn() -> anyhow::Result<MetricsReading>,
     interval: Duration,
 ) -> io::Result<()> {
     let mut terminal = ratatui::try_init()?;
@@ -57,7 +57,7 @@ pub(super) fn run(
         }
         match read() {
             Ok(now) => {
-                screen.show(Activity::between(&before, &now));
+                screen.show(ServerActivity::between(&before, &now));
                 before = now;
             }
             Err(error) => screen.problem = Some(format!("{error:#}")),
@@ -68,7 +68,7 @@ pub(super) fn run(
 }
 
 impl Screen {
-    fn show(&mut self, activity: Activity) {
+    fn show(&mut self, activity: ServerActivity) {
         self.requests.push_back(activity.figures.first().map_or(0, |(_, rate)| *rate as u64));
         while self.requests.len() > HISTORY {
             self.requests.pop_front();
@@ -116,7 +116,7 @@ impl Screen {
         self.draw_methods(activity, frame, methods);
     }
 
-    fn draw_figures(activity: &Activity, frame: &mut Frame<'_>, area: Rect) {
+    fn draw_figures(activity: &ServerActivity, frame: &mut Frame<'_>, area: Rect) {
         let text: Vec<Line<'_>> = activity
             .figures
             .chunks(2)
@@ -130,7 +130,7 @@ impl Screen {
         frame.render_widget(Paragraph::new(text), area);
     }
 
-    fn draw_methods(&self, activity: &Activity, frame: &mut Frame<'_>, area: Rect) {
+    fn draw_methods(&self, activity: &ServerActivity, frame: &mut Frame<'_>, area: Rect) {
         let mut methods: Vec<_> = activity.methods.iter().collect();
         let key = |(_, calls, busy): &(String, f64, f64)| match self.order {
             Order::Busy => *busy,
@@ -176,7 +176,7 @@ mod tests {
         let mut screen = Screen::default();
         let methods = vec![("kv:get".to_owned(), 100.0, 0.01), ("kv:scan".to_owned(), 2.0, 0.5)];
         let figures = vec![("requests/s", 102.0), ("errors/s", 0.0), ("connections", 7.0)];
-        screen.show(Activity { summary: "up 3 s".to_owned(), figures, methods });
+        screen.show(ServerActivity { summary: "up 3 s".to_owned(), figures, methods });
         let mut shown = || {
             terminal.draw(|frame| screen.draw(frame)).unwrap();
             let text = terminal.backend().to_string();

@@ -37,7 +37,7 @@ const PERMISSION_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The authenticated sender of an HTTP request, which calls a method.
 #[derive(Debug)]
-pub(super) struct HttpCaller<'a> {
+pub(super) struct MethodCaller<'a> {
     gateway: &'a GatewayState,
     transport: Transport,
     id: RequestId,
@@ -57,7 +57,7 @@ pub(super) struct CallOutcome {
 /// Receives the notifications of a running method: topic and data.
 pub(super) type ProgressSender = mpsc::Sender<(String, Json)>;
 
-impl<'a> HttpCaller<'a> {
+impl<'a> MethodCaller<'a> {
     /// Authenticates the sender of a request.
     ///
     /// # Errors
@@ -83,7 +83,7 @@ impl<'a> HttpCaller<'a> {
         let address = observe::address_of(request);
         let id = observe::request_id_of(request);
         if let Some(name) = principal.name() {
-            let caller = observe::Caller { name: name.to_owned(), user: principal.user() };
+            let caller = observe::RequestCaller { name: name.to_owned(), user: principal.user() };
             request.extensions_mut().insert(caller);
         }
         Ok(Self { gateway, transport, id, address, principal: Arc::new(principal), limited: true })
@@ -215,7 +215,7 @@ impl<'a> HttpCaller<'a> {
 /// # Errors
 /// If the server is shutting down, or the caller may not call the method.
 pub(super) fn check(gateway: &GatewayState, request: &HttpRequest, method: &str) -> Result<(), MethodError> {
-    HttpCaller::of(gateway, request, Transport::Demo)?.check(method)
+    MethodCaller::of(gateway, request, Transport::Demo)?.check(method)
 }
 
 /// Calls a method for a request below `/api`.
@@ -228,5 +228,5 @@ pub(super) async fn call(
     method: &str,
     payload: &Json,
 ) -> Result<Json, MethodError> {
-    HttpCaller::of(gateway, request, Transport::Demo)?.call(method, payload, None).await.result
+    MethodCaller::of(gateway, request, Transport::Demo)?.call(method, payload, None).await.result
 }

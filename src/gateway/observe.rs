@@ -91,7 +91,7 @@ pub(super) async fn observe<B: MessageBody + 'static>(
         cors::add_headers(&mut response, &gateway.web.get().http);
         inform_plugins(&gateway, response.request(), (method, status), took);
     }
-    let user = response.request().extensions().get::<Caller>().and_then(|caller| caller.user);
+    let user = response.request().extensions().get::<RequestCaller>().and_then(|caller| caller.user);
     let _scope = enter_request(RequestLabels { user, ..labels });
     let fault = (status >= 500).then(|| status.to_string());
     span.end(fault.as_deref(), || {
@@ -157,7 +157,7 @@ impl Access {
 
     fn log(self, request: &HttpRequest, method: &str, status: u16, took: Duration) {
         let Self { path, address } = self;
-        let user = request.extensions().get::<Caller>().map(|caller| caller.name.clone());
+        let user = request.extensions().get::<RequestCaller>().map(|caller| caller.name.clone());
         tracing::info!(
             target: "access", method, path, status, took_us = took.as_micros() as u64,
             address = address.map(|address| address.to_string()), user, "request",
@@ -178,7 +178,7 @@ pub(super) fn address_of(request: &impl HttpMessage) -> Option<IpAddr> {
 
 /// The authenticated caller, as an extension of the request.
 #[derive(Debug)]
-pub(super) struct Caller {
+pub(super) struct RequestCaller {
     pub(super) name: String,
     /// The account, if the caller has one.
     pub(super) user: Option<UserId>,

@@ -16,7 +16,7 @@ const TIME_MAX: Duration = Duration::from_secs(60);
 
 /// Why a body could not be read.
 #[derive(Debug)]
-pub(super) enum BodyError {
+pub(super) enum PayloadReadError {
     TooLong,
     /// The body did not arrive in time.
     TimedOut,
@@ -26,16 +26,20 @@ pub(super) enum BodyError {
 }
 
 /// Reads a body. Its bytes count as memory of the connection until the request is done.
-pub(super) async fn read(request: &HttpRequest, body: Payload, bytes_max: usize) -> Result<Bytes, BodyError> {
+pub(super) async fn read(
+    request: &HttpRequest,
+    body: Payload,
+    bytes_max: usize,
+) -> Result<Bytes, PayloadReadError> {
     let declared =
         request.headers().get(CONTENT_LENGTH).and_then(|length| length.to_str().ok()?.parse().ok());
     let declared: usize = declared.unwrap_or_default();
     if declared > bytes_max {
-        return Err(BodyError::TooLong);
+        return Err(PayloadReadError::TooLong);
     }
     let mut held = request.conn_data::<Arc<HttpConnection>>().map(MemoryReservation::new);
     let reading = collect(body, (declared, bytes_max), &mut held);
-    let bytes = tokio::time::timeout(TIME_MAX, reading).await.map_err(|_| BodyError::TimedOut)??;
+    let bytes = tokio::time::timeout(TIME_MAX, reading).await.map_err(|_| PayloadReadError::TimedOut)??;
     if let Some(held) = held {
         request.extensions_mut().insert(held);
     }
@@ -46,17 +50,17 @@ async fn collect(
     mut body: Payload,
     (declared, bytes_max): (usize, usize),
     held: &mut Option<MemoryReservation>,
-) -> Result<Bytes, BodyError> {
+) -> Result<Bytes, PayloadReadError> {
     // Allocated at once, because a buffer that grows exists twice for a moment; untouched pages
     // take no memory.
     let mut bytes = BytesMut::with_capacity(declared);
     while let Some(chunk) = body.next().await {
-        let chunk = chunk.map_err(BodyError::Broken)?;
+        let chunk = chunk.map_err(PayloadReadError::Broken)?;
         if bytes.len() + chunk.len() > bytes_max {
-            return Err(BodyError::TooLong);
+            return Err(PayloadReadError::TooLong);
         }
         if held.as_mut().is_some_and(|held| !held.grow(chunk.len())) {
-            return Err(BodyError::MemoryFull);
+            return Err(PayloadReadError::MemoryFull);
         }
         bytes.extend_from_slice(&chunk);
     }

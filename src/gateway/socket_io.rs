@@ -15,7 +15,7 @@ use super::client_address::client_address;
 use super::handshake_rejection::HandshakeRejection;
 use super::http_connections::HttpConnection;
 use super::observe::LongPoll;
-use super::payload::{self, BodyError};
+use super::payload::{self, PayloadReadError};
 use super::problems::upgrade_required;
 use super::rest::disconnected;
 use super::state::GatewayState;
@@ -229,10 +229,10 @@ async fn receive(
     }
     let body = match payload::read(request, body, engine.body_bytes_max()).await {
         Ok(body) => body,
-        Err(BodyError::TooLong) => return HttpResponse::PayloadTooLarge().finish(),
-        Err(BodyError::TimedOut) => return HttpResponse::RequestTimeout().finish(),
-        Err(BodyError::MemoryFull) => return HttpResponse::ServiceUnavailable().finish(),
-        Err(BodyError::Broken(_)) => return Refusal::Request.response(),
+        Err(PayloadReadError::TooLong) => return HttpResponse::PayloadTooLarge().finish(),
+        Err(PayloadReadError::TimedOut) => return HttpResponse::RequestTimeout().finish(),
+        Err(PayloadReadError::MemoryFull) => return HttpResponse::ServiceUnavailable().finish(),
+        Err(PayloadReadError::Broken(_)) => return Refusal::Request.response(),
     };
     let Some(packets) = std::str::from_utf8(&body).ok().and_then(EnginePacket::parse_all) else {
         engine.refuse();

@@ -36,7 +36,7 @@ pub(super) enum Period {
 
 /// The samples of all periods. Clones share them.
 #[derive(Clone, Debug)]
-pub(super) struct Activity(Arc<Mutex<[Samples; 3]>>);
+pub(super) struct ActivitySamples(Arc<Mutex<[Samples; 3]>>);
 
 #[derive(Debug)]
 struct Samples {
@@ -63,7 +63,7 @@ struct Totals {
     times: TimeBuckets,
 }
 
-impl Activity {
+impl ActivitySamples {
     /// Starts to sample, until the metrics are dropped.
     pub(super) fn start(metrics: &Arc<Metrics>, clock: &Clock) -> Self {
         let before = Totals::read(metrics);
@@ -164,7 +164,7 @@ mod tests {
     fn each_period_keeps_its_newest_samples_and_no_more() {
         let metrics = Arc::default();
         let activity =
-            actix_rt::System::new().block_on(async { Activity::start(&metrics, &Clock::default()) });
+            actix_rt::System::new().block_on(async { ActivitySamples::start(&metrics, &Clock::default()) });
         let now = Totals::read(&metrics);
         for at in 1..=200 {
             activity.0.lock().iter_mut().for_each(|samples| samples.add(&now, &metrics, at));

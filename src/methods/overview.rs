@@ -5,7 +5,7 @@ use std::sync::Arc;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::activity::{Activity, Period, errors_by_code};
+use super::activity::{ActivitySamples, Period, errors_by_code};
 use super::namespace::{MethodNamespace, NoParams};
 use crate::api::overview::{ActivityHistory, LogLine, LogLines, ServerStatus};
 use backup::BackupOptions;
@@ -24,7 +24,7 @@ const LINES_MAX: usize = 1_000;
 struct OverviewDeps {
     metrics: Arc<Metrics>,
     store: Store,
-    activity: Activity,
+    activity: ActivitySamples,
     /// Whether backups are made on schedule.
     backups: bool,
 }
@@ -53,7 +53,7 @@ pub(super) fn add(to: &mut RegistryBuilder, metrics: &Arc<Metrics>, store: &Stor
     let deps = OverviewDeps {
         metrics: Arc::clone(metrics),
         store: store.clone(),
-        activity: Activity::start(metrics, store.clock()),
+        activity: ActivitySamples::start(metrics, store.clock()),
         backups: !backups.every.get().is_zero(),
     };
     let mut space = MethodNamespace { to, deps: &deps, everyone: false };

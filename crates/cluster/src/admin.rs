@@ -6,11 +6,11 @@ use openraft::{ChangeMembers, Instant};
 use serde_json::{Value, json};
 
 use crate::handler::error;
-use crate::node::Node;
+use crate::node::RaftNode;
 use crate::raft_types::Member;
 use crate::wire::{AdminRequest, Request, Response};
 
-impl Node {
+impl RaftNode {
     /// Executes a request of the operator of the cluster.
     pub(crate) async fn administer(&self, request: AdminRequest) -> Response {
         let done = match request {

@@ -9,7 +9,7 @@ use thiserror::Error;
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 
-use crate::node::Node;
+use crate::node::RaftNode;
 use crate::wire::{AdminRequest, Request, Response};
 
 /// How often a request follows the leader.
@@ -18,7 +18,7 @@ const REDIRECTS_MAX: usize = 3;
 /// Executes requests of the operator of the cluster, on the node that they concern. Clones share it.
 #[derive(Clone)]
 pub struct Administrator {
-    pub(crate) node: Arc<Node>,
+    pub(crate) node: Arc<RaftNode>,
     /// Its timers run there.
     pub(crate) runtime: Handle,
 }
@@ -66,7 +66,7 @@ impl Administrator {
     }
 }
 
-impl Node {
+impl RaftNode {
     async fn administer_at(&self, name: Option<&str>, request: AdminRequest) -> Result<Value, AdminError> {
         let other = match name.filter(|name| *name != self.member.name) {
             None => None,

@@ -6,7 +6,7 @@ use futures_util::{Stream, StreamExt, stream};
 use openraft::raft::AppendEntriesRequest;
 use tokio::time::{Instant, timeout_at};
 
-use crate::raft_types::Types;
+use crate::raft_types::RaftTypes;
 
 /// How long a follower may wait to hear what is committed, if no entries follow that tell it.
 const COMMIT_DELAY: Duration = Duration::from_millis(2);
@@ -14,8 +14,8 @@ const COMMIT_DELAY: Duration = Duration::from_millis(2);
 /// Leaves out requests that only tell what is committed, if the next entries come soon enough to tell it
 /// too: half of all requests while clients write. The response to the entries counts for both.
 pub(crate) fn join_commits(
-    requests: impl Stream<Item = AppendEntriesRequest<Types>> + Unpin,
-) -> impl Stream<Item = AppendEntriesRequest<Types>> {
+    requests: impl Stream<Item = AppendEntriesRequest<RaftTypes>> + Unpin,
+) -> impl Stream<Item = AppendEntriesRequest<RaftTypes>> {
     stream::unfold((requests.fuse(), None), async |(mut requests, kept)| {
         let mut request = match kept {
             Some(request) => request,
@@ -43,11 +43,11 @@ mod tests {
     use tokio::sync::mpsc;
 
     use super::*;
-    use crate::raft_types::{Records, log_id, raft_vote};
+    use crate::raft_types::{LogRecords, log_id, raft_vote};
 
-    fn request(previous: u64, commit: u64, entries: u64) -> AppendEntriesRequest<Types> {
+    fn request(previous: u64, commit: u64, entries: u64) -> AppendEntriesRequest<RaftTypes> {
         let at = |index| log_id(LogPosition { term: 1, index });
-        let payload = || EntryPayload::Normal(Records(Bytes::from_static(b"records")));
+        let payload = || EntryPayload::Normal(LogRecords(Bytes::from_static(b"records")));
         let entry = |number| Entry { log_id: at(previous + number), payload: payload() };
         AppendEntriesRequest {
             vote: raft_vote(Vote { term: 1, node: 1, committed: true }),

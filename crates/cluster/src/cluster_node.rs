@@ -13,7 +13,7 @@ use tokio_rustls::TlsAcceptor;
 
 use crate::administrator::Administrator;
 use crate::error::ClusterError;
-use crate::node::Node;
+use crate::node::RaftNode;
 use crate::options::{ClusterOptions, ReadConsistency};
 use crate::raft_types::{FEATURE_LEVEL, Member};
 use crate::relay::{DIALS_MAX, Relay};
@@ -28,7 +28,7 @@ const STACK_BYTES: usize = 8 << 20;
 
 /// A running node of a cluster. Dropping it ends its threads; close its store first.
 pub struct ClusterNode {
-    node: Arc<Node>,
+    node: Arc<RaftNode>,
     dialer: Dialer,
     dials: Arc<Semaphore>,
     /// The address on which it listens for other nodes.
@@ -155,8 +155,8 @@ fn spawn_node(
     (start, member): (ReplicaStart, Member),
     options: &ClusterOptions,
     dialer: Arc<Dialer>,
-) -> JoinHandle<Result<Arc<Node>, ClusterError>> {
-    runtime.spawn(Node::start(start, member, options.clone(), dialer, FlushMode::Thread))
+) -> JoinHandle<Result<Arc<RaftNode>, ClusterError>> {
+    runtime.spawn(RaftNode::start(start, member, options.clone(), dialer, FlushMode::Thread))
 }
 
 fn spawn_server(runtime: &Runtime, server: Server, listener: TcpListener) {
@@ -164,7 +164,7 @@ fn spawn_server(runtime: &Runtime, server: Server, listener: TcpListener) {
 }
 
 /// Runs in the runtime of the node, which has its timers.
-fn spawn_hand_over(runtime: &Runtime, node: Arc<Node>) -> JoinHandle<()> {
+fn spawn_hand_over(runtime: &Runtime, node: Arc<RaftNode>) -> JoinHandle<()> {
     runtime.spawn(async move {
         if node.replica.leads()
             && let Response::Error { text, .. } = node.administer(AdminRequest::Transfer { node: None }).await

@@ -10,21 +10,21 @@ use openraft::type_config::alias::SnapshotOf;
 use store::{LogPosition, SnapshotFile, SnapshotMeta, SnapshotWriter, Vote, decode_entries};
 use tokio::sync::Mutex;
 
-use crate::node::Node;
-use crate::raft_types::{Types, log_id, position, raft_entry, raft_meta, raft_vote, vote};
+use crate::node::RaftNode;
+use crate::raft_types::{RaftTypes, log_id, position, raft_entry, raft_meta, raft_vote, vote};
 use crate::state_machine::blocking;
 use crate::wire::{Appended, Request, Response, VERSION, VoteRequest};
 
 /// The snapshot that is arriving.
 #[derive(Default, Debug)]
-pub(crate) struct Arriving(Mutex<Option<(SnapshotMeta, SnapshotWriter)>>);
+pub(crate) struct ArrivingSnapshot(Mutex<Option<(SnapshotMeta, SnapshotWriter)>>);
 
 /// Why a request cannot be executed.
 pub(crate) fn error(text: impl ToString) -> Response {
     Response::Error { text: text.to_string(), leader: None }
 }
 
-fn voted(result: Result<VoteResponse<Types>, RaftError<Types>>) -> Response {
+fn voted(result: Result<VoteResponse<RaftTypes>, RaftError<RaftTypes>>) -> Response {
     match result {
         Err(failed) => error(failed),
         Ok(VoteResponse { vote: own, vote_granted: granted, last_log_id }) => {
@@ -33,13 +33,13 @@ fn voted(result: Result<VoteResponse<Types>, RaftError<Types>>) -> Response {
     }
 }
 
-fn vote_request(VoteRequest { vote, last, transfer }: VoteRequest) -> RaftVoteRequest<Types> {
+fn vote_request(VoteRequest { vote, last, transfer }: VoteRequest) -> RaftVoteRequest<RaftTypes> {
     let mut request = RaftVoteRequest::new(raft_vote(vote), last.map(log_id));
     request.leadership_transfer = transfer;
     request
 }
 
-impl Node {
+impl RaftNode {
     /// Executes a request.
     pub(crate) async fn handle(&self, request: Request, bytes: Bytes) -> Response {
         match request {
@@ -80,7 +80,7 @@ impl Node {
             Ok(entries) => entries.into_iter().map(raft_entry).collect(),
             Err(wrong) => return error(wrong),
         };
-        let request = AppendEntriesRequest::<Types> {
+        let request = AppendEntriesRequest::<RaftTypes> {
             vote: raft_vote(vote),
             prev_log_id: previous.map(log_id),
             entries,
@@ -126,7 +126,7 @@ impl Node {
             return Ok(Response::SnapshotReceived { offset: received });
         }
         let file = blocking(self.mode, move || writer.finish()).await?;
-        let snapshot = SnapshotOf::<Types, SnapshotFile> { meta: raft_meta(&meta), snapshot: file };
+        let snapshot = SnapshotOf::<RaftTypes, SnapshotFile> { meta: raft_meta(&meta), snapshot: file };
         let installed = self.raft.install_full_snapshot(raft_vote(vote), snapshot).await;
         match installed {
             Ok(response) => Ok(Response::SnapshotInstalled { vote: crate::raft_types::vote(&response.vote) }),

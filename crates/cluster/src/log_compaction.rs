@@ -2,11 +2,11 @@
 
 use tokio::time::Instant;
 
-use crate::node::{HOUSEKEEPING, Node};
+use crate::node::{HOUSEKEEPING, RaftNode};
 use crate::state_machine::SNAPSHOT_RETRY;
 use store::StoreError;
 
-impl Node {
+impl RaftNode {
     /// Removes entries that a snapshot has, or asks for one if the log is too long. `asked` is when that was last. Returns
     /// whether the consensus still runs.
     pub(crate) async fn compact_log(&self, asked: &mut Option<Instant>) -> bool {

@@ -11,9 +11,9 @@ use openraft::errors::{ClientWriteError, RaftError};
 use openraft::{ChangeMembers, Instant};
 
 use crate::handler::error;
-use crate::network::{Dial, Link};
-use crate::node::Node;
-use crate::raft_types::{Member, Types};
+use crate::network::{Dial, NodeLink};
+use crate::node::RaftNode;
+use crate::raft_types::{Member, RaftTypes};
 use crate::wire::{AdminRequest, Description, Request, Response};
 
 /// Time between attempts to find the others.
@@ -32,7 +32,7 @@ const LOST: Duration = Duration::from_secs(2);
 const LAG_MAX: u64 = 100;
 
 type Change = ChangeMembers<u64, Member>;
-type Changed = Result<(), RaftError<Types, ClientWriteError<Types>>>;
+type Changed = Result<(), RaftError<RaftTypes, ClientWriteError<RaftTypes>>>;
 
 /// Asks the node at an address.
 pub(crate) type AskAnyone =
@@ -46,7 +46,7 @@ pub(crate) fn ask_anyone<D: Dial>(dial: &Arc<D>) -> AskAnyone {
     })
 }
 
-impl Node {
+impl RaftNode {
     /// Begins a cluster or joins one, until this node has its place in it. Harmless at every start.
     pub(crate) async fn find_cluster(self: Arc<Self>) {
         let mut reported = String::new();
@@ -264,7 +264,7 @@ impl Node {
     }
 }
 
-async fn ask(link: &mut impl Link, request: Request) -> io::Result<Response> {
+async fn ask(link: &mut impl NodeLink, request: Request) -> io::Result<Response> {
     // A snapshot takes as long as the data is large.
     let limit = if matches!(request, Request::Admin(AdminRequest::Snapshot)) { SNAPSHOT } else { ANSWER };
     let answer = tokio::time::timeout(limit, link.call(request, Vec::new())).await;

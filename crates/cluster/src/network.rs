@@ -21,7 +21,7 @@ use store::{SnapshotFile, encode_entries};
 use tokio::time::Instant;
 
 use crate::append_stream::join_commits;
-use crate::raft_types::{Member, Types, entry, log_id, position, raft_vote, vote};
+use crate::raft_types::{Member, RaftTypes, entry, log_id, position, raft_vote, vote};
 use crate::statistics::{RequestKind, Statistics};
 use crate::wire::{Appended, Request, Response, VoteRequest};
 
@@ -34,14 +34,14 @@ const PIECE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Reaches other nodes.
 pub(crate) trait Dial: Send + Sync + 'static {
     /// A way to one node.
-    type Link: Link;
+    type Link: NodeLink;
 
     /// Returns a way to a node, or to whichever has the address. It connects when it is used.
     fn dial(&self, node: Option<u64>, address: &str) -> Self::Link;
 }
 
 /// A way to one node: a connection that is opened again whenever it is needed.
-pub(crate) trait Link: Send + Sync + 'static {
+pub(crate) trait NodeLink: Send + Sync + 'static {
     /// Sends a request and waits for its response. After an error it may have been executed.
     fn call(
         &mut self,
@@ -58,7 +58,7 @@ pub(crate) struct Network<D> {
 }
 
 /// The way to one node.
-pub(crate) struct Peer<L> {
+pub(crate) struct RaftPeer<L> {
     node: u64,
     target: u64,
     link: L,
@@ -66,24 +66,24 @@ pub(crate) struct Peer<L> {
     statistics: Arc<Statistics>,
 }
 
-impl<D: Dial> RaftNetworkFactory<Types> for Network<D> {
-    type Network = Peer<D::Link>;
+impl<D: Dial> RaftNetworkFactory<RaftTypes> for Network<D> {
+    type Network = RaftPeer<D::Link>;
 
     async fn new_client(&mut self, target: u64, member: &Member) -> Self::Network {
         let link = self.dial.dial(Some(target), &member.address);
         let (name, statistics) = (member.name.clone(), Arc::clone(&self.statistics));
-        Peer { node: self.node, target, link, name, statistics }
+        RaftPeer { node: self.node, target, link, name, statistics }
     }
 }
 
-impl<L: Link> Peer<L> {
+impl<L: NodeLink> RaftPeer<L> {
     async fn call(
         &mut self,
         action: RPCTypes,
         request: Request,
         bytes: Vec<u8>,
         option: &RPCOption,
-    ) -> Result<Response, RPCError<Types>> {
+    ) -> Result<Response, RPCError<RaftTypes>> {
         let (timeout, began) = (option.soft_ttl(), Instant::now());
         let answered = tokio::time::timeout(timeout, self.link.call(request, bytes)).await;
         let kind = if action == RPCTypes::AppendEntries {
@@ -105,10 +105,10 @@ impl<L: Link> Peer<L> {
 
     async fn ask_vote(
         &mut self,
-        rpc: &raft::VoteRequest<Types>,
+        rpc: &raft::VoteRequest<RaftTypes>,
         wrap: fn(VoteRequest) -> Request,
         option: &RPCOption,
-    ) -> Result<VoteResponse<Types>, RPCError<Types>> {
+    ) -> Result<VoteResponse<RaftTypes>, RPCError<RaftTypes>> {
         let last = rpc.last_log_id.map(position);
         let request = VoteRequest { vote: vote(&rpc.vote), last, transfer: rpc.leadership_transfer };
         match self.call(RPCTypes::Vote, wrap(request), Vec::new(), option).await? {
@@ -119,7 +119,11 @@ impl<L: Link> Peer<L> {
         }
     }
 
-    async fn send_snapshot(&mut self, from: &VoteOf<Types>, file: SnapshotFile) -> io::Result<VoteOf<Types>> {
+    async fn send_snapshot(
+        &mut self,
+        from: &VoteOf<RaftTypes>,
+        file: SnapshotFile,
+    ) -> io::Result<VoteOf<RaftTypes>> {
         let length = file.length()?;
         let (mut reader, mut offset, mut piece) = (file.open()?, None, Vec::new());
         loop {
@@ -144,11 +148,11 @@ impl<L: Link> Peer<L> {
     }
 }
 
-fn unreachable(error: &io::Error) -> RPCError<Types> {
+fn unreachable(error: &io::Error) -> RPCError<RaftTypes> {
     Unreachable::new(error).into()
 }
 
-fn unexpected(response: Response) -> RPCError<Types> {
+fn unexpected(response: Response) -> RPCError<RaftTypes> {
     let text = match response {
         Response::Error { text, .. } => text,
         other => format!("an unexpected response: {other:?}"),
@@ -157,16 +161,16 @@ fn unexpected(response: Response) -> RPCError<Types> {
 }
 
 /// What becomes of the entries that are sent to a follower.
-type Responses<'s> = BoxStream<'s, Result<StreamAppendResult<Types>, RPCError<Types>>>;
+type Responses<'s> = BoxStream<'s, Result<StreamAppendResult<RaftTypes>, RPCError<RaftTypes>>>;
 
-impl<L: Link> RaftNetworkV2<Types> for Peer<L> {
+impl<L: NodeLink> RaftNetworkV2<RaftTypes> for RaftPeer<L> {
     type SnapshotData = SnapshotFile;
 
     async fn append_entries(
         &mut self,
-        rpc: AppendEntriesRequest<Types>,
+        rpc: AppendEntriesRequest<RaftTypes>,
         option: RPCOption,
-    ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
+    ) -> Result<AppendEntriesResponse<RaftTypes>, RPCError<RaftTypes>> {
         let entries: Vec<_> = rpc.entries.into_iter().map(entry).collect();
         let mut bytes = Vec::new();
         encode_entries(&entries, &mut bytes);
@@ -189,36 +193,36 @@ impl<L: Link> RaftNetworkV2<Types> for Peer<L> {
         &'s mut self,
         requests: S,
         option: RPCOption,
-    ) -> BoxFuture<'s, Result<Responses<'s>, RPCError<Types>>>
+    ) -> BoxFuture<'s, Result<Responses<'s>, RPCError<RaftTypes>>>
     where
-        S: Stream<Item = AppendEntriesRequest<Types>> + OptionalSend + Unpin + 'static,
+        S: Stream<Item = AppendEntriesRequest<RaftTypes>> + OptionalSend + Unpin + 'static,
     {
         stream_append_sequential(self, Box::pin(join_commits(requests)), option)
     }
 
     async fn vote(
         &mut self,
-        rpc: raft::VoteRequest<Types>,
+        rpc: raft::VoteRequest<RaftTypes>,
         option: RPCOption,
-    ) -> Result<VoteResponse<Types>, RPCError<Types>> {
+    ) -> Result<VoteResponse<RaftTypes>, RPCError<RaftTypes>> {
         self.ask_vote(&rpc, Request::Vote, &option).await
     }
 
     async fn pre_vote(
         &mut self,
-        rpc: raft::VoteRequest<Types>,
+        rpc: raft::VoteRequest<RaftTypes>,
         option: RPCOption,
-    ) -> Result<VoteResponse<Types>, RPCError<Types>> {
+    ) -> Result<VoteResponse<RaftTypes>, RPCError<RaftTypes>> {
         self.ask_vote(&rpc, Request::PreVote, &option).await
     }
 
     async fn full_snapshot(
         &mut self,
-        vote: VoteOf<Types>,
-        snapshot: SnapshotOf<Types, SnapshotFile>,
+        vote: VoteOf<RaftTypes>,
+        snapshot: SnapshotOf<RaftTypes, SnapshotFile>,
         cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
         _option: RPCOption,
-    ) -> Result<SnapshotResponse<Types>, StreamingError<Types>> {
+    ) -> Result<SnapshotResponse<RaftTypes>, StreamingError<RaftTypes>> {
         let began = Instant::now();
         let sent = tokio::select! {
             sent = self.send_snapshot(&vote, snapshot.snapshot) => sent,
@@ -233,9 +237,9 @@ impl<L: Link> RaftNetworkV2<Types> for Peer<L> {
 
     async fn transfer_leader(
         &mut self,
-        rpc: TransferLeaderRequest<Types>,
+        rpc: TransferLeaderRequest<RaftTypes>,
         option: RPCOption,
-    ) -> Result<TransferLeaderResponse<Types>, RPCError<Types>> {
+    ) -> Result<TransferLeaderResponse<RaftTypes>, RPCError<RaftTypes>> {
         let last = rpc.last_log_id().copied().map(position);
         let request = Request::TransferLeader { vote: vote(rpc.from_leader()), to: *rpc.to_node_id(), last };
         match self.call(RPCTypes::TransferLeader, request, Vec::new(), &option).await? {

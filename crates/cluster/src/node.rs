@@ -15,12 +15,12 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use crate::error::ClusterError;
-use crate::handler::Arriving;
+use crate::handler::ArrivingSnapshot;
 use crate::log_storage::LogStorage;
 use crate::members::{AskAnyone, ask_anyone};
 use crate::network::{Dial, Network};
 use crate::options::{ClusterOptions, FollowerWrites, ReadConsistency};
-use crate::raft_types::{Member, Types};
+use crate::raft_types::{Member, RaftTypes};
 use crate::state_machine::{StateMachine, blocking};
 use crate::statistics::{RaftState, SnapshotKind, Statistics};
 
@@ -32,14 +32,14 @@ const SAVE: Duration = Duration::from_secs(30);
 const STATISTICS: &str = "cluster-statistics.json";
 
 /// A node of the cluster.
-pub(crate) struct Node {
-    pub(crate) raft: Raft<Types, StateMachine>,
+pub(crate) struct RaftNode {
+    pub(crate) raft: Raft<RaftTypes, StateMachine>,
     pub(crate) replica: Replica,
     pub(crate) log: ReplicatedLog,
     /// How the others know this node.
     pub(crate) member: Member,
     pub(crate) options: ClusterOptions,
-    pub(crate) arriving: Arriving,
+    pub(crate) arriving: ArrivingSnapshot,
     /// One change of the members at a time.
     pub(crate) changing: tokio::sync::Mutex<()>,
     /// When the leader was last heard.
@@ -78,7 +78,7 @@ fn config(options: &ClusterOptions) -> Result<Arc<Config>, ClusterError> {
     config.validate().map(Arc::new).map_err(|error| ClusterError::Raft(error.to_string()))
 }
 
-impl Node {
+impl RaftNode {
     /// Starts the consensus and the tasks of a node.
     pub(crate) async fn start<D: Dial>(
         ReplicaStart { replica, log }: ReplicaStart,
@@ -100,7 +100,7 @@ impl Node {
         let raft = Raft::new(id, config, network, LogStorage(log.clone()), machine).await;
         let raft = raft.map_err(|error| ClusterError::Raft(error.to_string()))?;
         let (arriving, changing, closing) =
-            (Arriving::default(), tokio::sync::Mutex::default(), CancellationToken::new());
+            (ArrivingSnapshot::default(), tokio::sync::Mutex::default(), CancellationToken::new());
         let resuming = AtomicBool::new(false);
         let node = Arc::new(Self {
             raft,
@@ -138,12 +138,12 @@ impl Node {
 
     /// What the consensus tells about this node. It is a copy: as long as it is only borrowed, the consensus
     /// waits, and so does whoever borrows it again.
-    pub(crate) fn metrics(&self) -> RaftMetrics<Types> {
+    pub(crate) fn metrics(&self) -> RaftMetrics<RaftTypes> {
         self.raft.metrics().borrow_watched().clone()
     }
 
     /// The same of the members and the leader, which change seldom.
-    pub(crate) fn server_metrics(&self) -> RaftServerMetrics<Types> {
+    pub(crate) fn server_metrics(&self) -> RaftServerMetrics<RaftTypes> {
         self.raft.server_metrics().borrow_watched().clone()
     }
 

@@ -11,8 +11,8 @@ use openraft::impls::OneshotResponder;
 use store::{Proposal, ReplicaEvent};
 use tokio::time::timeout;
 
-use crate::node::Node;
-use crate::raft_types::Records;
+use crate::node::RaftNode;
+use crate::raft_types::LogRecords;
 
 /// Batches that wait for a majority at the same time. Requests gather meanwhile: with two, 64 clients
 /// wrote 17,000 times a second instead of 18,700.
@@ -24,7 +24,7 @@ const RECHECK: Duration = Duration::from_millis(500);
 /// Time between attempts to lead again.
 const RESUME: Duration = Duration::from_millis(20);
 
-impl Node {
+impl RaftNode {
     /// Serves the users of the store.
     pub(crate) async fn propose(self: Arc<Self>) {
         let mut in_flight = FuturesOrdered::new();
@@ -52,7 +52,7 @@ impl Node {
     /// accepted.
     async fn submit(&self, proposal: Proposal) -> impl Future<Output = Option<Proposal>> + Send + use<> {
         let (responder, outcome) = OneshotResponder::new_pair();
-        let records = Records(proposal.records.clone());
+        let records = LogRecords(proposal.records.clone());
         let sent = self.raft.write(records).with_leader(proposal.term).responder(responder).await;
         async move {
             let refused = match outcome.await {

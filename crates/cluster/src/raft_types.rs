@@ -16,17 +16,17 @@ use store::{LogEntry, LogPayload, LogPosition, Members, SnapshotMeta, Vote};
 
 /// Standard Raft: one leader in a term.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) struct Types;
+pub(crate) struct RaftTypes;
 
-impl RaftTypeConfig for Types {
-    type D = Records;
+impl RaftTypeConfig for RaftTypes {
+    type D = LogRecords;
     type R = ();
     type NodeId = u64;
     type Node = Member;
     type Term = u64;
     type LeaderId = LeaderId<u64, u64>;
     type Vote = openraft::impls::Vote<Self::LeaderId>;
-    type Payload = EntryPayload<Records, u64, Member>;
+    type Payload = EntryPayload<LogRecords, u64, Member>;
     type Entry = openraft::Entry<CommittedLeaderIdOf<Self>, Self::Payload>;
     type AsyncRuntime = TokioRuntime;
     type Responder<T>
@@ -42,9 +42,9 @@ impl RaftTypeConfig for Types {
 
 /// The records of a batch of commits.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Records(pub(crate) Bytes);
+pub(crate) struct LogRecords(pub(crate) Bytes);
 
-impl fmt::Display for Records {
+impl fmt::Display for LogRecords {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} bytes", self.0.len())
     }
@@ -76,20 +76,20 @@ struct StoredMembers {
     nodes: BTreeMap<u64, Member>,
 }
 
-pub(crate) fn position(log_id: LogIdOf<Types>) -> LogPosition {
+pub(crate) fn position(log_id: LogIdOf<RaftTypes>) -> LogPosition {
     LogPosition { term: log_id.leader_id.term, index: log_id.index }
 }
 
-pub(crate) fn log_id(at: LogPosition) -> LogIdOf<Types> {
+pub(crate) fn log_id(at: LogPosition) -> LogIdOf<RaftTypes> {
     LogId::new(at.term.into(), at.index)
 }
 
-pub(crate) fn vote(vote: &VoteOf<Types>) -> Vote {
+pub(crate) fn vote(vote: &VoteOf<RaftTypes>) -> Vote {
     Vote { term: vote.leader_id.term, node: vote.leader_id.voted_for, committed: vote.committed }
 }
 
-pub(crate) fn raft_vote(Vote { term, node, committed }: Vote) -> VoteOf<Types> {
-    VoteOf::<Types> { leader_id: LeaderId { term, voted_for: node }, committed }
+pub(crate) fn raft_vote(Vote { term, node, committed }: Vote) -> VoteOf<RaftTypes> {
+    VoteOf::<RaftTypes> { leader_id: LeaderId { term, voted_for: node }, committed }
 }
 
 /// Describes members for the store.
@@ -106,31 +106,31 @@ pub(crate) fn membership(members: &Members) -> Membership<u64, Member> {
     read.unwrap_or_default()
 }
 
-pub(crate) fn entry(entry: EntryOf<Types>) -> LogEntry {
+pub(crate) fn entry(entry: EntryOf<RaftTypes>) -> LogEntry {
     let payload = match entry.payload {
         EntryPayload::Blank => LogPayload::Blank,
-        EntryPayload::Normal(Records(records)) => LogPayload::Records(records),
+        EntryPayload::Normal(LogRecords(records)) => LogPayload::Records(records),
         EntryPayload::Membership(membership) => LogPayload::Members(members(&membership)),
     };
     LogEntry { at: position(entry.log_id), payload }
 }
 
-pub(crate) fn raft_entry(LogEntry { at, payload }: LogEntry) -> EntryOf<Types> {
+pub(crate) fn raft_entry(LogEntry { at, payload }: LogEntry) -> EntryOf<RaftTypes> {
     let payload = match payload {
         LogPayload::Blank => EntryPayload::Blank,
-        LogPayload::Records(records) => EntryPayload::Normal(Records(records)),
+        LogPayload::Records(records) => EntryPayload::Normal(LogRecords(records)),
         LogPayload::Members(members) => EntryPayload::Membership(membership(&members)),
     };
-    EntryOf::<Types> { log_id: log_id(at), payload }
+    EntryOf::<RaftTypes> { log_id: log_id(at), payload }
 }
 
-pub(crate) fn raft_meta(meta: &SnapshotMeta) -> SnapshotMetaOf<Types> {
-    SnapshotMetaOf::<Types> {
+pub(crate) fn raft_meta(meta: &SnapshotMeta) -> SnapshotMetaOf<RaftTypes> {
+    SnapshotMetaOf::<RaftTypes> {
         last_log_id: Some(log_id(meta.at)),
         last_membership: stored_membership(meta.members_at, &meta.members),
     }
 }
 
-pub(crate) fn stored_membership(at: Option<LogPosition>, members: &Members) -> StoredMembershipOf<Types> {
-    StoredMembershipOf::<Types>::new(at.map(log_id), membership(members))
+pub(crate) fn stored_membership(at: Option<LogPosition>, members: &Members) -> StoredMembershipOf<RaftTypes> {
+    StoredMembershipOf::<RaftTypes>::new(at.map(log_id), membership(members))
 }

@@ -14,7 +14,7 @@ use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_util::sync::CancellationToken;
 
-use crate::node::Node;
+use crate::node::RaftNode;
 use crate::options::FollowerWrites;
 use crate::pipe::{self, FAREWELL};
 use crate::tcp::{Dialer, Stream, exchange};
@@ -30,7 +30,7 @@ pub(crate) const DIALS_MAX: usize = 16;
 /// Takes clients of this node to the leader.
 #[derive(Clone)]
 pub struct Relay {
-    pub(crate) node: Arc<Node>,
+    pub(crate) node: Arc<RaftNode>,
     pub(crate) dialer: Dialer,
     /// Places for connections to the leader that are being opened; all relays of a node share them.
     pub(crate) dials: Arc<Semaphore>,

@@ -16,7 +16,7 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio_rustls::TlsAcceptor;
 
 use crate::handler;
-use crate::node::Node;
+use crate::node::RaftNode;
 use crate::tcp::{CONNECT, Stream};
 use crate::wire::{self, ClientPort, Request, Response};
 
@@ -49,7 +49,7 @@ pub(crate) fn bind(address: &str) -> Result<std::net::TcpListener, ListenError> 
 
 /// Answers other nodes.
 pub(crate) struct Server {
-    pub(crate) node: Arc<Node>,
+    pub(crate) node: Arc<RaftNode>,
     pub(crate) acceptor: Option<TlsAcceptor>,
     pub(crate) forward: mpsc::Sender<Forwarded>,
     /// Free places for connections.

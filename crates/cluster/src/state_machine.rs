@@ -11,7 +11,7 @@ use openraft::type_config::alias::{LogIdOf, SnapshotMetaOf, SnapshotOf, StoredMe
 use store::{FlushMode, Replica, SnapshotFile};
 use tokio::time::Instant;
 
-use crate::raft_types::{Types, entry, log_id, raft_meta, stored_membership};
+use crate::raft_types::{RaftTypes, entry, log_id, raft_meta, stored_membership};
 use crate::statistics::{SnapshotKind, Statistics};
 
 /// Time until the next attempt after a snapshot has failed: the disk may be full.
@@ -41,8 +41,8 @@ impl StateMachine {
     }
 }
 
-fn snapshot(file: SnapshotFile) -> SnapshotOf<Types, SnapshotFile> {
-    SnapshotOf::<Types, SnapshotFile> { meta: raft_meta(&file.meta), snapshot: file }
+fn snapshot(file: SnapshotFile) -> SnapshotOf<RaftTypes, SnapshotFile> {
+    SnapshotOf::<RaftTypes, SnapshotFile> { meta: raft_meta(&file.meta), snapshot: file }
 }
 
 /// Runs work that uses the disk.
@@ -56,10 +56,10 @@ pub(crate) async fn blocking<T: Send + 'static>(
     }
 }
 
-impl RaftSnapshotBuilder<Types> for SnapshotBuilder {
+impl RaftSnapshotBuilder<RaftTypes> for SnapshotBuilder {
     type SnapshotData = SnapshotFile;
 
-    async fn build_snapshot(&mut self) -> io::Result<SnapshotOf<Types, SnapshotFile>> {
+    async fn build_snapshot(&mut self) -> io::Result<SnapshotOf<RaftTypes, SnapshotFile>> {
         loop {
             let task = self.0.replica.begin_snapshot().ok_or(io::ErrorKind::NotFound)?;
             let began = Instant::now();
@@ -78,18 +78,20 @@ impl RaftSnapshotBuilder<Types> for SnapshotBuilder {
     }
 }
 
-impl RaftStateMachine<Types> for StateMachine {
+impl RaftStateMachine<RaftTypes> for StateMachine {
     type SnapshotData = SnapshotFile;
     type SnapshotBuilder = SnapshotBuilder;
 
-    async fn applied_state(&mut self) -> io::Result<(Option<LogIdOf<Types>>, StoredMembershipOf<Types>)> {
+    async fn applied_state(
+        &mut self,
+    ) -> io::Result<(Option<LogIdOf<RaftTypes>>, StoredMembershipOf<RaftTypes>)> {
         let (applied, members_at, members) = self.replica.applied();
         Ok((applied.map(log_id), stored_membership(members_at, &members)))
     }
 
     async fn apply<S>(&mut self, entries: S) -> io::Result<()>
     where
-        S: Stream<Item = Result<EntryResponder<Types>, io::Error>> + Unpin + OptionalSend,
+        S: Stream<Item = Result<EntryResponder<RaftTypes>, io::Error>> + Unpin + OptionalSend,
     {
         let mut groups = entries.ready_chunks(APPLY_MAX);
         while let Some(group) = groups.next().await {
@@ -116,7 +118,7 @@ impl RaftStateMachine<Types> for StateMachine {
 
     async fn install_snapshot(
         &mut self,
-        _meta: &SnapshotMetaOf<Types>,
+        _meta: &SnapshotMetaOf<RaftTypes>,
         snapshot: SnapshotFile,
     ) -> io::Result<()> {
         // On a restart, the store has loaded it already.
@@ -130,7 +132,7 @@ impl RaftStateMachine<Types> for StateMachine {
         installed
     }
 
-    async fn get_current_snapshot(&mut self) -> io::Result<Option<SnapshotOf<Types, SnapshotFile>>> {
+    async fn get_current_snapshot(&mut self) -> io::Result<Option<SnapshotOf<RaftTypes, SnapshotFile>>> {
         Ok(self.replica.snapshot_file().map(snapshot))
     }
 }

@@ -10,7 +10,7 @@ use tokio::io::{AsyncRead, AsyncWrite, BufReader};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
-use crate::network::{Dial, Link};
+use crate::network::{Dial, NodeLink};
 use crate::options::ClusterTls;
 use crate::tls;
 use crate::wire::{self, Request, Response, VERSION};
@@ -91,7 +91,7 @@ impl Dial for Dialer {
     }
 }
 
-impl Link for TcpLink {
+impl NodeLink for TcpLink {
     async fn call(&mut self, request: Request, bytes: Vec<u8>) -> io::Result<(Response, Bytes)> {
         let mut stream = match self.stream.take() {
             Some(stream) => stream,

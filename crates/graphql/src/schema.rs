@@ -14,7 +14,7 @@ use super::options::GraphQlOptions;
 use super::persisted::PersistedQueries;
 use super::request::ResultBytes;
 use super::subscriptions;
-use super::types::{Direction, Place, Types, argument, capitalized, is_name, is_required};
+use super::types::{SchemaPlace, SchemaTypes, TypeDirection, argument, capitalized, is_name, is_required};
 use session::dispatch::{Method, Registry};
 use session::{Caller, MethodFailure};
 
@@ -26,7 +26,7 @@ const PAYLOAD: &str = "payload";
 /// # Errors
 /// If two methods contradict each other in a way that was not foreseen.
 pub fn build(registry: &Registry, options: &GraphQlOptions) -> Result<Schema, SchemaError> {
-    let (mut types, mut taken) = (Types::new(), HashSet::new());
+    let (mut types, mut taken) = (SchemaTypes::new(), HashSet::new());
     let (mut query, mut mutation) = (Object::new("Query"), Object::new("Mutation").field(any_method()));
     for method in registry.public().into_iter().filter(|method| !method.options().needs_session) {
         let name = field_name(method.name());
@@ -68,12 +68,12 @@ fn field_name(method: &str) -> String {
 }
 
 /// A field that calls a method.
-fn method_field(name: &str, method: &Method, types: &mut Types) -> Field {
+fn method_field(name: &str, method: &Method, types: &mut SchemaTypes) -> Field {
     let (owner, options) = (capitalized(method.name()), method.options());
-    let place = |root, direction| Place { root, direction, owner: &owner };
+    let place = |root, direction| SchemaPlace { root, direction, owner: &owner };
     let answer = options.answer.as_ref().unwrap_or(&Json::Null);
     let title = answer["title"].as_str().map_or_else(|| format!("{owner}Result"), capitalized);
-    let returned = types.convert(answer, &title, place(answer, Direction::Output)).reference(false);
+    let returned = types.convert(answer, &title, place(answer, TypeDirection::Output)).reference(false);
     let schema = options.schema.clone().unwrap_or_default();
     let (called, parameters) = (method.name().to_owned(), Parameters::of(&schema));
     let field = Field::new(name, returned, move |context| {
@@ -88,7 +88,7 @@ fn method_field(name: &str, method: &Method, types: &mut Types) -> Field {
         let ty = types.convert(
             about,
             &format!("{owner}{}", capitalized(member)),
-            place(&schema, Direction::Input),
+            place(&schema, TypeDirection::Input),
         );
         field.argument(argument(member, ty.reference(is_required(object_of(&schema), member)), about))
     })

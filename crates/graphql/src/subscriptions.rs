@@ -9,12 +9,12 @@ use futures_util::StreamExt;
 use serde_json::json;
 
 use super::schema::error;
-use super::types::{Direction, Place, Types};
+use super::types::{SchemaPlace, SchemaTypes, TypeDirection};
 use session::dispatch::Registry;
 use session::{Caller, Feed, FeedItem, MethodFailure};
 
 /// The subscriptions of a server.
-pub(crate) fn fields(registry: &Registry, types: &mut Types) -> Subscription {
+pub(crate) fn fields(registry: &Registry, types: &mut SchemaTypes) -> Subscription {
     let mut all = Subscription::new("Subscription").field(
         field("topic", publication(types), |context| {
             let text = |name: &str| context.args.get(name).and_then(|it| it.string().ok()).map(str::to_owned);
@@ -79,7 +79,7 @@ fn field(
 }
 
 /// The type of a publication.
-fn publication(types: &mut Types) -> TypeRef {
+fn publication(types: &mut SchemaTypes) -> TypeRef {
     let text = || json!({ "type": "string" });
     let schema = json!({
         "type": "object",
@@ -94,6 +94,6 @@ fn publication(types: &mut Types) -> TypeRef {
         },
         "required": ["topic"],
     });
-    let place = Place { root: &schema, direction: Direction::Output, owner: "Topic" };
+    let place = SchemaPlace { root: &schema, direction: TypeDirection::Output, owner: "Topic" };
     types.convert(&schema, "Publication", place).reference(true)
 }

@@ -21,14 +21,14 @@ const RESERVED: [&str; 10] =
 
 /// Whether a type is for arguments or for results. GraphQL does not mix them.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(crate) enum Direction {
+pub(crate) enum TypeDirection {
     Input,
     Output,
 }
 
 /// The types that were made so far.
 #[derive(Debug)]
-pub(crate) struct Types {
+pub(crate) struct SchemaTypes {
     all: Vec<Type>,
     /// The schema of each name, to tell different ones apart.
     known: HashMap<String, Json>,
@@ -36,10 +36,10 @@ pub(crate) struct Types {
 
 /// Where a schema stands.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Place<'a> {
+pub(crate) struct SchemaPlace<'a> {
     /// The schema around it, for references.
     pub(crate) root: &'a Json,
-    pub(crate) direction: Direction,
+    pub(crate) direction: TypeDirection,
     /// A name for a type that has none, or one that is taken.
     pub(crate) owner: &'a str,
 }
@@ -73,7 +73,7 @@ impl Converted {
     }
 }
 
-impl Types {
+impl SchemaTypes {
     pub(crate) fn new() -> Self {
         let json = Scalar::new(JSON).description("Any JSON value.");
         let long = Scalar::new(LONG)
@@ -88,7 +88,7 @@ impl Types {
     }
 
     /// Finds or makes the type of a schema.
-    pub(crate) fn convert(&mut self, schema: &Json, name: &str, place: Place<'_>) -> Converted {
+    pub(crate) fn convert(&mut self, schema: &Json, name: &str, place: SchemaPlace<'_>) -> Converted {
         if let Some(path) = schema["$ref"].as_str() {
             let target = path.strip_prefix('#').and_then(|path| place.root.pointer(path));
             let name = path.rsplit('/').next().unwrap_or(name);
@@ -121,7 +121,7 @@ impl Types {
         }
     }
 
-    fn choice(&mut self, choices: &[Json], schema: &Json, name: &str, place: Place<'_>) -> Converted {
+    fn choice(&mut self, choices: &[Json], schema: &Json, name: &str, place: SchemaPlace<'_>) -> Converted {
         let others: Vec<&Json> = choices.iter().filter(|choice| choice["type"] != "null").collect();
         let nullable = others.len() < choices.len();
         if let [only] = others[..] {
@@ -134,7 +134,7 @@ impl Types {
         }
     }
 
-    fn of_kind(&mut self, kind: &str, schema: &Json, name: &str, place: Place<'_>) -> Converted {
+    fn of_kind(&mut self, kind: &str, schema: &Json, name: &str, place: SchemaPlace<'_>) -> Converted {
         match kind {
             "string" => Converted::of(TypeRef::STRING),
             "boolean" => Converted::of(TypeRef::BOOLEAN),
@@ -153,7 +153,7 @@ impl Types {
     }
 
     /// An object with known members. Others have no type in GraphQL.
-    fn object(&mut self, schema: &Json, name: &str, place: Place<'_>) -> Converted {
+    fn object(&mut self, schema: &Json, name: &str, place: SchemaPlace<'_>) -> Converted {
         let members = schema["properties"].as_object().filter(|members| !members.is_empty());
         let Some(members) = members.filter(|members| members.keys().all(|member| is_name(member))) else {
             return Converted::anything();
@@ -169,7 +169,13 @@ impl Types {
         Converted::of(&name)
     }
 
-    fn fields(&mut self, name: &str, schema: &Json, members: &Map<String, Json>, place: Place<'_>) -> Type {
+    fn fields(
+        &mut self,
+        name: &str,
+        schema: &Json,
+        members: &Map<String, Json>,
+        place: SchemaPlace<'_>,
+    ) -> Type {
         let (mut input, mut output) = (InputObject::new(name), Object::new(name));
         if let Some(text) = schema["description"].as_str() {
             (input, output) = (input.description(text), output.description(text));
@@ -178,8 +184,8 @@ impl Types {
             let nested = format!("{name}{}", capitalized(member));
             let ty = self.convert(about, &nested, place).reference(is_required(schema, member));
             match place.direction {
-                Direction::Input => input = input.field(argument(member, ty, about)),
-                Direction::Output => {
+                TypeDirection::Input => input = input.field(argument(member, ty, about)),
+                TypeDirection::Output => {
                     let field = member_field(member, ty);
                     let text = about["description"].as_str();
                     output = output.field(match text {
@@ -190,14 +196,14 @@ impl Types {
             }
         }
         match place.direction {
-            Direction::Input => input.into(),
-            Direction::Output => output.into(),
+            TypeDirection::Input => input.into(),
+            TypeDirection::Output => output.into(),
         }
     }
 
     /// The name of a type, and whether it is a new one. Different types get different names.
-    fn name(&mut self, name: &str, schema: &Json, place: Place<'_>) -> (String, bool) {
-        let ending = if place.direction == Direction::Input { "Input" } else { "" };
+    fn name(&mut self, name: &str, schema: &Json, place: SchemaPlace<'_>) -> (String, bool) {
+        let ending = if place.direction == TypeDirection::Input { "Input" } else { "" };
         let base = capitalized(name);
         for name in [format!("{base}{ending}"), format!("{}{base}{ending}", place.owner)] {
             match self.known.get(&name) {
@@ -224,7 +230,7 @@ impl Types {
             return Converted::of(TypeRef::STRING);
         }
         // The same for both directions.
-        let place = Place { root: schema, direction: Direction::Output, owner: "Any" };
+        let place = SchemaPlace { root: schema, direction: TypeDirection::Output, owner: "Any" };
         let (name, is_new) = self.name(name, &names.into(), place);
         if is_new {
             let made = Enum::new(&name).items(names.iter().copied());

@@ -8,7 +8,7 @@ use bytes::Bytes;
 
 use super::HubDeps;
 use super::listener::FrameBatch;
-use super::publication::{Kind, Publication};
+use super::publication::{Publication, PublicationKind};
 use protocol::Dialect;
 
 /// The frames of a batch in one piece, for each dialect.
@@ -26,7 +26,8 @@ pub(super) struct PublicationBatch<'a> {
 impl<'a> PublicationBatch<'a> {
     /// `joined` is empty, or was filled by an earlier batch of the same publications.
     pub(super) fn new(publications: &'a [Arc<Publication>], joined: &'a JoinedFrames) -> Self {
-        let messages = publications.iter().all(|it| it.kind == Kind::Message && it.about.except.is_none());
+        let messages =
+            publications.iter().all(|it| it.kind == PublicationKind::Message && it.about.except.is_none());
         Self { publications, messages, joined, bundles: Default::default() }
     }
 

@@ -13,10 +13,10 @@ use tokio::sync::oneshot;
 
 use super::Hub;
 use super::filter::Tags;
-use super::history::History;
+use super::history::TopicHistory;
 use super::notices::LAGGED;
 use super::position::Position;
-use super::publication::{About, Kind, Publication};
+use super::publication::{About, Publication, PublicationKind};
 use super::publish::{PublishError, PublishRequest, Sender};
 use base::StarlingId;
 use protocol::{Codec, Payload};
@@ -161,7 +161,8 @@ impl Hub {
         let request = PublishRequest { tags, from, ..PublishRequest::new(name, data) };
         self.forward(namespace, &request);
         let about = About { except, ..About::new(request.tags, request.from) };
-        let publication = Publication::new(Kind::Message, &name.into(), at, at_ms, request.data, about);
+        let publication =
+            Publication::new(PublicationKind::Message, &name.into(), at, at_ms, request.data, about);
         namespace.patterns.enqueue_on_shards(&publication, &fanout);
     }
 
@@ -196,7 +197,7 @@ impl Hub {
         for topic in self.0.table.select(|topic| topic.namespace.options().durable) {
             let mut state = topic.state.lock();
             self.history_changed(state.history.bytes(), 0);
-            state.history = History::after(0);
+            state.history = TopicHistory::after(0);
             self.notify_gap(&topic, &state, 0, LAGGED);
         }
         self.notify_pattern_gaps();

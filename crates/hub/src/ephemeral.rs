@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use super::Hub;
 use super::fanout::Fanout;
-use super::publication::{About, Kind, Publication};
-use super::topic::{State, Topic};
+use super::publication::{About, Publication, PublicationKind};
+use super::topic::{Topic, TopicState};
 use protocol::Payload;
 
 impl Hub {
@@ -13,7 +13,7 @@ impl Hub {
     pub(super) fn publish_ephemeral(
         &self,
         topic: &Arc<Topic>,
-        state: &mut State,
+        state: &mut TopicState,
         now_ms: u64,
         data: Payload,
         about: About,
@@ -21,7 +21,8 @@ impl Hub {
     ) -> Arc<Publication> {
         let at = (topic.position(state.history.offset()), self.next_sequence());
         let about = About { ephemeral: true, ..about };
-        let publication = Arc::new(Publication::new(Kind::Message, &topic.name, at, now_ms, data, about));
+        let publication =
+            Arc::new(Publication::new(PublicationKind::Message, &topic.name, at, now_ms, data, about));
         self.0.deps.metrics.publications.inc();
         state.used = state.used.wrapping_add(1);
         self.enqueue_on_shards(topic, state, &publication, fanout);

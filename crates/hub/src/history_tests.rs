@@ -1,25 +1,32 @@
 use super::*;
-use crate::publication::{About, Kind};
+use crate::publication::{About, PublicationKind};
 use protocol::Payload;
 
 fn publication(offset: u64, at_ms: u64) -> Arc<Publication> {
     let position = Position { epoch: 7, offset };
     let data = Payload::json(&offset).unwrap();
-    Arc::new(Publication::new(Kind::Message, &"a".into(), (position, offset), at_ms, data, About::default()))
+    Arc::new(Publication::new(
+        PublicationKind::Message,
+        &"a".into(),
+        (position, offset),
+        at_ms,
+        data,
+        About::default(),
+    ))
 }
 
 fn rules(size: usize) -> NamespaceOptions {
     NamespaceOptions { history_size: size, ..NamespaceOptions::default() }
 }
 
-fn offsets(history: &History, since: u64) -> Result<Vec<u64>, PositionLost> {
+fn offsets(history: &TopicHistory, since: u64) -> Result<Vec<u64>, PositionLost> {
     let found = history.since(7, Position { epoch: 7, offset: since })?;
     Ok(found.iter().map(|it| it.position.offset).collect())
 }
 
 #[test]
 fn everything_behind_a_position_or_the_reason_why_not() {
-    let mut history = History::after(10);
+    let mut history = TopicHistory::after(10);
     assert_eq!(offsets(&history, 10), Ok(vec![]));
     assert_eq!(offsets(&history, 9), Err(PositionLost::Expired), "publications before the start are unknown");
     (11..=15).for_each(|offset| history.push(publication(offset, offset), &rules(3), usize::MAX));
@@ -34,7 +41,7 @@ fn everything_behind_a_position_or_the_reason_why_not() {
 
 #[test]
 fn age_and_bytes_bound_it_and_what_goes_is_lost() {
-    let mut history = History::after(0);
+    let mut history = TopicHistory::after(0);
     (1..=4).for_each(|offset| history.push(publication(offset, offset * 100), &rules(10), usize::MAX));
     assert_eq!(history.expire(1_150, 1_000), Some(1_200));
     assert_eq!(offsets(&history, 0), Err(PositionLost::Expired));

@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use super::Hub;
 use super::durable_history::PublicationRecord;
-use super::publication::{About, Kind, Publication};
-use super::topic::{State, Topic};
+use super::publication::{About, Publication, PublicationKind};
+use super::topic::{Topic, TopicState};
 
 /// The part of a history after some offset.
 struct LoadedHistory {
@@ -53,7 +53,7 @@ impl Hub {
     }
 
     /// Loads the history of a topic unless it is in memory. The caller holds the topic's lock.
-    pub(super) fn load(&self, topic: &Arc<Topic>, state: &mut State) {
+    pub(super) fn load(&self, topic: &Arc<Topic>, state: &mut TopicState) {
         if !state.loaded && topic.namespace.options().durable {
             self.install(topic, state, None);
         }
@@ -67,14 +67,21 @@ impl Hub {
             let about = About { except: entry.except, ..About::new(entry.tags, entry.from) };
             // Sequence 0: older than everything that is published from now on.
             let at = (topic.position(offset), 0);
-            Some(Arc::new(Publication::new(Kind::Message, &topic.name, at, entry.at_ms, entry.data, about)))
+            Some(Arc::new(Publication::new(
+                PublicationKind::Message,
+                &topic.name,
+                at,
+                entry.at_ms,
+                entry.data,
+                about,
+            )))
         };
         let publications = kept.entries.into_iter().filter_map(publication).collect();
         Some(LoadedHistory { epoch, offset: kept.offset, publications })
     }
 
     /// Installs a history: the part that was read before, and the rest, which is read now.
-    fn install(&self, topic: &Arc<Topic>, state: &mut State, before: Option<LoadedHistory>) {
+    fn install(&self, topic: &Arc<Topic>, state: &mut TopicState, before: Option<LoadedHistory>) {
         if std::mem::replace(&mut state.loaded, true) {
             return;
         }

@@ -10,8 +10,8 @@ use tokio::time::Instant;
 
 use super::Hub;
 use super::presence::PresenceChanged;
-use super::publication::Kind;
-use super::topic::{State, Topic};
+use super::publication::PublicationKind;
+use super::topic::{Topic, TopicState};
 use base::{DurationOption, StarlingId, TimerWheel};
 use protocol::Payload;
 
@@ -121,7 +121,7 @@ impl Hub {
         }
     }
 
-    fn expire(&self, state: &mut State, topic: &Arc<Topic>) {
+    fn expire(&self, state: &mut TopicState, topic: &Arc<Topic>) {
         let (before, now_ms) = (state.history.bytes(), self.0.deps.clock.now_ms());
         state.history.expire(now_ms, topic.namespace.options().history_age.as_ms());
         self.history_changed(before, state.history.bytes());
@@ -130,7 +130,7 @@ impl Hub {
     }
 
     /// Schedules the expiry of the oldest publication.
-    pub(super) fn schedule_expiry(&self, topic: &Arc<Topic>, state: &mut State) {
+    pub(super) fn schedule_expiry(&self, topic: &Arc<Topic>, state: &mut TopicState) {
         let Some(oldest) = state.history.entries().next() else { return };
         if !std::mem::replace(&mut state.expiry_planned, true) {
             let due_ms = oldest.at_ms.saturating_add(topic.namespace.options().history_age.as_ms());
@@ -140,7 +140,7 @@ impl Hub {
     }
 
     /// Schedules the eviction of an idle topic; using it in the meantime keeps it.
-    pub(super) fn schedule_idle_check(&self, topic: &Arc<Topic>, state: &mut State) {
+    pub(super) fn schedule_idle_check(&self, topic: &Arc<Topic>, state: &mut TopicState) {
         if topic.pattern.is_some() || state.is_in_use() || std::mem::replace(&mut state.idle_planned, true) {
             return;
         }
@@ -166,7 +166,7 @@ impl Hub {
     pub(super) fn schedule_presence_diff(
         &self,
         topic: &Arc<Topic>,
-        state: &mut State,
+        state: &mut TopicState,
         changed: PresenceChanged,
     ) {
         let Some(here) = &mut state.presence else { return };
@@ -186,7 +186,7 @@ impl Hub {
         here.planned = false;
         let difference = here.take_diff(&topic.name);
         if let Some(data) = difference.and_then(|told| Payload::json(&told).ok()) {
-            self.notify_subscribers(topic, &state, Kind::Presence, data);
+            self.notify_subscribers(topic, &state, PublicationKind::Presence, data);
         }
         if state.presence.as_ref().is_some_and(|here| here.is_empty()) {
             state.presence = None;

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use super::Hub;
 use super::fanout::FanoutCompletion;
-use super::publication::{About, Kind, Publication};
-use super::topic::{State, Topic};
+use super::publication::{About, Publication, PublicationKind};
+use super::topic::{Topic, TopicState};
 use protocol::Payload;
 
 /// The reason of a gap if the hub has fallen behind a durable history.
@@ -13,15 +13,21 @@ pub(super) const LAGGED: &str = "lagged";
 
 impl Hub {
     /// Notifies the subscribers of a topic that publications are missing; `missed` is 0 if their number is unknown.
-    pub(super) fn notify_gap(&self, topic: &Topic, state: &State, missed: u64, reason: &str) {
+    pub(super) fn notify_gap(&self, topic: &Topic, state: &TopicState, missed: u64, reason: &str) {
         let data = serde_json::json!({ "topic": &*topic.name, "missed": missed, "reason": reason });
         if let Ok(data) = Payload::json(&data) {
-            self.notify_subscribers(topic, state, Kind::Gap, data);
+            self.notify_subscribers(topic, state, PublicationKind::Gap, data);
         }
     }
 
     /// Sends the subscribers of a topic a notification that has no position.
-    pub(super) fn notify_subscribers(&self, topic: &Topic, state: &State, kind: Kind, data: Payload) {
+    pub(super) fn notify_subscribers(
+        &self,
+        topic: &Topic,
+        state: &TopicState,
+        kind: PublicationKind,
+        data: Payload,
+    ) {
         let at = (topic.position(state.history.offset()), self.next_sequence());
         let now_ms = self.0.deps.clock.now_ms();
         let publication = Arc::new(Publication::new(kind, &topic.name, at, now_ms, data, About::default()));

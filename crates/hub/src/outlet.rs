@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 use super::Hub;
 use super::fanout::FanoutCompletion;
 use super::namespace::TopicNamespace;
-use super::publish::{Origin, PublishError, PublishRequest};
+use super::publish::{PublishError, PublishRequest, PublishedBy};
 use super::topic::Topic;
 
 /// Takes the publications of this server to others.
@@ -27,7 +27,11 @@ impl Hub {
     pub async fn publish_remote(&self, request: PublishRequest) -> Result<(), PublishError> {
         let topic = request.topic.clone();
         let published = self.admit(&request).await.and_then(|permit| {
-            self.publish_here(request, Origin::Remote, FanoutCompletion { told: None, _permit: Some(permit) })
+            self.publish_here(
+                request,
+                PublishedBy::Remote,
+                FanoutCompletion { told: None, _permit: Some(permit) },
+            )
         });
         if published.is_err()
             && !self.is_closed()

@@ -14,7 +14,7 @@ use protocol::{Dialect, Outgoing, Payload, PublicationMetadata};
 /// One message to the subscribers of a topic.
 #[derive(Debug)]
 pub(super) struct Publication {
-    pub(super) kind: Kind,
+    pub(super) kind: PublicationKind,
     pub(super) topic: Arc<str>,
     pub(super) position: Position,
     /// Global sequence number: orders publications of all topics.
@@ -53,7 +53,7 @@ impl About {
 
 /// The kind of a publication.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Kind {
+pub(super) enum PublicationKind {
     /// An application message. Only these have a position of their own.
     Message,
     /// A presence diff, for subscribers that asked for it.
@@ -62,7 +62,7 @@ pub(super) enum Kind {
     Gap,
 }
 
-impl Kind {
+impl PublicationKind {
     fn topic(self, topic: &str) -> &str {
         match self {
             Self::Message => topic,
@@ -77,7 +77,7 @@ const OVERHEAD: usize = 300;
 
 impl Publication {
     pub(super) fn new(
-        kind: Kind,
+        kind: PublicationKind,
         topic: &Arc<str>,
         (position, sequence): (Position, u64),
         at_ms: u64,
@@ -118,7 +118,7 @@ impl Publication {
             tags: tags.as_ref().map(Payload::as_raw),
             from: from.as_ref().map(Payload::as_raw),
         };
-        let told = dialect.extensions && self.kind == Kind::Message;
+        let told = dialect.extensions && self.kind == PublicationKind::Message;
         let message = Outgoing::Publication {
             topic: self.kind.topic(&self.topic),
             data: self.data.as_raw(),

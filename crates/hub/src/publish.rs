@@ -15,9 +15,9 @@ use super::fanout::{Fanout, FanoutCompletion};
 use super::filter::Tags;
 use super::notices::LAGGED;
 use super::position::Position;
-use super::publication::{About, Kind, Publication};
+use super::publication::{About, Publication, PublicationKind};
 use super::subscribe::SubscribeError;
-use super::topic::{State, Topic};
+use super::topic::{Topic, TopicState};
 use base::StarlingId;
 use protocol::{Payload, PayloadError, is_topic_name};
 
@@ -122,7 +122,7 @@ pub enum PublishError {
 
 /// Whether a publication was made on this server.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Origin {
+pub(super) enum PublishedBy {
     Local,
     Remote,
 }
@@ -171,7 +171,7 @@ impl Hub {
             });
         }
         let completion = FanoutCompletion { told: Some(told), _permit: Some(permit) };
-        let position = self.publish_here(request, Origin::Local, completion)?;
+        let position = self.publish_here(request, PublishedBy::Local, completion)?;
         Ok(StartedPublication { position, delivered, _pending: None, _permit: None })
     }
 
@@ -200,7 +200,7 @@ impl Hub {
     pub(super) fn publish_here(
         &self,
         request: PublishRequest,
-        origin: Origin,
+        origin: PublishedBy,
         end: FanoutCompletion,
     ) -> Result<Position, PublishError> {
         let fanout = self.fanout(end);
@@ -210,7 +210,7 @@ impl Hub {
             if state.gone {
                 continue;
             }
-            if origin == Origin::Local {
+            if origin == PublishedBy::Local {
                 self.forward(&topic.namespace, &request);
             }
             let about = About { except: request.except, ..About::new(request.tags, request.from) };
@@ -255,14 +255,15 @@ impl Hub {
     fn publish_locked(
         &self,
         topic: &Arc<Topic>,
-        state: &mut State,
+        state: &mut TopicState,
         (offset, at_ms): (u64, u64),
         data: Payload,
         about: About,
         fanout: &Arc<Fanout>,
     ) -> Arc<Publication> {
         let at = (topic.position(offset), self.next_sequence());
-        let publication = Arc::new(Publication::new(Kind::Message, &topic.name, at, at_ms, data, about));
+        let publication =
+            Arc::new(Publication::new(PublicationKind::Message, &topic.name, at, at_ms, data, about));
         self.0.deps.metrics.publications.inc();
         state.used = state.used.wrapping_add(1);
         self.append_to_history(topic, state, &publication);
@@ -276,7 +277,7 @@ impl Hub {
         self.0.sequence.fetch_add(1, Ordering::SeqCst) + 1
     }
 
-    fn append_to_history(&self, topic: &Arc<Topic>, state: &mut State, publication: &Arc<Publication>) {
+    fn append_to_history(&self, topic: &Arc<Topic>, state: &mut TopicState, publication: &Arc<Publication>) {
         if !topic.namespace.has_history() {
             state.history.skip_to(publication.position.offset);
             return;
@@ -306,7 +307,7 @@ impl Hub {
     pub(super) fn enqueue_on_shards(
         &self,
         topic: &Topic,
-        state: &State,
+        state: &TopicState,
         publication: &Arc<Publication>,
         fanout: &Arc<Fanout>,
     ) {

@@ -9,13 +9,13 @@ use serde::Serialize;
 
 use super::Hub;
 use super::filter::Tags;
-use super::history::History;
+use super::history::TopicHistory;
 use super::position::Position;
 use super::presence_page::{PresenceGrouping, PresencePage};
 use super::publication::Publication;
 use super::publish::Sender;
 use super::subscribe::{PositionLost, SubscribeError};
-use super::topic::{State, Topic};
+use super::topic::{Topic, TopicState};
 use base::StarlingId;
 use protocol::Payload;
 
@@ -132,7 +132,7 @@ impl Hub {
 
     /// Locks a topic for a query, with its history loaded. A topic that is only queried may be
     /// evicted afterwards.
-    fn lock_for_query<'a>(&self, topic: &'a Arc<Topic>) -> MutexGuard<'a, State> {
+    fn lock_for_query<'a>(&self, topic: &'a Arc<Topic>) -> MutexGuard<'a, TopicState> {
         let mut state = topic.state.lock();
         self.load(topic, &mut state);
         self.schedule_idle_check(topic, &mut state);
@@ -181,10 +181,10 @@ impl Hub {
     }
 
     /// Returns the start position and the empty history of a topic that is not in memory.
-    fn unused_topic(&self, topic: &str) -> Result<(Position, History), SubscribeError> {
+    fn unused_topic(&self, topic: &str) -> Result<(Position, TopicHistory), SubscribeError> {
         let namespace = self.require_namespace(topic)?;
         let offset = namespace.floor.load(Ordering::Relaxed);
-        Ok((Position { epoch: namespace.epoch(), offset }, History::after(offset)))
+        Ok((Position { epoch: namespace.epoch(), offset }, TopicHistory::after(offset)))
     }
 
     /// Counts the subscribers of a topic by its name, without those of patterns.

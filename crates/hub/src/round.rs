@@ -33,7 +33,7 @@ pub(super) struct Round {
     turn: Turn,
     publications: Vec<Arc<Publication>>,
     /// One for each publication.
-    progress: Vec<Progress>,
+    progress: Vec<RoundProgress>,
     /// The size of their data.
     bytes: usize,
     /// Shared by all slices, until a publication joins or completes.
@@ -49,7 +49,7 @@ struct Turn {
 
 /// How far a publication has come.
 #[derive(Debug)]
-pub(super) struct Progress {
+pub(super) struct RoundProgress {
     /// Where it has been everywhere: one lap after it joined.
     end: Turn,
     /// How many subscribers it was queued for.
@@ -87,7 +87,7 @@ impl Round {
         self.bytes += publication.data.len();
         self.joined = JoinedFrames::default();
         self.publications.push(publication);
-        self.progress.push(Progress {
+        self.progress.push(RoundProgress {
             end: Turn { lap: self.turn.lap + 1, ..self.turn },
             delivered: 0,
             fanout,
@@ -95,7 +95,7 @@ impl Round {
     }
 
     /// Returns the slots whose turn it is, and the publications that they have not had.
-    pub(super) fn slice(&mut self) -> (Range<usize>, PublicationBatch<'_>, &mut [Progress]) {
+    pub(super) fn slice(&mut self) -> (Range<usize>, PublicationBatch<'_>, &mut [RoundProgress]) {
         let batch = PublicationBatch::new(&self.publications, &self.joined);
         (self.turn.slot..self.turn.slot + SLICE, batch, &mut self.progress)
     }

@@ -14,7 +14,7 @@ use super::presence::Presence;
 use super::shard::Shard;
 use super::subscriber::Subscriber;
 use super::subscription::Subscription;
-use super::topic::{State, Topic};
+use super::topic::{Topic, TopicState};
 use base::StarlingId;
 use protocol::{Dialect, InvalidPattern, TopicPattern, is_topic_name};
 
@@ -134,7 +134,7 @@ impl Hub {
     fn enter(
         &self,
         topic: &Arc<Topic>,
-        state: &mut State,
+        state: &mut TopicState,
         shard: &Arc<Shard>,
         request: SubscribeRequest<'_>,
     ) -> StartedSubscription {

@@ -10,7 +10,7 @@ use super::batch::PublicationBatch;
 use super::filter::Filter;
 use super::listener::{DeliveryError, Listener};
 use super::options::{NamespaceOptions, SlowPolicy};
-use super::publication::{About, Kind, Publication};
+use super::publication::{About, Publication, PublicationKind};
 use base::StarlingId;
 use protocol::{Dialect, Payload};
 
@@ -24,7 +24,7 @@ pub(super) struct Subscriber {
     /// Publications up to this sequence number precede the subscription.
     pub(super) after: u64,
     pub(super) filter: Option<Arc<Filter>>,
-    pub(super) backlog: Option<Box<Backlog>>,
+    pub(super) backlog: Option<Box<SubscriberBacklog>>,
 }
 
 /// The minimum limit of a backlog that is not the subscriber's fault.
@@ -32,7 +32,7 @@ const HELD_MAX: usize = 1_000;
 
 /// Publications that wait for a subscriber.
 #[derive(Debug, Default)]
-pub(super) struct Backlog {
+pub(super) struct SubscriberBacklog {
     /// Nothing is sent yet, because the subscription was not confirmed to the client.
     pub(super) held: bool,
     /// Whether the shard drains it periodically.
@@ -64,17 +64,26 @@ impl Subscriber {
     pub(super) fn hold(&mut self, replays: Vec<Arc<Publication>>) -> usize {
         let wanted: VecDeque<_> = replays.into_iter().filter(|it| self.wants(it)).collect();
         let replays = wanted.len();
-        self.backlog = Some(Box::new(Backlog { held: true, replays, queue: wanted, ..Backlog::default() }));
+        self.backlog = Some(Box::new(SubscriberBacklog {
+            held: true,
+            replays,
+            queue: wanted,
+            ..SubscriberBacklog::default()
+        }));
         replays
     }
 
     fn wants(&self, publication: &Publication) -> bool {
         match publication.kind {
-            Kind::Presence => self.presence,
+            PublicationKind::Presence => self.presence,
             // Existing clients do not know gap notifications.
-            Kind::Gap => self.dialect.extensions,
-            Kind::Message if publication.about.except.is_some_and(|it| self.session == Some(it)) => false,
-            Kind::Message => {
+            PublicationKind::Gap => self.dialect.extensions,
+            PublicationKind::Message
+                if publication.about.except.is_some_and(|it| self.session == Some(it)) =>
+            {
+                false
+            }
+            PublicationKind::Message => {
                 self.filter.as_ref().is_none_or(|filter| filter.admits(publication.about.tags.as_deref()))
             }
         }
@@ -162,7 +171,7 @@ impl Subscriber {
 
     /// Sends a notification of how many publications are missing before the next one. Existing
     /// clients do not get it.
-    fn send_gap(&self, backlog: &mut Backlog, deps: &HubDeps) {
+    fn send_gap(&self, backlog: &mut SubscriberBacklog, deps: &HubDeps) {
         let missed = std::mem::take(&mut backlog.missed);
         let (true, Some(next)) = (self.dialect.extensions, backlog.queue.front()) else { return };
         let mut data = serde_json::json!({ "topic": &*next.topic, "missed": missed, "reason": "slow" });
@@ -171,7 +180,7 @@ impl Subscriber {
         }
         let Ok(data) = Payload::json(&data) else { return };
         let at = (next.position, next.sequence);
-        let gap = Publication::new(Kind::Gap, &next.topic, at, next.at_ms, data, About::default());
+        let gap = Publication::new(PublicationKind::Gap, &next.topic, at, next.at_ms, data, About::default());
         self.send(&gap, deps);
     }
 }
@@ -193,7 +202,7 @@ fn reason(policy: SlowPolicy) -> &'static str {
     }
 }
 
-impl Backlog {
+impl SubscriberBacklog {
     /// Queues a publication. Returns `false` if another one was dropped for it.
     fn push(&mut self, publication: &Arc<Publication>, rules: &NamespaceOptions) -> bool {
         let (replays, kind) = (self.replays, publication.kind);
@@ -239,12 +248,15 @@ mod tests {
     #[test]
     fn the_latest_of_a_topic_is_not_replaced_by_what_is_not_kept() {
         let rules = NamespaceOptions { slow: SlowPolicy::Latest, ..NamespaceOptions::open() };
-        let (topic, mut backlog) = (Arc::from("price"), Backlog::default());
+        let (topic, mut backlog) = (Arc::from("price"), SubscriberBacklog::default());
         for (number, ephemeral) in [(1, false), (2, true), (3, false), (4, true)] {
             let at = (Position { epoch: 1, offset: number }, number);
             let about = About { ephemeral, ..About::default() };
             let data = Payload::json(&number).expect("a number is JSON");
-            backlog.push(&Arc::new(Publication::new(Kind::Message, &topic, at, 0, data, about)), &rules);
+            backlog.push(
+                &Arc::new(Publication::new(PublicationKind::Message, &topic, at, 0, data, about)),
+                &rules,
+            );
         }
         let kept: Vec<u64> = backlog.queue.iter().map(|it| it.sequence).collect();
         assert_eq!(kept, [3, 4]);

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-use super::history::History;
+use super::history::TopicHistory;
 use super::namespace::TopicNamespace;
 use super::position::Position;
 use super::presence::Presence;
@@ -19,13 +19,13 @@ pub(super) struct Topic {
     pub(super) id: u64,
     pub(super) namespace: Arc<TopicNamespace>,
     pub(super) pattern: Option<TopicPattern>,
-    pub(super) state: Mutex<State>,
+    pub(super) state: Mutex<TopicState>,
 }
 
 /// The mutable state of a topic.
 #[derive(Debug, Default)]
-pub(super) struct State {
-    pub(super) history: History,
+pub(super) struct TopicState {
+    pub(super) history: TopicHistory,
     /// The shards with subscribers of this topic, and how many each has.
     pub(super) shards: Vec<(Arc<Shard>, usize)>,
     pub(super) presence: Option<Box<Presence>>,
@@ -48,7 +48,7 @@ impl Topic {
         pattern: Option<TopicPattern>,
         offset: u64,
     ) -> Self {
-        let state = State { history: History::after(offset), ..State::default() };
+        let state = TopicState { history: TopicHistory::after(offset), ..TopicState::default() };
         Self { name, id, namespace, pattern, state: Mutex::new(state) }
     }
 
@@ -58,7 +58,7 @@ impl Topic {
     }
 }
 
-impl State {
+impl TopicState {
     /// Returns the number of subscribers.
     pub(super) fn subscribers(&self) -> usize {
         self.shards.iter().map(|(_, count)| count).sum()

@@ -8,7 +8,7 @@ use super::ids::{JobId, LeaseToken};
 use super::job::{AttemptOutcome, Job, Status};
 use super::keys;
 use super::options::VISIBILITY_MAX;
-use super::step::{EventKind, Step, written};
+use super::step::{EventKind, JobStep, written};
 use store::{Command, Expiry};
 
 /// The acknowledgement of a completed job.
@@ -49,7 +49,7 @@ pub(super) fn shortened(reason: &str) -> String {
     }
 }
 
-impl Step<'_> {
+impl JobStep<'_> {
     /// The job that this lease belongs to, or the outcome if the same request was made before.
     fn held(
         &self,

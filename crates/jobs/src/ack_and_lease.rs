@@ -10,7 +10,7 @@ use super::dispatcher::waits;
 use super::lease::{Lease, WorkerCapacity};
 use super::rate_limits::Reserved;
 use super::run_to_completion::run_to_completion;
-use super::step::Step;
+use super::step::JobStep;
 use super::transaction::{PendingTransaction, collect_results};
 use super::{JobQueue, QueueError};
 use store::Command;
@@ -80,7 +80,7 @@ impl JobQueue {
         let most = demands.iter().map(|demand| demand.room).sum();
         let reserved = self.0.rate_limits.reserve(self.options(), most, self.store().now_ms());
         let allowed = reserved.clone();
-        let step = move |step: &mut Step<'_>| Ok(step.lease(with_room(demands, &freed), &allowed));
+        let step = move |step: &mut JobStep<'_>| Ok(step.lease(with_room(demands, &freed), &allowed));
         let (command, next) = self.transaction(step);
         Some((command, next, reserved))
     }
@@ -90,7 +90,7 @@ impl JobQueue {
         ack: Ack,
         worker_index: Option<usize>,
         freed: &Freed,
-    ) -> impl FnOnce(&mut Step<'_>) -> Result<AckOutcome, QueueError> + Send + 'static {
+    ) -> impl FnOnce(&mut JobStep<'_>) -> Result<AckOutcome, QueueError> + Send + 'static {
         let (checked, freed) = (self.check_result(ack.result.as_deref()), Arc::clone(freed));
         move |step| {
             checked?;

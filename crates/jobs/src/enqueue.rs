@@ -7,7 +7,7 @@ use super::ids::{JobId, JobType};
 use super::job::{Backoff, Job, JobOwner, Status};
 use super::keys;
 use super::options::{ATTEMPTS_MAX, QueueOptions, TIMEOUT_MAX, VISIBILITY_MAX};
-use super::step::{EventKind, PAYLOAD_INSIDE_MAX, Step, read};
+use super::step::{EventKind, JobStep, PAYLOAD_INSIDE_MAX, read};
 use store::{Expiry, Value};
 use telemetry::TraceContext;
 
@@ -154,7 +154,7 @@ impl NewJob {
     }
 }
 
-impl Step<'_> {
+impl JobStep<'_> {
     /// Adds a job that has passed [`NewJob::check`], unless it is a duplicate.
     pub(super) fn enqueue(&mut self, new: NewJob) -> Result<Enqueued, QueueError> {
         if let Some(dedup) = &new.dedup

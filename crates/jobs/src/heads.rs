@@ -15,10 +15,10 @@ use super::keys;
 use store::{Command, View};
 
 /// The position of a job among those of its type: what follows the type in its index key.
-pub(super) type Place = Box<[u8]>;
+pub(super) type QueuePlace = Box<[u8]>;
 
 /// A type, and the position of its first job.
-pub(super) type Head = (Place, JobType);
+pub(super) type QueueHead = (QueuePlace, JobType);
 
 /// The families of index keys that are searched for the next job.
 const FAMILIES: [&str; 3] = [keys::READY, keys::DELAYED, keys::LEASED];
@@ -33,8 +33,8 @@ pub(super) struct Heads {
 
 #[derive(Debug, Default)]
 struct Family {
-    heads: BTreeSet<Head>,
-    of: HashMap<JobType, Place>,
+    heads: BTreeSet<QueueHead>,
+    of: HashMap<JobType, QueuePlace>,
 }
 
 impl Family {
@@ -103,7 +103,7 @@ impl Heads {
 
     /// The next type after another one, by its first key. Corrects positions that are too early, so
     /// only a step may call it, whose view is the current state.
-    pub(super) fn next(&self, view: &View, family: &str, after: Option<&Head>) -> Option<Head> {
+    pub(super) fn next(&self, view: &View, family: &str, after: Option<&QueueHead>) -> Option<QueueHead> {
         let mut of_all = self.family(family).lock();
         loop {
             let from = after.map_or(Unbounded, Excluded);

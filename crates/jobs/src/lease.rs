@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use super::ids::{JobId, JobType, LeaseToken};
 use super::job::{Job, LeaseRecord, Status};
 use super::keys;
-use super::step::{EventKind, Step, payload_of, read};
+use super::step::{EventKind, JobStep, payload_of, read};
 use super::waiting_lists::WaitingLists;
 
 /// A worker with free slots, and the jobs that it accepts.
@@ -46,7 +46,7 @@ const LEASES_MAX: usize = 256;
 /// The highest number of stray index keys that one step deletes.
 const STRAY_MAX: usize = 1_000;
 
-impl Step<'_> {
+impl JobStep<'_> {
     /// Leases waiting jobs to workers with free slots: the highest priority first, then the oldest.
     /// Workers take turns (round-robin). `allowed` is how many jobs the rate limits allow, for
     /// types that have one.

@@ -76,7 +76,7 @@ use self::events::EventRecorder;
 use self::heads::Heads;
 use self::progress::ProgressTable;
 use self::rate_limits::RateLimits;
-use self::step::Step;
+use self::step::JobStep;
 use self::worker_registry::WorkerRegistry;
 use base::Random;
 use store::{Command, Store, Value};
@@ -193,7 +193,7 @@ impl JobQueue {
     pub async fn enqueue_each(&self, all: Vec<NewJob>) -> Vec<Result<Enqueued, QueueError>> {
         let checked = |new: NewJob| new.check(self.options()).map(|()| new);
         let steps = all.into_iter().map(checked);
-        self.transact_each(steps.map(|new| move |step: &mut Step<'_>| step.enqueue(new?))).await
+        self.transact_each(steps.map(|new| move |step: &mut JobStep<'_>| step.enqueue(new?))).await
     }
 
     /// Prepares a job that is enqueued as part of another commit. Returns its command, and a handle

@@ -6,7 +6,7 @@ use super::error::QueueError;
 use super::ids::{JobId, JobType};
 use super::job::{AttemptOutcome, Job, Status};
 use super::keys;
-use super::step::{EventKind, Step};
+use super::step::{EventKind, JobStep};
 use store::{Command, View};
 
 /// The highest number of jobs that one step replays or purges; a larger request takes several.
@@ -50,7 +50,7 @@ impl JobQueue {
             finished_keys(&self.store().view(), &which, limit).into_iter().filter_map(keys::id_of).collect();
         let (mut replayed, mut refused) = (0, None);
         for part in ids.chunks(BATCH) {
-            let steps = part.iter().copied().map(|id| move |step: &mut Step<'_>| step.retry(id));
+            let steps = part.iter().copied().map(|id| move |step: &mut JobStep<'_>| step.retry(id));
             for done in self.transact_each(steps).await {
                 match done {
                     Ok(_) => replayed += 1,
@@ -86,7 +86,7 @@ impl JobQueue {
     async fn in_batches(
         &self,
         limit: usize,
-        batch: impl Fn(&mut Step<'_>, usize) -> usize + Clone + Send + 'static,
+        batch: impl Fn(&mut JobStep<'_>, usize) -> usize + Clone + Send + 'static,
     ) -> Result<usize, QueueError> {
         let mut done = 0;
         while done < limit {
@@ -100,7 +100,7 @@ impl JobQueue {
     }
 }
 
-impl Step<'_> {
+impl JobStep<'_> {
     /// Cancels a job that has not finished. Idempotent.
     pub(super) fn cancel(&mut self, id: JobId, reason: Option<String>) -> Result<Status, QueueError> {
         let mut job = self.job(id)?;

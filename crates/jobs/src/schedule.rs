@@ -17,7 +17,7 @@ use super::error::QueueError;
 use super::ids::JobType;
 use super::job::JobOwner;
 use super::keys;
-use super::step::Step;
+use super::step::JobStep;
 use store::{Expiry, Value, View};
 
 /// What happens to runs that were missed because the server was down (misfire policy).
@@ -158,7 +158,7 @@ impl Schedule {
     }
 }
 
-impl Step<'_> {
+impl JobStep<'_> {
     /// Creates or replaces a schedule, which continues from now on.
     pub(super) fn set_schedule(&mut self, mut schedule: Schedule) -> Result<Schedule, QueueError> {
         let before = read(self.view, &schedule.name);

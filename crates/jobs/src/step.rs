@@ -64,7 +64,7 @@ impl EventKind {
 }
 
 /// The context of a step: what it reads, and the commands and events that it collects.
-pub(super) struct Step<'a> {
+pub(super) struct JobStep<'a> {
     pub(super) view: &'a View,
     pub(super) now_ms: u64,
     pub(super) options: &'a QueueOptions,
@@ -77,7 +77,7 @@ pub(super) struct Step<'a> {
 /// A longer payload is stored under a key of its own, so that changes of its job do not rewrite it.
 pub(super) const PAYLOAD_INSIDE_MAX: usize = 2_048;
 
-impl<'a> Step<'a> {
+impl<'a> JobStep<'a> {
     pub(super) fn new(
         view: &'a View,
         options: &'a QueueOptions,

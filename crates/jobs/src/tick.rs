@@ -4,13 +4,13 @@
 use super::heads::Heads;
 use super::job::Status;
 use super::keys;
-use super::step::{Step, read};
+use super::step::{JobStep, read};
 use store::View;
 
 /// The highest number of jobs that one step handles; the next step handles the rest.
 pub(super) const BATCH: usize = 500;
 
-impl Step<'_> {
+impl JobStep<'_> {
     /// Handles what is due, at most so many jobs. Returns whether there may be more.
     pub(super) fn tick(&mut self, mut left: usize) -> bool {
         self.expire_leases(&mut left);

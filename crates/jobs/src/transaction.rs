@@ -6,7 +6,7 @@ use tokio::sync::oneshot;
 use super::error::QueueError;
 use super::job::Status;
 use super::run_to_completion::run_to_completion;
-use super::step::{EventKind, JobEvent, Step};
+use super::step::{EventKind, JobEvent, JobStep};
 use super::{JobNotification, JobQueue};
 use store::{Command, Done, Transaction, Work};
 
@@ -14,7 +14,7 @@ impl JobQueue {
     /// Runs one step of the state machine in a commit of its own.
     pub(super) async fn transact<T: Send + 'static>(
         &self,
-        transact: impl FnOnce(&mut Step<'_>) -> Result<T, QueueError> + Send + 'static,
+        transact: impl FnOnce(&mut JobStep<'_>) -> Result<T, QueueError> + Send + 'static,
     ) -> Result<T, QueueError> {
         self.transact_each([transact]).await.pop().unwrap_or(Err(QueueError::Closed))
     }
@@ -23,7 +23,7 @@ impl JobQueue {
     /// commit).
     pub(super) async fn transact_each<T: Send + 'static>(
         &self,
-        steps: impl IntoIterator<Item = impl FnOnce(&mut Step<'_>) -> Result<T, QueueError> + Send + 'static>,
+        steps: impl IntoIterator<Item = impl FnOnce(&mut JobStep<'_>) -> Result<T, QueueError> + Send + 'static>,
     ) -> Vec<Result<T, QueueError>> {
         let steps = steps.into_iter().map(|transact| self.transaction(transact));
         let (commands, made): (Vec<_>, Vec<_>) = steps.unzip();
@@ -46,15 +46,15 @@ impl JobQueue {
 
     pub(super) fn transaction<T: Send + 'static>(
         &self,
-        transact: impl FnOnce(&mut Step<'_>) -> Result<T, QueueError> + Send + 'static,
+        transact: impl FnOnce(&mut JobStep<'_>) -> Result<T, QueueError> + Send + 'static,
     ) -> (Command, PendingTransaction<T>) {
         let (sender, given) = oneshot::channel();
         let queue = self.clone();
         let decision = Transaction::new(move |view| {
             let mut random = queue.0.random.lock();
-            let mut step = Step::new(view, &queue.0.options, &queue.0.heads, &mut random);
+            let mut step = JobStep::new(view, &queue.0.options, &queue.0.heads, &mut random);
             let decided = transact(&mut step);
-            let Step { commands, events, .. } = step;
+            let JobStep { commands, events, .. } = step;
             if decided.is_ok() {
                 queue.0.heads.record(&commands);
             }

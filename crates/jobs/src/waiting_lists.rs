@@ -3,11 +3,11 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use super::heads::{Head, Heads, Place};
+use super::heads::{Heads, QueueHead, QueuePlace};
 use super::ids::JobType;
 use super::keys;
 use super::options::QueueOptions;
-use super::step::Step;
+use super::step::JobStep;
 use store::View;
 
 /// The waiting jobs, by type. A step only collects commands, so its view still has the jobs that it
@@ -21,9 +21,9 @@ pub(super) struct WaitingLists<'a> {
     /// The types that were opened.
     waiting_lists: HashMap<JobType, WaitingList<'a>>,
     /// The opened types that can still be leased from, ordered by their next job.
-    order: BTreeSet<Head>,
+    order: BTreeSet<QueueHead>,
     /// The next job among the types that were not opened, and whether it was searched for.
-    upcoming: Option<Head>,
+    upcoming: Option<QueueHead>,
     begun: bool,
 }
 
@@ -38,14 +38,14 @@ struct WaitingList<'a> {
 }
 
 impl<'a> WaitingLists<'a> {
-    pub(super) fn new(step: &Step<'a>, allowed: &'a HashMap<JobType, u64>) -> Self {
+    pub(super) fn new(step: &JobStep<'a>, allowed: &'a HashMap<JobType, u64>) -> Self {
         let (waiting_lists, order) = (HashMap::new(), BTreeSet::new());
-        let Step { view, heads, options, .. } = *step;
+        let JobStep { view, heads, options, .. } = *step;
         Self { view, heads, options, allowed, waiting_lists, order, upcoming: None, begun: false }
     }
 
     /// The next job of these types; an empty list means all types.
-    pub(super) fn next(&mut self, types: &[JobType]) -> Option<Head> {
+    pub(super) fn next(&mut self, types: &[JobType]) -> Option<QueueHead> {
         if types.is_empty() {
             self.look_ahead();
         }
@@ -57,7 +57,7 @@ impl<'a> WaitingLists<'a> {
     }
 
     /// Takes a job and moves on to the next one of its type. Returns its index key.
-    pub(super) fn take(&mut self, next: Head) -> Option<&'a [u8]> {
+    pub(super) fn take(&mut self, next: QueueHead) -> Option<&'a [u8]> {
         self.order.remove(&next);
         let (view, (_, kind)) = (self.view, next);
         let list = self.waiting_lists.get_mut(&kind)?;
@@ -102,9 +102,9 @@ impl<'a> WaitingLists<'a> {
         self.order.extend(self.head(kind));
     }
 
-    fn head(&self, kind: &JobType) -> Option<Head> {
+    fn head(&self, kind: &JobType) -> Option<QueueHead> {
         let list = self.waiting_lists.get(kind)?;
-        Some((Place::from(&list.key?[list.start..]), kind.clone()))
+        Some((QueuePlace::from(&list.key?[list.start..]), kind.clone()))
     }
 }
 

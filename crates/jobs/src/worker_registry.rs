@@ -54,7 +54,7 @@ const NOTABLE: usize = 8;
 /// The registry of all workers.
 #[derive(Debug, Default)]
 pub(super) struct WorkerRegistry {
-    pub(super) table: Mutex<Table>,
+    pub(super) table: Mutex<WorkerTable>,
     woken: Notify,
 }
 
@@ -63,18 +63,18 @@ pub(super) struct WorkerRegistry {
 pub(super) type Slots = HashMap<LeaseToken, JobId>;
 
 #[derive(Debug, Default)]
-pub(super) struct Table {
+pub(super) struct WorkerTable {
     last: u64,
     /// The worker that got the last lease; the one after it is next (round-robin).
     served: u64,
-    pub(super) workers: BTreeMap<u64, Entry>,
+    pub(super) workers: BTreeMap<u64, WorkerEntry>,
     /// Which worker holds each lease.
     holders: HashMap<LeaseToken, u64>,
 }
 
 /// One registered worker.
 #[derive(Debug)]
-pub(super) struct Entry {
+pub(super) struct WorkerEntry {
     pub(super) request: WorkerRegistration,
     pub(super) held: Slots,
     /// The worker is disconnected: it gets no leases.
@@ -87,7 +87,7 @@ pub(super) struct Entry {
     pub(super) sink: mpsc::UnboundedSender<WorkerMessage>,
 }
 
-impl Entry {
+impl WorkerEntry {
     /// Whether the worker is available, as far as is known.
     pub(super) fn is_available(&self) -> bool {
         !self.away && !self.silent
@@ -207,27 +207,27 @@ impl WorkerRegistry {
     /// All occupied slots.
     pub(super) fn taken(&self) -> Vec<(JobId, LeaseToken)> {
         let table = self.table.lock();
-        let of = |entry: &Entry| entry.held.iter().map(|(token, id)| (*id, *token)).collect::<Vec<_>>();
+        let of = |entry: &WorkerEntry| entry.held.iter().map(|(token, id)| (*id, *token)).collect::<Vec<_>>();
         table.workers.values().flat_map(of).collect()
     }
 }
 
-impl Table {
+impl WorkerTable {
     /// The registered worker with this name.
-    pub(super) fn find_by_name(&self, worker: &str) -> Option<(u64, &Entry)> {
+    pub(super) fn find_by_name(&self, worker: &str) -> Option<(u64, &WorkerEntry)> {
         let mut all = self.workers.iter();
         all.find(|(_, entry)| entry.request.worker == worker && !entry.once)
             .map(|(number, entry)| (*number, entry))
     }
 
-    pub(super) fn find_by_name_mut(&mut self, worker: &str) -> Option<(u64, &mut Entry)> {
+    pub(super) fn find_by_name_mut(&mut self, worker: &str) -> Option<(u64, &mut WorkerEntry)> {
         let mut all = self.workers.iter_mut();
         all.find(|(_, entry)| entry.request.worker == worker && !entry.once)
             .map(|(number, entry)| (*number, entry))
     }
 
     /// Frees the slot of a lease. Returns its worker; `None` if no registered worker holds it.
-    pub(super) fn free(&mut self, token: LeaseToken) -> Option<&mut Entry> {
+    pub(super) fn free(&mut self, token: LeaseToken) -> Option<&mut WorkerEntry> {
         let number = self.holders.remove(&token)?;
         let entry = self.workers.get_mut(&number)?;
         entry.held.remove(&token);
@@ -242,7 +242,7 @@ impl Table {
         held
     }
 
-    pub(super) fn register(&mut self, entry: Entry) -> u64 {
+    pub(super) fn register(&mut self, entry: WorkerEntry) -> u64 {
         // Each lease has one slot: the worker that shows its token holds it now.
         for token in entry.held.keys() {
             self.free(*token);
@@ -257,7 +257,7 @@ impl Table {
     /// Registers a worker in place of the one with the same name. Returns the leases that nobody
     /// holds any more: a worker that was disconnected, or comes with another session, has forgotten
     /// the leases that it does not name. One that is connected still has all of them.
-    pub(super) fn take_over(&mut self, mut entry: Entry) -> Result<(u64, Slots), QueueError> {
+    pub(super) fn take_over(&mut self, mut entry: WorkerEntry) -> Result<(u64, Slots), QueueError> {
         let before = match self.find_by_name(&entry.request.worker) {
             Some((_, there)) if there.request.by != entry.request.by => {
                 return Err(QueueError::WorkerTaken(entry.request.worker));

@@ -11,7 +11,7 @@ use super::job::Job;
 use super::keys;
 use super::lease::{BATCH_BYTES_MAX, Lease, WorkerCapacity};
 use super::step::{is_leased, read};
-use super::worker_registry::{Entry, Slots, WorkerMessage, WorkerRegistration};
+use super::worker_registry::{Slots, WorkerEntry, WorkerMessage, WorkerRegistration};
 
 /// The session of a registered worker. If it is dropped, its leases stay valid until they expire.
 #[derive(Debug)]
@@ -85,7 +85,7 @@ impl JobQueue {
             let named =
                 request.held.iter().filter(|(id, token)| !lost.contains(id) && is_leased(&view, *id, *token));
             let held = named.map(|(id, token)| (*token, *id)).collect();
-            table.take_over(Entry { request, held, away: false, silent: false, once: false, sink })?
+            table.take_over(WorkerEntry { request, held, away: false, silent: false, once: false, sink })?
         };
         let session = WorkerSession { number, queue: self.clone(), messages, lost };
         self.0.workers.wake();
@@ -139,7 +139,7 @@ impl JobQueue {
             return Ok(given);
         }
         let (sink, messages) = mpsc::unbounded_channel();
-        let entry = Entry { request, held: Slots::new(), away: false, silent: false, once: true, sink };
+        let entry = WorkerEntry { request, held: Slots::new(), away: false, silent: false, once: true, sink };
         let number = self.0.workers.table.lock().register(entry);
         self.0.workers.wake();
         let mut session = WorkerSession { number, queue: self.clone(), messages, lost: Vec::new() };
@@ -202,7 +202,7 @@ impl JobQueue {
     /// The registered workers, by name.
     pub fn workers(&self) -> Vec<WorkerStatus> {
         let table = self.0.workers.table.lock();
-        let about = |entry: &Entry| WorkerStatus {
+        let about = |entry: &WorkerEntry| WorkerStatus {
             worker: entry.request.worker.clone(),
             types: entry.request.types.clone(),
             running: entry.held.len(),

@@ -10,7 +10,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::connection::NatsConnection;
 use crate::send_buffer::SendBuffer;
-use crate::wire::{Encoded, Fetch, Message};
+use crate::wire::{Encoded, Fetch, OriginMessage};
 use hub::NatsOptions;
 
 #[derive(Debug)]
@@ -89,10 +89,10 @@ impl Exporter {
         self.connection.send(inbox.into_string(), None, &self.read(fetch, false)).await;
     }
 
-    fn read(&self, fetch: Fetch, closed: bool) -> Message {
+    fn read(&self, fetch: Fetch, closed: bool) -> OriginMessage {
         let connection = &self.connection;
         let segment = self.buffer.lock().read(fetch, connection.segment_bytes_max(), connection.now_ms());
         let heartbeat_ms = connection.heartbeat.as_millis() as u32;
-        Message { origin: connection.origin.clone(), heartbeat_ms, closed, segment }
+        OriginMessage { origin: connection.origin.clone(), heartbeat_ms, closed, segment }
     }
 }

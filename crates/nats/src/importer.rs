@@ -9,7 +9,7 @@ use tokio::time::{MissedTickBehavior, interval, timeout};
 
 use crate::connection::NatsConnection;
 use crate::receive_window::{Arrival, PATIENCE_HEARTBEATS, ReceiveWindow};
-use crate::wire::{Message, decode_publication};
+use crate::wire::{OriginMessage, decode_publication};
 use hub::{Hub, PublishError, PublishRequest};
 
 /// The origins that are remembered. Each start of a server is a new one.
@@ -71,7 +71,7 @@ impl Importer {
     async fn receive(&mut self, bytes: &[u8], arrival: Arrival) {
         // NATS itself answers with an empty message if the origin is not there.
         let message = serde_json::from_slice(bytes).ok().filter(|message| self.admits(message));
-        let Some(message): Option<Message> = message else {
+        let Some(message): Option<OriginMessage> = message else {
             return tracing::debug!(namespace = self.namespace, "a message from NATS is ignored");
         };
         let (origin, now_ms) = (message.origin.clone(), self.connection.now_ms());
@@ -87,7 +87,7 @@ impl Importer {
     }
 
     /// The id of an origin becomes part of a subject.
-    fn admits(&self, Message { origin, .. }: &Message) -> bool {
+    fn admits(&self, OriginMessage { origin, .. }: &OriginMessage) -> bool {
         let is_id = origin.len() == 16 && origin.bytes().all(|it| it.is_ascii_hexdigit());
         is_id && (self.origins.len() < ORIGINS_MAX || self.origins.contains_key(origin))
     }

@@ -6,7 +6,7 @@
 use std::mem;
 use std::ops::Range;
 
-use crate::wire::{Encoded, Fetch, Message, Segment};
+use crate::wire::{Encoded, Fetch, OriginMessage, SequenceRange};
 
 /// The heartbeats of an origin that may be missing before a gap is reported.
 pub(crate) const PATIENCE_HEARTBEATS: u64 = 5;
@@ -72,8 +72,8 @@ impl ReceiveWindow {
     }
 
     /// Takes a message of the origin.
-    pub(crate) fn receive(&mut self, message: Message, arrival: Arrival, now_ms: u64) -> Accepted {
-        let Message { segment, closed, heartbeat_ms, .. } = message;
+    pub(crate) fn receive(&mut self, message: OriginMessage, arrival: Arrival, now_ms: u64) -> Accepted {
+        let OriginMessage { segment, closed, heartbeat_ms, .. } = message;
         (self.heard_ms, self.heartbeat_ms) = (now_ms, u64::from(heartbeat_ms));
         self.closed |= closed;
         let known = self.known.take().unwrap_or(segment.first..segment.first);
@@ -99,7 +99,7 @@ impl ReceiveWindow {
     }
 
     /// Takes what is new in a segment, unless there is a hole before it.
-    fn accept(&mut self, mut segment: Segment) -> Accepted {
+    fn accept(&mut self, mut segment: SequenceRange) -> Accepted {
         let Some(next) = self.next.filter(|next| segment.first <= *next) else { return Accepted::default() };
         self.next = Some(next.max(segment.end()));
         let sent_from = segment.first.saturating_add(segment.lost);
@@ -150,14 +150,14 @@ mod tests {
     use super::*;
 
     /// A message whose publications are their own numbers.
-    fn message(first: u64, lost: u64, count: u64) -> Message {
+    fn message(first: u64, lost: u64, count: u64) -> OriginMessage {
         let numbers = first + lost..first + lost + count;
         let publications = numbers.map(|it| serde_json::value::to_raw_value(&it).unwrap().into()).collect();
-        Message {
+        OriginMessage {
             origin: String::new(),
             heartbeat_ms: 100,
             closed: false,
-            segment: Segment { first, lost, publications },
+            segment: SequenceRange { first, lost, publications },
         }
     }
 

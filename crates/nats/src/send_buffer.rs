@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use crate::wire::{Encoded, Fetch, Segment};
+use crate::wire::{Encoded, Fetch, SequenceRange};
 
 /// What an entry takes in memory beside its text.
 const ENTRY_BYTES: usize = 48;
@@ -62,12 +62,13 @@ impl SendBuffer {
 
     /// Returns what a fetch asks for, or its beginning: less than `bytes_max`. A publication that is larger by
     /// itself counts as lost.
-    pub(crate) fn read(&self, fetch: Fetch, bytes_max: usize, now_ms: u64) -> Segment {
+    pub(crate) fn read(&self, fetch: Fetch, bytes_max: usize, now_ms: u64) -> SequenceRange {
         let first = match fetch {
             Fetch::From(number) => number.min(self.end()),
             Fetch::WithinMs(age_ms) => self.first_since(now_ms.saturating_sub(age_ms)),
         };
-        let mut segment = Segment { first, lost: self.first.saturating_sub(first), publications: Vec::new() };
+        let mut segment =
+            SequenceRange { first, lost: self.first.saturating_sub(first), publications: Vec::new() };
         let mut bytes = 0;
         for entry in self.entries.range(first.saturating_sub(self.first) as usize..) {
             match entry.publication.as_ref().filter(|_| bytes + entry.bytes() <= bytes_max) {

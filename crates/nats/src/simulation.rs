@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use crate::receive_window::{Arrival, ReceiveWindow};
 use crate::send_buffer::SendBuffer;
-use crate::wire::{Fetch, Message};
+use crate::wire::{Fetch, OriginMessage};
 use base::Random;
 
 const HEARTBEAT_MS: u64 = 100;
 const STEP_MS: u64 = 20;
 
 enum Packet {
-    Message(Message, Arrival),
+    Message(OriginMessage, Arrival),
     Fetch(Fetch),
 }
 
@@ -77,9 +77,9 @@ impl Network {
         }
     }
 
-    fn read(&self, origin: usize, fetch: Fetch) -> Message {
+    fn read(&self, origin: usize, fetch: Fetch) -> OriginMessage {
         let segment = self.servers[origin].buffer.read(fetch, 500, self.now_ms);
-        Message { origin: String::new(), heartbeat_ms: HEARTBEAT_MS as u32, closed: false, segment }
+        OriginMessage { origin: String::new(), heartbeat_ms: HEARTBEAT_MS as u32, closed: false, segment }
     }
 
     fn export(&mut self, origin: usize, publishes: bool) {
@@ -97,7 +97,7 @@ impl Network {
         }
     }
 
-    fn import(&mut self, origin: usize, at: usize, message: Message, arrival: Arrival) {
+    fn import(&mut self, origin: usize, at: usize, message: OriginMessage, arrival: Arrival) {
         let (imported, now_ms) = (&mut self.servers[at].imports[origin], self.now_ms);
         let window = imported.window.get_or_insert_with(|| ReceiveWindow::new(now_ms));
         let (accepted, fetch) = (window.receive(message, arrival, now_ms), window.fetch(now_ms));

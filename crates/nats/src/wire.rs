@@ -14,19 +14,19 @@ pub(crate) type Encoded = Arc<RawValue>;
 /// Consecutive publications of one origin in one namespace. Without any, it is a heartbeat.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Message {
+pub(crate) struct OriginMessage {
     /// The id of the server that has numbered them. It has another one after each start.
     pub(crate) origin: String,
     /// The time between its heartbeats.
     pub(crate) heartbeat_ms: u32,
     /// Whether it stops, and publishes nothing after these.
     pub(crate) closed: bool,
-    pub(crate) segment: Segment,
+    pub(crate) segment: SequenceRange,
 }
 
 /// A range of sequence numbers.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Segment {
+pub(crate) struct SequenceRange {
     /// The first number.
     pub(crate) first: u64,
     /// How many publications from there on cannot be sent. The others follow them.
@@ -34,14 +34,14 @@ pub(crate) struct Segment {
     pub(crate) publications: Vec<Encoded>,
 }
 
-impl Segment {
+impl SequenceRange {
     /// The number after the last one.
     pub(crate) fn end(&self) -> u64 {
         self.first.saturating_add(self.lost).saturating_add(self.publications.len() as u64)
     }
 }
 
-/// A request to an origin. It answers with a [`Message`].
+/// A request to an origin. It answers with an [`OriginMessage`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) enum Fetch {

@@ -11,7 +11,7 @@ use crate::manifest::Permission;
 use crate::plugin::COMMAND_EXECUTED;
 use crate::records::{self, PluginRecord};
 use crate::registry::Plugins;
-use crate::slot::{Origin, Slot};
+use crate::slot::{PluginOrigin, PluginSlot};
 use crate::status::{PluginState, PluginStats, PluginStatus};
 use store::{StoreError, WatchError};
 
@@ -35,14 +35,15 @@ impl Plugins {
         let read = folder::read(&self.0.options)
             .unwrap_or_else(|problem| vec![("plugins.dir".to_owned(), Err(problem))]);
         let before = self.0.slots.load_full();
-        let mut slots: Vec<_> = before.iter().filter(|slot| slot.origin != Origin::Folder).cloned().collect();
+        let mut slots: Vec<_> =
+            before.iter().filter(|slot| slot.origin != PluginOrigin::Folder).cloned().collect();
         let mut broken = Vec::new();
         for (name, found) in read {
             let added = found.and_then(|plugin| {
                 let manifest = plugin.manifest();
                 match slots.iter().any(|slot| slot.name() == manifest.name) {
                     true => Err(format!("there is another plugin with the name \"{}\"", manifest.name)),
-                    false => Ok(Slot::new(plugin, Origin::Folder, &self.0.metrics)),
+                    false => Ok(PluginSlot::new(plugin, PluginOrigin::Folder, &self.0.metrics)),
                 }
             });
             match added {
@@ -60,7 +61,7 @@ impl Plugins {
         *self.0.broken.lock() = broken;
         self.0.slots.store(Arc::new(slots));
         // Those that were replaced get no more events.
-        let replaced = before.iter().filter(|slot| slot.origin == Origin::Folder);
+        let replaced = before.iter().filter(|slot| slot.origin == PluginOrigin::Folder);
         replaced.for_each(|slot| slot.set(false, Json::Null, Ok(())));
     }
 
@@ -72,7 +73,7 @@ impl Plugins {
             let record = self.record(slot);
             slot.set(record.enabled, Json::Object(record.settings.clone()), granted(slot, &record));
         }
-        let sees = |slot: &Arc<Slot>| {
+        let sees = |slot: &Arc<PluginSlot>| {
             slot.does(Permission::Commands)
                 || slot.does(Permission::Events) && slot.manifest().wants(COMMAND_EXECUTED)
         };
@@ -122,7 +123,7 @@ impl Plugins {
         Ok(self.slot(name)?.plugin.recorded())
     }
 
-    fn slot(&self, name: &str) -> Result<Arc<Slot>, PluginChangeError> {
+    fn slot(&self, name: &str) -> Result<Arc<PluginSlot>, PluginChangeError> {
         let slots = self.slots();
         let found = slots.iter().find(|slot| slot.name() == name).cloned();
         found.ok_or_else(|| PluginChangeError::NotFound(name.to_owned()))
@@ -140,11 +141,11 @@ impl Plugins {
     }
 
     /// What is decided about a plugin.
-    fn record(&self, slot: &Slot) -> PluginRecord {
+    fn record(&self, slot: &PluginSlot) -> PluginRecord {
         let known = PluginRecord::read(&self.0.store.view(), slot.name());
         known.unwrap_or_else(|| PluginRecord {
             // Who compiles a plugin in wants it.
-            enabled: slot.origin == Origin::Application,
+            enabled: slot.origin == PluginOrigin::Application,
             ..PluginRecord::default()
         })
     }
@@ -190,10 +191,10 @@ impl Plugins {
 }
 
 /// Whether an administrator has allowed all that a plugin wants.
-fn granted(slot: &Slot, record: &PluginRecord) -> Result<(), String> {
+fn granted(slot: &PluginSlot, record: &PluginRecord) -> Result<(), String> {
     let wanted = slot.manifest().permissions.difference(&record.permissions);
     let new: Vec<String> = wanted.map(ToString::to_string).collect();
-    if slot.origin != Origin::Folder || new.is_empty() {
+    if slot.origin != PluginOrigin::Folder || new.is_empty() {
         return Ok(());
     }
     Err(format!("it wants new permissions: {}. Enable it again to grant them", new.join(", ")))

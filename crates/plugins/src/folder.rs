@@ -13,17 +13,17 @@ use crate::wasm::WasmPlugin;
 const CODE_MAX: u64 = 64 << 20;
 
 /// A folder and what is in it: a plugin, or why it is none.
-pub(crate) type Found = (String, Result<Arc<dyn Plugin>, String>);
+pub(crate) type FoundPlugin = (String, Result<Arc<dyn Plugin>, String>);
 
 /// Reads all folders, in the order of their names.
-pub(crate) fn read(options: &PluginOptions) -> Result<Vec<Found>, String> {
+pub(crate) fn read(options: &PluginOptions) -> Result<Vec<FoundPlugin>, String> {
     if options.dir.as_os_str().is_empty() {
         return Ok(Vec::new());
     }
     let entries = fs::read_dir(&options.dir)
         .map_err(|error| format!("plugins.dir: {} cannot be read: {error}", options.dir.display()))?;
     let folders = entries.flatten().map(|entry| entry.path()).filter(|path| path.is_dir());
-    let mut found: Vec<Found> = folders
+    let mut found: Vec<FoundPlugin> = folders
         .map(|path| {
             let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
             (name, plugin(&path, options).map(|plugin| Arc::new(plugin) as Arc<dyn Plugin>))

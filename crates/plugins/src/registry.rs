@@ -16,20 +16,20 @@ use crate::options::PluginOptions;
 use crate::plugin::{
     COMMAND_EXECUTED, Plugin, PluginError, PluginEvent, PluginFinding, Refusal, Verdict, executed,
 };
-use crate::slot::{Origin, Slot};
+use crate::slot::{PluginOrigin, PluginSlot};
 use store::Store;
 
 /// The plugins of a server. Clones share them.
 #[derive(Clone, Debug)]
-pub struct Plugins(pub(crate) Arc<Inner>);
+pub struct Plugins(pub(crate) Arc<PluginsInner>);
 
 #[derive(Debug)]
-pub(crate) struct Inner {
+pub(crate) struct PluginsInner {
     pub(crate) store: Store,
     pub(crate) options: PluginOptions,
     pub(crate) metrics: Arc<PluginMetrics>,
     /// In the order in which they decide.
-    pub(crate) slots: ArcSwap<Vec<Arc<Slot>>>,
+    pub(crate) slots: ArcSwap<Vec<Arc<PluginSlot>>>,
     /// Folders without a plugin that works, and why.
     pub(crate) broken: Mutex<Vec<(String, String)>>,
     /// Held while plugins are brought up to date, so that an older state never replaces a newer one.
@@ -58,11 +58,11 @@ impl Plugins {
         let metrics = store.metrics().group::<PluginMetrics>();
         let slot = |origin| {
             let metrics = Arc::clone(&metrics);
-            move |plugin| Slot::new(plugin, origin, &metrics)
+            move |plugin| PluginSlot::new(plugin, origin, &metrics)
         };
-        let mut slots: Vec<_> = builtin::all().into_iter().map(slot(Origin::BuiltIn)).collect();
-        slots.extend(compiled_in.into_iter().map(slot(Origin::Application)));
-        let plugins = Self(Arc::new(Inner {
+        let mut slots: Vec<_> = builtin::all().into_iter().map(slot(PluginOrigin::BuiltIn)).collect();
+        slots.extend(compiled_in.into_iter().map(slot(PluginOrigin::Application)));
+        let plugins = Self(Arc::new(PluginsInner {
             store: store.clone(),
             options: options.clone(),
             metrics,
@@ -77,7 +77,7 @@ impl Plugins {
         plugins
     }
 
-    pub(crate) fn slots(&self) -> Arc<Vec<Arc<Slot>>> {
+    pub(crate) fn slots(&self) -> Arc<Vec<Arc<PluginSlot>>> {
         self.0.slots.load_full()
     }
 
@@ -184,7 +184,7 @@ impl Plugins {
     }
 }
 
-fn replace_value(slot: &Slot, command: &mut StoreCommand, by: Vec<u8>) -> Result<(), String> {
+fn replace_value(slot: &PluginSlot, command: &mut StoreCommand, by: Vec<u8>) -> Result<(), String> {
     if !slot.manifest().may(Permission::Values) {
         return Err("it may not replace values: it lacks the permission values".to_owned());
     }

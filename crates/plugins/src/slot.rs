@@ -23,7 +23,7 @@ const EVENTS_MAX: usize = 1_024;
 
 /// Where a plugin comes from.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Origin {
+pub(crate) enum PluginOrigin {
     BuiltIn,
     Application,
     Folder,
@@ -31,9 +31,9 @@ pub(crate) enum Origin {
 
 /// A plugin and its state.
 #[derive(Debug)]
-pub(crate) struct Slot {
+pub(crate) struct PluginSlot {
     pub(crate) plugin: Arc<dyn Plugin>,
-    pub(crate) origin: Origin,
+    pub(crate) origin: PluginOrigin,
     pub(crate) breaker: Breaker,
     state: Mutex<SlotState>,
     threads: Arc<Semaphore>,
@@ -60,8 +60,12 @@ struct Counts {
     took_us: AtomicU64,
 }
 
-impl Slot {
-    pub(crate) fn new(plugin: Arc<dyn Plugin>, origin: Origin, metrics: &Arc<PluginMetrics>) -> Arc<Self> {
+impl PluginSlot {
+    pub(crate) fn new(
+        plugin: Arc<dyn Plugin>,
+        origin: PluginOrigin,
+        metrics: &Arc<PluginMetrics>,
+    ) -> Arc<Self> {
         Arc::new(Self {
             plugin,
             origin,
@@ -197,9 +201,9 @@ impl Slot {
         PluginStatus {
             name: manifest.name.clone(),
             origin: match self.origin {
-                Origin::BuiltIn => "built-in",
-                Origin::Application => "application",
-                Origin::Folder => "folder",
+                PluginOrigin::BuiltIn => "built-in",
+                PluginOrigin::Application => "application",
+                PluginOrigin::Folder => "folder",
             }
             .to_owned(),
             state: match (&state.problem, state.enabled) {

@@ -17,7 +17,7 @@ use crate::http1::BadMessage;
 
 /// Why the body of a request was not received completely.
 #[derive(Debug, Error)]
-pub(crate) enum BodyError {
+pub(crate) enum RequestBodyError {
     #[error("the request body is too large")]
     TooLarge,
     #[error("the request body is invalid: {0}")]
@@ -28,7 +28,7 @@ pub(crate) enum BodyError {
     Timeout,
 }
 
-impl BodyError {
+impl RequestBodyError {
     pub(crate) fn status(&self) -> u16 {
         match self {
             Self::TooLarge => 413,
@@ -72,7 +72,7 @@ pub(crate) struct BodyWatch {
     /// Whether the backend could take more than the client has sent.
     pub(crate) starved: AtomicBool,
     /// Why it was not received completely.
-    pub(crate) error: Mutex<Option<BodyError>>,
+    pub(crate) error: Mutex<Option<RequestBodyError>>,
 }
 
 /// Bodies up to this size can be sent again to another backend.
@@ -131,7 +131,7 @@ impl RequestBody {
         }
     }
 
-    fn poll_source(&mut self, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, BodyError>>> {
+    fn poll_source(&mut self, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, RequestBodyError>>> {
         let frame = match &mut self.source {
             Source::Empty => return Poll::Ready(None),
             Source::Text(text) => text.take().map(|text| Ok(Frame::data(text))),
@@ -139,14 +139,14 @@ impl RequestBody {
             Source::Http2(body, streams) => {
                 let frame = ready!(Pin::new(body).poll_frame(cx));
                 streams.moved();
-                frame.map(|frame| frame.map_err(|_| BodyError::Disconnected))
+                frame.map(|frame| frame.map_err(|_| RequestBodyError::Disconnected))
             }
         };
         if let Some(Ok(frame)) = &frame {
             match frame.data_ref() {
                 Some(data) => {
                     let Some(allowed) = self.allowed.checked_sub(data.len() as u64) else {
-                        return Poll::Ready(Some(Err(BodyError::TooLarge)));
+                        return Poll::Ready(Some(Err(RequestBodyError::TooLarge)));
                     };
                     self.allowed = allowed;
                     self.keep(data);
@@ -161,12 +161,12 @@ impl RequestBody {
 
 impl Body for RequestBody {
     type Data = Bytes;
-    type Error = BodyError;
+    type Error = RequestBodyError;
 
     fn poll_frame(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
-    ) -> Poll<Option<Result<Frame<Bytes>, BodyError>>> {
+    ) -> Poll<Option<Result<Frame<Bytes>, RequestBodyError>>> {
         if let Some(again) =
             self.kept.as_ref().and_then(|kept| kept.get(self.position..)).filter(|it| !it.is_empty())
         {
@@ -182,7 +182,7 @@ impl Body for RequestBody {
         Poll::Ready(frame.map(|frame| {
             frame.map_err(|error| {
                 *watch.error.lock() = Some(error);
-                BodyError::Disconnected
+                RequestBodyError::Disconnected
             })
         }))
     }

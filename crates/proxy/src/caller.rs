@@ -20,12 +20,13 @@ use tokio::task::JoinHandle;
 
 use crate::body::RequestBody;
 use crate::config::{Backend, HealthCheck, UpstreamTls};
-use crate::endpoint::{Endpoint, RequestOutcome};
+use crate::endpoint::{BackendEndpoint, RequestOutcome};
 use crate::health::{Availability, FailureOptions, probe};
 use crate::http1::{BodyLength, write_request};
 use crate::metrics::ProxyMetrics;
 use crate::upstream::{
-    Connection, Connector, Exchange, Failure, IdleConnections, Outgoing, follow_name, resolver,
+    BackendConnection, Connector, Exchange, IdleConnections, OutgoingRequest, UpstreamFailure, follow_name,
+    resolver,
 };
 
 /// An HTTP endpoint that is called with JSON. Clones share its connections.
@@ -34,7 +35,7 @@ pub struct HttpCaller(Arc<Caller>);
 
 #[derive(Debug)]
 struct Caller {
-    endpoint: Arc<Endpoint>,
+    endpoint: Arc<BackendEndpoint>,
     url: Uri,
     /// The runtime that all connections belong to. Callers may have runtimes that end.
     background: Handle,
@@ -102,7 +103,7 @@ impl HttpCaller {
             cooldown: base::DurationOption::secs(COOLDOWN.as_secs()),
             ..FailureOptions::default()
         };
-        let endpoint = Arc::new(Endpoint::new(
+        let endpoint = Arc::new(BackendEndpoint::new(
             ("hooks", &backend),
             (&failures, true),
             connector,
@@ -179,14 +180,14 @@ impl Caller {
         &self,
         body: Bytes,
         headers: Vec<(HeaderName, HeaderValue)>,
-    ) -> Result<(u16, Vec<u8>), Failure> {
+    ) -> Result<(u16, Vec<u8>), UpstreamFailure> {
         let endpoint = &self.endpoint;
         while endpoint.connector.addresses.load().is_empty() {
             tokio::time::sleep(RESOLVING).await;
         }
         let connection = match endpoint.idle.take(0, false) {
             Some(connection) => connection,
-            None => Connection::new(endpoint.connector.connect(COOLDOWN, false).await?),
+            None => BackendConnection::new(endpoint.connector.connect(COOLDOWN, false).await?),
         };
         let mut parts = Request::post(self.url.path_and_query().map_or("/", |path| path.as_str()))
             .header(CONTENT_TYPE, "application/json")
@@ -197,7 +198,7 @@ impl Caller {
         let length = BodyLength::Known(body.len() as u64);
         let mut head = BytesMut::new();
         write_request(&mut head, &parts, length, &endpoint.server.address);
-        let request = Outgoing { method: parts.method, head, length, body: RequestBody::text(body) };
+        let request = OutgoingRequest { method: parts.method, head, length, body: RequestBody::text(body) };
         let mut exchange = Exchange::new(connection, (Arc::clone(endpoint), 0), request);
         let head = poll_fn(|cx| exchange.poll_head(cx, &mut |_| {})).await?;
         let mut text = Vec::new();
@@ -218,7 +219,7 @@ impl Drop for Caller {
 }
 
 /// Looks after an endpoint until it is retired.
-async fn watch(endpoint: Arc<Endpoint>, resolver: Arc<crate::upstream::Resolver>) {
+async fn watch(endpoint: Arc<BackendEndpoint>, resolver: Arc<crate::upstream::Resolver>) {
     tokio::spawn(follow_name(Arc::clone(&endpoint), resolver));
     tokio::spawn(probe(Arc::clone(&endpoint)));
     while !endpoint.retired.is_cancelled() {

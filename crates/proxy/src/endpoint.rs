@@ -10,7 +10,7 @@ use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
 use crate::config::Backend;
-use crate::health::{Availability, Condition, Event, FailureOptions, Latency};
+use crate::health::{Availability, FailureOptions, HealthCondition, HealthEvent, Latency};
 use crate::metrics::BackendMetrics;
 use crate::upstream::{Connector, IdleConnections};
 
@@ -19,7 +19,7 @@ pub(crate) type Generation = Arc<AtomicU64>;
 
 /// One server. It lives on when the configuration changes, as long as it is the same server.
 #[derive(Debug)]
-pub(crate) struct Endpoint {
+pub(crate) struct BackendEndpoint {
     pub(crate) id: Arc<str>,
     /// The record that it was created from. Weight, zone and draining may have changed since.
     pub(crate) server: Backend,
@@ -33,7 +33,7 @@ pub(crate) struct Endpoint {
     pub(crate) retired: CancellationToken,
     /// The last active check.
     pub(crate) last_check: Mutex<Option<CheckResult>>,
-    condition: Mutex<Condition>,
+    condition: Mutex<HealthCondition>,
     /// Whether requests must be admitted by the condition, and their success told to it. While all is
     /// well nobody takes its lock.
     careful: AtomicBool,
@@ -63,14 +63,14 @@ pub(crate) enum RequestOutcome {
 /// The right to send a request to a backend; counts it as running until dropped.
 #[derive(Debug)]
 pub(crate) struct Permit {
-    endpoint: Arc<Endpoint>,
+    endpoint: Arc<BackendEndpoint>,
     /// Whether the condition waits for the outcome.
     trial: bool,
     /// Whether it was admitted although the backend seems to fail.
     desperate: bool,
 }
 
-impl Endpoint {
+impl BackendEndpoint {
     pub(crate) fn new(
         (id, server): (&str, &Backend),
         (options, warm): (&FailureOptions, bool),
@@ -79,7 +79,7 @@ impl Endpoint {
         metrics: BackendMetrics,
         generation: &Generation,
     ) -> Self {
-        let condition = Condition::new(options, &server.health, warm, 0);
+        let condition = HealthCondition::new(options, &server.health, warm, 0);
         metrics.changed(condition.is_up(), condition.circuit());
         Self {
             id: id.into(),
@@ -105,7 +105,7 @@ impl Endpoint {
     }
 
     /// Tells its condition what has happened.
-    pub(crate) fn apply(&self, event: Event) {
+    pub(crate) fn apply(&self, event: HealthEvent) {
         let now_ms = self.now_ms();
         let mut condition = self.condition.lock();
         let before = condition.availability();
@@ -134,7 +134,7 @@ impl Endpoint {
     pub(crate) fn tick(&self) {
         let quiet = self.share.load(Ordering::Relaxed) == 1_000 && !self.careful.load(Ordering::Acquire);
         if !quiet || self.condition.lock().availability() != Availability::Ready {
-            self.apply(Event::Tick);
+            self.apply(HealthEvent::Tick);
         }
     }
 
@@ -143,7 +143,7 @@ impl Endpoint {
     }
 
     /// A copy of its condition.
-    pub(crate) fn condition(&self) -> Condition {
+    pub(crate) fn condition(&self) -> HealthCondition {
         self.condition.lock().clone()
     }
 
@@ -183,14 +183,14 @@ impl Permit {
                 endpoint.latency.observe(took, server_error, endpoint.now_ms());
                 endpoint.metrics.latency.observe(took.as_secs_f64());
                 if self.desperate {
-                    endpoint.apply(Event::Revived);
+                    endpoint.apply(HealthEvent::Revived);
                 } else if trial || endpoint.careful.load(Ordering::Acquire) {
-                    endpoint.apply(Event::RequestSucceeded);
+                    endpoint.apply(HealthEvent::RequestSucceeded);
                 }
             }
             RequestOutcome::Failed => {
                 endpoint.metrics.errors.inc();
-                endpoint.apply(Event::RequestFailed);
+                endpoint.apply(HealthEvent::RequestFailed);
                 endpoint.check_now.notify_one();
             }
         }
@@ -198,9 +198,9 @@ impl Permit {
 }
 
 impl Deref for Permit {
-    type Target = Arc<Endpoint>;
+    type Target = Arc<BackendEndpoint>;
 
-    fn deref(&self) -> &Arc<Endpoint> {
+    fn deref(&self) -> &Arc<BackendEndpoint> {
         &self.endpoint
     }
 }
@@ -209,7 +209,7 @@ impl Drop for Permit {
     fn drop(&mut self) {
         self.endpoint.metrics.running.dec();
         if self.trial {
-            self.endpoint.apply(Event::TrialAbandoned);
+            self.endpoint.apply(HealthEvent::TrialAbandoned);
         }
     }
 }

@@ -13,15 +13,15 @@ use tokio::sync::Mutex;
 use listener::{CertificateStore, ListenError};
 
 use crate::config::{Backend, ConfigProblem, InvalidConfig, ProxyConfig, Route};
-use crate::endpoint::Endpoint;
+use crate::endpoint::BackendEndpoint;
 use crate::health::{keep_health, probe};
 use crate::metrics::ProxyMetrics;
 use crate::options::ProxyOptions;
-use crate::shared::Shared;
+use crate::shared::ProxyShared;
 use crate::status::{BackendStatus, ProxyStatus};
-use crate::table::{Endpoints, Table};
+use crate::table::{Endpoints, RoutingTable};
 use crate::upstream::{Connector, IdleConnections, Resolver, follow_name, resolver};
-use crate::worker::{ProxyListener, Worker};
+use crate::worker::{ProxyListener, ProxyWorker};
 
 /// The listening sockets of a proxy. They are bound before anything else is started, so that an
 /// address in use is found early.
@@ -31,7 +31,7 @@ pub struct ProxySockets(Vec<ProxyListener>);
 /// A running proxy. It listens on threads of its own; dropping it ends all connections.
 #[derive(Debug)]
 pub struct Proxy {
-    shared: Arc<Shared>,
+    shared: Arc<ProxyShared>,
     addresses: Vec<SocketAddr>,
     /// Whether the first address is that of HTTP.
     has_http: bool,
@@ -95,7 +95,7 @@ impl Proxy {
     ) -> Result<Self, StartError> {
         let ProxySockets(listeners) = sockets;
         let has_http = listeners.first().is_some_and(|first| first.certificates.is_none());
-        let shared = Shared::new(options, ProxyMetrics::new(registry)?);
+        let shared = ProxyShared::new(options, ProxyMetrics::new(registry)?);
         let workers = match options.workers {
             0 => thread::available_parallelism().map_or(1, usize::from),
             workers => workers,
@@ -109,7 +109,7 @@ impl Proxy {
         for index in 0..workers {
             let listeners = listeners.iter().map(ProxyListener::try_clone).collect::<Result<Vec<_>, _>>();
             let (listeners, worker) =
-                (listeners.map_err(StartError::Threads)?, Worker { index, shared: Arc::clone(&shared) });
+                (listeners.map_err(StartError::Threads)?, ProxyWorker { index, shared: Arc::clone(&shared) });
             threads.push(spawn(format!("proxy-{index}"), move || Arc::new(worker).run(listeners))?);
         }
         let addresses = addresses.map_err(StartError::Threads)?;
@@ -190,7 +190,7 @@ impl Proxy {
         }
         // Until its name is resolved, a backend could only fail.
         let (started, unresolved) =
-            (Instant::now(), |it: &Arc<Endpoint>| it.connector.addresses.load().is_empty());
+            (Instant::now(), |it: &Arc<BackendEndpoint>| it.connector.addresses.load().is_empty());
         while new.iter().any(unresolved) && started.elapsed() < NAMES {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
@@ -204,11 +204,11 @@ impl Proxy {
     // An `async fn` is compiled again by each crate that awaits it, with everything it spawns. What
     // is spawned by these two is compiled once.
 
-    fn spawn_follow_name(&self, endpoint: &Arc<Endpoint>) {
+    fn spawn_follow_name(&self, endpoint: &Arc<BackendEndpoint>) {
         self.background.spawn(follow_name(Arc::clone(endpoint), Arc::clone(&self.resolver)));
     }
 
-    fn spawn_probe(&self, endpoint: Arc<Endpoint>) {
+    fn spawn_probe(&self, endpoint: Arc<BackendEndpoint>) {
         self.background.spawn(probe(endpoint));
     }
 
@@ -217,8 +217,8 @@ impl Proxy {
     fn endpoints(
         &self,
         config: &ProxyConfig,
-        before: &Table,
-    ) -> Result<(Endpoints, Vec<Arc<Endpoint>>), InvalidConfig> {
+        before: &RoutingTable,
+    ) -> Result<(Endpoints, Vec<Arc<BackendEndpoint>>), InvalidConfig> {
         let (mut endpoints, mut new, mut problems) = (Endpoints::new(), Vec::new(), Vec::new());
         for (id, backend) in &config.backends {
             let known = before.endpoints.get(id).filter(|endpoint| endpoint.server.same_server(backend));
@@ -241,10 +241,10 @@ impl Proxy {
     }
 
     /// Puts a new table in place and retires the endpoints that are not in it.
-    fn replace(&self, config: ProxyConfig, endpoints: Endpoints, before: &Table) {
+    fn replace(&self, config: ProxyConfig, endpoints: Endpoints, before: &RoutingTable) {
         let shared = &self.shared;
         let surroundings = (&*shared.options.zone, &shared.generation, &shared.metrics);
-        let table = Arc::new(Table::new(config, endpoints, before, surroundings));
+        let table = Arc::new(RoutingTable::new(config, endpoints, before, surroundings));
         shared.table.store(Arc::clone(&table));
         for (id, endpoint) in &before.endpoints {
             if !table.endpoints.get(id).is_some_and(|kept| Arc::ptr_eq(kept, endpoint)) {
@@ -257,11 +257,11 @@ impl Proxy {
         }
     }
 
-    fn endpoint(&self, id: &str, backend: &Backend, warm: bool) -> Result<Endpoint, String> {
+    fn endpoint(&self, id: &str, backend: &Backend, warm: bool) -> Result<BackendEndpoint, String> {
         let (shared, connector) = (&self.shared, Connector::new(backend)?);
         let (idle, metrics) = (IdleConnections::new(self.workers), shared.metrics.backend(id));
         let failures = (&shared.options.failures, warm);
-        Ok(Endpoint::new((id, backend), failures, connector, idle, metrics, &shared.generation))
+        Ok(BackendEndpoint::new((id, backend), failures, connector, idle, metrics, &shared.generation))
     }
 
     /// Shuts down gracefully: accepts no new connections, and finishes running requests for as long as

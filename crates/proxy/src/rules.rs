@@ -10,12 +10,12 @@ use parking_lot::Mutex;
 use base::{BoundedTable, Cidr, TokenBucket, network};
 
 use crate::balance::hash;
-use crate::client::Peer;
+use crate::client::ClientPeer;
 use crate::config::{HashKey, Route};
-use crate::forward::Refusal;
+use crate::forward::ProxyRefusal;
 
 #[derive(Debug)]
-pub(crate) struct Rules {
+pub(crate) struct RouteRules {
     allow: Vec<Cidr>,
     deny: Vec<Cidr>,
     https_only: bool,
@@ -35,7 +35,7 @@ struct Limit {
 /// Clients that are counted separately; more share buckets.
 const CLIENTS_MAX: usize = 100_000;
 
-impl Rules {
+impl RouteRules {
     /// The rules of a valid route.
     pub(crate) fn new(route: &Route) -> Self {
         let blocks = |texts: &[String]| texts.iter().filter_map(|block| block.parse().ok()).collect();
@@ -58,21 +58,21 @@ impl Rules {
     /// With the response to a request that is not accepted.
     pub(crate) fn check(
         &self,
-        peer: &Peer,
+        peer: &ClientPeer,
         client: IpAddr,
         host: &str,
         parts: &Parts,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ProxyRefusal> {
         let listed = |blocks: &[Cidr]| blocks.iter().any(|block| block.contains(client));
         if listed(&self.deny) || !self.allow.is_empty() && !listed(&self.allow) {
-            return Err(Refusal::new(403, "requests from this address are not allowed"));
+            return Err(ProxyRefusal::new(403, "requests from this address are not allowed"));
         }
         let behind_tls =
             peer.trusted && parts.headers.get("x-forwarded-proto").is_some_and(|it| it == "https");
         if self.https_only && !peer.tls && !behind_tls && !host.is_empty() {
             let host = base::split_port(host).map_or(host, |(host, _)| host);
             let path = parts.uri.path_and_query().map_or("/", |path| path.as_str());
-            return Err(Refusal::redirect(&format!("https://{host}{path}")));
+            return Err(ProxyRefusal::redirect(&format!("https://{host}{path}")));
         }
         match &self.limit {
             Some(limit) => limit.take(client, parts),
@@ -82,7 +82,7 @@ impl Rules {
 }
 
 impl Limit {
-    fn take(&self, client: IpAddr, parts: &Parts) -> Result<(), Refusal> {
+    fn take(&self, client: IpAddr, parts: &Parts) -> Result<(), ProxyRefusal> {
         let named = match &self.by {
             HashKey::Header(name) => parts.headers.get(name).map(HeaderValue::as_bytes),
             _ => None,
@@ -96,6 +96,6 @@ impl Limit {
         let fresh = || TokenBucket::with_interval(self.requests, self.window_ms, self.requests, now_ms);
         let full = |bucket: &mut TokenBucket| bucket.full_in_ms(now_ms) == 0;
         let taken = self.buckets.lock().entry(&key, fresh, full).take(now_ms);
-        taken.map_err(|wait_ms| Refusal::limited(wait_ms.div_ceil(1_000).max(1)))
+        taken.map_err(|wait_ms| ProxyRefusal::limited(wait_ms.div_ceil(1_000).max(1)))
     }
 }

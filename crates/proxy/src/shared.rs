@@ -12,13 +12,13 @@ use crate::endpoint::Generation;
 use crate::metrics::{ProxyMetrics, RequestCounters};
 pub(crate) use crate::options::AccessLog;
 use crate::options::ProxyOptions;
-use crate::table::Table;
+use crate::table::RoutingTable;
 
 #[derive(Debug)]
-pub(crate) struct Shared {
+pub(crate) struct ProxyShared {
     pub(crate) options: ProxyOptions,
     pub(crate) trusted: Vec<Cidr>,
-    pub(crate) table: ArcSwap<Table>,
+    pub(crate) table: ArcSwap<RoutingTable>,
     pub(crate) generation: Generation,
     pub(crate) metrics: ProxyMetrics,
     /// Requests that no route matches, or that cannot be read.
@@ -33,7 +33,7 @@ pub(crate) struct Shared {
     pub(crate) ended: CancellationToken,
 }
 
-impl Shared {
+impl ProxyShared {
     pub(crate) fn new(options: &ProxyOptions, metrics: ProxyMetrics) -> Arc<Self> {
         Arc::new(Self {
             trusted: options.trusted(),

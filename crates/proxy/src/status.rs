@@ -3,9 +3,9 @@
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::endpoint::Endpoint;
+use crate::endpoint::BackendEndpoint;
 use crate::health::{Availability, CircuitState};
-use crate::table::Table;
+use crate::table::RoutingTable;
 
 /// The state of all backends and routes.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
@@ -87,7 +87,7 @@ pub struct RouteStatus {
 }
 
 impl ProxyStatus {
-    pub(crate) fn of(table: &Table) -> Self {
+    pub(crate) fn of(table: &RoutingTable) -> Self {
         let routes = table.routes.iter().map(|route| {
             let ready = route.pool.members().iter().filter(|member| {
                 !member.draining
@@ -103,14 +103,14 @@ impl ProxyStatus {
 }
 
 impl BackendStatus {
-    pub(crate) fn of_some(table: &Table, mut wanted: impl FnMut(&str) -> bool) -> Vec<Self> {
+    pub(crate) fn of_some(table: &RoutingTable, mut wanted: impl FnMut(&str) -> bool) -> Vec<Self> {
         let backends = table.config.backends.iter().filter(|(id, _)| wanted(id));
         backends
             .filter_map(|(id, it)| Some(Self::of(table.endpoints.get(id)?, (it.weight, it.draining))))
             .collect()
     }
 
-    fn of(endpoint: &Endpoint, (weight, draining): (u32, bool)) -> Self {
+    fn of(endpoint: &BackendEndpoint, (weight, draining): (u32, bool)) -> Self {
         let (condition, check) = (endpoint.condition(), endpoint.last_check.lock().clone());
         let (recent_responses, recent_errors) = endpoint.latency.counts();
         let percentile = |share| endpoint.latency.percentile(share).as_secs_f64() * 1_000.0;

@@ -9,18 +9,18 @@ use std::time::Duration;
 use http::request::Parts;
 use http::{HeaderName, HeaderValue, Method};
 
-use crate::balance::{Member, Pool};
+use crate::balance::{Pool, PoolMember};
 use crate::config::{Algorithm, HashKey, PathPattern, ProxyConfig, Route};
-use crate::endpoint::{Endpoint, Generation};
-use crate::forward::{Edits, Refusal, RetryBudget};
+use crate::endpoint::{BackendEndpoint, Generation};
+use crate::forward::{Edits, ProxyRefusal, RetryBudget};
 use crate::metrics::{ProxyMetrics, RequestCounters};
-use crate::rules::Rules;
+use crate::rules::RouteRules;
 
 /// The endpoints by the ids of their backends.
-pub(crate) type Endpoints = HashMap<String, Arc<Endpoint>>;
+pub(crate) type Endpoints = HashMap<String, Arc<BackendEndpoint>>;
 
 #[derive(Default, Debug)]
-pub(crate) struct Table {
+pub(crate) struct RoutingTable {
     pub(crate) config: ProxyConfig,
     pub(crate) endpoints: Endpoints,
     /// Routes in the order in which they are tried.
@@ -42,7 +42,7 @@ pub(crate) struct RouteEntry {
     pub(crate) pool: Pool,
     pub(crate) hash_by: Option<HashKey>,
     pub(crate) sticky_cookie: Option<String>,
-    pub(crate) rules: Rules,
+    pub(crate) rules: RouteRules,
     pub(crate) edits: Edits,
     pub(crate) budget: RetryBudget,
     pub(crate) compress: bool,
@@ -53,7 +53,7 @@ pub(crate) struct RouteEntry {
     counters: Vec<RequestCounters>,
 }
 
-impl Table {
+impl RoutingTable {
     /// Builds the table of a valid configuration. What has not changed is taken from the one before.
     pub(crate) fn new(
         config: ProxyConfig,
@@ -98,7 +98,7 @@ impl Table {
     /// # Errors
     /// If there is none, or if the path leads to another one in the eyes of some servers: the rules of
     /// that route could be passed by.
-    pub(crate) fn find(&self, host: &str, parts: &Parts) -> Result<Arc<RouteEntry>, Refusal> {
+    pub(crate) fn find(&self, host: &str, parts: &Parts) -> Result<Arc<RouteEntry>, ProxyRefusal> {
         let host = base::split_port(host).map_or(host, |(host, _)| host);
         let host = host.strip_suffix('.').unwrap_or(host);
         let lower;
@@ -118,12 +118,13 @@ impl Table {
             fitting.find(|entry| (exact || entry.matches_host(host)) && entry.matches(path, parts))
         };
         let path = single_slashes(parts.uri.path());
-        let found = find(&path).ok_or_else(|| Refusal::new(404, "no route matches this host and path"))?;
+        let found =
+            find(&path).ok_or_else(|| ProxyRefusal::new(404, "no route matches this host and path"))?;
         match lenient_reading(&path) {
-            Some(other) if !find(&other).is_some_and(|other| Arc::ptr_eq(other, found)) => Err(Refusal::new(
-                400,
-                "the path has encoded slashes or semicolons that could lead to another route",
-            )),
+            Some(other) if !find(&other).is_some_and(|other| Arc::ptr_eq(other, found)) => {
+                let text = "the path has encoded slashes or semicolons that could lead to another route";
+                Err(ProxyRefusal::new(400, text))
+            }
             _ => Ok(Arc::clone(found)),
         }
     }
@@ -154,10 +155,10 @@ pub(crate) fn single_slashes(path: &str) -> Cow<'_, str> {
     text.into()
 }
 
-fn members(route: &Route, config: &ProxyConfig, endpoints: &Endpoints, zone: &str) -> Vec<Member> {
+fn members(route: &Route, config: &ProxyConfig, endpoints: &Endpoints, zone: &str) -> Vec<PoolMember> {
     let member = |id: &String| {
         let (backend, endpoint) = (config.backends.get(id)?, endpoints.get(id)?);
-        Some(Member {
+        Some(PoolMember {
             endpoint: Arc::clone(endpoint),
             weight: backend.weight,
             local: !zone.is_empty() && backend.zone == zone,
@@ -182,7 +183,7 @@ impl RouteEntry {
             headers: headers.collect(),
             hash_by: HashKey::parse(&route.hash_by).filter(|_| hashed),
             sticky_cookie: Some(route.sticky_cookie.clone()).filter(|name| !name.is_empty()),
-            rules: Rules::new(route),
+            rules: RouteRules::new(route),
             edits: Edits::new(route),
             budget: RetryBudget::default(),
             compress: route.compress,
@@ -245,14 +246,15 @@ mod tests {
 
     use super::*;
 
-    fn table(routes: &[(&str, &str)]) -> Table {
+    fn table(routes: &[(&str, &str)]) -> RoutingTable {
         let routes = routes.iter().map(|(id, json)| ((*id).to_owned(), serde_json::from_str(json).unwrap()));
         let config = ProxyConfig { routes: routes.collect(), ..ProxyConfig::default() };
         let metrics = ProxyMetrics::new(&Registry::new()).unwrap();
-        Table::new(config, Endpoints::new(), &Table::default(), ("", &Generation::default(), &metrics))
+        let before = RoutingTable::default();
+        RoutingTable::new(config, Endpoints::new(), &before, ("", &Generation::default(), &metrics))
     }
 
-    fn found(table: &Table, host: &str, target: &str) -> String {
+    fn found(table: &RoutingTable, host: &str, target: &str) -> String {
         let request = Request::get(target).header("x-beta", "1").body(()).unwrap();
         let found = table.find(host, &request.into_parts().0);
         found.map_or_else(|refusal| refusal.status().to_string(), |route| route.id.clone())

@@ -12,16 +12,16 @@ use tokio::runtime::Builder;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::task::TaskTracker;
 
-use crate::client::{self, Peer};
-use crate::io::Transport;
-use crate::shared::Shared;
+use crate::client::{self, ClientPeer};
+use crate::io::ProxyTransport;
+use crate::shared::ProxyShared;
 
 /// One thread. All share the listening sockets, and an idle one accepts the next connection.
 #[derive(Debug)]
-pub(crate) struct Worker {
+pub(crate) struct ProxyWorker {
     /// Its number, for what each worker has for itself.
     pub(crate) index: usize,
-    pub(crate) shared: Arc<Shared>,
+    pub(crate) shared: Arc<ProxyShared>,
 }
 
 /// A listening socket, with certificates if it speaks TLS.
@@ -40,7 +40,7 @@ impl ProxyListener {
     }
 }
 
-impl Worker {
+impl ProxyWorker {
     /// Runs until the proxy has ended.
     pub(crate) fn run(self: Arc<Self>, listeners: Vec<ProxyListener>) {
         let runtime = match Builder::new_current_thread().enable_all().build() {
@@ -108,13 +108,13 @@ impl Worker {
         if stream.set_nodelay(true).is_err() {
             return;
         }
-        let peer = Peer::new(address, tls.is_some(), &self.shared.trusted);
+        let peer = ClientPeer::new(address, tls.is_some(), &self.shared.trusted);
         let transport = match tls {
-            None => Transport::Tcp(stream),
+            None => ProxyTransport::Tcp(stream),
             Some(certificates) => {
                 let handshake = TlsAcceptor::from(certificates.config()).accept(stream);
                 match tokio::time::timeout(HANDSHAKE, handshake).await {
-                    Ok(Ok(stream)) => Transport::Tls(Box::new(stream.into())),
+                    Ok(Ok(stream)) => ProxyTransport::Tls(Box::new(stream.into())),
                     Ok(Err(error)) => return tracing::debug!(%error, %address, "a TLS handshake has failed"),
                     Err(_) => return,
                 }
@@ -125,11 +125,11 @@ impl Worker {
 }
 
 /// Counts a connection until it ends, however it ends.
-struct Counted(Arc<Shared>);
+struct Counted(Arc<ProxyShared>);
 
 impl Counted {
     /// `None` if there are too many.
-    fn new(shared: &Arc<Shared>) -> Option<Self> {
+    fn new(shared: &Arc<ProxyShared>) -> Option<Self> {
         let counted = Self(Arc::clone(shared));
         shared.metrics.clients.inc();
         let before = shared.clients.fetch_add(1, Ordering::Relaxed);

@@ -2,17 +2,17 @@
 
 use subtle::ConstantTimeEq;
 
-use super::batch::Batch;
+use super::batch::ResponseBatch;
 use super::client::client_name;
 use super::login::AccountLogin;
 use super::request::Args;
-use super::session::Session;
+use super::session::RedisSession;
 
 const WRONG: &str = "WRONGPASS invalid username-password pair or user is disabled.";
 
-impl Session {
+impl RedisSession {
     /// HELLO [version [AUTH user password] [SETNAME name]].
-    pub(super) fn hello(&mut self, command: usize, args: Args<'_>, batch: &mut Batch) {
+    pub(super) fn hello(&mut self, command: usize, args: Args<'_>, batch: &mut ResponseBatch) {
         let mut resp3 = batch.answers.resp3;
         match args.get(1) {
             b"" => {}
@@ -69,7 +69,7 @@ impl Session {
     }
 
     /// AUTH [user] password.
-    pub(super) fn auth(&mut self, command: usize, args: Args<'_>, batch: &mut Batch) {
+    pub(super) fn auth(&mut self, command: usize, args: Args<'_>, batch: &mut ResponseBatch) {
         let checked = match args.len() {
             2 => self.check(None, args.get(1)),
             3 => self.check(Some(args.get(1)), args.get(2)),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use super::answer::ResponseBuffer;
-use super::commands::{COMMANDS, Planned, ReadContext, Render};
+use super::commands::{COMMANDS, PlannedWork, ReadContext, Render};
 use super::port::PortState;
 use super::request::{Args, OwnedArgs};
 use super::subscriptions;
@@ -26,7 +26,7 @@ const ANSWER_BYTES_MAX: usize = 1 << 20;
 
 /// Requests whose responses are not sent yet.
 #[derive(Debug)]
-pub(super) struct Batch {
+pub(super) struct ResponseBatch {
     port: Arc<PortState>,
     /// Finished responses in order; those of the slots follow.
     pub(super) answers: ResponseBuffer,
@@ -69,10 +69,10 @@ pub(super) enum OutcomeFormat {
     /// written; and what is published then.
     Exec(Vec<(usize, Render)>, Vec<OwnedArgs>),
     /// As a JSON line.
-    JsonLine(super::lines::OutcomeFormat),
+    JsonLine(super::lines::LineOutcomeFormat),
 }
 
-impl Batch {
+impl ResponseBatch {
     pub(super) fn new(port: Arc<PortState>) -> Self {
         Self {
             keyspace: port.keyspace,
@@ -161,7 +161,7 @@ impl Batch {
             // It may return an existing value, or what was just written.
             let bytes = self.value_bytes(COMMANDS[command].keys(args)).saturating_add(self.written_bytes);
             self.weight = self.weight.saturating_add(bytes / WEIGHT_BYTES);
-            let planned = Planned::one(Command::Read(self.reader(run, args)), Render::Read);
+            let planned = PlannedWork::one(Command::Read(self.reader(run, args)), Render::Read);
             self.push(command, planned.work, OutcomeFormat::Plan(planned.render));
         }
     }
@@ -200,7 +200,7 @@ impl Batch {
     }
 
     /// Queues work for the store.
-    pub(super) fn plan(&mut self, command: usize, planned: Planned) {
+    pub(super) fn plan(&mut self, command: usize, planned: PlannedWork) {
         self.ask(command, planned.work, OutcomeFormat::Plan(planned.render));
     }
 

@@ -40,13 +40,13 @@ type Subscribers = HashMap<Arc<[u8]>, BTreeMap<u64, Arc<Inbox>>, RandomState>;
 
 /// A message on a channel.
 #[derive(Debug)]
-pub(super) struct Message {
+pub(super) struct ChannelMessage {
     pub(super) channel: Box<[u8]>,
     pub(super) data: Box<[u8]>,
 }
 
 /// A message for one subscriber, with the pattern that it has come by.
-pub(super) type Received = (Option<Arc<[u8]>>, Arc<Message>);
+pub(super) type ReceivedMessage = (Option<Arc<[u8]>>, Arc<ChannelMessage>);
 
 /// The messages that wait for one connection.
 #[derive(Debug)]
@@ -59,7 +59,7 @@ pub(super) struct Inbox {
 
 #[derive(Debug, Default)]
 struct Waiting {
-    messages: VecDeque<Received>,
+    messages: VecDeque<ReceivedMessage>,
     bytes: usize,
 }
 
@@ -73,7 +73,7 @@ pub(super) enum Subscribed {
 impl Channels {
     /// Delivers a message. Returns how many subscriptions get it.
     pub fn deliver(&self, channel: &[u8], data: &[u8]) -> usize {
-        let message = Arc::new(Message { channel: channel.into(), data: data.into() });
+        let message = Arc::new(ChannelMessage { channel: channel.into(), data: data.into() });
         let mut receivers = 0;
         if let Some(subscribers) = self.names.read().get(channel) {
             receivers += subscribers.len();
@@ -138,7 +138,7 @@ impl Inbox {
         Self { waiting: Mutex::default(), changed: Notify::new(), closing }
     }
 
-    fn add(&self, pattern: Option<&Arc<[u8]>>, message: &Arc<Message>) {
+    fn add(&self, pattern: Option<&Arc<[u8]>>, message: &Arc<ChannelMessage>) {
         let mut waiting = self.waiting.lock();
         let pattern_bytes = pattern.map_or(0, |pattern| pattern.len());
         waiting.bytes += pattern_bytes + message.channel.len() + message.data.len() + MESSAGE_BYTES;
@@ -152,7 +152,7 @@ impl Inbox {
     }
 
     /// Waits for messages, and takes them all.
-    pub(super) async fn next(&self) -> VecDeque<Received> {
+    pub(super) async fn next(&self) -> VecDeque<ReceivedMessage> {
         loop {
             {
                 let mut waiting = self.waiting.lock();

@@ -1,16 +1,16 @@
 //! The CLIENT command.
 
 use super::answer::ResponseBuffer;
-use super::batch::Batch;
+use super::batch::ResponseBatch;
 use super::request::Args;
-use super::session::Session;
+use super::session::RedisSession;
 
 /// The longest name of a client.
 const NAME_BYTES_MAX: usize = 256;
 
-impl Session {
+impl RedisSession {
     /// CLIENT SETNAME | GETNAME | ID | INFO | LIST | KILL | PAUSE | UNPAUSE; SETINFO is accepted and ignored.
-    pub(super) fn client(&mut self, command: usize, args: Args<'_>, batch: &mut Batch) {
+    pub(super) fn client(&mut self, command: usize, args: Args<'_>, batch: &mut ResponseBatch) {
         let subcommand = args.get(1).to_ascii_uppercase();
         self.show_activity(batch.answers.resp3);
         match (subcommand.as_slice(), args.len()) {

@@ -38,14 +38,14 @@ pub(super) struct ClientEntry {
     address: SocketAddr,
     began: Instant,
     pub(super) name: Mutex<String>,
-    activity: Mutex<Activity>,
+    activity: Mutex<ClientActivity>,
     /// Ends the connection.
     pub(super) closing: CancellationToken,
 }
 
 /// What a connection is doing.
 #[derive(Clone, Debug)]
-pub(super) struct Activity {
+pub(super) struct ClientActivity {
     /// When it has sent something.
     pub(super) at: Instant,
     /// The last command, by its place in the table.
@@ -75,7 +75,7 @@ impl Listed {
         closing: CancellationToken,
     ) -> Self {
         let began = Instant::now();
-        let activity = Activity {
+        let activity = ClientActivity {
             at: began,
             command: None,
             channels: 0,
@@ -102,7 +102,7 @@ impl ClientEntry {
     pub(super) fn line(&self) -> String {
         let (id, address, name, age) =
             (self.id, self.address, self.name.lock(), self.began.elapsed().as_secs());
-        let Activity { at, command, channels, patterns, queued, version, user } =
+        let ClientActivity { at, command, channels, patterns, queued, version, user } =
             self.activity.lock().clone();
         let idle = at.elapsed().as_secs();
         let flags = match (channels + patterns, queued) {
@@ -126,7 +126,7 @@ impl ClientEntry {
     }
 
     /// Shows what the connection is doing.
-    pub(super) fn show(&self, activity: Activity) {
+    pub(super) fn show(&self, activity: ClientActivity) {
         *self.activity.lock() = activity;
     }
 }

@@ -9,11 +9,11 @@ use bytes::BytesMut;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio_util::sync::CancellationToken;
 
-use super::batch::Batch;
-use super::commands::{COMMANDS, Kind};
+use super::batch::ResponseBatch;
+use super::commands::{COMMANDS, CommandKind};
 use super::port::PortState;
-use super::request::{self, Args, Parsed, Progress, RequestLimits};
-use super::session::Session;
+use super::request::{self, Args, ParseProgress, Parsed, RequestLimits};
+use super::session::RedisSession;
 
 /// How long a client has to read its last responses when the port closes.
 const GRACE: Duration = Duration::from_secs(2);
@@ -42,23 +42,23 @@ enum Protocol {
 }
 
 /// A client connection.
-pub(super) struct Connection<S> {
+pub(super) struct RedisConnection<S> {
     stream: S,
     pub(super) port: Arc<PortState>,
     began: Instant,
     /// The protocol of the client, once it is known.
     protocol: Option<Protocol>,
     pub(super) buffer: BytesMut,
-    progress: Progress,
+    progress: ParseProgress,
     /// Bytes of the buffer that are known to contain no line break.
     pub(super) searched: usize,
-    pub(super) batch: Batch,
+    pub(super) batch: ResponseBatch,
     /// Cancelled when the port closes.
     pub(super) closing: CancellationToken,
-    pub(super) session: Session,
+    pub(super) session: RedisSession,
 }
 
-impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
+impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
     pub(super) fn new(
         stream: S,
         port: Arc<PortState>,
@@ -73,10 +73,10 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             began: Instant::now(),
             protocol: None,
             buffer: BytesMut::new(),
-            progress: Progress::default(),
+            progress: ParseProgress::default(),
             searched: 0,
-            batch: Batch::new(Arc::clone(&port)),
-            session: Session::new(&port, id, address, closing.clone()),
+            batch: ResponseBatch::new(Arc::clone(&port)),
+            session: RedisSession::new(&port, id, address, closing.clone()),
             closing,
             port,
         }
@@ -258,7 +258,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
 }
 
 /// Whether a command is allowed before authentication.
-pub(super) fn is_allowed_before_auth(kind: Kind) -> bool {
-    use super::commands::Session as Command;
-    matches!(kind, Kind::Session(Command::Auth | Command::Hello | Command::Quit | Command::Reset))
+pub(super) fn is_allowed_before_auth(kind: CommandKind) -> bool {
+    use super::commands::SessionCommand as Command;
+    matches!(kind, CommandKind::Session(Command::Auth | Command::Hello | Command::Quit | Command::Reset))
 }

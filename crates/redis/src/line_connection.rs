@@ -6,7 +6,7 @@ use serde_json::{Value as Json, json};
 use tokio::io::{AsyncRead, AsyncWrite};
 
 use super::commands::COMMANDS;
-use super::connection::{Connection, UNAUTHENTICATED_LIMITS};
+use super::connection::{RedisConnection, UNAUTHENTICATED_LIMITS};
 use super::line_needs::ReadRequirement;
 use super::lines::{self, LINE_BYTES_MAX};
 use super::relay::PeerRequest;
@@ -15,7 +15,7 @@ use super::request;
 /// How long a read waits until the node has a revision.
 const REVISION_WAIT: Duration = Duration::from_secs(5);
 
-impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
+impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
     /// Processes one JSON line. Returns `false` if none is complete.
     pub(super) async fn line(&mut self) -> bool {
         let limit = if self.session.authenticated { LINE_BYTES_MAX } else { UNAUTHENTICATED_LIMITS.bytes };

@@ -5,7 +5,7 @@ use blake3::Hasher;
 
 use super::lines::JsonLine;
 use super::relay::PeerRequest;
-use super::session::Session;
+use super::session::RedisSession;
 use store::{Check, Command, Commit, Condition, Expiry, Key, Keyspace, Value};
 
 /// How long the id of a write is known.
@@ -24,7 +24,7 @@ pub(super) enum ReadRequirement {
 
 impl JsonLine {
     /// What has to happen before the line is executed.
-    pub(super) fn needs(&self, cmd: &str, session: &Session) -> Result<Option<ReadRequirement>, String> {
+    pub(super) fn needs(&self, cmd: &str, session: &RedisSession) -> Result<Option<ReadRequirement>, String> {
         let changes = ["ADDPEER", "REMOVEPEER"].contains(&cmd);
         if changes && session.port().keyspace != Keyspace::Everything {
             return Err(format!(

@@ -7,13 +7,13 @@ use serde::Deserialize;
 use serde_json::{Map, Value as Json, json};
 
 use super::answer::ResponseBuffer;
-use super::batch::{Batch, OutcomeFormat as BatchOutcomeFormat};
+use super::batch::{OutcomeFormat, ResponseBatch};
 use super::commands::COMMANDS;
 use super::http;
 use super::json_reads;
 use super::line_needs::ReadRequirement;
 use super::request::Args;
-use super::session::Session;
+use super::session::RedisSession;
 use protocol::Raw;
 use store::{
     Command, CommandError, CommitOutcome, Condition, Done, Expiry, Health, Key, Keyspace, Outcome, ReadOp,
@@ -59,7 +59,7 @@ pub(super) struct JsonLine {
 
 /// How an outcome becomes a response.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum OutcomeFormat {
+pub(super) enum LineOutcomeFormat {
     /// `{"ok":true}`.
     Ok,
     /// With `extra.deleted` or `extra.updated`: the number of changed keys.
@@ -73,8 +73,8 @@ pub(super) enum OutcomeFormat {
 /// Processes one line, unless something has to happen before. `ready` tells that it has.
 pub(super) fn line(
     bytes: &[u8],
-    session: &mut Session,
-    batch: &mut Batch,
+    session: &mut RedisSession,
+    batch: &mut ResponseBatch,
     ready: bool,
 ) -> Option<ReadRequirement> {
     let place = COMMANDS.len();
@@ -122,10 +122,10 @@ pub(super) fn line(
             batch.ask(
                 place,
                 Work::One(Command::Read(reader)),
-                BatchOutcomeFormat::JsonLine(OutcomeFormat::Read),
+                OutcomeFormat::JsonLine(LineOutcomeFormat::Read),
             );
         }
-        Ok(Planned::Work(work, format)) => batch.ask(place, work, BatchOutcomeFormat::JsonLine(format)),
+        Ok(Planned::Work(work, format)) => batch.ask(place, work, OutcomeFormat::JsonLine(format)),
         Ok(Planned::Later(needs)) => return Some(needs),
         Ok(Planned::Ready(answer)) => batch.answer(place, |to| write(&answer, &mut to.bytes)),
         Err(text) => batch.answer(place, |to: &mut ResponseBuffer| error(&text, &mut to.bytes)),
@@ -134,7 +134,7 @@ pub(super) fn line(
 }
 
 enum Planned {
-    Work(Work, OutcomeFormat),
+    Work(Work, LineOutcomeFormat),
     Read(Box<ReadFn>),
     Ready(Json),
     Later(ReadRequirement),
@@ -142,10 +142,10 @@ enum Planned {
 
 type ReadFn = dyn FnOnce(&View) -> Json + Send;
 
-fn plan(cmd: &str, line: JsonLine, session: &Session) -> Result<Planned, String> {
+fn plan(cmd: &str, line: JsonLine, session: &RedisSession) -> Result<Planned, String> {
     let (now, keyspace) = (session.store().now_ms(), session.keyspace());
     let one = |command, format| Ok(Planned::Work(Work::One(command), format));
-    let commit = |commit| Ok(Planned::Work(Work::Commit(commit), OutcomeFormat::Revision));
+    let commit = |commit| Ok(Planned::Work(Work::Commit(commit), LineOutcomeFormat::Revision));
     match cmd {
         "SET" | "DEL" | "EXPIRE" => {
             let (command, format) = change(cmd, &line, now, keyspace)?;
@@ -224,7 +224,7 @@ pub(super) fn change(
     line: &JsonLine,
     now: u64,
     keyspace: Keyspace,
-) -> Result<(Command, OutcomeFormat), String> {
+) -> Result<(Command, LineOutcomeFormat), String> {
     let key = key(line, keyspace)?;
     let ends = |ttl: i64| now.saturating_add(u64::try_from(ttl).unwrap_or(0).saturating_mul(1_000));
     match cmd {
@@ -245,12 +245,12 @@ pub(super) fn change(
                 Some(other) => return Err(format!("unknown enc {other:?}: write utf8, b64 or json")),
             };
             let expiry = if line.ttl == 0 { Expiry::Never } else { Expiry::At(ends(line.ttl)) };
-            Ok((Command::Set { key, value, condition: Condition::Always, expiry }, OutcomeFormat::Ok))
+            Ok((Command::Set { key, value, condition: Condition::Always, expiry }, LineOutcomeFormat::Ok))
         }
-        "DEL" => Ok((Command::delete(key), OutcomeFormat::Count("deleted"))),
+        "DEL" => Ok((Command::delete(key), LineOutcomeFormat::Count("deleted"))),
         "EXPIRE" => {
             let at = (line.ttl > 0).then(|| ends(line.ttl));
-            Ok((Command::Expire { key, at }, OutcomeFormat::Count("updated")))
+            Ok((Command::Expire { key, at }, LineOutcomeFormat::Count("updated")))
         }
         other => Err(format!("{other:?} cannot be part of a commit")),
     }
@@ -278,7 +278,7 @@ pub(super) fn error(text: &str, to: &mut Vec<u8>) {
     to.extend_from_slice(b"}\n");
 }
 
-impl OutcomeFormat {
+impl LineOutcomeFormat {
     /// Writes the response for an outcome.
     pub(super) fn write(self, done: Result<Done, StoreError>, to: &mut Vec<u8>) {
         let refused = |refusal: CommandError, to: &mut Vec<u8>| error(&refusal.to_string(), to);

@@ -14,7 +14,7 @@ use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 
 use super::channels::{ChannelTopics, Channels};
-use super::connection::Connection;
+use super::connection::RedisConnection;
 use super::options::AtlasOptions;
 use super::port::PortState;
 use super::relay::{ClientRelay, ClientStream};
@@ -253,7 +253,7 @@ impl Worker {
         address: SocketAddr,
     ) -> impl Future<Output = io::Result<()>> + use<S> {
         let id = self.port.accepted.fetch_add(1, Ordering::Relaxed) + 1;
-        Connection::new(stream, Arc::clone(&self.port), id, address, self.closing.clone()).serve()
+        RedisConnection::new(stream, Arc::clone(&self.port), id, address, self.closing.clone()).serve()
     }
 
     async fn serve(self, stream: TcpStream, address: SocketAddr) -> io::Result<()> {

@@ -4,11 +4,11 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value as Json;
 
-use super::batch::Batch;
-use super::commands::{COMMANDS, Kind};
+use super::batch::ResponseBatch;
+use super::commands::{COMMANDS, CommandKind};
 use super::lines::{JsonLine, change, key};
 use super::request::{Args, OwnedArgs};
-use super::session::Session;
+use super::session::RedisSession;
 use plugins::{CommandKey, Plugins, StoreCommand};
 use store::{Keyspace, Value, ValueKind};
 
@@ -16,7 +16,7 @@ use store::{Keyspace, Value, ValueKind};
 const VALUES: [(&str, usize); 7] =
     [("set", 2), ("setnx", 2), ("getset", 2), ("append", 2), ("setex", 3), ("psetex", 3), ("setrange", 3)];
 
-impl Session {
+impl RedisSession {
     /// The plugins, if any wants to know of commands.
     fn plugins(&self) -> Option<&Plugins> {
         self.port.plugins.as_ref().filter(|plugins| plugins.see_commands())
@@ -35,16 +35,16 @@ impl Session {
         &mut self,
         command: usize,
         args: Args<'_>,
-        batch: &mut Batch,
+        batch: &mut ResponseBatch,
     ) -> Result<Option<OwnedArgs>, String> {
         let Some(plugins) = self.plugins() else { return Ok(None) };
         let (spec, now) = (&COMMANDS[command], self.port.store.now_ms());
         let named = || spec.keys(args).map(CommandKey::named).collect::<Vec<_>>();
         let keys = match spec.kind {
-            Kind::Session(_) => return Ok(None),
-            Kind::Read(_) | Kind::Flush => named(),
+            CommandKind::Session(_) => return Ok(None),
+            CommandKind::Read(_) | CommandKind::Flush => named(),
             // Planned to see what it writes. What depends on the present value is known by its keys alone.
-            Kind::Write(plan) => match plan(args, now) {
+            CommandKind::Write(plan) => match plan(args, now) {
                 Ok(planned) => {
                     let commands = planned.into_commands();
                     let keys: Option<Vec<_>> = commands.iter().map(|it| CommandKey::of(it, now)).collect();
@@ -54,7 +54,7 @@ impl Session {
                 Err(_) => return Ok(None),
             },
         };
-        let mut shown = self.shown(spec.name, !matches!(spec.kind, Kind::Read(_)), keys);
+        let mut shown = self.shown(spec.name, !matches!(spec.kind, CommandKind::Read(_)), keys);
         let replaced =
             plugins.before_command(&mut shown).await.map_err(|refusal| format!("NOPERM {refusal}"))?;
         let value = if replaced { shown.only_value().map(|value| value.clone()) } else { None };
@@ -76,7 +76,7 @@ impl Session {
     pub(super) async fn ask_plugins_about_line(
         &self,
         line: &[u8],
-        batch: &mut Batch,
+        batch: &mut ResponseBatch,
     ) -> Result<Option<Vec<u8>>, String> {
         let Some(plugins) = self.plugins().filter(|_| self.authenticated) else { return Ok(None) };
         let Ok(parsed) = serde_json::from_slice::<JsonLine>(line) else { return Ok(None) };

@@ -108,7 +108,7 @@ impl OwnedArgs {
 
 /// The parser state of an incomplete request, so that parsing resumes instead of starting over.
 #[derive(Debug, Default)]
-pub(super) struct Progress {
+pub(super) struct ParseProgress {
     ranges: Vec<Range<usize>>,
     /// Where to resume; 0 before the beginning.
     at: usize,
@@ -116,7 +116,7 @@ pub(super) struct Progress {
     left: usize,
 }
 
-impl Progress {
+impl ParseProgress {
     /// The arguments of a complete request.
     pub(super) fn ranges(&self) -> &[Range<usize>] {
         &self.ranges
@@ -132,7 +132,7 @@ impl Progress {
 /// Parses one request, or resumes parsing it. The bytes must begin with those of the last call.
 pub(super) fn parse(
     bytes: &[u8],
-    progress: &mut Progress,
+    progress: &mut ParseProgress,
     limits: RequestLimits,
 ) -> Result<Parsed, ProtocolError> {
     if bytes.first() == Some(&b'*') {
@@ -145,7 +145,7 @@ pub(super) fn parse(
 
 fn parse_array(
     bytes: &[u8],
-    progress: &mut Progress,
+    progress: &mut ParseProgress,
     limits: RequestLimits,
 ) -> Result<Parsed, ProtocolError> {
     if progress.at == 0 {

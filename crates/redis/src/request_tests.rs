@@ -7,7 +7,7 @@ use super::*;
 const LIMITS: RequestLimits = RequestLimits { args: 4, arg_bytes: 100, bytes: 1_000 };
 
 fn read(bytes: &[u8]) -> Result<(Parsed, Vec<String>), ProtocolError> {
-    let mut progress = Progress::default();
+    let mut progress = ParseProgress::default();
     let parsed = parse(bytes, &mut progress, LIMITS)?;
     let parts =
         Args::new(bytes, progress.ranges()).from(0).map(|part| String::from_utf8_lossy(part).into_owned());
@@ -58,7 +58,7 @@ proptest! {
             bytes.extend_from_slice(part);
             bytes.extend_from_slice(b"\r\n");
         }
-        let mut progress = Progress::default();
+        let mut progress = ParseProgress::default();
         for end in 0..bytes.len() {
             let parsed = parse(&bytes[..end], &mut progress, LIMITS);
             prop_assert!(matches!(parsed, Ok(Parsed::More(more)) if more > end), "{end}: {parsed:?}");

@@ -8,16 +8,16 @@ use parking_lot::MutexGuard;
 use tokio_util::sync::CancellationToken;
 
 use super::answer::ResponseBuffer;
-use super::batch::Batch;
-use super::client_list::{Activity, Listed};
-use super::commands::{self, COMMANDS, Kind, Session as Local, config, introspection};
+use super::batch::ResponseBatch;
+use super::client_list::{ClientActivity, Listed};
+use super::commands::{self, COMMANDS, CommandKind, SessionCommand, config, introspection};
 use super::connection::is_allowed_before_auth;
 use super::http;
 use super::login::AccountLogin;
 use super::port::PortState;
 use super::request::{Args, OwnedArgs};
-use super::subscriptions::{self, Subscriptions};
-use super::transaction::Transaction;
+use super::subscriptions::{self, ChannelSubscriptions};
+use super::transaction::QueuedTransaction;
 use store::{Check, Keyspace, Store, is_reserved};
 
 /// The error for a reserved key, like that of Redis for a key outside a user's ACL.
@@ -26,12 +26,12 @@ const RESERVED_KEY: &str = "NOPERM this key is the server's own: only an account
 
 /// The state of a connection.
 #[derive(Debug)]
-pub(super) struct Session {
+pub(super) struct RedisSession {
     pub(super) port: Arc<PortState>,
     pub(super) id: u64,
     pub(super) address: SocketAddr,
     listed: Listed,
-    pub(super) subscriptions: Option<Box<Subscriptions>>,
+    pub(super) subscriptions: Option<Box<ChannelSubscriptions>>,
     pub(super) authenticated: bool,
     /// The account of the client, if it has authenticated with one.
     pub(super) login: Option<AccountLogin>,
@@ -39,13 +39,13 @@ pub(super) struct Session {
     pub(super) closing: bool,
     /// Whether the client has sent a known Redis command.
     pub(super) speaks_redis: bool,
-    pub(super) transaction: Option<Transaction>,
+    pub(super) transaction: Option<QueuedTransaction>,
     pub(super) watched: Vec<Check>,
     /// The last command, by its place in the table.
     last_command: Option<usize>,
 }
 
-impl Session {
+impl RedisSession {
     pub(super) fn new(
         port: &Arc<PortState>,
         id: u64,
@@ -81,12 +81,12 @@ impl Session {
     /// Shows the others what this connection is doing.
     pub(super) fn show_activity(&self, resp3: bool) {
         let (channels, patterns) = self.subscriptions.as_ref().map_or((0, 0), |all| all.counts());
-        self.listed.entry.show(Activity {
+        self.listed.entry.show(ClientActivity {
             at: Instant::now(),
             command: self.last_command,
             channels,
             patterns,
-            queued: self.transaction.as_ref().map(Transaction::len),
+            queued: self.transaction.as_ref().map(QueuedTransaction::len),
             version: if resp3 { 3 } else { 2 },
             user: self.login.as_ref().and_then(AccountLogin::name).map(str::to_owned),
         });
@@ -111,7 +111,7 @@ impl Session {
     }
 
     /// Processes one command.
-    pub(super) async fn command(&mut self, args: Args<'_>, batch: &mut Batch) {
+    pub(super) async fn command(&mut self, args: Args<'_>, batch: &mut ResponseBatch) {
         if http::is_http(args) {
             return self.close_http(args);
         }
@@ -157,7 +157,7 @@ impl Session {
             return;
         }
         match spec.kind {
-            Kind::Read(run) => {
+            CommandKind::Read(run) => {
                 if let Err(error) = batch.confirm().await {
                     return batch.answer(command, |to| to.store_error(&error));
                 }
@@ -169,7 +169,7 @@ impl Session {
                     tokio::task::yield_now().await;
                 }
             }
-            Kind::Write(plan) => match plan(args, self.store().now_ms()) {
+            CommandKind::Write(plan) => match plan(args, self.store().now_ms()) {
                 Ok(planned) => {
                     batch.note_written(args);
                     if planned.rewrites() {
@@ -179,11 +179,11 @@ impl Session {
                 }
                 Err(text) => batch.answer(command, |to| to.error(&text)),
             },
-            Kind::Flush => match commands::flush(args) {
+            CommandKind::Flush => match commands::flush(args) {
                 Ok(planned) => batch.plan(command, planned(&self.port)),
                 Err(text) => batch.answer(command, |to| to.error(&text)),
             },
-            Kind::Session(local) => self.local(command, local, args, batch).await,
+            CommandKind::Session(local) => self.local(command, local, args, batch).await,
         }
     }
 
@@ -195,41 +195,49 @@ impl Session {
     }
 
     /// Responds with an error, and aborts a transaction that is being queued.
-    pub(super) fn refuse(&mut self, command: usize, text: &str, batch: &mut Batch) {
+    pub(super) fn refuse(&mut self, command: usize, text: &str, batch: &mut ResponseBatch) {
         if let Some(transaction) = &mut self.transaction {
             transaction.abort();
         }
         batch.answer(command, |to| to.error(text));
     }
 
-    async fn local(&mut self, command: usize, local: Local, args: Args<'_>, batch: &mut Batch) {
+    async fn local(
+        &mut self,
+        command: usize,
+        local: SessionCommand,
+        args: Args<'_>,
+        batch: &mut ResponseBatch,
+    ) {
         match local {
-            Local::Ping if args.len() > 2 => {
+            SessionCommand::Ping if args.len() > 2 => {
                 batch.answer(command, |to| to.error("ERR wrong number of arguments for 'ping' command"));
             }
-            Local::Ping if self.only_subscribes(batch.answers.resp3) => batch.answer(command, |to| {
-                to.array(2);
-                to.bulk(b"pong");
-                to.bulk(args.get(1));
-            }),
-            Local::Ping if args.len() == 2 => batch.answer(command, |to| to.bulk(args.get(1))),
-            Local::Ping => batch.answer(command, |to| to.simple("PONG")),
-            Local::Echo => batch.answer(command, |to| to.bulk(args.get(1))),
-            Local::Hello => {
+            SessionCommand::Ping if self.only_subscribes(batch.answers.resp3) => {
+                batch.answer(command, |to| {
+                    to.array(2);
+                    to.bulk(b"pong");
+                    to.bulk(args.get(1));
+                })
+            }
+            SessionCommand::Ping if args.len() == 2 => batch.answer(command, |to| to.bulk(args.get(1))),
+            SessionCommand::Ping => batch.answer(command, |to| to.simple("PONG")),
+            SessionCommand::Echo => batch.answer(command, |to| to.bulk(args.get(1))),
+            SessionCommand::Hello => {
                 // Pending responses are written in the protocol version of their requests.
                 batch.finish().await;
                 self.hello(command, args, batch);
             }
-            Local::Auth => self.auth(command, args, batch),
-            Local::Select => batch.answer(command, |to| match args.get(1) {
+            SessionCommand::Auth => self.auth(command, args, batch),
+            SessionCommand::Select => batch.answer(command, |to| match args.get(1) {
                 b"0" => to.ok(),
                 _ => to.error("ERR DB index is out of range"),
             }),
-            Local::Quit => {
+            SessionCommand::Quit => {
                 self.closing = true;
                 batch.answer(command, ResponseBuffer::ok);
             }
-            Local::Reset => {
+            SessionCommand::Reset => {
                 batch.finish().await;
                 (self.transaction, self.watched, self.subscriptions) = (None, Vec::new(), None);
                 self.name().clear();
@@ -237,30 +245,33 @@ impl Session {
                 (batch.answers.resp3, batch.local) = (false, false);
                 batch.answer(command, |to| to.simple("RESET"));
             }
-            Local::Command => batch.answer(command, |to| introspection::describe(args, to)),
-            Local::Config => {
+            SessionCommand::Command => batch.answer(command, |to| introspection::describe(args, to)),
+            SessionCommand::Config => {
                 // It may change what is published, beginning with the next command.
                 batch.finish().await;
                 batch.answer(command, |to| config::config(&self.port, args, to));
             }
-            Local::Shutdown => self.shutdown(command, args, batch).await,
-            Local::Client => self.client(command, args, batch),
-            Local::Multi => self.multi(command, batch),
-            Local::Exec => self.exec(command, batch),
-            Local::Discard => self.discard(command, batch),
-            Local::Watch => self.watch(command, args, batch).await,
-            Local::Unwatch => {
+            SessionCommand::Shutdown => self.shutdown(command, args, batch).await,
+            SessionCommand::Client => self.client(command, args, batch),
+            SessionCommand::Multi => self.multi(command, batch),
+            SessionCommand::Exec => self.exec(command, batch),
+            SessionCommand::Discard => self.discard(command, batch),
+            SessionCommand::Watch => self.watch(command, args, batch).await,
+            SessionCommand::Unwatch => {
                 self.watched.clear();
                 batch.answer(command, ResponseBuffer::ok);
             }
-            Local::ReadOnly | Local::ReadWrite => {
-                batch.local = local == Local::ReadOnly;
+            SessionCommand::ReadOnly | SessionCommand::ReadWrite => {
+                batch.local = local == SessionCommand::ReadOnly;
                 batch.answer(command, ResponseBuffer::ok);
             }
-            Local::Subscribe | Local::Unsubscribe | Local::PSubscribe | Local::PUnsubscribe => {
+            SessionCommand::Subscribe
+            | SessionCommand::Unsubscribe
+            | SessionCommand::PSubscribe
+            | SessionCommand::PUnsubscribe => {
                 self.subscribe(command, local, args, batch);
             }
-            Local::Publish => {
+            SessionCommand::Publish => {
                 // A subscriber may read at once what was written before.
                 batch.finish().await;
                 let confirmed = batch.confirm().await;
@@ -269,12 +280,12 @@ impl Session {
                     Err(error) => to.store_error(&error),
                 });
             }
-            Local::Wait => {
+            SessionCommand::Wait => {
                 batch.finish().await;
                 let replicas = self.port.replicas().await;
                 batch.answer(command, |to| to.integer(replicas));
             }
-            Local::Save => {
+            SessionCommand::Save => {
                 // Earlier writes belong in the snapshot.
                 batch.finish().await;
                 let saved = self.store().snapshot().await;
@@ -283,7 +294,7 @@ impl Session {
                     Err(error) => to.store_error(&error),
                 });
             }
-            Local::BgSave => {
+            SessionCommand::BgSave => {
                 batch.finish().await;
                 let begun = self.port.save_in_background();
                 batch.answer(command, |to| match begun {

@@ -1,12 +1,12 @@
 //! The SHUTDOWN command.
 
-use super::batch::Batch;
+use super::batch::ResponseBatch;
 use super::request::Args;
-use super::session::Session;
+use super::session::RedisSession;
 
-impl Session {
+impl RedisSession {
     /// SHUTDOWN [NOSAVE | SAVE]: stops the program. There is no answer, as from Redis.
-    pub(super) async fn shutdown(&mut self, command: usize, args: Args<'_>, batch: &mut Batch) {
+    pub(super) async fn shutdown(&mut self, command: usize, args: Args<'_>, batch: &mut ResponseBatch) {
         batch.finish().await;
         let Some(shutdown) = self.port.shutdown.clone() else {
             return batch.answer(command, |to| to.error("NOPERM only the operator can stop this server"));

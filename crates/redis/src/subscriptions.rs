@@ -6,19 +6,19 @@ use std::sync::Arc;
 use tokio_util::sync::CancellationToken;
 
 use super::answer::ResponseBuffer;
-use super::batch::Batch;
-use super::channels::{Inbox, NAME_BYTES_MAX, PATTERNS_MAX, Received, Subscribed};
-use super::commands::{ReadContext, Session as Local};
+use super::batch::ResponseBatch;
+use super::channels::{Inbox, NAME_BYTES_MAX, PATTERNS_MAX, ReceivedMessage, Subscribed};
+use super::commands::{ReadContext, SessionCommand};
 use super::port::PortState;
 use super::request::Args;
-use super::session::Session;
+use super::session::RedisSession;
 
 /// The most channels and patterns of a connection.
 const SUBSCRIPTIONS_MAX: usize = 10_000;
 
 /// The subscriptions of a connection. They end with it.
 #[derive(Debug)]
-pub(super) struct Subscriptions {
+pub(super) struct ChannelSubscriptions {
     port: Arc<PortState>,
     client: u64,
     inbox: Arc<Inbox>,
@@ -26,7 +26,7 @@ pub(super) struct Subscriptions {
     patterns: BTreeSet<Arc<[u8]>>,
 }
 
-impl Subscriptions {
+impl ChannelSubscriptions {
     pub(super) fn new(port: Arc<PortState>, client: u64, closing: CancellationToken) -> Self {
         let (channels, patterns) = (BTreeSet::new(), BTreeSet::new());
         Self { port, client, inbox: Arc::new(Inbox::new(closing)), channels, patterns }
@@ -76,7 +76,7 @@ impl Subscriptions {
     }
 }
 
-impl Drop for Subscriptions {
+impl Drop for ChannelSubscriptions {
     fn drop(&mut self) {
         let Self { port, client, channels, patterns, .. } = self;
         channels.iter().for_each(|name| port.channels.unsubscribe(Subscribed::Channel, name, *client));
@@ -84,7 +84,7 @@ impl Drop for Subscriptions {
     }
 }
 
-fn write((pattern, message): &Received, to: &mut ResponseBuffer) {
+fn write((pattern, message): &ReceivedMessage, to: &mut ResponseBuffer) {
     match pattern {
         Some(pattern) => {
             to.push(4);
@@ -100,7 +100,7 @@ fn write((pattern, message): &Received, to: &mut ResponseBuffer) {
     to.bulk(&message.data);
 }
 
-impl Session {
+impl RedisSession {
     /// Whether the connection may only change its subscriptions: version 2 of the protocol cannot tell messages
     /// from answers.
     pub(super) fn only_subscribes(&self, resp3: bool) -> bool {
@@ -108,17 +108,24 @@ impl Session {
     }
 
     /// (P)SUBSCRIBE name [name ...], (P)UNSUBSCRIBE [name ...].
-    pub(super) fn subscribe(&mut self, command: usize, local: Local, args: Args<'_>, batch: &mut Batch) {
+    pub(super) fn subscribe(
+        &mut self,
+        command: usize,
+        local: SessionCommand,
+        args: Args<'_>,
+        batch: &mut ResponseBatch,
+    ) {
         let (kind, begins) = match local {
-            Local::Subscribe => (Subscribed::Channel, true),
-            Local::PSubscribe => (Subscribed::Pattern, true),
-            Local::PUnsubscribe => (Subscribed::Pattern, false),
+            SessionCommand::Subscribe => (Subscribed::Channel, true),
+            SessionCommand::PSubscribe => (Subscribed::Pattern, true),
+            SessionCommand::PUnsubscribe => (Subscribed::Pattern, false),
             _ => (Subscribed::Channel, false),
         };
         let (port, client, closing) = (self.port(), self.id, self.closing_token().clone());
         let patterns = port.channels.patterns();
-        let all =
-            self.subscriptions.get_or_insert_with(|| Box::new(Subscriptions::new(port, client, closing)));
+        let all = self
+            .subscriptions
+            .get_or_insert_with(|| Box::new(ChannelSubscriptions::new(port, client, closing)));
         let limit = if args.from(1).any(|name| name.len() > NAME_BYTES_MAX) {
             Some(format!("ERR the name of a channel has at most {NAME_BYTES_MAX} bytes"))
         } else if begins && all.len() + args.len() > SUBSCRIPTIONS_MAX {

@@ -2,11 +2,11 @@
 //! concurrency control by the versions of watched keys.
 
 use super::answer::ResponseBuffer;
-use super::batch::{Batch, OutcomeFormat};
-use super::commands::{COMMANDS, Kind, Planned, Render, Session as Local};
+use super::batch::{OutcomeFormat, ResponseBatch};
+use super::commands::{COMMANDS, CommandKind, PlannedWork, Render, SessionCommand};
 use super::port::PortState;
 use super::request::{Args, OwnedArgs};
-use super::session::Session;
+use super::session::RedisSession;
 use plugins::StoreCommand;
 use store::{Check, Command, Commit, Condition, ReadOp, Work};
 
@@ -19,7 +19,7 @@ const WATCHED_MAX: usize = 1_000;
 
 /// Commands that are queued for EXEC.
 #[derive(Debug, Default)]
-pub(super) struct Transaction {
+pub(super) struct QueuedTransaction {
     queued: Vec<(usize, OwnedArgs)>,
     bytes: usize,
     /// Whether one of them was refused, so that EXEC runs none.
@@ -28,7 +28,7 @@ pub(super) struct Transaction {
     shown: Vec<StoreCommand>,
 }
 
-impl Transaction {
+impl QueuedTransaction {
     /// How many commands are queued.
     pub(super) fn len(&self) -> usize {
         self.queued.len()
@@ -47,21 +47,40 @@ impl Transaction {
     }
 }
 
-impl Session {
+impl RedisSession {
     /// Queues a command for EXEC. Returns `false` if it has to run at once all the same.
-    pub(super) fn queue(&mut self, command: usize, kind: Kind, args: Args<'_>, batch: &mut Batch) -> bool {
-        let at_once = [Local::Exec, Local::Discard, Local::Multi, Local::Watch, Local::Quit, Local::Reset];
+    pub(super) fn queue(
+        &mut self,
+        command: usize,
+        kind: CommandKind,
+        args: Args<'_>,
+        batch: &mut ResponseBatch,
+    ) -> bool {
+        let at_once = [
+            SessionCommand::Exec,
+            SessionCommand::Discard,
+            SessionCommand::Multi,
+            SessionCommand::Watch,
+            SessionCommand::Quit,
+            SessionCommand::Reset,
+        ];
         match kind {
-            Kind::Session(local) if at_once.contains(&local) => return false,
-            Kind::Read(_) if COMMANDS[command].is_slow() => {
+            CommandKind::Session(local) if at_once.contains(&local) => return false,
+            CommandKind::Read(_) if COMMANDS[command].is_slow() => {
                 self.refuse(command, "ERR Command not allowed inside a transaction", batch);
                 return true;
             }
-            Kind::Session(Local::Ping | Local::Echo | Local::Select | Local::Unwatch | Local::Publish)
-            | Kind::Read(_)
-            | Kind::Write(_)
-            | Kind::Flush => {}
-            Kind::Session(_) => {
+            CommandKind::Session(
+                SessionCommand::Ping
+                | SessionCommand::Echo
+                | SessionCommand::Select
+                | SessionCommand::Unwatch
+                | SessionCommand::Publish,
+            )
+            | CommandKind::Read(_)
+            | CommandKind::Write(_)
+            | CommandKind::Flush => {}
+            CommandKind::Session(_) => {
                 self.refuse(command, "ERR Command not allowed inside a transaction", batch);
                 return true;
             }
@@ -78,15 +97,15 @@ impl Session {
         true
     }
 
-    pub(super) fn multi(&mut self, command: usize, batch: &mut Batch) {
+    pub(super) fn multi(&mut self, command: usize, batch: &mut ResponseBatch) {
         if self.transaction.is_some() {
             return batch.answer(command, |to| to.error("ERR MULTI calls can not be nested"));
         }
-        self.transaction = Some(Transaction::default());
+        self.transaction = Some(QueuedTransaction::default());
         batch.answer(command, ResponseBuffer::ok);
     }
 
-    pub(super) fn discard(&mut self, command: usize, batch: &mut Batch) {
+    pub(super) fn discard(&mut self, command: usize, batch: &mut ResponseBatch) {
         match self.transaction.take() {
             Some(_) => {
                 self.watched.clear();
@@ -96,7 +115,7 @@ impl Session {
         }
     }
 
-    pub(super) async fn watch(&mut self, command: usize, args: Args<'_>, batch: &mut Batch) {
+    pub(super) async fn watch(&mut self, command: usize, args: Args<'_>, batch: &mut ResponseBatch) {
         if self.transaction.is_some() {
             return batch.answer(command, |to| to.error("ERR WATCH inside MULTI is not allowed"));
         }
@@ -118,7 +137,7 @@ impl Session {
     }
 
     /// EXEC: runs the queued commands in one commit, unless a watched key has changed.
-    pub(super) fn exec(&mut self, command: usize, batch: &mut Batch) {
+    pub(super) fn exec(&mut self, command: usize, batch: &mut ResponseBatch) {
         let checks = std::mem::take(&mut self.watched);
         let Some(transaction) = self.transaction.take() else {
             self.watched = checks;
@@ -155,29 +174,31 @@ fn planned(
     command: usize,
     args: Args<'_>,
     now: u64,
-    batch: &Batch,
+    batch: &ResponseBatch,
 ) -> (Vec<Command>, Render) {
     let reader = |run| (vec![Command::Read(batch.reader(run, args))], Render::Read);
     match COMMANDS[command].kind {
-        Kind::Read(run) => reader(run),
-        Kind::Write(plan) => match plan(args, now) {
+        CommandKind::Read(run) => reader(run),
+        CommandKind::Write(plan) => match plan(args, now) {
             Ok(planned) => {
                 let render = planned.render;
-                (Planned::into_commands(planned), render)
+                (PlannedWork::into_commands(planned), render)
             }
             Err(text) => refused(&text),
         },
-        Kind::Flush => match super::commands::flush(args) {
+        CommandKind::Flush => match super::commands::flush(args) {
             Ok(planned) => (planned(port).into_commands(), Render::Ok),
             Err(text) => refused(&text),
         },
         // After the commit.
-        Kind::Session(Local::Publish) => (Vec::new(), Render::Publish),
-        Kind::Session(Local::Ping) if args.len() == 1 => reader(|_, _, to| to.simple("PONG")),
-        Kind::Session(Local::Ping | Local::Echo) => reader(|_, args, to| to.bulk(args.get(1))),
-        Kind::Session(Local::Select) if args.get(1) != b"0" => {
+        CommandKind::Session(SessionCommand::Publish) => (Vec::new(), Render::Publish),
+        CommandKind::Session(SessionCommand::Ping) if args.len() == 1 => reader(|_, _, to| to.simple("PONG")),
+        CommandKind::Session(SessionCommand::Ping | SessionCommand::Echo) => {
+            reader(|_, args, to| to.bulk(args.get(1)))
+        }
+        CommandKind::Session(SessionCommand::Select) if args.get(1) != b"0" => {
             reader(|_, _, to| to.error("ERR DB index is out of range"))
         }
-        Kind::Session(_) => reader(|_, _, to| to.ok()),
+        CommandKind::Session(_) => reader(|_, _, to| to.ok()),
     }
 }

@@ -46,9 +46,9 @@ const WAITING_MAX: usize = 1_024;
 
 /// Passes events on. Clones share the listeners.
 #[derive(Clone, Debug)]
-pub(crate) struct Events(broadcast::Sender<ResearchEvent>);
+pub(crate) struct ResearchEvents(broadcast::Sender<ResearchEvent>);
 
-impl Events {
+impl ResearchEvents {
     pub(crate) fn new() -> Self {
         Self(broadcast::Sender::new(WAITING_MAX))
     }

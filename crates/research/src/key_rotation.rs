@@ -5,7 +5,7 @@ use store::{Command, Condition, Expiry, Value};
 
 use crate::cipher::Cipher;
 use crate::error::ResearchError;
-use crate::records::{Records, all};
+use crate::records::{RecordStore, all};
 use crate::{Delivery, Failure, Hypothesis, Research, Study, Webhook};
 
 /// Records that are looked at before others have their turn, and changed in one commit at most.
@@ -35,7 +35,7 @@ impl Research {
 }
 
 /// How many records were encrypted again, and how many cannot be read.
-async fn rotate(records: Records) -> Result<(usize, usize), ResearchError> {
+async fn rotate(records: RecordStore) -> Result<(usize, usize), ResearchError> {
     let (mut changed, mut unreadable, mut next) = (0, 0, records.cipher.is_some().then(|| RECORDS.to_vec()));
     while let Some(start) = next {
         let reader = records.clone();
@@ -51,7 +51,7 @@ async fn rotate(records: Records) -> Result<(usize, usize), ResearchError> {
     Ok((changed, unreadable))
 }
 
-impl Records {
+impl RecordStore {
     /// The commands that encrypt the next records again, how many cannot be read, and the key at which to go on.
     fn renewed_from(&self, start: &[u8]) -> (Vec<Command>, usize, Option<Vec<u8>>) {
         let sealed =

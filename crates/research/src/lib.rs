@@ -64,8 +64,8 @@ pub use studies::*;
 pub use webhooks::{DELIVERY_JOB, Delivery, Webhook, Webhooks};
 
 use self::cipher::Cipher;
-use self::events::Events;
-use self::records::Records;
+use self::events::ResearchEvents;
+use self::records::RecordStore;
 use accounts::{Accounts, AuditLog};
 use jobs::JobQueue;
 use plugins::{Permission, Plugins};
@@ -97,7 +97,7 @@ pub struct Research {
     pub exports: Exports,
     /// Files that are written in the background.
     pub stored_exports: StoredExports,
-    events: Events,
+    events: ResearchEvents,
 }
 
 impl Research {
@@ -115,8 +115,8 @@ impl Research {
     ) -> Result<Self, String> {
         let cipher = Cipher::new(options.keys.reveal())?;
         let per_user = options.records_per_user;
-        let records = Records { store: store.clone(), audit: audit.clone(), cipher, per_user };
-        let (events, metrics) = (Events::new(), store.metrics().group::<ResearchMetrics>());
+        let records = RecordStore { store: store.clone(), audit: audit.clone(), cipher, per_user };
+        let (events, metrics) = (ResearchEvents::new(), store.metrics().group::<ResearchMetrics>());
         let (queue, options) = (queue.cloned(), options.clone());
         let projects =
             Projects { records: records.clone(), accounts: accounts.cloned(), events: events.clone() };

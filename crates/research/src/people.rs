@@ -11,7 +11,7 @@ use crate::domains::{DOMAINS, Domain};
 use crate::error::ResearchError;
 use crate::id::{Record, RecordId, Time};
 use crate::projects::{self, Project};
-use crate::records::{self, Change, Records};
+use crate::records::{self, RecordChange, RecordStore};
 use store::{Command, View};
 
 /// What others know of a user.
@@ -114,18 +114,18 @@ fn notifications_of(user: &str) -> String {
 }
 
 /// Reads the profile of a user, if there is one.
-pub(crate) fn profile(records: &Records, view: &View, user: &str) -> Option<Profile> {
+pub(crate) fn profile(records: &RecordStore, view: &View, user: &str) -> Option<Profile> {
     records.read(profile_key(user).as_bytes(), view).ok().flatten()
 }
 
 /// The organization of a user; empty without one.
-pub(crate) fn organization(records: &Records, view: &View, user: Option<&str>) -> String {
+pub(crate) fn organization(records: &RecordStore, view: &View, user: Option<&str>) -> String {
     user.and_then(|user| profile(records, view, user)).map(|it| it.organization).unwrap_or_default()
 }
 
 /// Notifies users. Each gets a record of its own, which ends after 90 days.
 pub(crate) async fn notify(
-    records: &Records,
+    records: &RecordStore,
     users: impl IntoIterator<Item = String>,
     kind: NotificationKind,
     text: &str,
@@ -145,7 +145,7 @@ pub(crate) async fn notify(
 /// The users of the workspace. Clones share them.
 #[derive(Clone, Debug)]
 pub struct People {
-    pub(crate) records: Records,
+    pub(crate) records: RecordStore,
     pub(crate) accounts: Option<Accounts>,
 }
 
@@ -214,13 +214,13 @@ impl People {
         profile.email = edit.email.or(profile.email);
         profile.profile_image = edit.profile_image.or(profile.profile_image);
         profile.bio = edit.bio.or(profile.bio);
-        let plan = move |records: &Records, view: &View| {
+        let plan = move |records: &RecordStore, view: &View| {
             let mut commands = projects::follow_owner(records, view, &profile);
             commands.push(records.put_at(profile_key(&profile.id), &profile));
             let after = json!({ "organization": profile.organization, "domains": profile.domains });
             let entry = AuditEntry::done("profile.update", format!("user:{}", profile.id))
                 .with_change(None, Some(after));
-            Ok(Change { entry, commands, result: profile })
+            Ok(RecordChange { entry, commands, result: profile })
         };
         self.records.change(&actor.caller, plan).await
     }

@@ -26,7 +26,7 @@ thread_local! {
 
 /// Reads and writes records. Clones share the store.
 #[derive(Clone, Debug)]
-pub(crate) struct Records {
+pub(crate) struct RecordStore {
     pub(crate) store: Store,
     pub(crate) audit: AuditLog,
     pub(crate) cipher: Option<Cipher>,
@@ -35,7 +35,7 @@ pub(crate) struct Records {
 }
 
 /// A change that is to be committed.
-pub(crate) struct Change<T> {
+pub(crate) struct RecordChange<T> {
     pub(crate) entry: AuditEntry,
     pub(crate) commands: Vec<Command>,
     /// What the caller receives after the commit.
@@ -43,7 +43,7 @@ pub(crate) struct Change<T> {
 }
 
 /// A page of an index, newest first.
-pub(crate) struct Page<T> {
+pub(crate) struct IndexPage<T> {
     pub(crate) ids: Vec<RecordId<T>>,
     /// The records of the whole index.
     pub(crate) total: usize,
@@ -87,7 +87,7 @@ pub(crate) fn unindexed<T>(index: &str, id: RecordId<T>) -> Command {
 
 /// Returns the newest records below a prefix, without visiting the others: the store counts keys by
 /// their order.
-pub(crate) fn newest<T>(view: &View, prefix: &str, offset: usize, limit: usize) -> Page<T> {
+pub(crate) fn newest<T>(view: &View, prefix: &str, offset: usize, limit: usize) -> IndexPage<T> {
     let (first, total) = (view.rank(prefix.as_bytes()), view.count(prefix.as_bytes()));
     let end = total.saturating_sub(offset);
     let start = end.saturating_sub(limit);
@@ -95,7 +95,7 @@ pub(crate) fn newest<T>(view: &View, prefix: &str, offset: usize, limit: usize) 
     let mut ids: Vec<RecordId<T>> =
         page.filter_map(|(key, _)| RecordId::of_digits(key.get(prefix.len()..)?)).collect();
     ids.reverse();
-    Page { ids, total }
+    IndexPage { ids, total }
 }
 
 /// The index of the records that a user has created, to bound them.
@@ -108,7 +108,7 @@ pub(crate) fn uncounted<T: Record>(owner: Option<&str>, id: RecordId<T>) -> Comm
     unindexed(&created_by::<T>(owner), id)
 }
 
-impl Records {
+impl RecordStore {
     /// The command that counts a new record of a user.
     ///
     /// # Errors
@@ -235,11 +235,11 @@ impl Records {
     pub(crate) async fn change<T: Send + 'static>(
         &self,
         caller: &AuditCaller,
-        plan: impl FnOnce(&Self, &View) -> Result<Change<T>, ResearchError> + Send + 'static,
+        plan: impl FnOnce(&Self, &View) -> Result<RecordChange<T>, ResearchError> + Send + 'static,
     ) -> Result<T, ResearchError> {
         let (me, (sender, given)) = (self.clone(), oneshot::channel());
         let plan = move |view: &View| {
-            let Change { entry, commands, result } = plan(&me, view)?;
+            let RecordChange { entry, commands, result } = plan(&me, view)?;
             // The caller may have stopped waiting; the change is committed all the same.
             let _ = sender.send(result);
             Ok::<_, ResearchError>((entry, Commit { commands, ..Commit::default() }))

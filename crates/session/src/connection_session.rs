@@ -55,7 +55,7 @@ struct BufferedMessages {
     link: Arc<Link>,
     /// The first message has arrived, or the wait for it has timed out.
     begun: bool,
-    frames: VecDeque<Frame>,
+    frames: VecDeque<BufferedFrame>,
     bytes: usize,
     found: Option<Box<InboundMessages>>,
     /// The socket is closed.
@@ -64,13 +64,13 @@ struct BufferedMessages {
 
 /// A buffered frame.
 #[derive(Debug)]
-pub(super) enum Frame {
+pub(super) enum BufferedFrame {
     Text(String),
     Binary(Vec<u8>),
     TooLong(u64, Vec<u8>),
 }
 
-impl Frame {
+impl BufferedFrame {
     pub(super) fn len(&self) -> usize {
         match self {
             Self::Text(text) => text.len(),
@@ -134,7 +134,7 @@ impl ConnectionSession {
         }
     }
 
-    fn handle_frame(&mut self, frame: Frame) {
+    fn handle_frame(&mut self, frame: BufferedFrame) {
         let State::Resolving(pending) = &self.state else { return };
         let found = pending.borrow_mut().found.take();
         if let Some(inbound) = found {
@@ -150,7 +150,7 @@ impl ConnectionSession {
 }
 
 impl BufferedMessages {
-    fn keep(&mut self, frame: Frame) {
+    fn keep(&mut self, frame: BufferedFrame) {
         self.bytes += frame.len();
         self.frames.push_back(frame);
     }
@@ -163,7 +163,12 @@ impl BufferedMessages {
     }
 
     /// Starts the lookup of the session. Returns whether the frame was the resume request.
-    fn start_resolving(&mut self, frame: &Frame, pending: &PendingSession, starlings: &Starlings) -> bool {
+    fn start_resolving(
+        &mut self,
+        frame: &BufferedFrame,
+        pending: &PendingSession,
+        starlings: &Starlings,
+    ) -> bool {
         self.begun = true;
         let claim = parse_resume_request(self.dialect, frame);
         let is_claim = claim.is_some();
@@ -173,11 +178,11 @@ impl BufferedMessages {
 }
 
 /// The resume request in the first message, if it is one.
-fn parse_resume_request(dialect: Dialect, frame: &Frame) -> Option<ResumeRequest> {
+fn parse_resume_request(dialect: Dialect, frame: &BufferedFrame) -> Option<ResumeRequest> {
     let decoded = match frame {
-        Frame::Text(text) => dialect.decode_text(text),
-        Frame::Binary(bytes) => dialect.decode_binary(bytes),
-        Frame::TooLong(..) => return None,
+        BufferedFrame::Text(text) => dialect.decode_text(text),
+        BufferedFrame::Binary(bytes) => dialect.decode_binary(bytes),
+        BufferedFrame::TooLong(..) => return None,
     };
     let Decoded::Message(Incoming::Notification(notification)) = decoded else { return None };
     if notification.topic != TOPIC_RESUME {
@@ -267,21 +272,21 @@ impl ConnectionHandler for ConnectionSession {
     fn text(&mut self, text: &str) {
         match &self.state {
             State::Ready(inbound) => inbound.text(text),
-            _ => self.handle_frame(Frame::Text(text.to_owned())),
+            _ => self.handle_frame(BufferedFrame::Text(text.to_owned())),
         }
     }
 
     fn binary(&mut self, bytes: &[u8]) {
         match &self.state {
             State::Ready(inbound) => inbound.binary(bytes),
-            _ => self.handle_frame(Frame::Binary(bytes.to_owned())),
+            _ => self.handle_frame(BufferedFrame::Binary(bytes.to_owned())),
         }
     }
 
     fn too_long(&mut self, bytes: u64, prefix: &[u8]) {
         match &self.state {
             State::Ready(inbound) => inbound.too_long(bytes, prefix),
-            _ => self.handle_frame(Frame::TooLong(bytes, prefix.to_owned())),
+            _ => self.handle_frame(BufferedFrame::TooLong(bytes, prefix.to_owned())),
         }
     }
 

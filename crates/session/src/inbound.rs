@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use tracing::debug;
 
-use super::connection_session::Frame;
+use super::connection_session::BufferedFrame;
 use super::link::Link;
 use super::listeners::ServerEvent;
 use super::manager::Starlings;
@@ -69,20 +69,22 @@ impl InboundMessages {
     }
 
     /// Handles a frame that was buffered until the session was found.
-    pub(super) fn handle_frame(&self, frame: &Frame) {
+    pub(super) fn handle_frame(&self, frame: &BufferedFrame) {
         match frame {
-            Frame::Text(text) => self.text(text),
-            Frame::Binary(bytes) => self.binary(bytes),
-            Frame::TooLong(bytes, prefix) => self.too_long(*bytes, prefix),
+            BufferedFrame::Text(text) => self.text(text),
+            BufferedFrame::Binary(bytes) => self.binary(bytes),
+            BufferedFrame::TooLong(bytes, prefix) => self.too_long(*bytes, prefix),
         }
     }
 
     /// Handles a frame that was counted when it arrived, and then delayed.
-    fn handle_delayed(&self, frame: &Frame) {
+    fn handle_delayed(&self, frame: &BufferedFrame) {
         match frame {
-            Frame::Text(text) => self.handle_text(text, self.session.dialect().decode_text(text)),
-            Frame::Binary(bytes) => self.handle_binary(bytes, self.session.dialect().decode_binary(bytes)),
-            Frame::TooLong(bytes, prefix) => self.refuse_too_long(*bytes, prefix),
+            BufferedFrame::Text(text) => self.handle_text(text, self.session.dialect().decode_text(text)),
+            BufferedFrame::Binary(bytes) => {
+                self.handle_binary(bytes, self.session.dialect().decode_binary(bytes))
+            }
+            BufferedFrame::TooLong(bytes, prefix) => self.refuse_too_long(*bytes, prefix),
         }
     }
 
@@ -94,7 +96,7 @@ impl InboundMessages {
             return;
         }
         if waits {
-            return self.delay(Frame::Text(text.to_owned()));
+            return self.delay(BufferedFrame::Text(text.to_owned()));
         }
         self.handle_text(text, decoded);
     }
@@ -117,7 +119,7 @@ impl InboundMessages {
             return;
         }
         if waits {
-            return self.delay(Frame::Binary(bytes.to_owned()));
+            return self.delay(BufferedFrame::Binary(bytes.to_owned()));
         }
         self.handle_binary(bytes, decoded);
     }
@@ -134,7 +136,7 @@ impl InboundMessages {
             return;
         }
         if self.sequencer.is_blocked() {
-            return self.delay(Frame::TooLong(bytes, prefix.to_owned()));
+            return self.delay(BufferedFrame::TooLong(bytes, prefix.to_owned()));
         }
         self.refuse_too_long(bytes, prefix);
     }
@@ -172,7 +174,7 @@ impl InboundMessages {
             && !matches!(decoded, Decoded::Message(Incoming::Request(request)) if self.needs_write_ahead(request))
     }
 
-    fn delay(&self, frame: Frame) {
+    fn delay(&self, frame: BufferedFrame) {
         let number = Some(self.session.inbound_counter.counted());
         let (inbound, length) = (Self { number, ..self.clone() }, frame.len());
         self.sequencer.enqueue(length, Box::new(move || inbound.handle_delayed(&frame)));

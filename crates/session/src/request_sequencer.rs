@@ -26,22 +26,22 @@ struct SequencerQueue {
     /// The size of the messages that wait behind requests.
     bytes: usize,
     /// How many there are, for the next connection of the session.
-    backlog: Arc<Backlog>,
+    backlog: Arc<RequestBacklog>,
     /// The backlog of the previous connection, until it is known to be empty.
-    previous: Option<(Arc<Backlog>, Arc<Link>)>,
+    previous: Option<(Arc<RequestBacklog>, Arc<Link>)>,
 }
 
 /// The number of messages of one connection that were received and not processed yet. The next
 /// connection of the session may be on another thread.
 #[derive(Debug, Default)]
-pub(super) struct Backlog {
+pub(super) struct RequestBacklog {
     messages: AtomicUsize,
     emptied: Notify,
     /// That of the connection before, if it was not empty when this one began.
-    before: Option<Arc<Backlog>>,
+    before: Option<Arc<RequestBacklog>>,
 }
 
-impl Backlog {
+impl RequestBacklog {
     fn add(&self) {
         self.messages.fetch_add(1, Ordering::SeqCst);
     }
@@ -90,19 +90,19 @@ const BYTES_MAX: usize = 16 << 20;
 impl RequestSequencer {
     /// Creates the queue of a connection that takes a session over. What the previous connection has
     /// received is processed first.
-    pub(super) fn after(previous: Arc<Backlog>, link: &Arc<Link>) -> Self {
+    pub(super) fn after(previous: Arc<RequestBacklog>, link: &Arc<Link>) -> Self {
         let sequencer = Self::default();
         {
             let mut queue = sequencer.0.borrow_mut();
             let before = (!previous.is_done()).then(|| Arc::clone(&previous));
-            queue.backlog = Arc::new(Backlog { before, ..Backlog::default() });
+            queue.backlog = Arc::new(RequestBacklog { before, ..RequestBacklog::default() });
             queue.previous = Some((previous, Arc::clone(link)));
         }
         sequencer
     }
 
     /// The messages that this connection has received and not processed yet.
-    pub(super) fn backlog(&self) -> Arc<Backlog> {
+    pub(super) fn backlog(&self) -> Arc<RequestBacklog> {
         Arc::clone(&self.0.borrow().backlog)
     }
 

@@ -8,23 +8,23 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep_until};
 
 use super::asked_calls::AskedCalls;
-use super::connect::{ClientEvent, Events, ResumedClient};
+use super::connect::{ClientEvent, ClientEvents, ResumedClient};
 use super::engine::Engine;
 use super::engine_packet::EnginePacket;
 use super::events::{self, EventMeaning};
-use super::outgoing::Outgoing;
+use super::outgoing::OutgoingPackets;
 use super::packet::{Packet, PacketKind};
 use super::server::SocketIo;
 use protocol::{CloseCode, Decoded, Dialect, Incoming, Notification, RequestId, Response, TOPIC_HELLO};
 use session::{ConnectionSlot, Mailbox, VirtualConnection, VirtualEvent};
 
 /// One client in one namespace.
-pub(super) struct Client {
+pub(super) struct NamespaceClient {
     io: SocketIo,
     namespace: String,
     session: String,
-    to: Outgoing,
-    events: Events,
+    to: OutgoingPackets,
+    events: ClientEvents,
     /// The client has reconnected.
     returns: Arc<Mailbox<ResumedClient>>,
     /// The place among the connections, while the client has none.
@@ -54,20 +54,20 @@ enum Call {
     Subscribe,
 }
 
-impl Client {
+impl NamespaceClient {
     /// Serves a client until it leaves, or does not come back in time.
     pub(super) fn start(
         engine: &Arc<Engine>,
         namespace: &str,
         mut connection: VirtualConnection,
         auth: Value,
-        events: Events,
+        events: ClientEvents,
     ) {
         let mut client = Self {
             io: engine.io.clone(),
             namespace: namespace.to_owned(),
             session: connection.session_id().map(|id| id.to_string()).unwrap_or_default(),
-            to: Outgoing::new(engine, namespace),
+            to: OutgoingPackets::new(engine, namespace),
             events,
             returns: Arc::default(),
             slot: None,
@@ -278,7 +278,7 @@ impl Client {
     }
 }
 
-impl Drop for Client {
+impl Drop for NamespaceClient {
     fn drop(&mut self) {
         self.events.abandon();
         self.returns.abandon();

@@ -6,7 +6,7 @@ use std::time::Instant;
 use serde_json::{Value, json};
 use tokio::sync::oneshot;
 
-use super::client::Client;
+use super::client::NamespaceClient;
 use super::engine::Engine;
 use super::engine_packet::EnginePacket;
 use super::packet::{Packet, PacketKind};
@@ -25,18 +25,18 @@ pub(super) enum ClientEvent {
 }
 
 /// The events of a client, from its connection.
-pub(super) type Events = Arc<Mailbox<Unread<ClientEvent>>>;
+pub(super) type ClientEvents = Arc<Mailbox<Unread<ClientEvent>>>;
 
 /// A client that has reconnected.
 #[derive(Debug)]
 pub(super) struct ResumedClient {
     pub(super) engine: Arc<Engine>,
     pub(super) namespace: String,
-    pub(super) events: Events,
+    pub(super) events: ClientEvents,
     /// The last event that it has seen.
     pub(super) seen: u64,
     /// Gets the events back if it cannot go on.
-    pub(super) accepted: oneshot::Sender<Result<(), Events>>,
+    pub(super) accepted: oneshot::Sender<Result<(), ClientEvents>>,
 }
 
 /// The start of API keys.
@@ -47,7 +47,7 @@ pub(super) async fn connect(
     (engine, is_first): (Arc<Engine>, bool),
     namespace: String,
     auth: Option<Value>,
-    events: Events,
+    events: ClientEvents,
 ) {
     let auth = auth.unwrap_or_else(|| json!({}));
     let own = Arc::clone(&events);
@@ -59,13 +59,18 @@ pub(super) async fn connect(
     let Some(events) = resume(&engine, &namespace, &auth, events).await else { return };
     match open(&engine, is_first, &auth).await {
         // A task of its own takes less memory than the rest of this one.
-        Ok(connection) => Client::start(&engine, &namespace, connection, auth, events),
+        Ok(connection) => NamespaceClient::start(&engine, &namespace, connection, auth, events),
         Err(error) => refuse(error),
     }
 }
 
 /// Lets a client go on that was here before. Returns its events if that is impossible.
-async fn resume(engine: &Arc<Engine>, namespace: &str, auth: &Value, events: Events) -> Option<Events> {
+async fn resume(
+    engine: &Arc<Engine>,
+    namespace: &str,
+    auth: &Value,
+    events: ClientEvents,
+) -> Option<ClientEvents> {
     let Some(client) = auth["pid"].as_str().and_then(|id| engine.io.client(id)) else { return Some(events) };
     let seen = auth["offset"].as_str().and_then(|offset| offset.parse().ok()).unwrap_or(0);
     let (accepted, answer) = oneshot::channel();

@@ -10,13 +10,15 @@ use serde_json::json;
 use tokio::sync::Notify;
 
 use super::binary::{Assembler, Unexpected};
-use super::connect::Events;
+use super::connect::ClientEvents;
 use super::engine_packet::EnginePacket;
 use super::heartbeat;
 use super::packet::Packet;
 use super::polling_client::PollingClient;
 use super::server::{Handshake, SocketIo};
-use super::transport::{PAYLOAD_BYTES_MAX, PAYLOAD_PACKETS_MAX, PollError, Transport, TransportState, write};
+use super::transport::{
+    PAYLOAD_BYTES_MAX, PAYLOAD_PACKETS_MAX, PacketTransport, PollError, TransportState, write,
+};
 use identity::Principal;
 use protocol::CloseCode;
 use session::{Backlog, ConnectionSlot, Link, VirtualConnection, wait_for_room};
@@ -41,7 +43,7 @@ pub struct Engine {
     pub(super) changed: Notify,
     pub(super) pong: Notify,
     /// The events of each namespace that the client is connected to.
-    pub(super) namespaces: Mutex<HashMap<String, Events>>,
+    pub(super) namespaces: Mutex<HashMap<String, ClientEvents>>,
     /// One of our own clients, which has no namespaces.
     own: Option<Arc<PollingClient>>,
     /// What the client has sent, and nobody has read.
@@ -73,7 +75,7 @@ impl Engine {
         });
         let backlog = Arc::<Backlog>::default();
         backlog.read_from(link.clone());
-        let transport = link.map_or_else(Transport::default, Transport::WebSocket);
+        let transport = link.map_or_else(PacketTransport::default, PacketTransport::WebSocket);
         let engine = Arc::new(Self {
             id,
             io: io.clone(),
@@ -105,8 +107,8 @@ impl Engine {
     pub(super) fn send(&self, packet: EnginePacket) {
         let mut state = self.state.lock();
         match &state.transport {
-            Transport::WebSocket(link) if !state.upgrading => write(&Arc::clone(link), &packet),
-            Transport::Ended(_) => {}
+            PacketTransport::WebSocket(link) if !state.upgrading => write(&Arc::clone(link), &packet),
+            PacketTransport::Ended(_) => {}
             _ => {
                 let too_slow = state.push(packet) > self.io.queue_bytes_max();
                 drop(state);
@@ -186,7 +188,7 @@ impl Engine {
 
     /// Whether requests of this transport are still accepted.
     pub fn is_polling(&self) -> bool {
-        matches!(self.state.lock().transport, Transport::Polling { .. })
+        matches!(self.state.lock().transport, PacketTransport::Polling { .. })
     }
 
     /// The most bytes in the body of a request. One message of our own clients may be as long as in a WebSocket.
@@ -264,7 +266,7 @@ impl Engine {
 
     /// Whether the connection is over.
     pub(super) fn has_ended(&self) -> bool {
-        matches!(self.state.lock().transport, Transport::Ended(_))
+        matches!(self.state.lock().transport, PacketTransport::Ended(_))
     }
 
     /// Whether the client has said that it leaves.
@@ -276,13 +278,13 @@ impl Engine {
     pub(super) fn end(&self, last: Option<EnginePacket>) {
         let transport = {
             let mut state = self.state.lock();
-            if matches!(state.transport, Transport::Ended(_)) {
+            if matches!(state.transport, PacketTransport::Ended(_)) {
                 return;
             }
-            std::mem::replace(&mut state.transport, Transport::Ended(last.clone()))
+            std::mem::replace(&mut state.transport, PacketTransport::Ended(last.clone()))
         };
         self.backlog.read_from(None);
-        if let Transport::WebSocket(link) = transport {
+        if let PacketTransport::WebSocket(link) = transport {
             link.close(CloseCode::Normal, "");
         }
         let namespaces = std::mem::take(&mut *self.namespaces.lock());

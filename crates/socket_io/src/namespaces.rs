@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use serde_json::json;
 
-use super::connect::{self, ClientEvent, Events};
+use super::connect::{self, ClientEvent, ClientEvents};
 use super::engine::Engine;
 use super::engine_packet::EnginePacket;
 use super::packet::{Packet, PacketKind};
@@ -31,7 +31,7 @@ impl Engine {
                 let is_first = namespaces.is_empty();
                 if !namespaces.contains_key(namespace) {
                     self.connected.store(true, Ordering::Relaxed);
-                    let events = Events::default();
+                    let events = ClientEvents::default();
                     namespaces.insert(namespace.clone(), Arc::clone(&events));
                     actix_rt::spawn(connect::connect(
                         (Arc::clone(self), is_first),
@@ -60,7 +60,7 @@ impl Engine {
     }
 
     /// Forgets a namespace that the client is no longer connected to, unless it has connected again.
-    pub(super) fn leave(&self, namespace: &str, events: &Events) {
+    pub(super) fn leave(&self, namespace: &str, events: &ClientEvents) {
         let mut namespaces = self.namespaces.lock();
         if namespaces.get(namespace).is_some_and(|now| Arc::ptr_eq(now, events)) {
             namespaces.remove(namespace);

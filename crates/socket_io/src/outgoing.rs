@@ -11,7 +11,7 @@ use super::missed::MissedEvents;
 use super::packet::{Packet, PacketKind, is_reserved};
 
 /// The packets to one client in one namespace.
-pub(super) struct Outgoing {
+pub(super) struct OutgoingPackets {
     namespace: String,
     /// Missing while the client has lost its connection.
     pub(super) engine: Option<Arc<Engine>>,
@@ -23,7 +23,7 @@ pub(super) struct Outgoing {
     pub(super) missed: MissedEvents,
 }
 
-impl Outgoing {
+impl OutgoingPackets {
     pub(super) fn new(engine: &Arc<Engine>, namespace: &str) -> Self {
         Self {
             namespace: namespace.to_owned(),

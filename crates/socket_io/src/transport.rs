@@ -16,7 +16,7 @@ pub(super) const PAYLOAD_PACKETS_MAX: usize = 16;
 /// A transport, and the packets that wait for it.
 #[derive(Debug)]
 pub(super) struct TransportState {
-    pub(super) transport: Transport,
+    pub(super) transport: PacketTransport,
     queue: VecDeque<EnginePacket>,
     queued_bytes: usize,
     /// How many requests have waited for packets.
@@ -27,7 +27,7 @@ pub(super) struct TransportState {
 
 /// How packets reach the client.
 #[derive(Debug)]
-pub(super) enum Transport {
+pub(super) enum PacketTransport {
     Polling {
         /// The request that waits for packets.
         waiting: Option<WaitingPoll>,
@@ -46,7 +46,7 @@ pub(super) struct WaitingPoll {
     number: u64,
 }
 
-impl Default for Transport {
+impl Default for PacketTransport {
     fn default() -> Self {
         Self::Polling { waiting: None }
     }
@@ -62,7 +62,7 @@ pub enum PollError {
 }
 
 impl TransportState {
-    pub(super) fn new(transport: Transport) -> Self {
+    pub(super) fn new(transport: PacketTransport) -> Self {
         Self { transport, queue: VecDeque::new(), queued_bytes: 0, polls: 0, upgrading: false }
     }
 
@@ -71,12 +71,12 @@ impl TransportState {
     pub(super) fn begin_poll(&mut self, number: u64) -> Result<u64, PollError> {
         let id = self.polls + 1;
         match &mut self.transport {
-            Transport::Polling { waiting: Some(other) } if number == 0 || other.number != number => {
+            PacketTransport::Polling { waiting: Some(other) } if number == 0 || other.number != number => {
                 return Err(PollError::Twice);
             }
-            Transport::Polling { waiting } => *waiting = Some(WaitingPoll { id, number }),
-            Transport::WebSocket(_) => return Err(PollError::Unknown),
-            Transport::Ended(_) => {}
+            PacketTransport::Polling { waiting } => *waiting = Some(WaitingPoll { id, number }),
+            PacketTransport::WebSocket(_) => return Err(PollError::Unknown),
+            PacketTransport::Ended(_) => {}
         }
         self.polls = id;
         Ok(id)
@@ -89,7 +89,7 @@ impl TransportState {
 
     /// A request waits no more.
     pub(super) fn end_poll(&mut self, id: u64) {
-        if let Transport::Polling { waiting } = &mut self.transport {
+        if let PacketTransport::Polling { waiting } = &mut self.transport {
             *waiting = waiting.filter(|waiting| waiting.id != id);
         }
     }
@@ -105,8 +105,8 @@ impl TransportState {
     /// more. `queue_bytes_max` is the limit for clients that poll.
     pub(super) fn has_room(&self, length: usize, queue_bytes_max: usize) -> bool {
         match &self.transport {
-            Transport::Ended(_) => true,
-            Transport::WebSocket(link) if !self.upgrading => link.has_room(length),
+            PacketTransport::Ended(_) => true,
+            PacketTransport::WebSocket(link) if !self.upgrading => link.has_room(length),
             _ => self.queued_bytes == 0 || self.queued_bytes + length <= queue_bytes_max,
         }
     }
@@ -115,7 +115,7 @@ impl TransportState {
     pub(super) fn change_to(&mut self, link: &Arc<Link>) {
         self.queue.drain(..).for_each(|packet| write(link, &packet));
         (self.queued_bytes, self.upgrading) = (0, false);
-        self.transport = Transport::WebSocket(Arc::clone(link));
+        self.transport = PacketTransport::WebSocket(Arc::clone(link));
     }
 
     /// The packets that wait, so many at most; `None` if there are none yet.
@@ -135,10 +135,12 @@ impl TransportState {
             return Ok(Some(packets));
         }
         match transport {
-            Transport::Ended(last) => last.take().map(|last| Some(vec![last])).ok_or(PollError::Unknown),
-            Transport::WebSocket(_) => Ok(Some(vec![EnginePacket::Noop])),
-            Transport::Polling { .. } if *upgrading => Ok(Some(vec![EnginePacket::Noop])),
-            Transport::Polling { .. } => Ok(None),
+            PacketTransport::Ended(last) => {
+                last.take().map(|last| Some(vec![last])).ok_or(PollError::Unknown)
+            }
+            PacketTransport::WebSocket(_) => Ok(Some(vec![EnginePacket::Noop])),
+            PacketTransport::Polling { .. } if *upgrading => Ok(Some(vec![EnginePacket::Noop])),
+            PacketTransport::Polling { .. } => Ok(None),
         }
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 use super::engine::Engine;
-use super::transport::Transport;
+use super::transport::PacketTransport;
 use protocol::CloseCode;
 use session::Link;
 
@@ -25,7 +25,7 @@ impl Engine {
         let (engine, link) = (Arc::clone(self), Arc::clone(link));
         actix_rt::spawn(async move {
             sleep(PROBE_MAX).await;
-            let is_used = matches!(&engine.state.lock().transport, Transport::WebSocket(used) if Arc::ptr_eq(used, &link));
+            let is_used = matches!(&engine.state.lock().transport, PacketTransport::WebSocket(used) if Arc::ptr_eq(used, &link));
             if !is_used {
                 engine.cancel_upgrade(&link);
                 link.close(CloseCode::Policy, "the upgrade was not completed");
@@ -52,7 +52,7 @@ impl Engine {
     /// Switches to a WebSocket, with the packets that wait.
     pub(super) fn complete_upgrade(&self, link: &Arc<Link>) {
         let mut state = self.state.lock();
-        if !matches!(state.transport, Transport::Polling { .. }) {
+        if !matches!(state.transport, PacketTransport::Polling { .. }) {
             return;
         }
         state.change_to(link);

@@ -7,7 +7,7 @@ use super::limits::StoreLimits;
 use super::lookup::KeyLookup;
 use super::outcome::{CommandError, CommitOutcome, Done, Outcome};
 use super::state::{StoreState, View};
-use super::transaction::Decision;
+use super::transaction::TransactionDecision;
 use super::undo_log::UndoLog;
 use super::value::{Entry, Key, Value};
 
@@ -172,7 +172,8 @@ impl CommandEngine {
                 Ok(self.answer(answer))
             }
             Command::Transact(transaction) => {
-                let Decision { commands, answer } = transaction.decide(&View::new(self.state.clone(), at))?;
+                let TransactionDecision { commands, answer } =
+                    transaction.decide(&View::new(self.state.clone(), at))?;
                 let count = commands.len() as i64;
                 for command in commands {
                     self.command(command, at)?;

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use super::disk::{self, AppendFile, Disk};
 use super::error::OpenError;
 use super::log;
-use super::manifest::Manifest;
+use super::manifest::StoreManifest;
 use super::recovery::RecoveredStore;
 use super::snapshot;
 
@@ -16,7 +16,7 @@ use super::snapshot;
 pub(super) struct LogWriter {
     disk: Arc<dyn Disk>,
     directory: PathBuf,
-    manifest: Manifest,
+    manifest: StoreManifest,
     file: Box<dyn AppendFile>,
     /// Valid bytes of each segment.
     lengths: Vec<u64>,
@@ -186,7 +186,7 @@ impl LogWriter {
                 return Err(LogWriteError::Full(error));
             }
         };
-        Manifest::activate(&*self.disk, &self.directory).map_err(|error| self.fail(error))?;
+        StoreManifest::activate(&*self.disk, &self.directory).map_err(|error| self.fail(error))?;
         (self.manifest, self.file, self.synced) = (manifest, file, length);
         self.lengths.push(length);
         Ok(())
@@ -225,7 +225,7 @@ impl LogWriter {
         // Keep the segment that has the first record after `base`, and all later ones.
         let needed = self.manifest.segments.iter().rposition(|first| *first <= base + 1).unwrap_or(0);
         self.manifest.segments.drain(..needed);
-        let Manifest { jumps, segments, .. } = &mut self.manifest;
+        let StoreManifest { jumps, segments, .. } = &mut self.manifest;
         jumps.retain(|first| segments.contains(first));
         if let Err(error) = self.write_manifest() {
             self.manifest = before;

@@ -12,7 +12,7 @@ use super::log;
 /// The manifest of a data directory.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Manifest {
+pub(super) struct StoreManifest {
     format: String,
     version: u32,
     /// The id of the history. A new one is chosen whenever revisions may have been lost, so that
@@ -70,7 +70,7 @@ pub(super) enum ManifestError {
     Cluster,
 }
 
-impl Manifest {
+impl StoreManifest {
     /// Creates the manifest of a new store.
     pub(super) fn new(epoch: u64) -> Self {
         let format = FORMAT.to_owned();

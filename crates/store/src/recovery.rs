@@ -10,8 +10,8 @@ use super::change::CommitRecord;
 use super::disk::Disk;
 use super::error::OpenError;
 use super::events;
-use super::log::{self, Scan};
-use super::manifest::{self, Manifest, ManifestError};
+use super::log::{self, SegmentScan};
+use super::manifest::{self, ManifestError, StoreManifest};
 use super::metrics::AtlasMetrics;
 use super::options::{StoreOptions, SyncMode};
 use super::snapshot;
@@ -22,7 +22,7 @@ use base::Random;
 #[derive(Debug)]
 pub(super) struct RecoveredStore {
     pub(super) state: StoreState,
-    pub(super) manifest: Manifest,
+    pub(super) manifest: StoreManifest,
     /// Bytes of each segment up to its last complete record.
     pub(super) lengths: Vec<u64>,
     /// Bytes after that: an incomplete write, or a damaged last record.
@@ -45,7 +45,7 @@ pub(super) fn recover(
     metrics: &AtlasMetrics,
 ) -> Result<RecoveredStore, OpenError> {
     let directory = &options.data_dir;
-    let mut manifest = match Manifest::read(disk, directory) {
+    let mut manifest = match StoreManifest::read(disk, directory) {
         Ok(Some(manifest)) => manifest,
         Ok(None) => return begin(disk, directory),
         Err(ManifestError::Io(source)) => {
@@ -159,7 +159,7 @@ fn begin(disk: &dyn Disk, directory: &Path) -> Result<RecoveredStore, OpenError>
             ));
         }
     }
-    let mut manifest = Manifest::new(Random::from_system().next_u64());
+    let mut manifest = StoreManifest::new(Random::from_system().next_u64());
     manifest.home = disk.created_at(&directory.join("LOCK"));
     let (state, recent) = (StoreState::default(), VecDeque::new());
     let (damaged, may_be_answered) = (false, false);
@@ -172,7 +172,7 @@ fn begin(disk: &dyn Disk, directory: &Path) -> Result<RecoveredStore, OpenError>
 fn base(
     disk: &dyn Disk,
     directory: &Path,
-    manifest: &mut Manifest,
+    manifest: &mut StoreManifest,
     metrics: &AtlasMetrics,
 ) -> Result<StoreState, OpenError> {
     let mut reason = "there is no snapshot to start from".to_owned();
@@ -213,7 +213,7 @@ fn replay(
     path: &Path,
     (state, metrics): (&mut StoreState, &AtlasMetrics),
     mut each: impl FnMut(CommitRecord),
-) -> Result<Scan, OpenError> {
+) -> Result<SegmentScan, OpenError> {
     let mut gap = None;
     let file = disk.open(path).map_err(|source| match source.kind() {
         std::io::ErrorKind::NotFound => incomplete(directory, path.to_owned(), "the file is missing"),
@@ -242,7 +242,7 @@ fn replay(
 fn check(
     directory: &Path,
     path: &Path,
-    scan: &Scan,
+    scan: &SegmentScan,
     first: u64,
     (next, may_be_torn): (Option<u64>, bool),
 ) -> Result<(), OpenError> {

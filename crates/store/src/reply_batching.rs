@@ -16,15 +16,15 @@ use super::outcome::Done;
 use telemetry::{EndedSpan, Span, SpanKind, TraceContext};
 
 /// The results of a request.
-pub(super) type Reply = Result<Vec<Done>, StoreError>;
+pub(super) type WorkReply = Result<Vec<Done>, StoreError>;
 
 /// A reply and the channel of its caller.
-type Delivery = (oneshot::Sender<Reply>, Reply);
+type Delivery = (oneshot::Sender<WorkReply>, WorkReply);
 
 /// Sends the reply to a waiting caller.
 #[derive(Debug)]
 pub(super) struct ReplyTo {
-    caller: oneshot::Sender<Reply>,
+    caller: oneshot::Sender<WorkReply>,
     batch_sender: Option<mpsc::UnboundedSender<Vec<Delivery>>>,
     /// The span of the request, if its trace is recorded.
     traced: Option<Box<TracedRequest>>,
@@ -77,7 +77,7 @@ pub fn deliver_replies() -> impl Future<Output = ()> {
 }
 
 /// Why the store could not do its part, such as a full disk. A refused command is an answer.
-fn failure_of(reply: &Reply) -> Option<String> {
+fn failure_of(reply: &WorkReply) -> Option<String> {
     let of_one = |done: &Done| match done {
         Done::Failed(error) => Some(error.to_string()),
         _ => None,
@@ -95,7 +95,7 @@ fn deliver((caller, reply): Delivery) {
 
 impl ReplyTo {
     /// For a task on the current thread.
-    pub(super) fn batched(caller: oneshot::Sender<Reply>) -> Self {
+    pub(super) fn batched(caller: oneshot::Sender<WorkReply>) -> Self {
         let batch_sender = BATCH_SENDER.with_borrow(|batch_sender| {
             batch_sender.as_ref().filter(|batch_sender| !batch_sender.is_closed()).cloned()
         });
@@ -103,11 +103,11 @@ impl ReplyTo {
     }
 
     /// For a caller that blocks its thread.
-    pub(super) fn direct(caller: oneshot::Sender<Reply>) -> Self {
+    pub(super) fn direct(caller: oneshot::Sender<WorkReply>) -> Self {
         Self { caller, batch_sender: None, traced: TracedRequest::current() }
     }
 
-    pub(super) fn answer(self, reply: Reply) {
+    pub(super) fn answer(self, reply: WorkReply) {
         if let Some(request) = self.traced {
             request.end(failure_of(&reply).as_deref(), &[]);
         }
@@ -116,7 +116,7 @@ impl ReplyTo {
 }
 
 /// Sends all replies.
-pub(super) fn send_replies(answers: impl Iterator<Item = (ReplyTo, Reply)>) {
+pub(super) fn send_replies(answers: impl Iterator<Item = (ReplyTo, WorkReply)>) {
     // One batch for each thread: a few.
     let mut batches: Vec<(mpsc::UnboundedSender<Vec<Delivery>>, Vec<Delivery>)> = Vec::new();
     let mut traced = Vec::new();
@@ -149,7 +149,7 @@ pub(super) fn send_replies(answers: impl Iterator<Item = (ReplyTo, Reply)>) {
 mod tests {
     use super::*;
 
-    fn ask() -> (ReplyTo, oneshot::Receiver<Reply>) {
+    fn ask() -> (ReplyTo, oneshot::Receiver<WorkReply>) {
         let (caller, answered) = oneshot::channel();
         (ReplyTo::batched(caller), answered)
     }
@@ -157,7 +157,7 @@ mod tests {
     #[tokio::test]
     async fn replies_arrive_singly_in_batches_and_after_the_batch_task_ended() {
         let reply = || Ok(vec![Done::Failed(StoreError::Closed)]);
-        let reply_len = async |answered: oneshot::Receiver<Reply>| answered.await.unwrap().unwrap().len();
+        let reply_len = async |answered: oneshot::Receiver<WorkReply>| answered.await.unwrap().unwrap().len();
         let (alone, answered) = ask();
         send_replies([(alone, reply())].into_iter());
         assert_eq!(reply_len(answered).await, 1);

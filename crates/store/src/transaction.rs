@@ -42,10 +42,10 @@ pub struct Transaction {
     bytes: usize,
 }
 
-type TransactionFn = dyn FnOnce(&View) -> Option<Decision> + Send;
+type TransactionFn = dyn FnOnce(&View) -> Option<TransactionDecision> + Send;
 
 /// What a transaction has decided.
-pub(super) struct Decision {
+pub(super) struct TransactionDecision {
     pub(super) commands: Vec<Command>,
     /// The answer for the caller.
     pub(super) answer: Option<Vec<u8>>,
@@ -55,7 +55,7 @@ impl Transaction {
     /// Creates a transaction. `decide` returns the commands, or `None` to abort the whole commit
     /// ([`CommandError::Declined`]). It runs on the writer thread and must be short.
     pub fn new(decide: impl FnOnce(&View) -> Option<Vec<Command>> + Send + 'static) -> Self {
-        let decide = |view: &View| Some(Decision { commands: decide(view)?, answer: None });
+        let decide = |view: &View| Some(TransactionDecision { commands: decide(view)?, answer: None });
         Self { decide: Box::new(decide), bytes: 0 }
     }
 
@@ -67,7 +67,7 @@ impl Transaction {
     ) -> Self {
         let decide = |view: &View| {
             let (commands, answer) = decide(view);
-            Some(Decision { commands, answer: Some(answer) })
+            Some(TransactionDecision { commands, answer: Some(answer) })
         };
         Self { decide: Box::new(decide), bytes }
     }
@@ -78,7 +78,7 @@ impl Transaction {
     }
 
     /// Runs the function. A panic aborts the commit, so that the store survives.
-    pub(super) fn decide(self, view: &View) -> Result<Decision, CommandError> {
+    pub(super) fn decide(self, view: &View) -> Result<TransactionDecision, CommandError> {
         let decided = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| (self.decide)(view)));
         let decided = decided.unwrap_or_else(|_| {
             tracing::error!("a transaction of the store panicked");

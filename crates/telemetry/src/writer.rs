@@ -121,29 +121,29 @@ fn write(
 }
 
 /// A log line that is being formatted; it is queued when it is dropped.
-pub(super) struct LogLine {
+pub(super) struct PendingLine {
     /// `None` if the rate limit of its call site is reached.
     queue: Option<SyncSender<WriterCommand>>,
     line: Vec<u8>,
 }
 
 impl<'a> MakeWriter<'a> for LogQueue {
-    type Writer = LogLine;
+    type Writer = PendingLine;
 
-    fn make_writer(&'a self) -> LogLine {
-        LogLine { queue: Some(self.lines.clone()), line: Vec::new() }
+    fn make_writer(&'a self) -> PendingLine {
+        PendingLine { queue: Some(self.lines.clone()), line: Vec::new() }
     }
 
-    fn make_writer_for(&'a self, about: &Metadata<'_>) -> LogLine {
+    fn make_writer_for(&'a self, about: &Metadata<'_>) -> PendingLine {
         let now_ms = self.began.elapsed().as_millis() as u64;
         let full = || TokenBucket::new(PER_SECOND, BURST, now_ms);
         let allowed = *about.level() > Level::WARN
             || self.callsite_limits.lock().entry(about.callsite()).or_insert_with(full).take(now_ms).is_ok();
-        LogLine { queue: allowed.then(|| self.lines.clone()), line: Vec::new() }
+        PendingLine { queue: allowed.then(|| self.lines.clone()), line: Vec::new() }
     }
 }
 
-impl Write for LogLine {
+impl Write for PendingLine {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let room = LINE_BYTES_MAX.saturating_sub(self.line.len());
         self.line.extend_from_slice(&bytes[..bytes.len().min(room)]);
@@ -155,7 +155,7 @@ impl Write for LogLine {
     }
 }
 
-impl Drop for LogLine {
+impl Drop for PendingLine {
     fn drop(&mut self) {
         let mut line = std::mem::take(&mut self.line);
         if line.is_empty() {

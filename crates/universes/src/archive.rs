@@ -9,7 +9,7 @@ use parking_lot::{Mutex, RwLock};
 
 use super::commit::Commit;
 use super::error::UniverseError;
-use super::events::Events;
+use super::events::UniverseEvents;
 use super::options::UniverseOptions;
 use super::universe::NODE_BYTES;
 use store::{Entry, Key, ObjectStore, ObjectStoreError, Store};
@@ -33,7 +33,7 @@ pub(super) fn is_cut(objects: &ObjectStore, id: ContentId) -> Result<bool, Objec
 
 /// The objects that are in the log of the store and not yet in the object store.
 #[derive(Debug, Default)]
-pub(super) struct Overlay {
+pub(super) struct ObjectOverlay {
     /// Each with the number of its journal entry; if several entries have the object, the last one.
     pub(super) objects: HashMap<ContentId, (u64, Arc<[u8]>)>,
     /// The index keys that belong to these objects.
@@ -41,7 +41,7 @@ pub(super) struct Overlay {
     pub(super) bytes: usize,
 }
 
-impl Overlay {
+impl ObjectOverlay {
     pub(super) fn insert(&mut self, number: u64, id: ContentId, object: Arc<[u8]>) {
         let bytes = object.len();
         match self.objects.insert(id, (number, object)) {
@@ -68,7 +68,7 @@ impl Overlay {
 #[derive(Debug)]
 pub(super) struct ObjectArchive {
     pub(super) objects: ObjectStore,
-    pub(super) overlay: RwLock<Overlay>,
+    pub(super) overlay: RwLock<ObjectOverlay>,
     /// Held while objects are written to the object store or swept from it.
     pub(super) write_lock: Mutex<()>,
     /// States that are about to be referred to; a sweep must keep them.
@@ -88,7 +88,7 @@ impl ObjectArchive {
     /// of a runtime.
     pub(super) fn open(store: &Store, options: &UniverseOptions) -> io::Result<Self> {
         let open = || {
-            let unavailable = |error| Events::unavailable(&store.options().data_dir, &error);
+            let unavailable = |error| UniverseEvents::unavailable(&store.options().data_dir, &error);
             let objects = store.objects(options.cache_bytes.0).unwrap_or_else(unavailable);
             if objects.is_empty() {
                 // A new object store has no cut histories. If this write fails, the first sweep repeats it.

@@ -10,8 +10,8 @@ use std::thread::{self, JoinHandle};
 use super::archive::ObjectArchive;
 use super::commit::Commit;
 use super::error::UniverseError;
-use super::queue::WriterMessage;
-use super::shared::Shared;
+use super::queue::UniverseMessage;
+use super::shared::UniversesShared;
 use super::table::UniverseTable;
 use super::universe::UniverseHead;
 use trie::{ContentId, children_of};
@@ -27,7 +27,7 @@ pub(super) struct Checkpoint {
 impl Checkpoint {
     /// Plans a checkpoint of all journal entries up to `number`. Only states and commits in the
     /// overlay have objects to write.
-    pub(super) fn of(shared: &Shared, table: &UniverseTable, number: u64) -> Self {
+    pub(super) fn of(shared: &UniversesShared, table: &UniverseTable, number: u64) -> Self {
         let overlay = shared.archive.overlay.read();
         let of = |head: &UniverseHead| [Some(head.root), Some(head.commit), head.keys_base];
         let heads = table.from(0).flat_map(|universe| of(&universe.head)).flatten();
@@ -92,7 +92,7 @@ impl Checkpointer {
     ///
     /// # Errors
     /// If the thread cannot be started.
-    pub(super) fn start(shared: &Arc<Shared>) -> std::io::Result<Self> {
+    pub(super) fn start(shared: &Arc<UniversesShared>) -> std::io::Result<Self> {
         let (sender, waiting) = channel::<Checkpoint>();
         let shared = Arc::clone(shared);
         let work = move || {
@@ -100,7 +100,7 @@ impl Checkpointer {
                 let carried_out = catch_unwind(AssertUnwindSafe(|| checkpoint.carry_out(&shared.archive)));
                 let done = carried_out.unwrap_or(Err(UniverseError::Panicked));
                 // If the queue is closed, the writer runs a last checkpoint itself.
-                let _ = shared.queue.push(WriterMessage::Checkpointed(done), usize::MAX);
+                let _ = shared.queue.push(UniverseMessage::Checkpointed(done), usize::MAX);
             }
         };
         let thread = thread::Builder::new().name("universes-disk".into()).spawn(work)?;

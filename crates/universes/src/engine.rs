@@ -22,7 +22,7 @@ const HISTORY_MAX: usize = 1_000;
 
 /// The next version of all universes, while operations change it.
 #[derive(Debug)]
-pub(super) struct Engine {
+pub(super) struct UniverseEngine {
     pub(super) table: UniverseTable,
     pub(super) archive: Arc<ObjectArchive>,
     pub(super) options: UniverseOptions,
@@ -33,12 +33,12 @@ pub(super) struct Engine {
     /// Changes of the application's keys in the store, and the checks that guard them.
     pub(super) commands: Vec<Command>,
     pub(super) checks: Vec<Check>,
-    pub(super) effects: Effects,
+    pub(super) effects: PendingChanges,
 }
 
 /// The changes of operations that are not in the log yet.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Effects {
+pub(super) struct PendingChanges {
     pub(super) changed: BTreeSet<UniverseId>,
     pub(super) deleted: BTreeSet<UniverseId>,
     /// States known to be persisted, for universes whose previous state is not the right base for a
@@ -58,9 +58,9 @@ pub(super) struct NewCommit {
     pub(super) base: Tree<Entry>,
 }
 
-impl Engine {
+impl UniverseEngine {
     pub(super) fn new(table: UniverseTable, archive: Arc<ObjectArchive>, options: UniverseOptions) -> Self {
-        let (commands, checks, effects) = (Vec::new(), Vec::new(), Effects::default());
+        let (commands, checks, effects) = (Vec::new(), Vec::new(), PendingChanges::default());
         Self { table, archive, options, now_ms: 0, version: 0, commands, checks, effects }
     }
 
@@ -213,7 +213,7 @@ impl Engine {
         }
     }
 
-    /// As [`Engine::find_commit`], but searches the history of the universe first if the text is
+    /// As [`UniverseEngine::find_commit`], but searches the history of the universe first if the text is
     /// the id of a state: other universes may have had the same state.
     pub(super) fn find_commit_of(
         &self,
@@ -275,11 +275,11 @@ impl Engine {
     }
 
     /// Takes a savepoint, to roll back to if the next operation fails.
-    pub(super) fn savepoint(&self) -> (UniverseTable, Effects) {
+    pub(super) fn savepoint(&self) -> (UniverseTable, PendingChanges) {
         (self.table.clone(), self.effects.clone())
     }
 
-    pub(super) fn roll_back(&mut self, (table, effects): (UniverseTable, Effects)) {
+    pub(super) fn roll_back(&mut self, (table, effects): (UniverseTable, PendingChanges)) {
         (self.table, self.effects) = (table, effects);
         self.commands.clear();
         self.checks.clear();

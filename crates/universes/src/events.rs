@@ -6,17 +6,17 @@ use std::time::Duration;
 
 use super::error::UniverseError;
 use super::metrics::UniverseMetrics;
-use super::shared::Shared;
+use super::shared::UniversesShared;
 use super::write_batch::WriteBatch;
 use store::{ObjectStore, ObjectStoreError};
 use telemetry::Metrics;
 
 #[derive(Debug)]
-pub(super) struct Events {
+pub(super) struct UniverseEvents {
     metrics: Arc<UniverseMetrics>,
 }
 
-impl Events {
+impl UniverseEvents {
     pub(super) fn new(metrics: &Arc<Metrics>) -> Self {
         Self { metrics: metrics.group() }
     }
@@ -76,7 +76,7 @@ impl Events {
     }
 
     /// Updates the gauges and the counters of the cache.
-    pub(super) fn update_gauges(&self, shared: &Shared) {
+    pub(super) fn update_gauges(&self, shared: &UniversesShared) {
         let universes = &self.metrics;
         universes.count.set(shared.published().len() as i64);
         let overlay = shared.archive.overlay.read().bytes;

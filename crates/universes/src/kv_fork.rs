@@ -6,11 +6,11 @@ use std::time::{Duration, Instant};
 
 use super::archive::ObjectArchive;
 use super::draft::StateSizes;
-use super::engine::Engine;
+use super::engine::UniverseEngine;
 use super::error::UniverseError;
 use super::operations::CreateRequest;
 use super::path::KV;
-use super::shared::Shared;
+use super::shared::UniversesShared;
 use super::strategy::{self, ConflictRules};
 use super::{ConflictResolution, MergeSide, MergeStrategy, UniverseId, Universes};
 use store::{Command, CommitOutcome, Entry, View};
@@ -64,7 +64,7 @@ impl Universes {
         let universes = self.clone();
         let written = tokio::task::spawn_blocking(move || universes.write_kv_base()).await;
         let (tree, sizes, pin) = written.unwrap_or(Err(UniverseError::Closed))?;
-        let fork = move |engine: &mut Engine| {
+        let fork = move |engine: &mut UniverseEngine| {
             // Keeps the pin until the fork has run, even if the caller is gone.
             let _pinned = pin;
             engine.fork_keys((tree, sizes), &request)
@@ -167,7 +167,8 @@ impl Universes {
                 ConflictRules { side, by_path: resolutions.clone(), mark_conflicts: false },
             );
             let may = Arc::clone(&may);
-            let merge = move |engine: &mut Engine| engine.merge_into_main(id, &rules, &may, &store.view());
+            let merge =
+                move |engine: &mut UniverseEngine| engine.merge_into_main(id, &rules, &may, &store.view());
             match self.submit(0, true, merge).await {
                 // Optimistic concurrency: a key was changed meanwhile, so the merge is computed
                 // again.
@@ -193,7 +194,7 @@ impl KvForkBase {
     }
 }
 
-fn put(shared: &Shared, batch: Vec<(ContentId, Vec<u8>)>) -> Result<(), UniverseError> {
+fn put(shared: &UniversesShared, batch: Vec<(ContentId, Vec<u8>)>) -> Result<(), UniverseError> {
     shared.archive.objects.check_room(batch.iter().map(|(_, record)| record.len()).sum())?;
     shared.archive.objects.put(batch.iter().map(|(id, record)| (*id, record.as_slice())), [])?;
     Ok(())

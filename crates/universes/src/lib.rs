@@ -80,11 +80,11 @@ pub use universe::{Universe, UniverseHead, UniverseId};
 
 use self::archive::ObjectArchive;
 use self::checkpoint::Checkpointer;
-use self::engine::Engine;
-use self::events::Events;
+use self::engine::UniverseEngine;
+use self::events::UniverseEvents;
 use self::journal::Recovered;
-use self::queue::WriterMessage;
-use self::shared::Shared;
+use self::queue::UniverseMessage;
+use self::shared::UniversesShared;
 use self::state::estimated_bytes;
 use self::writer::UniverseWriter;
 use store::Store;
@@ -96,7 +96,7 @@ pub struct Universes(Arc<Handle>);
 
 #[derive(Debug)]
 struct Handle {
-    shared: Arc<Shared>,
+    shared: Arc<UniversesShared>,
     thread: Mutex<Option<JoinHandle<()>>>,
 }
 
@@ -110,21 +110,21 @@ impl Universes {
         let Recovered { table, last, truncated } = journal::recover(&store.view(), &archive);
         let waits = !archive.overlay.read().objects.is_empty() && archive.objects.usable().is_ok();
         if archive.objects.is_empty() && table.len() > 0 && !waits {
-            Events::lost(table.len());
+            UniverseEvents::lost(table.len());
         }
         // Creates the lock file as the user of the server, so that a backup run by another user
         // finds it and does not create it under its own name.
         drop(store.block_backups());
-        let shared = Arc::new(Shared::new(
+        let shared = Arc::new(UniversesShared::new(
             store.clone(),
             Arc::clone(&archive),
             options.clone(),
             table.clone(),
-            Events::new(store.metrics()),
+            UniverseEvents::new(store.metrics()),
         ));
         let writer = UniverseWriter {
             shared: Arc::clone(&shared),
-            engine: Engine::new(table, archive, options.clone()),
+            engine: UniverseEngine::new(table, archive, options.clone()),
             checkpointer: Checkpointer::start(&shared).map_err(OpenUniversesError::Thread)?,
             number: last,
             truncated,
@@ -138,7 +138,7 @@ impl Universes {
         Ok(Self(Arc::new(Handle { shared, thread: Mutex::new(Some(thread)) })))
     }
 
-    fn shared(&self) -> &Shared {
+    fn shared(&self) -> &UniversesShared {
         &self.0.shared
     }
 
@@ -277,7 +277,7 @@ impl Universes {
     /// If the history cannot be read or written.
     pub async fn sweep(&self, retention: RetentionPolicy) -> Result<SweepResult, UniverseError> {
         let (answer, answered) = oneshot::channel();
-        self.shared().queue.push(WriterMessage::Sweep { retention, answer }, usize::MAX)?;
+        self.shared().queue.push(UniverseMessage::Sweep { retention, answer }, usize::MAX)?;
         answered.await.unwrap_or(Err(UniverseError::Closed))
     }
 
@@ -291,7 +291,7 @@ impl Universes {
     pub async fn close(&self) {
         let Some(thread) = self.0.thread.lock().take() else { return };
         // If the queue is closed already, the thread is about to stop.
-        let _ = self.shared().queue.push(WriterMessage::Close, usize::MAX);
+        let _ = self.shared().queue.push(UniverseMessage::Close, usize::MAX);
         let (ended, end) = oneshot::channel();
         thread::spawn(move || {
             // A panic of the thread was logged by its guard.
@@ -303,7 +303,7 @@ impl Universes {
 
 impl Drop for Handle {
     fn drop(&mut self) {
-        let _ = self.shared.queue.push(WriterMessage::Close, usize::MAX);
+        let _ = self.shared.queue.push(UniverseMessage::Close, usize::MAX);
         if let Some(thread) = self.thread.lock().take()
             && thread.thread().id() != thread::current().id()
         {

@@ -8,7 +8,7 @@ use parking_lot::{Condvar, Mutex};
 use tokio::sync::oneshot;
 
 use super::Universes;
-use super::engine::Engine;
+use super::engine::UniverseEngine;
 use super::error::UniverseError;
 use super::gc::{RetentionPolicy, SweepResult};
 
@@ -26,7 +26,7 @@ impl Universes {
     pub(super) async fn run<T: Send + 'static>(
         &self,
         bytes: usize,
-        operation: impl FnOnce(&mut Engine) -> Result<T, UniverseError> + Send + 'static,
+        operation: impl FnOnce(&mut UniverseEngine) -> Result<T, UniverseError> + Send + 'static,
     ) -> Result<T, UniverseError> {
         self.submit(bytes, false, operation).await
     }
@@ -36,7 +36,7 @@ impl Universes {
     pub(super) async fn grow<T: Send + 'static>(
         &self,
         bytes: usize,
-        operation: impl FnOnce(&mut Engine) -> Result<T, UniverseError> + Send + 'static,
+        operation: impl FnOnce(&mut UniverseEngine) -> Result<T, UniverseError> + Send + 'static,
     ) -> Result<T, UniverseError> {
         let limit = self.options().disk_free_min;
         match self.shared().store.disk_free_bytes() {
@@ -50,7 +50,7 @@ impl Universes {
         &self,
         bytes: usize,
         exclusive: bool,
-        operation: impl FnOnce(&mut Engine) -> Result<T, UniverseError> + Send + 'static,
+        operation: impl FnOnce(&mut UniverseEngine) -> Result<T, UniverseError> + Send + 'static,
     ) -> Result<T, UniverseError> {
         self.shared().archive.objects.usable()?;
         // While checkpoints fail, new objects pile up in memory: this bounds them.
@@ -60,7 +60,7 @@ impl Universes {
         }
         let (answer, answered) = oneshot::channel::<Result<T, UniverseError>>();
         let requested_at = Instant::now();
-        let operation = Box::new(move |engine: &mut Engine| {
+        let operation = Box::new(move |engine: &mut UniverseEngine| {
             let result = operation(engine);
             let failed = result.is_err();
             let answer = Box::new(move |written: Result<(), UniverseError>| {
@@ -71,7 +71,7 @@ impl Universes {
         });
         self.shared()
             .queue
-            .push(WriterMessage::Run { operation, exclusive, bytes }, self.options().queue_max)?;
+            .push(UniverseMessage::Run { operation, exclusive, bytes }, self.options().queue_max)?;
         answered.await.unwrap_or_else(|_| {
             let closed = self.shared().ended.is_cancelled();
             // An operation that panics drops its answer channel; it has changed nothing.
@@ -81,7 +81,7 @@ impl Universes {
 }
 
 /// An operation in the queue: runs on the engine and returns the callback that answers the caller.
-pub(super) type QueuedOperation = Box<dyn FnOnce(&mut Engine) -> CompletedOperation + Send>;
+pub(super) type QueuedOperation = Box<dyn FnOnce(&mut UniverseEngine) -> CompletedOperation + Send>;
 
 /// The outcome of an operation that has run but is not written yet.
 pub(super) struct CompletedOperation {
@@ -94,7 +94,7 @@ pub(super) struct CompletedOperation {
 }
 
 /// A message to the writer thread.
-pub(super) enum WriterMessage {
+pub(super) enum UniverseMessage {
     /// Runs an operation. With `exclusive`, it gets a commit of its own.
     Run { operation: QueuedOperation, exclusive: bool, bytes: usize },
     /// Reports that a checkpoint has finished or failed.
@@ -107,47 +107,47 @@ pub(super) enum WriterMessage {
 
 /// The queue of the writer thread.
 #[derive(Default)]
-pub(super) struct Queue {
+pub(super) struct OperationQueue {
     messages: Mutex<Waiting>,
     arrived: Condvar,
 }
 
 #[derive(Default)]
 struct Waiting {
-    messages: VecDeque<WriterMessage>,
+    messages: VecDeque<UniverseMessage>,
     /// A rough sum of the memory that the queued operations take.
     bytes: usize,
     closed: bool,
 }
 
 impl Waiting {
-    fn take(&mut self) -> Option<WriterMessage> {
+    fn take(&mut self) -> Option<UniverseMessage> {
         let message = self.messages.pop_front()?;
         self.bytes -= message.bytes();
         Some(message)
     }
 }
 
-impl WriterMessage {
+impl UniverseMessage {
     fn bytes(&self) -> usize {
         if let Self::Run { bytes, .. } = self { *bytes } else { 0 }
     }
 }
 
-impl Queue {
+impl OperationQueue {
     /// Appends to the queue, unless it is closed or full. Only operations count against the limit.
-    pub(super) fn push(&self, message: WriterMessage, limit: usize) -> Result<(), UniverseError> {
+    pub(super) fn push(&self, message: UniverseMessage, limit: usize) -> Result<(), UniverseError> {
         let mut waiting = self.messages.lock();
         if waiting.closed {
             return Err(UniverseError::Closed);
         }
         let is_full = waiting.messages.len() >= limit
             || (waiting.bytes > 0 && waiting.bytes + message.bytes() > WAITING_BYTES_MAX);
-        if matches!(message, WriterMessage::Run { .. }) && is_full {
+        if matches!(message, UniverseMessage::Run { .. }) && is_full {
             return Err(UniverseError::Busy);
         }
         waiting.bytes += message.bytes();
-        waiting.closed = matches!(message, WriterMessage::Close);
+        waiting.closed = matches!(message, UniverseMessage::Close);
         waiting.messages.push_back(message);
         self.arrived.notify_one();
         Ok(())
@@ -159,7 +159,7 @@ impl Queue {
     }
 
     /// Takes the next element; `None` if none arrives before the timeout.
-    pub(super) fn take(&self, timeout: Duration) -> Option<WriterMessage> {
+    pub(super) fn take(&self, timeout: Duration) -> Option<UniverseMessage> {
         let mut waiting = self.messages.lock();
         if waiting.messages.is_empty() {
             self.arrived.wait_for(&mut waiting, timeout);
@@ -171,8 +171,8 @@ impl Queue {
     pub(super) fn take_batchable(&self) -> Option<QueuedOperation> {
         let mut waiting = self.messages.lock();
         match waiting.messages.front() {
-            Some(WriterMessage::Run { exclusive: false, .. }) => match waiting.take() {
-                Some(WriterMessage::Run { operation, .. }) => Some(operation),
+            Some(UniverseMessage::Run { exclusive: false, .. }) => match waiting.take() {
+                Some(UniverseMessage::Run { operation, .. }) => Some(operation),
                 _ => None,
             },
             _ => None,

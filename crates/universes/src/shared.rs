@@ -8,20 +8,20 @@ use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 
 use super::archive::ObjectArchive;
-use super::events::Events;
+use super::events::UniverseEvents;
 use super::kv_fork::KvForkBase;
 use super::options::UniverseOptions;
-use super::queue::Queue;
+use super::queue::OperationQueue;
 use super::table::UniverseTable;
 use super::universe::ResidentState;
 use store::Store;
 
-pub(super) struct Shared {
+pub(super) struct UniversesShared {
     pub(super) store: Store,
     pub(super) archive: SharedArchive,
     pub(super) options: UniverseOptions,
-    pub(super) queue: Queue,
-    pub(super) events: Events,
+    pub(super) queue: OperationQueue,
+    pub(super) events: UniverseEvents,
     /// Cancelled when the writer thread has ended.
     pub(super) ended: CancellationToken,
     /// The application's keys at the last fork.
@@ -31,15 +31,15 @@ pub(super) struct Shared {
 
 pub(super) type SharedArchive = Arc<ObjectArchive>;
 
-impl Shared {
+impl UniversesShared {
     pub(super) fn new(
         store: Store,
         archive: SharedArchive,
         options: UniverseOptions,
         table: UniverseTable,
-        events: Events,
+        events: UniverseEvents,
     ) -> Self {
-        let (queue, published) = (Queue::default(), ArcSwap::from_pointee(table));
+        let (queue, published) = (OperationQueue::default(), ArcSwap::from_pointee(table));
         let ended = CancellationToken::new();
         let main = Mutex::new(None);
         Self { store, archive, options, queue, events, ended, main, published }
@@ -80,7 +80,7 @@ impl Shared {
     }
 }
 
-impl std::fmt::Debug for Shared {
+impl std::fmt::Debug for UniversesShared {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Shared").finish_non_exhaustive()
     }

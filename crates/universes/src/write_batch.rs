@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 
 use super::archive::{BY_ALIAS, BY_TREE};
 use super::commit::alias;
-use super::engine::{Effects, Engine, NewCommit};
+use super::engine::{NewCommit, PendingChanges, UniverseEngine};
 use super::universe::{HEAD_BYTES, NODE_BYTES, Universe, UniverseHead, UniverseId};
 use store::Entry;
 use trie::{ContentId, Tree};
@@ -22,11 +22,11 @@ pub(super) struct WriteBatch {
     pub(super) tags: BTreeMap<String, Option<ContentId>>,
 }
 
-impl Engine {
+impl UniverseEngine {
     /// Builds the batch of all pending changes. Content ids are computed here, once for all
     /// operations of the group commit.
     pub(super) fn write_batch(&mut self) -> WriteBatch {
-        let Effects { changed, deleted, bases, commits, tags } = std::mem::take(&mut self.effects);
+        let PendingChanges { changed, deleted, bases, commits, tags } = std::mem::take(&mut self.effects);
         let mut batch = WriteBatch { deleted, tags, ..WriteBatch::default() };
         let mut seen = HashSet::new();
         // Heads first: they account for new nodes, and commits add only what is left.

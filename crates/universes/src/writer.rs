@@ -7,12 +7,12 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use super::checkpoint::{Checkpoint, Checkpointer, pending_objects, referenced_ids};
-use super::engine::Engine;
+use super::engine::UniverseEngine;
 use super::error::UniverseError;
 use super::journal;
 use super::path::display_path;
-use super::queue::{CompletedOperation, QueuedOperation, WriterMessage};
-use super::shared::Shared;
+use super::queue::{CompletedOperation, QueuedOperation, UniverseMessage};
+use super::shared::UniversesShared;
 use super::write_batch::WriteBatch;
 use store::{Check, Command, Commit, CommitOutcome, Done, Work};
 
@@ -35,8 +35,8 @@ const TICK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The state of the writer thread.
 pub(super) struct UniverseWriter {
-    pub(super) shared: Arc<Shared>,
-    pub(super) engine: Engine,
+    pub(super) shared: Arc<UniversesShared>,
+    pub(super) engine: UniverseEngine,
     pub(super) checkpointer: Checkpointer,
     /// The number of the last journal entry.
     pub(super) number: u64,
@@ -55,13 +55,13 @@ impl UniverseWriter {
     pub(super) fn run(mut self) {
         loop {
             match self.shared.queue.take(self.timeout()) {
-                Some(WriterMessage::Run { operation, exclusive, .. }) => self.work(operation, exclusive),
-                Some(WriterMessage::Checkpointed(done)) => self.checkpointed(done),
-                Some(WriterMessage::Sweep { retention, answer }) => {
+                Some(UniverseMessage::Run { operation, exclusive, .. }) => self.work(operation, exclusive),
+                Some(UniverseMessage::Checkpointed(done)) => self.checkpointed(done),
+                Some(UniverseMessage::Sweep { retention, answer }) => {
                     let swept = catch_unwind(AssertUnwindSafe(|| self.sweep(&retention)));
                     drop(answer.send(swept.unwrap_or(Err(UniverseError::Panicked))));
                 }
-                Some(WriterMessage::Close) => return self.close(),
+                Some(UniverseMessage::Close) => return self.close(),
                 None => {}
             }
             self.maintain();
@@ -289,7 +289,7 @@ const STACK_BYTES: usize = 8 << 20;
 
 /// Starts the writer thread. When it ends, for whatever reason, every queued caller gets an error.
 pub(super) fn start(writer: UniverseWriter) -> std::io::Result<thread::JoinHandle<()>> {
-    struct Guard(Arc<Shared>);
+    struct Guard(Arc<UniversesShared>);
     impl Drop for Guard {
         fn drop(&mut self) {
             if thread::panicking() {

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::{Subcommand, ValueEnum};
 
 #[derive(Subcommand, Debug)]
-pub(super) enum Command {
+pub(super) enum UniverseCommand {
     /// Creates universes and prints their ids.
     Create {
         /// The initial state, a JSON object.
@@ -99,8 +99,8 @@ pub(super) enum Command {
         #[arg(required = true)]
         sources: Vec<String>,
         /// How to combine the states.
-        #[arg(long, value_enum, default_value_t = Strategy::ThreeWay)]
-        strategy: Strategy,
+        #[arg(long, value_enum, default_value_t = StrategyArg::ThreeWay)]
+        strategy: StrategyArg,
         /// Which side wins where both have changed the same value. Without it, that is a conflict.
         #[arg(long, value_enum)]
         on_conflict: Option<Side>,
@@ -146,7 +146,7 @@ pub(super) enum Command {
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
-pub(super) enum Strategy {
+pub(super) enum StrategyArg {
     ThreeWay,
     Theirs,
     Ours,

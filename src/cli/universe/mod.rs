@@ -10,7 +10,7 @@ use anyhow::{Context, bail};
 use clap::{Args, ValueEnum};
 use serde_json::{Map, Value, json};
 
-use self::args::Command;
+use self::args::UniverseCommand;
 use super::server::ServerArgs;
 use client::Client;
 
@@ -22,7 +22,7 @@ use client::Client;
 #[derive(Args, Debug)]
 pub(super) struct UniverseArgs {
     #[command(subcommand)]
-    command: Command,
+    command: UniverseCommand,
     #[command(flatten)]
     server: ServerArgs,
 }
@@ -59,44 +59,44 @@ fn connected(args: UniverseArgs) -> anyhow::Result<ExitCode> {
     })
 }
 
-async fn work(command: Command, peer: &mut Client) -> anyhow::Result<ExitCode> {
+async fn work(command: UniverseCommand, peer: &mut Client) -> anyhow::Result<ExitCode> {
     let (method, payload) = match command {
-        Command::Create { state, name, count } => {
+        UniverseCommand::Create { state, name, count } => {
             let state = object("the state", state.as_deref())?;
             let params = json!({ "state": state, "name": name, "count": count });
             return create(peer, "universe:create", params).await;
         }
-        Command::Fork { universe, at, changes, name, count } => {
+        UniverseCommand::Fork { universe, at, changes, name, count } => {
             let changes = object("the changes", changes.as_deref())?;
             let params =
                 json!({ "from": universe, "at": at, "changes": changes, "name": name, "count": count });
             return create(peer, "universe:fork", params).await;
         }
-        Command::List => return list(peer).await,
-        Command::Get { universe, pointer, at } => {
+        UniverseCommand::List => return list(peer).await,
+        UniverseCommand::Get { universe, pointer, at } => {
             let params = json!({ "universe": universe, "pointer": pointer, "at": at });
             out!("{}", peer.request("universe:get", &params).await?["state"]);
             return Ok(ExitCode::SUCCESS);
         }
-        Command::Update { universe, updates, replace } => {
+        UniverseCommand::Update { universe, updates, replace } => {
             let updates = object("the updates", Some(&updates))?;
             ("universe:update", json!({ "universe": universe, "updates": updates, "merge": !replace }))
         }
-        Command::Commit { universe, message, work, tag } => {
+        UniverseCommand::Commit { universe, message, work, tag } => {
             if let Some(folder) = work {
                 import_folder(peer, &universe, &folder).await?;
             }
             return commit(peer, &universe, &message, tag).await;
         }
-        Command::Log { universe, limit } => return log(peer, &universe, limit).await,
-        Command::Diff { from, to, values } => {
+        UniverseCommand::Log { universe, limit } => return log(peer, &universe, limit).await,
+        UniverseCommand::Diff { from, to, values } => {
             let params = json!({ "from": from, "to": to, "values": values });
             let diff = peer.request("universe:diff", &params).await?;
             out!("{diff}");
             let equal = ["added", "changed", "deleted"].iter().all(|name| diff["stats"][name] == 0);
             return Ok(if equal { ExitCode::SUCCESS } else { ExitCode::FAILURE });
         }
-        Command::Merge { target, sources, strategy, on_conflict, message } => {
+        UniverseCommand::Merge { target, sources, strategy, on_conflict, message } => {
             let mut params = json!({ "target": target, "sources": sources, "strategy": word(strategy) });
             if let Some(side) = on_conflict {
                 params["onConflict"] = word(side).into();
@@ -106,15 +106,17 @@ async fn work(command: Command, peer: &mut Client) -> anyhow::Result<ExitCode> {
             }
             return merge(peer, params).await;
         }
-        Command::Restore { universe, to } => ("universe:restore", json!({ "universe": universe, "to": to })),
-        Command::Materialize { universe, at, out } => {
+        UniverseCommand::Restore { universe, to } => {
+            ("universe:restore", json!({ "universe": universe, "to": to }))
+        }
+        UniverseCommand::Materialize { universe, at, out } => {
             return folder::export_folder(peer, &universe, at.as_deref(), &out).await;
         }
-        Command::Delete { universe } => ("universe:delete", json!({ "universe": universe })),
-        Command::Gc { commits, younger_than } => {
+        UniverseCommand::Delete { universe } => ("universe:delete", json!({ "universe": universe })),
+        UniverseCommand::Gc { commits, younger_than } => {
             ("universe:gc", json!({ "commits": commits, "youngerThan": younger_than }))
         }
-        Command::Stats => ("universe:stats", Value::Null),
+        UniverseCommand::Stats => ("universe:stats", Value::Null),
     };
     out!("{}", peer.request(method, &payload).await?);
     Ok(ExitCode::SUCCESS)

@@ -23,7 +23,7 @@ use serde_json::{Map, Value, json};
 
 use self::answer::ApiError;
 use super::expect::{BODY_BYTES_MAX, too_long};
-use super::payload::{self, BodyError};
+use super::payload::{self, PayloadReadError};
 use super::validators::is_json;
 use protocol::{Codec, ErrorCode, Raw};
 use session::dispatch::MethodError;
@@ -94,15 +94,15 @@ async fn read_json(request: &HttpRequest, body: Payload) -> Result<Option<Value>
         return Err(invalid("the content type must be application/json".to_owned()));
     }
     let bytes = payload::read(request, body, BODY_BYTES_MAX).await.map_err(|unread| match unread {
-        BodyError::TooLong => {
+        PayloadReadError::TooLong => {
             let error = MethodError::of(ErrorCode::ValueTooLarge, too_long(BODY_BYTES_MAX));
             ApiError(error.with_details(&json!({ "limit": BODY_BYTES_MAX })))
         }
-        BodyError::TimedOut => invalid("the body did not arrive in time".to_owned()),
-        BodyError::MemoryFull => {
+        PayloadReadError::TimedOut => invalid("the body did not arrive in time".to_owned()),
+        PayloadReadError::MemoryFull => {
             of(ErrorCode::MethodBusy, "too many requests are sending a body; try again soon".to_owned())
         }
-        BodyError::Broken(error) => invalid(format!("the body cannot be read: {error}")),
+        PayloadReadError::Broken(error) => invalid(format!("the body cannot be read: {error}")),
     })?;
     if bytes.is_empty() {
         return Ok(None);

@@ -83,14 +83,14 @@ fn wrong(text: &str) -> MethodError {
 
 /// The query of a page of universes.
 #[derive(Deserialize)]
-pub(super) struct Page {
+pub(super) struct PageQuery {
     cursor: Option<String>,
     limit: Option<usize>,
 }
 
 /// `GET /api/universes`: the first hundred, and a cursor for the next page.
 pub(super) async fn list(gateway: Data<GatewayState>, request: HttpRequest) -> ApiResult {
-    let page = Query::<Page>::from_query(request.query_string());
+    let page = Query::<PageQuery>::from_query(request.query_string());
     let page = page.map_err(|error| wrong(&format!("the query is invalid: {error}")))?;
     let params = json!({ "cursor": page.cursor, "limit": page.limit });
     Ok(success(call(&gateway, &request, "universe:list", &params).await?, Map::new()))

@@ -9,7 +9,7 @@ use serde::Serialize;
 use serde_json::{Value as Json, json};
 use tokio::sync::oneshot;
 
-use crate::gateway::caller::HttpCaller;
+use crate::gateway::caller::MethodCaller;
 use crate::gateway::state::GatewayState;
 use crate::gateway::validators;
 use ::graphql::{Request, Response, Schema};
@@ -21,14 +21,14 @@ const GRAPHQL: &str = "application/graphql-response+json";
 
 /// The content type of a response, by what the client accepts.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Format {
+pub(super) enum AnswerFormat {
     /// Errors have the status 200, as clients of older servers expect.
     Json,
     /// The status says whether the request could be executed.
     GraphQl,
 }
 
-impl Format {
+impl AnswerFormat {
     pub(super) fn of(headers: &HeaderMap) -> Self {
         let weight = |kind| validators::weight(headers, ACCEPT, kind).unwrap_or(0.0);
         let names_it = headers.get_all(ACCEPT).any(|it| it.to_str().is_ok_and(|it| it.contains(GRAPHQL)));
@@ -76,7 +76,7 @@ pub(super) async fn execute(
     schema: &Schema,
     request: Request,
 ) -> Result<Response, MethodError> {
-    let sender = HttpCaller::of(gateway, http, Transport::Rest)?;
+    let sender = MethodCaller::of(gateway, http, Transport::Rest)?;
     let (caller, mut commands) = Caller::new();
     let executing = schema.execute(request.data(caller));
     tokio::pin!(executing);
@@ -95,7 +95,7 @@ pub(super) async fn execute(
 }
 
 async fn call(
-    sender: &HttpCaller<'_>,
+    sender: &MethodCaller<'_>,
     method: String,
     payload: Option<Json>,
     answer: oneshot::Sender<Result<Json, MethodFailure>>,

@@ -10,9 +10,9 @@ use futures_util::{StreamExt, stream};
 use serde::Deserialize;
 use tokio::time::timeout;
 
-use super::answer::{Format, call_error, execute};
+use super::answer::{AnswerFormat, call_error, execute};
 use super::page;
-use crate::gateway::payload::{self, BodyError};
+use crate::gateway::payload::{self, PayloadReadError};
 use crate::gateway::rest::{QUIET, begin_long_poll, disconnected};
 use crate::gateway::state::GatewayState;
 use crate::gateway::{other_protocol, validators};
@@ -37,7 +37,7 @@ struct RequestQuery {
 
 /// `/graphql`.
 pub(super) async fn answer(request: HttpRequest, body: Payload, gateway: Data<GatewayState>) -> HttpResponse {
-    let format = Format::of(request.headers());
+    let format = AnswerFormat::of(request.headers());
     let weight = |kind| validators::weight(request.headers(), ACCEPT, kind).unwrap_or(0.0);
     let is_page =
         weight("text/html") > weight("application/json") && !request.query_string().contains("query=");
@@ -80,7 +80,7 @@ pub(super) async fn answer(request: HttpRequest, body: Payload, gateway: Data<Ga
 }
 
 /// The sender may not ask anything.
-fn refused(format: Format, error: &session::dispatch::MethodError) -> HttpResponse {
+fn refused(format: AnswerFormat, error: &session::dispatch::MethodError) -> HttpResponse {
     let known = protocol::ErrorCode::named(error.code());
     let status = known.and_then(|code| StatusCode::from_u16(code.http_status()).ok());
     let error =
@@ -129,14 +129,16 @@ async fn from_body(request: &HttpRequest, body: Payload) -> Read {
         ));
     }
     let body = payload::read(request, body, BODY_BYTES_MAX).await.map_err(|error| match error {
-        BodyError::TooLong => {
+        PayloadReadError::TooLong => {
             (StatusCode::PAYLOAD_TOO_LARGE, format!("a request has at most {BODY_BYTES_MAX} bytes"))
         }
-        BodyError::TimedOut => (StatusCode::REQUEST_TIMEOUT, "the body did not arrive in time".to_owned()),
-        BodyError::MemoryFull => {
+        PayloadReadError::TimedOut => {
+            (StatusCode::REQUEST_TIMEOUT, "the body did not arrive in time".to_owned())
+        }
+        PayloadReadError::MemoryFull => {
             (StatusCode::SERVICE_UNAVAILABLE, "too many requests are in flight".to_owned())
         }
-        BodyError::Broken(error) => invalid(error),
+        PayloadReadError::Broken(error) => invalid(error),
     })?;
     let json: serde_json::Value = serde_json::from_slice(&body).map_err(invalid)?;
     check(serde_json::from_value(json).map_err(|_| {
@@ -169,7 +171,7 @@ async fn events(
 ) -> HttpResponse {
     let long_poll = match begin_long_poll(http) {
         Ok(long_poll) => long_poll,
-        Err(text) => return Format::Json.refuse(StatusCode::SERVICE_UNAVAILABLE, text),
+        Err(text) => return AnswerFormat::Json.refuse(StatusCode::SERVICE_UNAVAILABLE, text),
     };
     let address = crate::gateway::observe::address_of(http);
     let connection =
@@ -177,7 +179,7 @@ async fn events(
             Ok(connection) => connection,
             Err(refused) => {
                 let refused = refused.count(gateway);
-                return Format::Json.refuse(refused.status, &refused.text);
+                return AnswerFormat::Json.refuse(refused.status, &refused.text);
             }
         };
     let (caller, commands) = Caller::new();

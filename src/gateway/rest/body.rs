@@ -11,7 +11,7 @@ use serde_json::Value as Json;
 use super::answer::RestError;
 use crate::gateway::authentication::is_credential_member;
 use crate::gateway::expect;
-use crate::gateway::payload::{self, BodyError};
+use crate::gateway::payload::{self, PayloadReadError};
 use crate::gateway::validators::is_json;
 use protocol::{Codec, ErrorCode, Raw};
 use session::dispatch::MethodError;
@@ -120,12 +120,14 @@ async fn bytes(request: &HttpRequest, body: Payload, bytes_max: usize) -> Result
     }
     let of = |code, text: String| RestError::of(&MethodError::of(code, text), false);
     let bytes = payload::read(request, body, bytes_max).await.map_err(|unread| match unread {
-        BodyError::TooLong => of(ErrorCode::ValueTooLarge, expect::too_long(bytes_max)),
-        BodyError::TimedOut => RestError::plain(408, "REQUEST_TIMEOUT", "the body did not arrive in time"),
-        BodyError::MemoryFull => {
+        PayloadReadError::TooLong => of(ErrorCode::ValueTooLarge, expect::too_long(bytes_max)),
+        PayloadReadError::TimedOut => {
+            RestError::plain(408, "REQUEST_TIMEOUT", "the body did not arrive in time")
+        }
+        PayloadReadError::MemoryFull => {
             of(ErrorCode::MethodBusy, "too many requests are sending a body; try again soon".to_owned())
         }
-        BodyError::Broken(error) => invalid(format!("the body cannot be read: {error}")),
+        PayloadReadError::Broken(error) => invalid(format!("the body cannot be read: {error}")),
     })?;
     let checked = Raw { codec: Codec::Json, bytes: &bytes }.check_keys();
     checked.map_err(|error| invalid(format!("the body is invalid: {error}")))?;

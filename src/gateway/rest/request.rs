@@ -9,7 +9,7 @@ use actix_web::{FromRequest, HttpMessage, HttpRequest};
 use serde_json::Value as Json;
 
 use super::answer::RestError;
-use crate::gateway::caller::{CallOutcome, HttpCaller, ProgressSender};
+use crate::gateway::caller::{CallOutcome, MethodCaller, ProgressSender};
 use crate::gateway::http_connections::{ActiveRequest, HttpConnection};
 use crate::gateway::observe::LongPoll;
 use crate::gateway::state::GatewayState;
@@ -71,7 +71,7 @@ impl RestRequest {
     /// Calls a public method without the credentials of the request: an expired token must not
     /// prevent a client from getting a new one.
     pub(super) async fn call_anonymously(&self, method: &str, payload: &Json) -> Result<Json, RestError> {
-        let caller = HttpCaller::anonymous(&self.gateway, &self.request, Transport::Rest);
+        let caller = MethodCaller::anonymous(&self.gateway, &self.request, Transport::Rest);
         let caller = caller.map_err(|error| self.failure(&error, false))?;
         self.answered(caller.call(method, payload, None).await, false)
     }
@@ -126,8 +126,8 @@ impl RestRequest {
         Err(self.failure(&MethodError::permission(permission), anonymous))
     }
 
-    fn caller(&self) -> Result<HttpCaller<'_>, RestError> {
-        HttpCaller::of(&self.gateway, &self.request, Transport::Rest)
+    fn caller(&self) -> Result<MethodCaller<'_>, RestError> {
+        MethodCaller::of(&self.gateway, &self.request, Transport::Rest)
             .map_err(|error| self.failure(&error, false))
     }
 

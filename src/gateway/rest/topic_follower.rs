@@ -28,7 +28,7 @@ const LOOK: Duration = Duration::from_secs(1);
 const PAGE: usize = 100;
 
 /// What happens on a topic.
-pub(super) enum TopicEvent {
+pub(super) enum FollowedEvent {
     /// A publication, as JSON in one line, with its position.
     Publication(Position, String),
     /// Publications were missed: the reason, and the position from which the topic continues.
@@ -140,7 +140,7 @@ impl TopicFollower {
     }
 
     /// Waits for the next event.
-    pub(super) async fn next(&mut self) -> TopicEvent {
+    pub(super) async fn next(&mut self) -> FollowedEvent {
         let quiet = Instant::now() + QUIET;
         loop {
             if let Some(gap) = self.read() {
@@ -151,28 +151,28 @@ impl TopicFollower {
                 && self.checked.elapsed() >= LOOK
                 && let Err(error) = self.check().await
             {
-                return TopicEvent::Refused(error.error_json());
+                return FollowedEvent::Refused(error.error_json());
             }
             if let Some(next) = self.unsent.pop_front() {
                 self.position = next.position;
                 return publication(&next);
             }
             if is_quiet {
-                return TopicEvent::Quiet;
+                return FollowedEvent::Quiet;
             }
             if self.rest.gateway.shared.drain_phase() != DrainPhase::Running {
-                return TopicEvent::Stopping;
+                return FollowedEvent::Stopping;
             }
             tokio::select! {
                 () = self.published.0.notified() => {}
-                () = self.rest.disconnected() => return TopicEvent::Gone,
+                () = self.rest.disconnected() => return FollowedEvent::Gone,
                 () = sleep(LOOK) => {}
             }
         }
     }
 
     /// Reads the next publications, unless some are unsent. Returns an event if part of them is lost.
-    fn read(&mut self) -> Option<TopicEvent> {
+    fn read(&mut self) -> Option<FollowedEvent> {
         if !self.unsent.is_empty() {
             return None;
         }
@@ -185,7 +185,7 @@ impl TopicFollower {
             }
             Err(lost) => {
                 self.position = now;
-                Some(TopicEvent::Gap(now, lost.as_str()))
+                Some(FollowedEvent::Gap(now, lost.as_str()))
             }
         }
     }
@@ -197,7 +197,7 @@ impl TopicFollower {
     }
 }
 
-fn publication(entry: &HistoryEntry) -> TopicEvent {
+fn publication(entry: &HistoryEntry) -> FollowedEvent {
     let HistoryEntry { position, data, tags, from, at_ms } = entry;
     // Without a form in JSON, the data is null.
     let json = data.as_raw().translate(Codec::Json).ok();
@@ -205,5 +205,5 @@ fn publication(entry: &HistoryEntry) -> TopicEvent {
     let publication = Publication { position: position.to_string(), at: *at_ms, tags, from, data };
     let publication = serde_json::to_string(&publication).unwrap_or_default();
     // As the publisher has formatted it. In texts, line breaks are escaped.
-    TopicEvent::Publication(*position, publication.replace(['\n', '\r'], " "))
+    FollowedEvent::Publication(*position, publication.replace(['\n', '\r'], " "))
 }

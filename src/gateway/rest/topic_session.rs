@@ -11,14 +11,18 @@ use tokio::time::timeout;
 use super::answer::RestError;
 use super::request::RestRequest;
 use super::stream::QUIET;
-use super::topic_stream::Format;
+use super::topic_stream::EventFormat;
 use crate::gateway::observe::address_of;
 use crate::gateway::other_protocol;
 use protocol::ErrorCode;
 use session::{Caller, Feed, FeedEvent, FeedItem, MethodFailure, SessionCaller};
 
 /// Streams the events of a feed until the client leaves.
-pub(super) async fn follow(rest: RestRequest, feed: Feed, format: Format) -> Result<HttpResponse, RestError> {
+pub(super) async fn follow(
+    rest: RestRequest,
+    feed: Feed,
+    format: EventFormat,
+) -> Result<HttpResponse, RestError> {
     let long_poll = rest.begin_long_poll()?;
     let (head, address) = (rest.request.head(), address_of(&rest.request));
     let opened = other_protocol::open_session(&rest.gateway, head, address, other_protocol::EXTENDED).await;
@@ -64,7 +68,7 @@ pub(super) async fn follow(rest: RestRequest, feed: Feed, format: Format) -> Res
 /// The next event, and whether others may follow.
 async fn next(
     feed: &mut (impl Stream<Item = FeedEvent> + Unpin),
-    format: Format,
+    format: EventFormat,
     is_pattern: bool,
 ) -> Option<(String, bool)> {
     match timeout(QUIET, feed.next()).await {
@@ -79,7 +83,7 @@ async fn next(
     }
 }
 
-fn write(format: Format, item: &FeedItem, is_pattern: bool) -> String {
+fn write(format: EventFormat, item: &FeedItem, is_pattern: bool) -> String {
     match item {
         FeedItem::Subscribed(_) => format.quiet(),
         FeedItem::Presence(members) => format.event(None, "presence", members),

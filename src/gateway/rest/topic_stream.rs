@@ -14,7 +14,7 @@ use super::answer::{RestError, bare};
 use super::request::RestRequest;
 use super::shapes::ErrorAnswer;
 use super::stream::{ServerSentEvent, events};
-use super::topic_follower::{TopicEvent, TopicFollower};
+use super::topic_follower::{FollowedEvent, TopicFollower};
 use super::{at, body, topic_session};
 use session::Feed;
 
@@ -43,7 +43,7 @@ struct StreamQuery {
 
 /// How events are written.
 #[derive(Clone, Copy)]
-pub(super) enum Format {
+pub(super) enum EventFormat {
     ServerSentEvents,
     Lines,
 }
@@ -70,8 +70,8 @@ pub(super) async fn stream(rest: RestRequest, topic: Path<String>) -> Result<Htt
     let header = |name: &str| rest.request.headers().get(name).and_then(|value| value.to_str().ok());
     let last = header("last-event-id").filter(|last| !last.is_empty()).map(str::to_owned);
     let format = match header(ACCEPT.as_str()) {
-        Some(accepted) if accepted.contains(LINES) => Format::Lines,
-        _ => Format::ServerSentEvents,
+        Some(accepted) if accepted.contains(LINES) => EventFormat::Lines,
+        _ => EventFormat::ServerSentEvents,
     };
     let (topic, since) = (topic.into_inner(), last.or(since));
     if topic.contains('*') || filter.is_some() || presence {
@@ -88,7 +88,7 @@ pub(super) async fn stream(rest: RestRequest, topic: Path<String>) -> Result<Htt
             return Some((Ok(Bytes::from(first)), (None, Some(follower))));
         }
         let event = follower.next().await;
-        let ends = matches!(event, TopicEvent::Refused(_) | TopicEvent::Stopping | TopicEvent::Gone);
+        let ends = matches!(event, FollowedEvent::Refused(_) | FollowedEvent::Stopping | FollowedEvent::Gone);
         Some((Ok(format.write(&event).into()), (None, Some(follower).filter(|_| !ends))))
     });
     Ok(format.respond(body))
@@ -118,10 +118,12 @@ pub(super) async fn poll(rest: RestRequest, topic: Path<String>) -> Result<HttpR
     }
     loop {
         match follower.next().await {
-            TopicEvent::Publication(_, text) => publications.extend(RawValue::from_string(text)),
-            TopicEvent::Gap(_, reason) => gap = Some(reason),
-            TopicEvent::Refused(error) => return Ok(bare(StatusCode::FORBIDDEN, &json!({ "error": error }))),
-            TopicEvent::Quiet | TopicEvent::Stopping | TopicEvent::Gone => break,
+            FollowedEvent::Publication(_, text) => publications.extend(RawValue::from_string(text)),
+            FollowedEvent::Gap(_, reason) => gap = Some(reason),
+            FollowedEvent::Refused(error) => {
+                return Ok(bare(StatusCode::FORBIDDEN, &json!({ "error": error })));
+            }
+            FollowedEvent::Quiet | FollowedEvent::Stopping | FollowedEvent::Gone => break,
         }
         if gap.is_some() || !follower.has_more() || publications.len() == POLL_MAX {
             break;
@@ -134,7 +136,7 @@ pub(super) async fn poll(rest: RestRequest, topic: Path<String>) -> Result<HttpR
     Ok(bare(StatusCode::OK, &answer))
 }
 
-impl Format {
+impl EventFormat {
     /// The response with these events.
     pub(super) fn respond(
         self,
@@ -179,20 +181,20 @@ impl Format {
         }
     }
 
-    fn write(self, event: &TopicEvent) -> String {
+    fn write(self, event: &FollowedEvent) -> String {
         match event {
-            TopicEvent::Publication(at, data) => self.event(Some(&at.to_string()), "", data),
-            TopicEvent::Gap(now, reason) => {
+            FollowedEvent::Publication(at, data) => self.event(Some(&at.to_string()), "", data),
+            FollowedEvent::Gap(now, reason) => {
                 let gap = json!({ "reason": reason, "position": now.to_string() });
                 self.event(Some(&now.to_string()), "gap", &gap)
             }
-            TopicEvent::Quiet => self.quiet(),
-            TopicEvent::Refused(error) => match self {
+            FollowedEvent::Quiet => self.quiet(),
+            FollowedEvent::Refused(error) => match self {
                 Self::ServerSentEvents => self.event(None, "error", &json!({ "error": error })),
                 Self::Lines => self.event(None, "error", error),
             },
-            TopicEvent::Stopping => self.event(None, "end", &"\"the server stops\""),
-            TopicEvent::Gone => String::new(),
+            FollowedEvent::Stopping => self.event(None, "end", &"\"the server stops\""),
+            FollowedEvent::Gone => String::new(),
         }
     }
 }

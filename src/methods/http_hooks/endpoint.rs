@@ -18,7 +18,7 @@ const SIGNATURE: HeaderName = HeaderName::from_static("x-helios-signature");
 
 /// The endpoint of the application.
 #[derive(Debug)]
-pub(super) struct Endpoint {
+pub(super) struct HookEndpoint {
     /// Calls of methods have a circuit breaker of their own: a slow one must not keep clients from
     /// connecting.
     methods: HttpCaller,
@@ -46,7 +46,7 @@ struct AnswerError {
     details: Json,
 }
 
-impl Endpoint {
+impl HookEndpoint {
     pub(super) fn new(options: &HookOptions) -> Result<Self, CallError> {
         let (methods, decisions) = (HttpCaller::new(&options.url)?, HttpCaller::new(&options.url)?);
         let url: Option<http::Uri> = options.url.parse().ok();

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
-use self::endpoint::Endpoint;
+use self::endpoint::HookEndpoint;
 pub use self::options::HookOptions;
 use ::proxy::CallError;
 use identity::Principal;
@@ -29,7 +29,7 @@ pub fn add_http_hooks(
     if options.url.is_empty() {
         return Ok(());
     }
-    let endpoint = Arc::new(Endpoint::new(options)?);
+    let endpoint = Arc::new(HookEndpoint::new(options)?);
     for name in &options.methods {
         let (endpoint, text) = (Arc::clone(&endpoint), "Answered by the application over HTTP.");
         to.payload_method(name, MethodOptions::described(text), move |ctx, payload| {
@@ -64,7 +64,11 @@ struct TopicQuestion {
 }
 
 /// Passes a call of a method to the endpoint.
-async fn call(endpoint: Arc<Endpoint>, ctx: Context, payload: Option<Payload>) -> Result<Reply, MethodError> {
+async fn call(
+    endpoint: Arc<HookEndpoint>,
+    ctx: Context,
+    payload: Option<Payload>,
+) -> Result<Reply, MethodError> {
     let payload = payload.map(|payload| payload.read::<Json>()).transpose();
     let payload = payload.map_err(|error| MethodError::invalid([error]))?;
     let question = json!({ "method": ctx.method(), "payload": payload });
@@ -101,7 +105,7 @@ struct Admission {
 }
 
 /// Asks whether a connection is accepted, and as whom. `None` is an anonymous client.
-async fn connect(endpoint: &Endpoint, request: ConnectRequest) -> Result<Option<Principal>, MethodError> {
+async fn connect(endpoint: &HookEndpoint, request: ConnectRequest) -> Result<Option<Principal>, MethodError> {
     let ConnectRequest { query, headers, address } = request;
     let question = json!({ "query": query, "headers": headers });
     let answer = endpoint.ask("connect", &json!({ "address": address }), question, true).await?;
@@ -113,7 +117,7 @@ async fn connect(endpoint: &Endpoint, request: ConnectRequest) -> Result<Option<
 }
 
 /// Tells the endpoint about each session that has ended.
-fn report_ends(hooks: &mut Hooks, endpoint: Arc<Endpoint>) {
+fn report_ends(hooks: &mut Hooks, endpoint: Arc<HookEndpoint>) {
     hooks.listeners.add(move |starling, event| {
         if let ServerEvent::Session(SessionEvent::Closed { reason }) = event {
             let (mine, caller) = (Arc::clone(&endpoint), describe(starling));

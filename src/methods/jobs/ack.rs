@@ -141,7 +141,7 @@ impl Ack {
             true => None,
             false => principal_of(&answer(deps.queue.job(id))?),
         };
-        let kv::Effects { commands: effects, pending, shown } =
+        let kv::OperationEffects { commands: effects, pending, shown } =
             kv::effects(ctx, deps, owner.as_ref(), effects).await?;
         let pending = pending.into_iter().map(|(_, pending)| pending).collect();
         Ok((jobs::Ack { id, token, result, effects }, Following { pending, shown }))

@@ -4,7 +4,7 @@
 use serde::Serialize;
 use serde_json::json;
 
-use super::work::Workers;
+use super::work::WorkerNames;
 use super::{JobDeps, WORK};
 use crate::api::job::JobShape;
 use jobs::{JobQueue, Lease, WorkerMessage, WorkerSession};
@@ -61,7 +61,7 @@ impl LeaseDelivery {
             }
         };
         if gone {
-            starling.extensions().with(|workers: &mut Workers| workers.0.remove(&self.worker));
+            starling.extensions().with(|workers: &mut WorkerNames| workers.0.remove(&self.worker));
             // Its jobs may have been started.
             if let Err(error) = session.unregister(false).await {
                 let worker = self.worker;

@@ -63,14 +63,14 @@ struct Work {
 
 /// The names of the workers of a session.
 #[derive(Default)]
-pub(super) struct Workers(pub(super) HashSet<String>);
+pub(super) struct WorkerNames(pub(super) HashSet<String>);
 
 async fn work(ctx: Context, deps: JobDeps, params: Work) -> Result<JobWorker, MethodError> {
     let Work { worker, types, concurrency, held, together } = params;
     let full = ctx
         .starling()
         .extensions()
-        .with(|workers: &mut Workers| !workers.0.contains(&worker) && workers.0.len() >= WORKERS_MAX);
+        .with(|workers: &mut WorkerNames| !workers.0.contains(&worker) && workers.0.len() >= WORKERS_MAX);
     if full {
         let text = format!("A session may have at most {WORKERS_MAX} workers");
         return Err(
@@ -82,7 +82,7 @@ async fn work(ctx: Context, deps: JobDeps, params: Work) -> Result<JobWorker, Me
     let session = Some(ctx.starling().id());
     let request = WorkerRegistration { worker: worker.clone(), by, types, concurrency, held, session };
     let session = answer(deps.queue.register_worker(request).await)?;
-    ctx.starling().extensions().with(|workers: &mut Workers| workers.0.insert(worker.clone()));
+    ctx.starling().extensions().with(|workers: &mut WorkerNames| workers.0.insert(worker.clone()));
     let answer = JobWorker { worker: worker.clone(), lost: session.lost().to_vec() };
     actix_rt::spawn(LeaseDelivery { ctx, deps, worker, together }.run(session));
     Ok(answer)
@@ -103,7 +103,7 @@ struct Rest {
 async fn rest(ctx: Context, deps: JobDeps, params: Rest) -> Result<JobsRunning, MethodError> {
     let by = ctx.principal().name().map(str::to_owned);
     if !params.finish {
-        ctx.starling().extensions().with(|workers: &mut Workers| workers.0.remove(&params.worker));
+        ctx.starling().extensions().with(|workers: &mut WorkerNames| workers.0.remove(&params.worker));
     }
     let left = answer(deps.queue.rest(&params.worker, by.as_deref(), params.finish).await)?;
     Ok(JobsRunning { running: left as u64 })

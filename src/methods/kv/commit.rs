@@ -166,7 +166,7 @@ type PlannedCommand = (Command, Option<PendingTransaction<Enqueued>>);
 
 /// The commands of operations. `pending` has the index of each operation that enqueues a job.
 #[derive(Debug)]
-pub(in crate::methods) struct Effects {
+pub(in crate::methods) struct OperationEffects {
     pub(in crate::methods) commands: Vec<Command>,
     pub(in crate::methods) pending: Vec<(usize, PendingTransaction<Enqueued>)>,
     /// What plugins were shown of them, to be told the end.
@@ -183,7 +183,7 @@ pub(in crate::methods) async fn effects(
     deps: &jobs::JobDeps,
     owner: Option<&Principal>,
     operations: Vec<Operation>,
-) -> Result<Effects, MethodError> {
+) -> Result<OperationEffects, MethodError> {
     for operation in &operations {
         operation.check(&ctx.principal(), deps)?;
         if let Some(owner) = owner {
@@ -209,7 +209,7 @@ async fn commands(
     commit_deps: &CommitDeps<'_>,
     operations: Vec<Operation>,
     at: &str,
-) -> Result<Effects, MethodError> {
+) -> Result<OperationEffects, MethodError> {
     let now_ms = target.now_ms();
     let (mut commands, mut pendings, mut all_shown) =
         (Vec::with_capacity(operations.len()), Vec::new(), Vec::new());
@@ -228,7 +228,7 @@ async fn commands(
         commands.push(command);
         pendings.extend(pending.map(|pending| (index, pending)));
     }
-    Ok(Effects { commands, pending: pendings, shown: all_shown })
+    Ok(OperationEffects { commands, pending: pendings, shown: all_shown })
 }
 
 /// Why an operation cannot be converted to a command.
@@ -271,7 +271,7 @@ pub(super) async fn commit(
     }
     let commit_deps =
         CommitDeps { topics: &topics, plugins: &deps.plugins, jobs: jobs.as_ref(), owner: None };
-    let Effects { commands, pending, shown } =
+    let OperationEffects { commands, pending, shown } =
         commands(&ctx, &target, &commit_deps, params.operations, "/operations").await?;
     let check = |check: &CheckParams| Check {
         key: stored(&check.key),

@@ -10,7 +10,7 @@ mod values;
 mod watch;
 mod write;
 
-pub(super) use self::commit::{Effects, Operation, effects};
+pub(super) use self::commit::{Operation, OperationEffects, effects};
 pub(super) use self::rules::{KeyAction, KeyRules};
 pub use self::rules::{KvAccess, KvNamespaceOptions};
 use self::target::KvDeps;

@@ -9,7 +9,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::ProvidedMethod;
-use super::service::{Provider, Service, Slot, Unavailable};
+use super::service::{Provider, ProviderSlot, Service, Unavailable};
 use base::StarlingId;
 use protocol::{ErrorCode, MethodName, Payload};
 use session::dispatch::{CallError, Context, MethodError, PeerCall, Reply, SendError, Starling};
@@ -101,7 +101,11 @@ fn nobody(ctx: &Context) -> MethodError {
 }
 
 /// Waits for a free slot, as long as the caller does.
-async fn free_slot(service: &Arc<Service>, ctx: &Context, tried: &[StarlingId]) -> Result<Slot, MethodError> {
+async fn free_slot(
+    service: &Arc<Service>,
+    ctx: &Context,
+    tried: &[StarlingId],
+) -> Result<ProviderSlot, MethodError> {
     let busy = || MethodError::from(ErrorCode::MethodBusy);
     let (mut waiting, started) = (None, Instant::now());
     loop {

@@ -37,13 +37,13 @@ pub(super) struct Provider {
 
 /// A slot of a provider, until it is dropped.
 #[derive(Debug)]
-pub(super) struct Slot {
+pub(super) struct ProviderSlot {
     service: Arc<Service>,
     pub(super) provider: Arc<Provider>,
 }
 
 /// Counts a call as waiting until it is dropped.
-pub(super) struct Waiting<'a>(&'a Service);
+pub(super) struct WaitingCall<'a>(&'a Service);
 
 /// Why a call gets no slot now.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -116,7 +116,7 @@ impl Service {
     }
 
     /// Takes a slot of the provider with the fewest calls. Those in `tried` are left out.
-    pub(super) fn take(self: &Arc<Self>, tried: &[StarlingId]) -> Result<Slot, Unavailable> {
+    pub(super) fn take(self: &Arc<Self>, tried: &[StarlingId]) -> Result<ProviderSlot, Unavailable> {
         let providers = self.providers.lock();
         let left = providers.iter().filter(|it| !tried.contains(&it.starling.id()));
         let mut left = left.filter(|it| it.may_provide()).peekable();
@@ -128,7 +128,7 @@ impl Service {
         match free.min_by_key(|provider| (provider.hung.load(Ordering::Relaxed), provider.running())) {
             Some(best) => {
                 best.running.fetch_add(1, Ordering::Relaxed);
-                Ok(Slot { service: Arc::clone(self), provider: Arc::clone(best) })
+                Ok(ProviderSlot { service: Arc::clone(self), provider: Arc::clone(best) })
             }
             None if connected.is_empty() => Err(Unavailable::Disconnected),
             None => Err(Unavailable::Busy),
@@ -136,8 +136,8 @@ impl Service {
     }
 
     /// Counts a call that waits for a free provider. `None` if there are too many.
-    pub(super) fn wait(&self, max: usize) -> Option<Waiting<'_>> {
-        let waiting = Waiting(self);
+    pub(super) fn wait(&self, max: usize) -> Option<WaitingCall<'_>> {
+        let waiting = WaitingCall(self);
         (self.waiting.fetch_add(1, Ordering::Relaxed) < max).then_some(waiting)
     }
 
@@ -157,13 +157,13 @@ impl Service {
     }
 }
 
-impl Drop for Waiting<'_> {
+impl Drop for WaitingCall<'_> {
     fn drop(&mut self) {
         self.0.waiting.fetch_sub(1, Ordering::Relaxed);
     }
 }
 
-impl Drop for Slot {
+impl Drop for ProviderSlot {
     fn drop(&mut self) {
         self.provider.running.fetch_sub(1, Ordering::Relaxed);
         self.service.changed.notify_one();

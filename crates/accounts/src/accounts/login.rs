@@ -4,7 +4,7 @@ use serde_json::json;
 use uuid::Uuid;
 
 use super::hasher::PasswordMatch;
-use super::records::{Login, User, put, read, roles_of_key, user_key, username_key};
+use super::records::{LoginRecord, User, put, read, roles_of_key, user_key, username_key};
 use super::validation::{fold_name, name_problem, password_problem};
 use super::{Accounts, NewUser, PlannedChange, secret};
 use crate::audit::{AuditCaller, AuditEntry};
@@ -235,13 +235,13 @@ impl Accounts {
     }
 
     /// Prepares a login: its tokens, its id and its record.
-    fn new_login(&self, view: &View, user: User) -> Result<(LoginResult, Uuid, Login), AccountError> {
+    fn new_login(&self, view: &View, user: User) -> Result<(LoginResult, Uuid, LoginRecord), AccountError> {
         let sid = Uuid::new_v4();
         let mac_key = secret::mac_key().ok_or(AccountError::Internal)?;
         let (refresh_token, hash) =
             secret::first_refresh_token(sid, &mac_key).ok_or(AccountError::Internal)?;
         let (generation, created_at) = (user.generation, self.now_ms());
-        let login = Login {
+        let login = LoginRecord {
             user: user.id,
             hash,
             mac_key,

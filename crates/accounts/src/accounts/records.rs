@@ -60,7 +60,7 @@ pub struct Role {
 
 /// A login, at `auth:refresh:{sid}`. Only the hash of its current refresh token is stored.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Login {
+pub(super) struct LoginRecord {
     pub(super) user: UserId,
     /// SHA-256 of the refresh token's secret, in hexadecimal digits.
     pub(super) hash: String,

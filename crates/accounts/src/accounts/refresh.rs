@@ -6,7 +6,7 @@ use uuid::Uuid;
 
 use super::login::{LoginResult, target};
 use super::options::ACCESS_HONOURED_MAX;
-use super::records::{Login, User, login_key, put_until, read, revoked_key, user_key};
+use super::records::{LoginRecord, User, login_key, put_until, read, revoked_key, user_key};
 use super::{Accounts, PlannedChange, secret};
 use crate::audit::{AuditCaller, AuditEntry};
 use crate::error::StoreFailure;
@@ -26,7 +26,7 @@ const REUSE_GRACE_MS: u64 = 60_000;
 const REPLACED_MAX: usize = 64;
 
 /// The current token, derived from one that was replaced recently, maybe several times since.
-fn latest(sid: Uuid, shown: &str, login: &Login, now_ms: u64) -> Option<String> {
+fn latest(sid: Uuid, shown: &str, login: &LoginRecord, now_ms: u64) -> Option<String> {
     let mut secret = shown.to_owned();
     for replaced_at in login.refreshed.iter().rev() {
         let (token, hash) = secret::next_refresh_token(sid, &secret, &login.mac_key);
@@ -56,7 +56,7 @@ impl Accounts {
         let (sid, shown) = secret::parse(secret::REFRESH, token).ok_or(invalid)?;
         for _ in 0..TRIES {
             let view = self.view();
-            let (login, version) = read::<Login>(&view, &login_key(sid))?;
+            let (login, version) = read::<LoginRecord>(&view, &login_key(sid))?;
             let login = login.ok_or(invalid)?;
             if owner.is_some_and(|owner| owner != login.user) {
                 return Err(AccountError::Conflict("the refresh token belongs to another user"));
@@ -83,7 +83,7 @@ impl Accounts {
             refreshed.push(now_ms);
             let superfluous = refreshed.len().saturating_sub(REPLACED_MAX);
             refreshed.drain(..superfluous);
-            let next = Login { hash, refreshed, refreshed_from: from, ..login };
+            let next = LoginRecord { hash, refreshed, refreshed_from: from, ..login };
             let check =
                 |key: Vec<u8>, version| Check { key: key.into(), condition: Condition::IfVersion(version) };
             let commit = Commit {
@@ -121,7 +121,7 @@ impl Accounts {
         Ok(AuthenticationError::Reused)
     }
 
-    pub(super) fn login_record(&self, sid: Uuid, login: &Login) -> Command {
+    pub(super) fn login_record(&self, sid: Uuid, login: &LoginRecord) -> Command {
         let until = self.now_ms() + self.0.options.refresh_lifetime.as_ms();
         put_until(login_key(sid), login, Expiry::At(until))
     }

@@ -30,7 +30,7 @@ pub struct AuditLog {
 /// The head of the log: its last record, and where store and segments begin.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Head {
+pub(super) struct AuditHead {
     /// The number of the last record.
     pub(super) number: u64,
     /// Its hash.
@@ -50,7 +50,7 @@ fn is_zero(number: &u64) -> bool {
     *number == 0
 }
 
-impl Head {
+impl AuditHead {
     /// Reads the head from a version of the store, with the version of its entry. An unreadable
     /// head counts as a missing one here; verification reports it.
     pub(super) fn of(view: &View) -> (Self, u64) {
@@ -175,7 +175,7 @@ impl AuditLog {
         entry: AuditEntry,
         mut commit: Commit,
     ) -> Commit {
-        let (head, version) = Head::of(view);
+        let (head, version) = AuditHead::of(view);
         let number = head.number + 1;
         let AuditEntry { action, target, before, after, done } = entry;
         let record = AuditRecord {
@@ -190,7 +190,7 @@ impl AuditLog {
             previous: head.hash.clone(),
         };
         let bytes = serde_json::to_vec(&record).unwrap_or_default();
-        let head = Head { number, hash: hash(&bytes), ..head };
+        let head = AuditHead { number, hash: hash(&bytes), ..head };
         let head = serde_json::to_vec(&head).unwrap_or_default();
         commit.checks.push(Check { key: HEAD.into(), condition: Condition::IfVersion(version) });
         commit.commands.push(Command::set(key_of(number), Value::json(bytes)));
@@ -207,7 +207,7 @@ impl AuditLog {
         fits: impl Fn(&AuditRecord) -> bool,
     ) -> (Vec<AuditRecord>, Option<u64>) {
         let view = self.store.view();
-        let (head, _) = Head::of(&view);
+        let (head, _) = AuditHead::of(&view);
         let mut found = Vec::new();
         let mut number = before.unwrap_or(u64::MAX).min(head.number + 1);
         let mut sealed = SegmentReader::new(self.segments(), &head);

@@ -3,8 +3,8 @@
 use std::io;
 use std::time::Duration;
 
-use super::chain::{AuditLog, Head};
-use super::segments::{SEGMENT, Segment};
+use super::chain::{AuditHead, AuditLog};
+use super::segments::{AuditSegment, SEGMENT};
 use super::{HEAD, key_of};
 use store::{Check, Command, Commit, CommitOutcome, Condition, StoreError, Value, View};
 
@@ -35,7 +35,7 @@ impl AuditLog {
     /// # Errors
     /// If the store or a file cannot be read or written.
     pub async fn seal_or_delete(&self) -> io::Result<bool> {
-        let (head, _) = Head::of(&self.view());
+        let (head, _) = AuditHead::of(&self.view());
         if head.number + 1 >= head.first + self.keep() + self.segment() {
             return self.seal().await;
         }
@@ -50,8 +50,8 @@ impl AuditLog {
     async fn seal(&self) -> io::Result<bool> {
         let _guard = self.write_lock().await;
         let (view, segments) = (self.view(), self.segments());
-        let (mut head, version) = Head::of(&view);
-        let segment = Segment { first: head.first, last: head.first + self.segment() - 1 };
+        let (mut head, version) = AuditHead::of(&view);
+        let segment = AuditSegment { first: head.first, last: head.first + self.segment() - 1 };
         let sealed = records(&view, segment);
         let Some(last) = sealed.last().map(|last| super::record::hash(last)) else { return Ok(false) };
         blocking(move || segments.seal(segment, &sealed)).await?;
@@ -62,7 +62,7 @@ impl AuditLog {
 
     /// Deletes the oldest segment if it has expired.
     async fn delete_expired(&self) -> io::Result<bool> {
-        let (head, version) = Head::of(&self.view());
+        let (head, version) = AuditHead::of(&self.view());
         let (oldest, segments, keep_ms) = (head.oldest(), self.segments(), self.keep_ms());
         let old = self.store().now_ms().checked_sub(keep_ms).filter(|_| keep_ms > 0);
         let end = head.first;
@@ -84,7 +84,7 @@ impl AuditLog {
         let segments = self.segments();
         // The head is written first: a segment that is missing without that was removed by someone
         // else.
-        let done = self.replace(&Head { oldest: first.last + 1, ..head }, version, Vec::new()).await?;
+        let done = self.replace(&AuditHead { oldest: first.last + 1, ..head }, version, Vec::new()).await?;
         if done {
             blocking(move || segments.remove(first)).await?;
         }
@@ -92,7 +92,7 @@ impl AuditLog {
     }
 
     /// Writes the head unless it has changed meanwhile. Returns whether it was written.
-    async fn replace(&self, head: &Head, version: u64, mut commands: Vec<Command>) -> io::Result<bool> {
+    async fn replace(&self, head: &AuditHead, version: u64, mut commands: Vec<Command>) -> io::Result<bool> {
         let bytes = serde_json::to_vec(head).unwrap_or_default();
         commands.push(Command::set(HEAD, Value::json(bytes)));
         let checks = vec![Check { key: HEAD.into(), condition: Condition::IfVersion(version) }];
@@ -106,7 +106,7 @@ impl AuditLog {
 }
 
 /// The records of a segment as they are in the store; empty if one is missing.
-fn records(view: &View, segment: Segment) -> Vec<Vec<u8>> {
+fn records(view: &View, segment: AuditSegment) -> Vec<Vec<u8>> {
     let one = |number| view.get(&key_of(number)).map(|entry| entry.value.as_bytes().to_vec());
     (segment.first..=segment.last).map(one).collect::<Option<Vec<_>>>().unwrap_or_default()
 }

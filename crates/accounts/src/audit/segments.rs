@@ -3,7 +3,7 @@
 
 use std::io;
 
-use super::chain::Head;
+use super::chain::AuditHead;
 use super::record::{AuditRecord, hash};
 use super::verify::AuditVerifyError;
 use store::ArchiveFiles;
@@ -20,12 +20,12 @@ pub(super) struct Segments(pub(super) ArchiveFiles);
 
 /// A segment, identified by the numbers of its first and its last record.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) struct Segment {
+pub(super) struct AuditSegment {
     pub(super) first: u64,
     pub(super) last: u64,
 }
 
-impl Segment {
+impl AuditSegment {
     fn name(self) -> String {
         format!("{:020}-{:020}.jsonl", self.first, self.last)
     }
@@ -39,34 +39,35 @@ impl Segment {
 impl Segments {
     /// Lists the segments with records from `oldest` on and before `end`, in order. All others were
     /// replaced or have expired.
-    pub(super) fn between(&self, oldest: u64, end: u64) -> io::Result<Vec<Segment>> {
+    pub(super) fn between(&self, oldest: u64, end: u64) -> io::Result<Vec<AuditSegment>> {
         let names = self.0.list(KIND)?;
-        let mut found: Vec<Segment> = names.iter().filter_map(|name| Segment::parse(name)).collect();
+        let mut found: Vec<AuditSegment> =
+            names.iter().filter_map(|name| AuditSegment::parse(name)).collect();
         found.retain(|segment| segment.first >= oldest && segment.last < end);
         found.sort_unstable();
         Ok(found)
     }
 
     /// Lists the segments that have expired: all their records come before `oldest`.
-    pub(super) fn before(&self, oldest: u64) -> io::Result<Vec<Segment>> {
+    pub(super) fn before(&self, oldest: u64) -> io::Result<Vec<AuditSegment>> {
         let names = self.0.list(KIND)?;
-        Ok(names.iter().filter_map(|name| Segment::parse(name)).filter(|it| it.last < oldest).collect())
+        Ok(names.iter().filter_map(|name| AuditSegment::parse(name)).filter(|it| it.last < oldest).collect())
     }
 
     /// Writes a segment with records as they are in the store.
-    pub(super) fn seal(&self, segment: Segment, records: &[Vec<u8>]) -> io::Result<()> {
+    pub(super) fn seal(&self, segment: AuditSegment, records: &[Vec<u8>]) -> io::Result<()> {
         let mut bytes = records.join(&b'\n');
         bytes.push(b'\n');
         self.0.write(KIND, &segment.name(), &bytes)
     }
 
-    pub(super) fn remove(&self, segment: Segment) -> io::Result<()> {
+    pub(super) fn remove(&self, segment: AuditSegment) -> io::Result<()> {
         self.0.remove(KIND, &segment.name())
     }
 
     /// Reads the records of a segment with their hashes. Fails with the first one that is missing
     /// or unreadable.
-    pub(super) fn read(&self, segment: Segment) -> Result<Vec<(AuditRecord, String)>, AuditVerifyError> {
+    pub(super) fn read(&self, segment: AuditSegment) -> Result<Vec<(AuditRecord, String)>, AuditVerifyError> {
         let bytes =
             self.0.read(KIND, &segment.name()).map_err(|_| AuditVerifyError::Missing(segment.first))?;
         let lines = bytes.split(|byte| *byte == b'\n').filter(|line| !line.is_empty());
@@ -87,13 +88,13 @@ impl Segments {
 pub(super) struct SegmentReader {
     segments: Segments,
     /// The segments that were not read yet, the newest last.
-    left: Vec<Segment>,
+    left: Vec<AuditSegment>,
     /// The records of the segment that was read last.
     read: Vec<AuditRecord>,
 }
 
 impl SegmentReader {
-    pub(super) fn new(segments: Segments, head: &Head) -> Self {
+    pub(super) fn new(segments: Segments, head: &AuditHead) -> Self {
         // A directory that cannot be read appears as missing records when the log is verified.
         let left = segments.between(head.oldest(), head.first).unwrap_or_default();
         Self { segments, left, read: Vec::new() }

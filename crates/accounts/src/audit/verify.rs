@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use thiserror::Error;
 
-use super::chain::Head;
+use super::chain::AuditHead;
 use super::record::{AuditRecord, hash, no_hash};
 use super::segments::Segments;
 use super::{HEAD, LOG, key_of};
@@ -54,7 +54,7 @@ pub fn verify(view: &View, archive: &ArchiveFiles) -> Result<AuditVerification, 
     if view.get(HEAD).is_none() && keys.next().is_none() {
         return Ok(AuditVerification { records: 0, first: 1, last: 0, hash: no_hash() });
     }
-    let (head, version) = Head::of(view);
+    let (head, version) = AuditHead::of(view);
     let ring = head.first > 0 && head.first <= head.number + 1;
     if version == 0 || head.number == 0 || !ring || head.oldest() > head.first {
         return Err(AuditVerifyError::Head);
@@ -91,7 +91,7 @@ pub fn verify(view: &View, archive: &ArchiveFiles) -> Result<AuditVerification, 
 }
 
 /// Verifies the sealed segments. Returns the hash of their last record; `None` if there are none.
-fn sealed(segments: &Segments, head: &Head) -> Result<Option<String>, AuditVerifyError> {
+fn sealed(segments: &Segments, head: &AuditHead) -> Result<Option<String>, AuditVerifyError> {
     let (mut next, mut previous) = (head.oldest(), (head.oldest() == 1).then(no_hash));
     let found = segments.between(next, head.first).map_err(|_| AuditVerifyError::Missing(next))?;
     for segment in found {

@@ -11,7 +11,7 @@ use tokio::time::sleep;
 
 use super::wire::Wire;
 use super::world::{Rule, World, options};
-use crate::node::Node;
+use crate::node::RaftNode;
 use crate::raft_types::Member;
 
 /// How long nobody hears of a new leader: long enough for another one.
@@ -41,7 +41,7 @@ impl World {
             level,
         };
         let wire = Arc::new(Wire { world: Arc::clone(self), from: number });
-        let node = Node::start(started, member, options, wire, FlushMode::Caller).await.unwrap();
+        let node = RaftNode::start(started, member, options, wire, FlushMode::Caller).await.unwrap();
         self.machines.lock()[number].node = Some(node);
     }
 

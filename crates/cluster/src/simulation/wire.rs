@@ -8,8 +8,8 @@ use bytes::Bytes;
 use tokio::time::sleep;
 
 use super::world::{Rule, World};
-use crate::network::{Dial, Link};
-use crate::node::Node;
+use crate::network::{Dial, NodeLink};
+use crate::node::RaftNode;
 use crate::wire::{Request, Response};
 
 /// The longest that a message usually takes.
@@ -39,13 +39,13 @@ impl Dial for Wire {
 }
 
 impl WireTo {
-    fn target(&self) -> io::Result<Arc<Node>> {
+    fn target(&self) -> io::Result<Arc<RaftNode>> {
         let node = self.wire.world.node(self.to).filter(|node| self.node.is_none_or(|id| id == node.id()));
         node.ok_or_else(|| io::ErrorKind::ConnectionRefused.into())
     }
 }
 
-impl Link for WireTo {
+impl NodeLink for WireTo {
     async fn call(&mut self, request: Request, bytes: Vec<u8>) -> io::Result<(Response, Bytes)> {
         let (world, from, to) = (Arc::clone(&self.wire.world), self.wire.from, self.to);
         sleep(world.delay(DELAY)).await;

@@ -12,7 +12,7 @@ use store::testing::MemoryDisk;
 use store::{Store, StoreDeps, StoreOptions};
 use tokio::time::sleep;
 
-use crate::node::Node;
+use crate::node::RaftNode;
 use crate::options::ClusterOptions;
 use crate::raft_types::FEATURE_LEVEL;
 
@@ -35,7 +35,7 @@ pub(super) struct Machine {
     pub(super) clock: Clock,
     /// The features of its program.
     pub(super) level: u32,
-    pub(super) node: Option<Arc<Node>>,
+    pub(super) node: Option<Arc<RaftNode>>,
 }
 
 /// A rule that the cluster keeps. A simulation can break it, and must notice.
@@ -118,7 +118,7 @@ impl World {
 
     /// The state of each node, to understand a failure.
     pub(super) fn describe(&self) -> String {
-        let describe = |node: &Arc<Node>| {
+        let describe = |node: &Arc<RaftNode>| {
             let now = node.raft.metrics().borrow_watched().to_string();
             format!(
                 "\n{} belongs: {}, leads: {}, {now}",
@@ -138,7 +138,7 @@ impl World {
         self.machines.lock().len()
     }
 
-    fn nodes(&self) -> Vec<Arc<Node>> {
+    fn nodes(&self) -> Vec<Arc<RaftNode>> {
         self.machines.lock().iter().filter_map(|machine| machine.node.clone()).collect()
     }
 
@@ -191,7 +191,7 @@ impl World {
         loop {
             self.check().await;
             let nodes = self.nodes();
-            let applied = |node: &Arc<Node>| node.replica.applied().0;
+            let applied = |node: &Arc<RaftNode>| node.replica.applied().0;
             let same = nodes.windows(2).all(|pair| applied(&pair[0]) == applied(&pair[1]));
             let metrics = nodes[0].raft.server_metrics().borrow_watched().clone();
             let members = metrics.committed_membership_config.membership();
@@ -220,7 +220,7 @@ impl World {
         self.random.lock().next_u64().is_multiple_of(20)
     }
 
-    pub(super) fn node(&self, number: usize) -> Option<Arc<Node>> {
+    pub(super) fn node(&self, number: usize) -> Option<Arc<RaftNode>> {
         self.machines.lock()[number].node.clone()
     }
 

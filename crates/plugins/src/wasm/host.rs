@@ -23,14 +23,14 @@ const LINES_MAX: usize = 20;
 
 /// What all instances of a plugin share.
 #[derive(Debug, Default)]
-pub(super) struct Shared {
+pub(super) struct HostShared {
     plugin: String,
     pub(super) settings: RwLock<Map<String, Json>>,
     /// What the plugin keeps between calls, until it is loaded again.
     variables: Mutex<BTreeMap<Vec<u8>, Vec<u8>>>,
 }
 
-impl Shared {
+impl HostShared {
     pub(super) fn of(plugin: &str) -> Self {
         Self { plugin: plugin.to_owned(), ..Self::default() }
     }
@@ -39,7 +39,7 @@ impl Shared {
 /// The state of an instance.
 #[derive(Debug)]
 pub(super) struct Host {
-    pub(super) shared: Arc<Shared>,
+    pub(super) shared: Arc<HostShared>,
     pub(super) limits: StoreLimits,
     blocks: Blocks,
     input: (u64, u64),
@@ -49,7 +49,7 @@ pub(super) struct Host {
 }
 
 impl Host {
-    pub(super) fn new(shared: &Arc<Shared>, limits: StoreLimits) -> Self {
+    pub(super) fn new(shared: &Arc<HostShared>, limits: StoreLimits) -> Self {
         Self {
             shared: Arc::clone(shared),
             limits,

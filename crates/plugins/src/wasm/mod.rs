@@ -14,7 +14,7 @@ use wasmi::{
     Config, Engine, ExternType, Func, Linker, Module, ResumableCall, Store, StoreLimitsBuilder, Val,
 };
 
-use self::host::{HOST, Host, Shared};
+use self::host::{HOST, Host, HostShared};
 use crate::command::StoreCommand;
 use crate::manifest::{Manifest, Permission};
 use crate::plugin::{Plugin, PluginError, PluginEvent, PluginFinding, Verdict};
@@ -33,7 +33,7 @@ pub(crate) struct WasmPlugin {
     manifest: Manifest,
     module: Module,
     linker: Linker<Host>,
-    shared: Arc<Shared>,
+    shared: Arc<HostShared>,
     /// Bytes of memory of each instance, and of the data that a call exchanges.
     memory_max: usize,
     idle: Mutex<Vec<Instance>>,
@@ -84,7 +84,7 @@ impl WasmPlugin {
                 other.name()
             ));
         }
-        let shared = Shared::of(&manifest.name);
+        let shared = HostShared::of(&manifest.name);
         let plugin =
             Self { manifest, module, linker, shared: Arc::new(shared), memory_max, idle: Mutex::default() };
         let first = plugin.instantiate()?;

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use super::skip::{Head, skip_value};
+use super::skip::{ValueHead, skip_value};
 use super::tag;
 use crate::codec::Codec;
 use crate::message::{
@@ -35,7 +35,7 @@ struct Items<'a> {
 impl<'a> Items<'a> {
     fn of(bytes: &'a [u8]) -> Option<Self> {
         let array = matches!(bytes.first(), Some(0x90..=0x9f | 0xdc | 0xdd));
-        let head = Head::read(bytes, 0).ok().filter(|_| array)?;
+        let head = ValueHead::read(bytes, 0).ok().filter(|_| array)?;
         let count = usize::try_from(head.children).ok()?;
         let mut items = [None; ITEMS_MAX];
         let mut rest = bytes.get(head.start..)?;
@@ -166,7 +166,7 @@ fn unsigned(value: &[u8]) -> Option<u64> {
 }
 
 fn text(value: &[u8]) -> Option<&str> {
-    let head = Head::read(value, 0).ok().filter(|head| head.text)?;
+    let head = ValueHead::read(value, 0).ok().filter(|head| head.text)?;
     std::str::from_utf8(value.get(head.start..)?).ok()
 }
 

@@ -7,7 +7,7 @@ use memchr::memmem;
 use rmp_serde::encode::{Error, write};
 use serde_json::Value;
 
-use super::skip::{Head, skip_value};
+use super::skip::{ValueHead, skip_value};
 use crate::Codec;
 
 /// What the special keys begin with.
@@ -24,7 +24,7 @@ pub(crate) fn plain(bytes: Vec<u8>) -> Result<Vec<u8>, Error> {
         return Ok(bytes);
     }
     let (mut out, mut copied, mut at) = (Vec::with_capacity(bytes.len()), 0, 0);
-    while let Ok(head) = Head::read(&bytes, at) {
+    while let Ok(head) = ValueHead::read(&bytes, at) {
         let value = &bytes[at..];
         let number = kept(value, NUMBER).filter(|(text, _)| text.parse::<f64>().is_ok());
         let behind = if let Some((text, behind)) = number {

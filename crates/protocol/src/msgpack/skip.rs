@@ -17,7 +17,7 @@ pub fn skip_value(bytes: &[u8]) -> Result<(&[u8], &[u8]), MalformedMsgPack> {
     // headers claim.
     let mut expected = 1_u64;
     while expected > 0 {
-        let head = Head::read(bytes, at)?;
+        let head = ValueHead::read(bytes, at)?;
         let end = head.start.checked_add(head.len).ok_or(MalformedMsgPack)?;
         let body = bytes.get(head.start..end).ok_or(MalformedMsgPack)?;
         if head.text && simdutf8::basic::from_utf8(body).is_err() {
@@ -30,7 +30,7 @@ pub fn skip_value(bytes: &[u8]) -> Result<(&[u8], &[u8]), MalformedMsgPack> {
 }
 
 /// The header of a value.
-pub(super) struct Head {
+pub(super) struct ValueHead {
     /// Where the body starts.
     pub(super) start: usize,
     /// The length of the body, without nested values.
@@ -41,7 +41,7 @@ pub(super) struct Head {
     pub(super) text: bool,
 }
 
-impl Head {
+impl ValueHead {
     pub(super) fn read(bytes: &[u8], at: usize) -> Result<Self, MalformedMsgPack> {
         let marker = *bytes.get(at).ok_or(MalformedMsgPack)?;
         let number = |width: usize| {

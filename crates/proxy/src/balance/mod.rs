@@ -13,13 +13,13 @@ use self::ring::Ring;
 pub(crate) use self::ring::hash;
 use self::selection::Selection;
 use crate::config::Algorithm;
-use crate::endpoint::{Endpoint, Generation, Permit};
+use crate::endpoint::{BackendEndpoint, Generation, Permit};
 use base::Random;
 
 /// The backends of a route.
 #[derive(Debug)]
 pub(crate) struct Pool {
-    members: Vec<Member>,
+    members: Vec<PoolMember>,
     algorithm: Algorithm,
     ring: Ring,
     /// Those that get requests now.
@@ -30,8 +30,8 @@ pub(crate) struct Pool {
 
 /// A backend in a pool.
 #[derive(Clone, Debug)]
-pub(crate) struct Member {
-    pub(crate) endpoint: Arc<Endpoint>,
+pub(crate) struct PoolMember {
+    pub(crate) endpoint: Arc<BackendEndpoint>,
     pub(crate) weight: u32,
     /// Whether it is in the zone of the proxy.
     pub(crate) local: bool,
@@ -46,11 +46,11 @@ pub(crate) struct Choice<'a> {
     /// The backend that a cookie names.
     pub(crate) sticky: Option<&'a str>,
     /// A backend that has failed this request before.
-    pub(crate) failed: Option<&'a Arc<Endpoint>>,
+    pub(crate) failed: Option<&'a Arc<BackendEndpoint>>,
 }
 
 impl Pool {
-    pub(crate) fn new(members: Vec<Member>, algorithm: Algorithm, generation: &Generation) -> Self {
+    pub(crate) fn new(members: Vec<PoolMember>, algorithm: Algorithm, generation: &Generation) -> Self {
         let hashed = algorithm == Algorithm::ConsistentHash;
         let ring = if hashed { Ring::new(&members) } else { Ring::default() };
         let now = generation.load(Ordering::Acquire);
@@ -65,7 +65,7 @@ impl Pool {
         }
     }
 
-    pub(crate) fn members(&self) -> &[Member] {
+    pub(crate) fn members(&self) -> &[PoolMember] {
         &self.members
     }
 

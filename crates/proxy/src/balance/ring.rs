@@ -1,7 +1,7 @@
 //! Consistent hashing: members own parts of a ring in proportion to their weights. When one leaves,
 //! only its requests move.
 
-use super::Member;
+use super::PoolMember;
 
 /// Points on the ring for a member of average weight: shares are within about 10 %.
 const POINTS: u64 = 160;
@@ -11,7 +11,7 @@ const POINTS: u64 = 160;
 pub(super) struct Ring(Vec<(u64, usize)>);
 
 impl Ring {
-    pub(super) fn new(members: &[Member]) -> Self {
+    pub(super) fn new(members: &[PoolMember]) -> Self {
         Self::of(members.iter().map(|member| (&*member.endpoint.id, member.weight)))
     }
 

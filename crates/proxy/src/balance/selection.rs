@@ -1,6 +1,6 @@
 //! Which members of a pool get requests at the moment.
 
-use super::Member;
+use super::PoolMember;
 use super::rotation::Rotation;
 use crate::config::Algorithm;
 use crate::health::Availability;
@@ -19,7 +19,7 @@ pub(super) struct Selection {
 }
 
 impl Selection {
-    pub(super) fn new(members: &[Member], algorithm: Algorithm, generation: u64) -> Self {
+    pub(super) fn new(members: &[PoolMember], algorithm: Algorithm, generation: u64) -> Self {
         let states: Vec<Option<Availability>> =
             members.iter().map(|member| (!member.draining).then(|| member.endpoint.availability())).collect();
         let local: Vec<bool> = members.iter().map(|member| member.local).collect();
@@ -57,7 +57,7 @@ fn select(states: &[Option<Availability>], local: &[bool]) -> (Vec<usize>, bool)
 }
 
 /// Why no member is available.
-pub(super) fn explain(members: &[Member]) -> String {
+pub(super) fn explain(members: &[PoolMember]) -> String {
     let draining = members.iter().filter(|member| member.draining).count();
     let states = [(draining, "draining"), (members.len() - draining, "failing health checks")];
     let told = states.iter().filter(|(count, _)| *count > 0).map(|(count, text)| format!("{count} {text}"));

@@ -11,12 +11,14 @@ use parking_lot::Mutex;
 use tokio::io::AsyncWriteExt;
 
 use super::write::{ResponseStyle, write_answer};
-use super::{ClientStream, Peer, SharedClient};
+use super::{ClientPeer, DownstreamSocket, SharedClient};
 use crate::body::RequestBody;
-use crate::forward::{Answer, ClientRequest, Upgrade, forward, refuse};
-use crate::http1::{BadMessage, BodyLength, Decoded, HeadScanner, RequestHead, read_request, write_response};
-use crate::io::{Deadline, Transport, tunnel};
-use crate::worker::Worker;
+use crate::forward::{ClientRequest, ForwardedAnswer, Upgrade, forward, refuse};
+use crate::http1::{
+    BadMessage, BodyLength, DecodedBody, HeadScanner, RequestHead, read_request, write_response,
+};
+use crate::io::{Deadline, ProxyTransport, tunnel};
+use crate::worker::ProxyWorker;
 
 /// Why no further request is read from a connection.
 enum End {
@@ -31,13 +33,13 @@ const LINGER: Duration = Duration::from_secs(2);
 const LINGER_MAX: Duration = Duration::from_secs(30);
 
 pub(super) async fn serve(
-    worker: Arc<Worker>,
-    transport: Transport,
+    worker: Arc<ProxyWorker>,
+    transport: ProxyTransport,
     input: BytesMut,
-    peer: Peer,
+    peer: ClientPeer,
     mut deadline: Deadline,
 ) {
-    let client = Arc::new(Mutex::new(ClientStream::new(transport, input)));
+    let client = Arc::new(Mutex::new(DownstreamSocket::new(transport, input)));
     loop {
         let head = match next_request(&worker, &client, &mut deadline).await {
             Ok(head) => head,
@@ -58,8 +60,10 @@ pub(super) async fn serve(
         // On the heap, so that idle connections do not hold the memory for a request.
         match Box::pin(answer(&worker, &client, &peer, head, &mut deadline)).await {
             None => return,
-            Some(Answer::Upgrade(upgrade)) => return connect(&worker, client, *upgrade, &mut deadline).await,
-            Some(Answer::Response(response)) => {
+            Some(ForwardedAnswer::Upgrade(upgrade)) => {
+                return connect(&worker, client, *upgrade, &mut deadline).await;
+            }
+            Some(ForwardedAnswer::Response(response)) => {
                 // The rest of a request body cannot be told from the next request by who does not read it.
                 let read = client.lock().body.is_done() || response.body().is_own() && skip_body(&client);
                 let keep_alive = style.keep_alive && read && !worker.shared.closing.is_cancelled();
@@ -75,7 +79,7 @@ pub(super) async fn serve(
 }
 
 /// Connects a client with a backend that has agreed to another protocol.
-async fn connect(worker: &Worker, client: SharedClient, upgrade: Upgrade, deadline: &mut Deadline) {
+async fn connect(worker: &ProxyWorker, client: SharedClient, upgrade: Upgrade, deadline: &mut Deadline) {
     let (head, backend, early, _record) = upgrade;
     write_response(client.lock().output.text(), head.parts.status, &head.parts.headers, None, None);
     let written = poll_fn(|cx| client.lock().poll_flush(cx)).await;
@@ -97,7 +101,7 @@ async fn connect(worker: &Worker, client: SharedClient, upgrade: Upgrade, deadli
 
 /// Waits for the next request, for a while.
 async fn next_request(
-    worker: &Worker,
+    worker: &ProxyWorker,
     client: &SharedClient,
     deadline: &mut Deadline,
 ) -> Result<RequestHead, End> {
@@ -153,12 +157,12 @@ async fn next_request(
 
 /// Forwards a request. `None` if the client leaves before the response begins.
 async fn answer(
-    worker: &Arc<Worker>,
+    worker: &Arc<ProxyWorker>,
     client: &SharedClient,
-    peer: &Peer,
+    peer: &ClientPeer,
     head: RequestHead,
     deadline: &mut Deadline,
-) -> Option<Answer> {
+) -> Option<ForwardedAnswer> {
     let RequestHead { parts, length, upgrade, .. } = head;
     // HTTP/1.0 has no informational responses.
     let early = (parts.version != Version::HTTP_10).then(|| Arc::clone(client));
@@ -185,8 +189,8 @@ fn skip_body(client: &SharedClient) -> bool {
     let client = &mut *client;
     loop {
         match client.body.decode(&mut client.input) {
-            Ok(Decoded::End) => return true,
-            Ok(Decoded::Incomplete) | Err(_) => return false,
+            Ok(DecodedBody::End) => return true,
+            Ok(DecodedBody::Incomplete) | Err(_) => return false,
             Ok(_) => {}
         }
     }

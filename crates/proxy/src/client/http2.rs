@@ -15,12 +15,12 @@ use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use tokio::time::Instant;
 
-use super::Peer;
+use super::ClientPeer;
 use crate::body::RequestBody;
-use crate::forward::{Answer, ClientRequest, ResponseBody, forward, refuse};
+use crate::forward::{ClientRequest, ForwardedAnswer, ResponseBody, forward, refuse};
 use crate::http1::{BadMessage, BodyLength, check_path, read_host};
-use crate::io::{Deadline, Rewind, Transport};
-use crate::worker::Worker;
+use crate::io::{Deadline, ProxyTransport, Rewind};
+use crate::worker::ProxyWorker;
 
 /// Requests that one connection may have at a time, as with nginx.
 const STREAMS_MAX: u32 = 128;
@@ -28,7 +28,12 @@ const STREAMS_MAX: u32 = 128;
 /// What is read ahead of each response while the client does not read it.
 const STREAM_BUFFER: usize = 64 * 1024;
 
-pub(super) async fn serve(worker: Arc<Worker>, transport: Transport, input: BytesMut, peer: Peer) {
+pub(super) async fn serve(
+    worker: Arc<ProxyWorker>,
+    transport: ProxyTransport,
+    input: BytesMut,
+    peer: ClientPeer,
+) {
     let options = &worker.shared.options;
     let mut builder = Builder::new(TokioExecutor::new());
     builder
@@ -124,17 +129,19 @@ impl Drop for OpenStream {
 }
 
 async fn answer(
-    worker: &Arc<Worker>,
-    peer: &Peer,
+    worker: &Arc<ProxyWorker>,
+    peer: &ClientPeer,
     request: Request<Incoming>,
     streams: &Arc<Streams>,
 ) -> Response<ResponseBody> {
     let head_only = request.method() == Method::HEAD;
     let mut response = match prepare(request, streams) {
         Ok(request) => match forward(worker, peer, request, &mut Deadline::new()).await {
-            Answer::Response(response) => response,
+            ForwardedAnswer::Response(response) => response,
             // Only HTTP/1.1 asks for upgrades.
-            Answer::Upgrade(_) => refuse(&worker.shared, 502, "the backend has changed the protocol"),
+            ForwardedAnswer::Upgrade(_) => {
+                refuse(&worker.shared, 502, "the backend has changed the protocol")
+            }
         },
         Err(error) => refuse(&worker.shared, error.status, error.reason),
     };

@@ -7,21 +7,21 @@ mod stream;
 mod write;
 
 pub(crate) use http2::{OpenStream, Streams};
-pub(crate) use peer::Peer;
-pub(crate) use stream::{ClientStream, SharedClient};
+pub(crate) use peer::ClientPeer;
+pub(crate) use stream::{DownstreamSocket, SharedClient};
 
 use std::sync::Arc;
 
 use bytes::BytesMut;
 
-use crate::io::{Deadline, Transport};
-use crate::worker::Worker;
+use crate::io::{Deadline, ProxyTransport};
+use crate::worker::ProxyWorker;
 
 /// How every HTTP/2 connection begins.
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
 /// Serves a connection until it ends, in the version of HTTP that it begins with.
-pub(crate) async fn serve(worker: Arc<Worker>, mut transport: Transport, peer: Peer) {
+pub(crate) async fn serve(worker: Arc<ProxyWorker>, mut transport: ProxyTransport, peer: ClientPeer) {
     let mut deadline = Deadline::new();
     let mut input = BytesMut::new();
     let head_timeout = worker.shared.options.head_timeout.get();

@@ -7,7 +7,7 @@ use http::{HeaderMap, HeaderName, HeaderValue};
 
 /// A client's connection. What it adds to requests is made once.
 #[derive(Clone, Debug)]
-pub(crate) struct Peer {
+pub(crate) struct ClientPeer {
     pub(crate) address: IpAddr,
     pub(crate) tls: bool,
     /// Whether it is a proxy whose headers are believed.
@@ -20,7 +20,7 @@ pub(crate) struct Peer {
 
 const X_FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
 
-impl Peer {
+impl ClientPeer {
     pub(crate) fn new(address: SocketAddr, tls: bool, trusted: &[Cidr]) -> Self {
         let address = address.ip().to_canonical();
         let node = if address.is_ipv6() { format!("\"[{address}]\"") } else { address.to_string() };
@@ -67,7 +67,7 @@ mod tests {
         headers.append(X_FORWARDED_FOR, HeaderValue::from_static("6.6.6.6, 1.1.1.1"));
         headers.append(X_FORWARDED_FOR, HeaderValue::from_static("10.0.0.7"));
         let of = |peer: &str| {
-            Peer::new(peer.parse().unwrap(), false, &trusted).client(&headers, &trusted).to_string()
+            ClientPeer::new(peer.parse().unwrap(), false, &trusted).client(&headers, &trusted).to_string()
         };
         assert_eq!(of("10.0.0.1:5"), "1.1.1.1");
         assert_eq!(of("192.0.2.1:5"), "192.0.2.1");

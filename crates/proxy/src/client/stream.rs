@@ -12,19 +12,19 @@ use http_body::Frame;
 use parking_lot::Mutex;
 use tokio::io::AsyncWrite;
 
-use crate::body::BodyError;
-use crate::http1::{Decoded, Decoder, write_response};
-use crate::io::{Transport, WriteQueue};
+use crate::body::RequestBodyError;
+use crate::http1::{BodyDecoder, DecodedBody, write_response};
+use crate::io::{ProxyTransport, WriteQueue};
 
-pub(crate) type SharedClient = Arc<Mutex<ClientStream>>;
+pub(crate) type SharedClient = Arc<Mutex<DownstreamSocket>>;
 
 #[derive(Debug)]
-pub(crate) struct ClientStream {
-    pub(crate) transport: Transport,
+pub(crate) struct DownstreamSocket {
+    pub(crate) transport: ProxyTransport,
     pub(crate) input: BytesMut,
     pub(crate) output: WriteQueue,
     /// What is left of the body of the current request.
-    pub(crate) body: Decoder,
+    pub(crate) body: BodyDecoder,
 }
 
 /// Bytes that one read of a body takes at most.
@@ -33,27 +33,29 @@ const READ: usize = 32 * 1024;
 /// Requests that a client may send ahead (pipelining), in bytes.
 const AHEAD_MAX: usize = 64 * 1024;
 
-impl ClientStream {
-    pub(crate) fn new(transport: Transport, input: BytesMut) -> Self {
-        Self { transport, input, output: WriteQueue::default(), body: Decoder::Done }
+impl DownstreamSocket {
+    pub(crate) fn new(transport: ProxyTransport, input: BytesMut) -> Self {
+        Self { transport, input, output: WriteQueue::default(), body: BodyDecoder::Done }
     }
 
     /// The next piece of the request body.
     pub(crate) fn poll_body(
         &mut self,
         cx: &mut Context<'_>,
-    ) -> Poll<Option<Result<Frame<Bytes>, BodyError>>> {
+    ) -> Poll<Option<Result<Frame<Bytes>, RequestBodyError>>> {
         loop {
             match self.body.decode(&mut self.input) {
-                Ok(Decoded::Data(data)) => return Poll::Ready(Some(Ok(Frame::data(data)))),
-                Ok(Decoded::Trailers(trailers)) => return Poll::Ready(Some(Ok(Frame::trailers(trailers)))),
-                Ok(Decoded::End) => return Poll::Ready(None),
-                Ok(Decoded::Incomplete) => {}
+                Ok(DecodedBody::Data(data)) => return Poll::Ready(Some(Ok(Frame::data(data)))),
+                Ok(DecodedBody::Trailers(trailers)) => {
+                    return Poll::Ready(Some(Ok(Frame::trailers(trailers))));
+                }
+                Ok(DecodedBody::End) => return Poll::Ready(None),
+                Ok(DecodedBody::Incomplete) => {}
                 Err(error) => return Poll::Ready(Some(Err(error.into()))),
             }
             self.input.reserve(READ);
             if !matches!(ready!(self.transport.poll_fill(cx, &mut self.input)), Ok(1..)) {
-                return Poll::Ready(Some(Err(BodyError::Disconnected)));
+                return Poll::Ready(Some(Err(RequestBodyError::Disconnected)));
             }
         }
     }

@@ -14,18 +14,20 @@ use http::{Request, StatusCode, Uri, Version};
 
 use super::headers::remove_hop_by_hop;
 use super::response::ResponseSource;
-use crate::body::{BodyError, RequestBody};
+use crate::body::{RequestBody, RequestBodyError};
 use crate::client::SharedClient;
 use crate::endpoint::{Permit, RequestOutcome};
 use crate::http1::{BadMessage, BodyLength, ResponseHead, write_request};
-use crate::io::{Deadline, Transport};
+use crate::io::{Deadline, ProxyTransport};
 use crate::table::RouteEntry;
-use crate::upstream::{Connection, Exchange, Failure, Http2Connection, Outgoing, is_stale, open_http2};
-use crate::worker::Worker;
+use crate::upstream::{
+    BackendConnection, Exchange, Http2Connection, OutgoingRequest, UpstreamFailure, is_stale, open_http2,
+};
+use crate::worker::ProxyWorker;
 
 /// What all attempts for a request have in common.
 pub(super) struct Attempt<'a> {
-    pub(super) worker: &'a Arc<Worker>,
+    pub(super) worker: &'a Arc<ProxyWorker>,
     pub(super) route: &'a RouteEntry,
     pub(super) parts: &'a Parts,
     pub(super) length: BodyLength,
@@ -39,24 +41,28 @@ pub(super) struct Attempt<'a> {
 }
 
 /// What a backend has answered.
-pub(super) enum Reply {
+pub(super) enum BackendReply {
     Response(ResponseHead, ResponseSource),
-    Upgrade(ResponseHead, Transport, BytesMut),
+    Upgrade(ResponseHead, ProxyTransport, BytesMut),
 }
 
 /// Why it has not, and the request body if it is still there.
-pub(super) type Failed = (Failure, Option<RequestBody>);
+pub(super) type Failed = (UpstreamFailure, Option<RequestBody>);
 
 impl Attempt<'_> {
     /// Sends the request and waits for the response to begin. The permit learns how it went.
-    pub(super) async fn run(&mut self, permit: &mut Permit, body: RequestBody) -> Result<Reply, Failed> {
+    pub(super) async fn run(
+        &mut self,
+        permit: &mut Permit,
+        body: RequestBody,
+    ) -> Result<BackendReply, Failed> {
         let started = Instant::now();
         let result = match permit.server.http2 && !self.upgrade {
             true => self.over_http2(permit, body).await,
             false => self.over_http1(permit, body).await,
         };
         match &result {
-            Ok(Reply::Response(head, _) | Reply::Upgrade(head, ..)) => {
+            Ok(BackendReply::Response(head, _) | BackendReply::Upgrade(head, ..)) => {
                 let server_error = head.parts.status.is_server_error();
                 permit.report(RequestOutcome::Responded { took: started.elapsed(), server_error });
             }
@@ -66,7 +72,7 @@ impl Attempt<'_> {
         result
     }
 
-    async fn over_http1(&mut self, permit: &Permit, mut body: RequestBody) -> Result<Reply, Failed> {
+    async fn over_http1(&mut self, permit: &Permit, mut body: RequestBody) -> Result<BackendReply, Failed> {
         let worker = self.worker.index;
         let mut idle = permit.idle.take(worker, self.repeatable);
         loop {
@@ -74,13 +80,14 @@ impl Attempt<'_> {
             let connection = match idle.take() {
                 Some(connection) => connection,
                 None => match permit.connector.connect(self.connect_timeout(), false).await {
-                    Ok(transport) => Connection::new(transport),
+                    Ok(transport) => BackendConnection::new(transport),
                     Err(failure) => return Err((failure, Some(body))),
                 },
             };
             let mut head = BytesMut::new();
             write_request(&mut head, self.parts, self.length, &permit.server.address);
-            let request = Outgoing { method: self.parts.method.clone(), head, length: self.length, body };
+            let request =
+                OutgoingRequest { method: self.parts.method.clone(), head, length: self.length, body };
             let mut exchange = Exchange::new(connection, (Arc::clone(permit), worker), request);
             match self.response(&mut exchange).await {
                 Ok(head) if head.parts.status == StatusCode::SWITCHING_PROTOCOLS => {
@@ -88,13 +95,15 @@ impl Attempt<'_> {
                         let reason = BadMessage::new("it changes to a protocol that was not asked for");
                         return Err((reason.into(), None));
                     };
-                    return Ok(Reply::Upgrade(head, transport, early));
+                    return Ok(BackendReply::Upgrade(head, transport, early));
                 }
-                Ok(head) => return Ok(Reply::Response(head, ResponseSource::Http1(Box::new(exchange)))),
+                Ok(head) => {
+                    return Ok(BackendReply::Response(head, ResponseSource::Http1(Box::new(exchange))));
+                }
                 Err(failure) => {
                     body = exchange.into_body();
                     // It was closed while it was idle, which says nothing about the backend.
-                    let stale = reused && self.repeatable && matches!(failure, Failure::Closed(_));
+                    let stale = reused && self.repeatable && matches!(failure, UpstreamFailure::Closed(_));
                     if !(stale && body.rewind()) {
                         return Err((failure, Some(body)));
                     }
@@ -104,7 +113,7 @@ impl Attempt<'_> {
     }
 
     /// Waits for the head of the response. The time limit starts anew while the request is being sent.
-    async fn response(&mut self, exchange: &mut Exchange) -> Result<ResponseHead, Failure> {
+    async fn response(&mut self, exchange: &mut Exchange) -> Result<ResponseHead, UpstreamFailure> {
         let limit = self.response_timeout();
         let early = self.early.clone();
         let mut progress = 0;
@@ -128,15 +137,15 @@ impl Attempt<'_> {
             }
             self.deadline.poll_passed(cx).map(|()| {
                 Err(match exchange.waits_for_client() {
-                    true => Failure::Client(BodyError::Timeout),
-                    false => Failure::ResponseTimeout(limit),
+                    true => UpstreamFailure::Client(RequestBodyError::Timeout),
+                    false => UpstreamFailure::ResponseTimeout(limit),
                 })
             })
         })
         .await
     }
 
-    async fn over_http2(&mut self, permit: &Permit, mut body: RequestBody) -> Result<Reply, Failed> {
+    async fn over_http2(&mut self, permit: &Permit, mut body: RequestBody) -> Result<BackendReply, Failed> {
         let worker = self.worker.index;
         loop {
             let kept = permit.idle.http2(worker);
@@ -150,11 +159,11 @@ impl Attempt<'_> {
             };
             match self.http2_stream(connection.clone(), permit, body).await {
                 // Backends end their connections now and then, which says nothing about them.
-                Err((Failure::Http2(error), rest)) if reused && is_stale(&error, self.repeatable) => {
+                Err((UpstreamFailure::Http2(error), rest)) if reused && is_stale(&error, self.repeatable) => {
                     permit.idle.retire_http2(worker, &connection);
                     match rest {
                         Some(rest) => body = rest,
-                        None => return Err((Failure::Http2(error), None)),
+                        None => return Err((UpstreamFailure::Http2(error), None)),
                     }
                 }
                 result => return result,
@@ -169,7 +178,7 @@ impl Attempt<'_> {
         mut connection: Http2Connection,
         permit: &Permit,
         mut body: RequestBody,
-    ) -> Result<Reply, Failed> {
+    ) -> Result<BackendReply, Failed> {
         let (empty, watch) = (body.is_empty(), body.watch());
         let request = self.http2_request(body, permit.server.tls.is_some());
         if self.parts.headers.contains_key(EXPECT)
@@ -195,7 +204,9 @@ impl Attempt<'_> {
         self.deadline.set(limit);
         let result = poll_fn(|cx| {
             if let Poll::Ready(result) = sent.as_mut().poll(cx) {
-                return Poll::Ready(result.map_err(|(error, unsent)| (Failure::Http2(error), unsent)));
+                return Poll::Ready(
+                    result.map_err(|(error, unsent)| (UpstreamFailure::Http2(error), unsent)),
+                );
             }
             // Another task sends the body, so this one only looks when the time is up.
             let now = watch.progress.load(Ordering::Relaxed);
@@ -204,8 +215,8 @@ impl Attempt<'_> {
             }
             self.deadline.poll_passed(cx).map(|()| {
                 let failure = match watch.starved.load(Ordering::Relaxed) {
-                    true => Failure::Client(BodyError::Timeout),
-                    false => Failure::ResponseTimeout(limit),
+                    true => UpstreamFailure::Client(RequestBodyError::Timeout),
+                    false => UpstreamFailure::ResponseTimeout(limit),
                 };
                 Err((failure, None))
             })
@@ -215,10 +226,10 @@ impl Attempt<'_> {
                 let (parts, body) = response.into_parts();
                 let length = length_of(&parts.headers, &body);
                 let head = ResponseHead { parts, length, keep_alive: true };
-                Ok(Reply::Response(head, ResponseSource::Http2 { body, _place: connection.stream }))
+                Ok(BackendReply::Response(head, ResponseSource::Http2 { body, _place: connection.stream }))
             }
             Err((failure, unsent)) => {
-                let failure = watch.error.lock().take().map_or(failure, Failure::Client);
+                let failure = watch.error.lock().take().map_or(failure, UpstreamFailure::Client);
                 let rest = unsent.or_else(|| empty.then_some(RequestBody::EMPTY));
                 Err((failure, rest))
             }
@@ -226,7 +237,7 @@ impl Attempt<'_> {
     }
 
     /// A new connection, for this request and the next ones.
-    async fn open_http2(&self, permit: &Permit) -> Result<Http2Connection, Failure> {
+    async fn open_http2(&self, permit: &Permit) -> Result<Http2Connection, UpstreamFailure> {
         let connection = open_http2(permit.connector.connect(self.connect_timeout(), true).await?).await?;
         permit.idle.put_http2(self.worker.index, connection.clone());
         Ok(connection)

@@ -6,7 +6,7 @@ use http::uri::PathAndQuery;
 use uuid::{NoContext, Timestamp, Uuid};
 
 use crate::balance::sticky_tag;
-use crate::client::Peer;
+use crate::client::ClientPeer;
 use crate::config::{HeaderEdits, Route};
 use crate::http1::BodyLength;
 use crate::table::single_slashes;
@@ -86,7 +86,7 @@ fn remove_all(headers: &mut HeaderMap, names: &[HeaderName]) {
 }
 
 /// Prepares the headers of a request for a backend.
-pub(super) fn prepare_request(parts: &mut Parts, peer: &Peer, upgrade: bool) {
+pub(super) fn prepare_request(parts: &mut Parts, peer: &ClientPeer, upgrade: bool) {
     let headers = &mut parts.headers;
     let protocol = headers.get(header::UPGRADE).filter(|_| upgrade).cloned();
     remove_hop_by_hop(headers);
@@ -249,7 +249,7 @@ mod tests {
             .header("x_forwarded_for", "6.6.6.6")
             .header("x-forwarded-proto", "https");
         let mut parts = request.body(()).unwrap().into_parts().0;
-        let peer = Peer::new("192.0.2.1:5".parse().unwrap(), false, &[]);
+        let peer = ClientPeer::new("192.0.2.1:5".parse().unwrap(), false, &[]);
         prepare_request(&mut parts, &peer, false);
         for gone in ["connection", "x-internal", "te", "x_forwarded_for"] {
             assert!(!parts.headers.contains_key(gone), "{gone}");

@@ -9,8 +9,8 @@ mod response;
 mod retry_budget;
 
 pub(crate) use headers::Edits;
-pub(crate) use record::Record;
-pub(crate) use refusal::{Refusal, refuse};
+pub(crate) use record::RequestRecord;
+pub(crate) use refusal::{ProxyRefusal, refuse};
 pub(crate) use response::ResponseBody;
 pub(crate) use retry_budget::RetryBudget;
 
@@ -20,15 +20,15 @@ use bytes::BytesMut;
 use http::request::Parts;
 use http::{HeaderMap, HeaderValue, Method, Response};
 
-use self::attempt::{Attempt, Reply};
+use self::attempt::{Attempt, BackendReply};
 use crate::balance::{Choice, hash};
 use crate::body::RequestBody;
-use crate::client::{Peer, SharedClient};
+use crate::client::{ClientPeer, SharedClient};
 use crate::config::HashKey;
 use crate::http1::{BodyLength, ResponseHead};
-use crate::io::{Deadline, Transport};
+use crate::io::{Deadline, ProxyTransport};
 use crate::table::RouteEntry;
-use crate::worker::Worker;
+use crate::worker::ProxyWorker;
 
 /// A request of a client, in whichever version of HTTP it came.
 #[derive(Debug)]
@@ -43,47 +43,47 @@ pub(crate) struct ClientRequest {
 
 /// A backend has agreed to another protocol: its response, its connection, and what it has sent
 /// already.
-pub(crate) type Upgrade = (ResponseHead, Transport, BytesMut, Record);
+pub(crate) type Upgrade = (ResponseHead, ProxyTransport, BytesMut, RequestRecord);
 
 #[derive(Debug)]
 #[expect(clippy::large_enum_variant, reason = "nearly all answers are responses")]
-pub(crate) enum Answer {
+pub(crate) enum ForwardedAnswer {
     Response(Response<ResponseBody>),
     Upgrade(Box<Upgrade>),
 }
 
 /// Sends a request to a backend, and again to another one if that is safe.
 pub(crate) async fn forward(
-    worker: &Arc<Worker>,
-    peer: &Peer,
+    worker: &Arc<ProxyWorker>,
+    peer: &ClientPeer,
     request: ClientRequest,
     deadline: &mut Deadline,
-) -> Answer {
+) -> ForwardedAnswer {
     let shared = &worker.shared;
     let ClientRequest { mut parts, length, upgrade, mut body, early } = request;
     let client = peer.client(&parts.headers, &shared.trusted);
-    let mut record = Record::new(shared, &parts, client);
+    let mut record = RequestRecord::new(shared, &parts, client);
     let host = parts.headers.get(http::header::HOST).and_then(|host| host.to_str().ok()).unwrap_or_default();
     let route = match shared.table.load().find(host, &parts) {
         Ok(route) => route,
-        Err(refusal) => return Answer::Response(refusal.respond(&parts.headers, record)),
+        Err(refusal) => return ForwardedAnswer::Response(refusal.respond(&parts.headers, record)),
     };
     record.routed(&route);
     if let Err(refusal) = route.rules.check(peer, client, host, &parts) {
-        return Answer::Response(refusal.respond(&parts.headers, record));
+        return ForwardedAnswer::Response(refusal.respond(&parts.headers, record));
     }
     let bytes_max = route.body_bytes_max.unwrap_or(shared.options.body_bytes_max.0 as u64);
     let bytes_max = if bytes_max == 0 { u64::MAX } else { bytes_max };
     if matches!(length, BodyLength::Known(length) if length > bytes_max) {
-        let refusal = Refusal::new(413, "the request body is too large");
-        return Answer::Response(refusal.respond(&parts.headers, record));
+        let refusal = ProxyRefusal::new(413, "the request body is too large");
+        return ForwardedAnswer::Response(refusal.respond(&parts.headers, record));
     }
     let repeatable = !upgrade && is_idempotent(&parts.method);
     body.prepare(bytes_max, repeatable);
     let hash = route.hash_by.as_ref().map_or(0, |key| hash_of(key, client, &parts));
     let sticky =
         route.sticky_cookie.as_deref().and_then(|name| cookie(&parts.headers, name)).map(str::to_owned);
-    let accepts = refusal::Format::of(&parts.headers);
+    let accepts = refusal::RefusalFormat::of(&parts.headers);
     let gzip = route.compress && compress::accepted(&parts.headers);
     if let Some(trace) = record.traceparent() {
         parts.headers.insert(headers::TRACEPARENT, trace);
@@ -104,12 +104,12 @@ pub(crate) async fn forward(
         deadline,
     };
     let mut failed = None;
-    let mut last: Option<Refusal> = None;
+    let mut last: Option<ProxyRefusal> = None;
     loop {
         let choice = Choice { hash, sticky: sticky.as_deref(), failed: failed.as_ref() };
         let Some((member, mut permit)) = route.pool.choose(choice) else {
-            let refusal = last.unwrap_or_else(|| Refusal::unavailable(&route.pool.explain()));
-            return Answer::Response(refusal.with_format(accepts, record));
+            let refusal = last.unwrap_or_else(|| ProxyRefusal::unavailable(&route.pool.explain()));
+            return ForwardedAnswer::Response(refusal.with_format(accepts, record));
         };
         record.sent_to(member);
         match attempt.run(&mut permit, body).await {
@@ -123,12 +123,12 @@ pub(crate) async fn forward(
             }
             Err((failure, rest)) => {
                 tracing::debug!(backend = &*permit.id, error = %failure, "a backend has not answered");
-                let refusal = Refusal::failed(&failure);
+                let refusal = ProxyRefusal::failed(&failure);
                 let faulty = failure.is_of_backend();
                 let again = failed.is_none() && faulty && (repeatable || failure.reached_nobody());
                 let rest = rest.filter(|_| again).and_then(|mut rest| rest.rewind().then_some(rest));
                 let Some(rest) = rest.filter(|_| route.budget.withdraw()) else {
-                    return Answer::Response(refusal.with_format(accepts, record));
+                    return ForwardedAnswer::Response(refusal.with_format(accepts, record));
                 };
                 shared.metrics.retries.inc();
                 (body, failed, last) = (rest, Some(Arc::clone(&permit)), Some(refusal));
@@ -138,14 +138,20 @@ pub(crate) async fn forward(
 }
 
 /// Makes the client's response out of the backend's.
-fn finish(reply: Reply, mut record: Record, route: &RouteEntry, cookie: Option<&str>, gzip: bool) -> Answer {
+fn finish(
+    reply: BackendReply,
+    mut record: RequestRecord,
+    route: &RouteEntry,
+    cookie: Option<&str>,
+    gzip: bool,
+) -> ForwardedAnswer {
     match reply {
-        Reply::Upgrade(mut head, transport, early) => {
+        BackendReply::Upgrade(mut head, transport, early) => {
             record.responded(head.parts.status);
             headers::prepare_upgrade(&mut head.parts.headers);
-            Answer::Upgrade(Box::new((head, transport, early, record)))
+            ForwardedAnswer::Upgrade(Box::new((head, transport, early, record)))
         }
-        Reply::Response(mut head, source) => {
+        BackendReply::Response(mut head, source) => {
             record.responded(head.parts.status);
             headers::prepare_response(&mut head.parts.headers, head.length);
             if let (Some(name), Some(id)) = (cookie, record.backend()) {
@@ -154,7 +160,7 @@ fn finish(reply: Reply, mut record: Record, route: &RouteEntry, cookie: Option<&
             route.edits.response(&mut head.parts.headers);
             let body = ResponseBody::new(source, head.length, record, route.timeout);
             let body = if gzip { compress::compress(&mut head.parts, body) } else { body };
-            Answer::Response(Response::from_parts(head.parts, body))
+            ForwardedAnswer::Response(Response::from_parts(head.parts, body))
         }
     }
 }

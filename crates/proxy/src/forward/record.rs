@@ -10,14 +10,14 @@ use http::{HeaderValue, Method, StatusCode, Uri};
 
 use super::headers::TRACEPARENT;
 use crate::endpoint::Permit;
-use crate::shared::{AccessLog, Shared};
+use crate::shared::{AccessLog, ProxyShared};
 use crate::table::RouteEntry;
 use telemetry::{EndedSpan, Span, SpanKind};
 
 /// Dropped when the request is over, however it ends.
 #[derive(Debug)]
-pub(crate) struct Record {
-    shared: Arc<Shared>,
+pub(crate) struct RequestRecord {
+    shared: Arc<ProxyShared>,
     pub(super) started: Instant,
     span: Span,
     method: Method,
@@ -35,8 +35,8 @@ pub(crate) struct Record {
     complete: bool,
 }
 
-impl Record {
-    pub(crate) fn new(shared: &Arc<Shared>, parts: &Parts, client: IpAddr) -> Self {
+impl RequestRecord {
+    pub(crate) fn new(shared: &Arc<ProxyShared>, parts: &Parts, client: IpAddr) -> Self {
         Self {
             shared: Arc::clone(shared),
             started: Instant::now(),
@@ -131,7 +131,7 @@ impl Record {
     }
 }
 
-impl Drop for Record {
+impl Drop for RequestRecord {
     fn drop(&mut self) {
         if self.status == 0 {
             // As nginx calls it: the client has closed the request.

@@ -6,13 +6,13 @@ use bytes::Bytes;
 use http::header::{ACCEPT, CONTENT_TYPE, LOCATION, RETRY_AFTER};
 use http::{HeaderMap, HeaderValue, Response, StatusCode};
 
-use super::{Record, ResponseBody};
-use crate::shared::Shared;
-use crate::upstream::Failure;
+use super::{RequestRecord, ResponseBody};
+use crate::shared::ProxyShared;
+use crate::upstream::UpstreamFailure;
 
 /// Why a request is not answered by a backend.
 #[derive(Clone, Debug)]
-pub(crate) struct Refusal {
+pub(crate) struct ProxyRefusal {
     status: u16,
     text: String,
     /// A header that belongs to the status.
@@ -21,13 +21,13 @@ pub(crate) struct Refusal {
 
 /// The form of a response.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Format {
+pub(super) enum RefusalFormat {
     Html,
     Json,
     Text,
 }
 
-impl Format {
+impl RefusalFormat {
     pub(super) fn of(headers: &HeaderMap) -> Self {
         let accept = headers.get(ACCEPT).and_then(|accept| accept.to_str().ok()).unwrap_or_default();
         if accept.contains("text/html") {
@@ -40,7 +40,7 @@ impl Format {
     }
 }
 
-impl Refusal {
+impl ProxyRefusal {
     pub(crate) fn new(status: u16, text: impl Into<String>) -> Self {
         Self { status, text: text.into(), header: None }
     }
@@ -56,10 +56,10 @@ impl Refusal {
     }
 
     /// A backend has not answered. Its address is nobody's business.
-    pub(super) fn failed(failure: &Failure) -> Self {
+    pub(super) fn failed(failure: &UpstreamFailure) -> Self {
         match failure {
-            Failure::Client(error) => Self::new(error.status(), error.to_string()),
-            Failure::Exhausted => Self::new(failure.status(), failure.to_string()),
+            UpstreamFailure::Client(error) => Self::new(error.status(), error.to_string()),
+            UpstreamFailure::Exhausted => Self::new(failure.status(), failure.to_string()),
             _ => Self::new(failure.status(), format!("the backend has failed: {failure}")),
         }
     }
@@ -76,29 +76,33 @@ impl Refusal {
         Self { header, ..Self::new(308, format!("continue at {to}")) }
     }
 
-    pub(super) fn respond(self, headers: &HeaderMap, record: Record) -> Response<ResponseBody> {
-        self.with_format(Format::of(headers), record)
+    pub(super) fn respond(self, headers: &HeaderMap, record: RequestRecord) -> Response<ResponseBody> {
+        self.with_format(RefusalFormat::of(headers), record)
     }
 
-    pub(super) fn with_format(self, format: Format, mut record: Record) -> Response<ResponseBody> {
+    pub(super) fn with_format(
+        self,
+        format: RefusalFormat,
+        mut record: RequestRecord,
+    ) -> Response<ResponseBody> {
         record.refused(self.status);
         self.response(format, Some(record))
     }
 
-    fn response(self, format: Format, record: Option<Record>) -> Response<ResponseBody> {
+    fn response(self, format: RefusalFormat, record: Option<RequestRecord>) -> Response<ResponseBody> {
         // 499 is only for the log: a client that is still there has sent half a request.
         let status =
             StatusCode::from_u16(self.status).ok().filter(|status| status.canonical_reason().is_some());
         let status = status.unwrap_or(StatusCode::BAD_REQUEST);
         let title = status.canonical_reason().unwrap_or_default();
         let (kind, text) = match format {
-            Format::Text => ("text/plain; charset=utf-8", format!("{}\n", self.text)),
-            Format::Json => {
+            RefusalFormat::Text => ("text/plain; charset=utf-8", format!("{}\n", self.text)),
+            RefusalFormat::Json => {
                 let code = title.to_ascii_uppercase().replace([' ', '-'], "_");
                 let error = serde_json::json!({ "code": code, "message": self.text });
                 ("application/json", serde_json::json!({ "status": "error", "error": error }).to_string())
             }
-            Format::Html => {
+            RefusalFormat::Html => {
                 let text = self.text.replace('&', "&amp;").replace('<', "&lt;");
                 let page = format!(
                     "<!doctype html><meta charset=utf-8><meta name=viewport content=\"width=device-width\">\
@@ -118,8 +122,8 @@ impl Refusal {
 }
 
 /// Answers a request that could not be read.
-pub(crate) fn refuse(shared: &Arc<Shared>, status: u16, reason: &str) -> Response<ResponseBody> {
+pub(crate) fn refuse(shared: &Arc<ProxyShared>, status: u16, reason: &str) -> Response<ResponseBody> {
     shared.unrouted.count(status);
     tracing::debug!(status, reason, "a request was refused");
-    Refusal::new(status, reason).response(Format::Text, None)
+    ProxyRefusal::new(status, reason).response(RefusalFormat::Text, None)
 }

@@ -12,11 +12,11 @@ use hyper::body::Incoming;
 use thiserror::Error;
 use tokio::time::{Instant, Sleep, sleep_until};
 
-use super::Record;
+use super::RequestRecord;
 use super::compress::Gzip;
 use crate::client::OpenStream;
 use crate::http1::BodyLength;
-use crate::upstream::{Exchange, Failure};
+use crate::upstream::{Exchange, UpstreamFailure};
 
 /// Where a body comes from.
 #[derive(Debug)]
@@ -34,7 +34,7 @@ pub(super) enum ResponseSource {
 #[derive(Debug, Error)]
 pub(crate) enum ResponseError {
     #[error("the backend has failed during its response")]
-    Backend(#[source] Failure),
+    Backend(#[source] UpstreamFailure),
     #[error("the request took longer than its route allows")]
     Timeout,
 }
@@ -44,7 +44,7 @@ pub(crate) struct ResponseBody {
     source: ResponseSource,
     gzip: Option<Box<Gzip>>,
     length: BodyLength,
-    record: Option<Record>,
+    record: Option<RequestRecord>,
     /// When the whole request must be over.
     timeout: Option<Pin<Box<Sleep>>>,
     stream: Option<OpenStream>,
@@ -55,7 +55,7 @@ impl ResponseBody {
     pub(super) fn new(
         source: ResponseSource,
         length: BodyLength,
-        mut record: Record,
+        mut record: RequestRecord,
         timeout: Duration,
     ) -> Self {
         let ends = Instant::from_std(record.started + timeout);
@@ -67,7 +67,7 @@ impl ResponseBody {
         Self { source, gzip: None, length, record: Some(record), timeout, stream: None }
     }
 
-    pub(super) fn text(text: Bytes, record: Option<Record>) -> Self {
+    pub(super) fn text(text: Bytes, record: Option<RequestRecord>) -> Self {
         let length = BodyLength::Known(text.len() as u64);
         Self {
             source: ResponseSource::Text(Some(text)),
@@ -106,9 +106,9 @@ impl ResponseBody {
         let frame = match &mut self.source {
             ResponseSource::Text(text) => Poll::Ready(text.take().map(|text| Ok(Frame::data(text)))),
             ResponseSource::Http1(exchange) => Pin::new(&mut **exchange).poll_frame(cx),
-            ResponseSource::Http2 { body, .. } => {
-                Pin::new(body).poll_frame(cx).map(|frame| frame.map(|frame| frame.map_err(Failure::Http2)))
-            }
+            ResponseSource::Http2 { body, .. } => Pin::new(body)
+                .poll_frame(cx)
+                .map(|frame| frame.map(|frame| frame.map_err(UpstreamFailure::Http2))),
         };
         if frame.is_pending()
             && let Some(timeout) = &mut self.timeout

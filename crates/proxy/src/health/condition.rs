@@ -7,7 +7,7 @@ use crate::config::HealthCheck;
 
 /// What happens to a backend.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Event {
+pub(crate) enum HealthEvent {
     CheckPassed,
     CheckFailed,
     RequestSucceeded,
@@ -38,7 +38,7 @@ pub(crate) enum Availability {
 }
 
 #[derive(Clone, Debug)]
-pub(crate) struct Condition {
+pub(crate) struct HealthCondition {
     options: FailureOptions,
     /// Successful and failed checks in a row until the state changes.
     thresholds: (u32, u32),
@@ -56,7 +56,7 @@ pub(crate) struct Condition {
 /// The longest ejection, in multiples of the first.
 const EJECTIONS_MAX: u32 = 10;
 
-impl Condition {
+impl HealthCondition {
     /// A new backend. `warm` is whether it has its full share at once.
     pub(crate) fn new(options: &FailureOptions, checks: &HealthCheck, warm: bool, now_ms: u64) -> Self {
         Self {
@@ -71,7 +71,7 @@ impl Condition {
         }
     }
 
-    /// It changes only by [`Condition::apply`], so that no change goes unnoticed.
+    /// It changes only by [`HealthCondition::apply`], so that no change goes unnoticed.
     pub(crate) fn availability(&self) -> Availability {
         match self.circuit.state() {
             _ if !self.up => Availability::Down,
@@ -115,27 +115,27 @@ impl Condition {
         self.circuit.admit()
     }
 
-    pub(crate) fn apply(&mut self, event: Event, now_ms: u64) {
+    pub(crate) fn apply(&mut self, event: HealthEvent, now_ms: u64) {
         let before = self.availability();
         match event {
-            Event::CheckPassed => {
+            HealthEvent::CheckPassed => {
                 self.checked(true);
                 self.circuit.succeeded(true, &self.options);
             }
-            Event::CheckFailed => {
+            HealthEvent::CheckFailed => {
                 self.checked(false);
                 self.circuit.failed(true, now_ms, &self.options);
             }
-            Event::RequestSucceeded => self.circuit.succeeded(false, &self.options),
-            Event::Revived => self.circuit.revived(&self.options),
-            Event::RequestFailed => self.circuit.failed(false, now_ms, &self.options),
-            Event::TrialAbandoned => self.circuit.abandoned(),
-            Event::Ejected => {
+            HealthEvent::RequestSucceeded => self.circuit.succeeded(false, &self.options),
+            HealthEvent::Revived => self.circuit.revived(&self.options),
+            HealthEvent::RequestFailed => self.circuit.failed(false, now_ms, &self.options),
+            HealthEvent::TrialAbandoned => self.circuit.abandoned(),
+            HealthEvent::Ejected => {
                 self.forget_ejections(now_ms);
                 self.ejections = (self.ejections + 1).min(EJECTIONS_MAX);
                 self.ejected_until_ms = now_ms + self.options.ejection.as_ms() * u64::from(self.ejections);
             }
-            Event::Tick => self.tick(now_ms),
+            HealthEvent::Tick => self.tick(now_ms),
         }
         let out = |it| matches!(it, Availability::Down | Availability::Open | Availability::Ejected);
         if out(before) && !out(self.availability()) {
@@ -177,21 +177,21 @@ impl Condition {
 mod tests {
     use super::*;
 
-    fn new() -> Condition {
-        Condition::new(&FailureOptions::default(), &HealthCheck::default(), true, 0)
+    fn new() -> HealthCondition {
+        HealthCondition::new(&FailureOptions::default(), &HealthCheck::default(), true, 0)
     }
 
     #[test]
     fn checks_take_a_backend_out_and_bring_it_back_slowly() {
         let mut condition = new();
         assert_eq!(condition.availability(), Availability::Ready, "healthy before its first check");
-        condition.apply(Event::CheckFailed, 1_000);
+        condition.apply(HealthEvent::CheckFailed, 1_000);
         assert_eq!(condition.availability(), Availability::Ready);
         assert!(condition.is_in_doubt());
-        condition.apply(Event::CheckFailed, 2_000);
+        condition.apply(HealthEvent::CheckFailed, 2_000);
         assert_eq!(condition.availability(), Availability::Down);
-        condition.apply(Event::CheckPassed, 3_000);
-        condition.apply(Event::CheckPassed, 4_000);
+        condition.apply(HealthEvent::CheckPassed, 3_000);
+        condition.apply(HealthEvent::CheckPassed, 4_000);
         assert_eq!(condition.availability(), Availability::Ready);
         assert_eq!(
             (condition.share(4_000), condition.share(9_000), condition.share(14_000)),
@@ -202,15 +202,15 @@ mod tests {
     #[test]
     fn a_backend_that_is_ejected_again_stays_away_longer() {
         let mut condition = new();
-        condition.apply(Event::Ejected, 0);
-        condition.apply(Event::Tick, 29_999);
+        condition.apply(HealthEvent::Ejected, 0);
+        condition.apply(HealthEvent::Tick, 29_999);
         assert_eq!(condition.availability(), Availability::Ejected);
-        condition.apply(Event::Tick, 30_000);
+        condition.apply(HealthEvent::Tick, 30_000);
         assert_eq!((condition.availability(), condition.share(30_000)), (Availability::Ready, 100));
-        condition.apply(Event::Ejected, 40_000);
-        condition.apply(Event::Tick, 99_999);
+        condition.apply(HealthEvent::Ejected, 40_000);
+        condition.apply(HealthEvent::Tick, 99_999);
         assert_eq!(condition.availability(), Availability::Ejected);
-        condition.apply(Event::Tick, 100_000);
+        condition.apply(HealthEvent::Tick, 100_000);
         assert_eq!(condition.availability(), Availability::Ready);
     }
 }

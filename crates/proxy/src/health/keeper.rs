@@ -4,10 +4,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::outlier::{Sample, outlier};
-use super::{Availability, Event};
-use crate::endpoint::Endpoint;
-use crate::shared::Shared;
-use crate::table::Table;
+use super::{Availability, HealthEvent};
+use crate::endpoint::BackendEndpoint;
+use crate::shared::ProxyShared;
+use crate::table::RoutingTable;
 
 const STEP: Duration = Duration::from_millis(250);
 
@@ -18,7 +18,7 @@ const SEARCH: u32 = 4;
 const FORGET: u32 = 40;
 
 /// Runs until the proxy has ended.
-pub(crate) async fn keep_health(shared: Arc<Shared>) {
+pub(crate) async fn keep_health(shared: Arc<ProxyShared>) {
     let mut steps = tokio::time::interval(STEP);
     steps.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
     for step in 1u32.. {
@@ -40,11 +40,11 @@ pub(crate) async fn keep_health(shared: Arc<Shared>) {
     }
 }
 
-fn eject_outliers(table: &Table) {
+fn eject_outliers(table: &RoutingTable) {
     for route in &table.routes {
-        let members: Vec<&Arc<Endpoint>> =
+        let members: Vec<&Arc<BackendEndpoint>> =
             route.pool.members().iter().map(|member| &member.endpoint).collect();
-        let ready = |endpoint: &&&Arc<Endpoint>| endpoint.availability() == Availability::Ready;
+        let ready = |endpoint: &&&Arc<BackendEndpoint>| endpoint.availability() == Availability::Ready;
         let mut healthy = members.iter().filter(ready).count();
         for (index, endpoint) in members.iter().enumerate() {
             // At most half of a pool is ejected.
@@ -55,7 +55,7 @@ fn eject_outliers(table: &Table) {
             let others: Vec<Sample> = others.map(|(_, endpoint)| sample(endpoint)).collect();
             if let Some(reason) = outlier(sample(endpoint), &others) {
                 tracing::warn!(backend = &*endpoint.id, reason, "a backend is ejected");
-                endpoint.apply(Event::Ejected);
+                endpoint.apply(HealthEvent::Ejected);
                 endpoint.latency.forget();
                 healthy -= 1;
             }
@@ -63,7 +63,7 @@ fn eject_outliers(table: &Table) {
     }
 }
 
-fn sample(endpoint: &Endpoint) -> Sample {
+fn sample(endpoint: &BackendEndpoint) -> Sample {
     let (requests, errors) = endpoint.latency.counts();
     Sample { requests, errors, median: endpoint.latency.percentile(0.5) }
 }

@@ -12,7 +12,7 @@ mod outlier;
 mod prober;
 
 pub use circuit::CircuitState;
-pub(crate) use condition::{Availability, Condition, Event};
+pub(crate) use condition::{Availability, HealthCondition, HealthEvent};
 pub(crate) use keeper::keep_health;
 pub(crate) use latency::Latency;
 pub(crate) use prober::probe;

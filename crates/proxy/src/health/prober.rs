@@ -13,12 +13,12 @@ use http_body::Body;
 
 use base::{Clock, Random};
 
-use super::Event;
+use super::HealthEvent;
 use crate::body::RequestBody;
 use crate::config::HealthCheck;
-use crate::endpoint::{CheckResult, Endpoint};
+use crate::endpoint::{BackendEndpoint, CheckResult};
 use crate::http1::{BodyLength, write_request};
-use crate::upstream::{Connection, Exchange, Failure, Outgoing, open_http2};
+use crate::upstream::{BackendConnection, Exchange, OutgoingRequest, UpstreamFailure, open_http2};
 
 /// How much of a body is searched for the expected text.
 const BODY_MAX: usize = 64 * 1024;
@@ -30,7 +30,7 @@ const IN_DOUBT: Duration = Duration::from_secs(1);
 const PAUSE: Duration = Duration::from_millis(100);
 
 /// Checks a backend until it is retired.
-pub(crate) async fn probe(endpoint: Arc<Endpoint>) {
+pub(crate) async fn probe(endpoint: Arc<BackendEndpoint>) {
     let clock = Clock::default();
     let mut random = Random::from_system();
     let check = endpoint.server.health.clone();
@@ -50,7 +50,7 @@ pub(crate) async fn probe(endpoint: Arc<Endpoint>) {
         // Without a descriptor for the check, nothing was learned.
         if result != Ok(Checked::Nothing) {
             *endpoint.last_check.lock() = Some(CheckResult { at_ms: clock.now_ms(), failure: result.err() });
-            endpoint.apply(if failed { Event::CheckFailed } else { Event::CheckPassed });
+            endpoint.apply(if failed { HealthEvent::CheckFailed } else { HealthEvent::CheckPassed });
         }
         // Jitter, so that several proxies do not check at the same moment.
         let interval = check.interval.get();
@@ -76,10 +76,10 @@ enum Checked {
 ///
 /// # Errors
 /// With what has failed.
-async fn run(endpoint: &Arc<Endpoint>, check: &HealthCheck) -> Result<Checked, String> {
+async fn run(endpoint: &Arc<BackendEndpoint>, check: &HealthCheck) -> Result<Checked, String> {
     let transport = match endpoint.connector.connect(check.timeout.get(), endpoint.server.http2).await {
         Ok(transport) => transport,
-        Err(Failure::Exhausted) => return Ok(Checked::Nothing),
+        Err(UpstreamFailure::Exhausted) => return Ok(Checked::Nothing),
         Err(failure) => return Err(text(failure)),
     };
     if check.path.is_empty() {
@@ -96,15 +96,15 @@ async fn run(endpoint: &Arc<Endpoint>, check: &HealthCheck) -> Result<Checked, S
         parts.version = Version::HTTP_2;
         let mut connection = open_http2(transport).await.map_err(text)?;
         let sent = connection.sender.send_request(Request::from_parts(parts, RequestBody::EMPTY)).await;
-        let response = sent.map_err(|error| text(Failure::Http2(error)))?;
+        let response = sent.map_err(|error| text(UpstreamFailure::Http2(error)))?;
         return judge(check, response.status(), response.into_body()).await;
     }
     parts.headers.insert(http::header::CONNECTION, HeaderValue::from_static("close"));
     let mut head = BytesMut::new();
     write_request(&mut head, &parts, BodyLength::Empty, host);
     let request =
-        Outgoing { method: parts.method, head, length: BodyLength::Empty, body: RequestBody::EMPTY };
-    let mut exchange = Exchange::new(Connection::new(transport), (Arc::clone(endpoint), 0), request);
+        OutgoingRequest { method: parts.method, head, length: BodyLength::Empty, body: RequestBody::EMPTY };
+    let mut exchange = Exchange::new(BackendConnection::new(transport), (Arc::clone(endpoint), 0), request);
     let head = poll_fn(|cx| exchange.poll_head(cx, &mut |_| {})).await.map_err(text)?;
     judge(check, head.parts.status, exchange).await
 }
@@ -136,6 +136,6 @@ where
     }
 }
 
-fn text(failure: Failure) -> String {
+fn text(failure: UpstreamFailure) -> String {
     failure.to_string()
 }

@@ -17,7 +17,7 @@ const TRAILERS_MAX: usize = 16 * 1024;
 
 /// How much of a body is still to come.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Decoder {
+pub(crate) enum BodyDecoder {
     Done,
     Length(u64),
     /// Before a line with the size of a chunk.
@@ -33,7 +33,7 @@ pub(crate) enum Decoder {
 
 /// A step in a body.
 #[derive(Debug)]
-pub(crate) enum Decoded {
+pub(crate) enum DecodedBody {
     Data(Bytes),
     Trailers(HeaderMap),
     End,
@@ -41,7 +41,7 @@ pub(crate) enum Decoded {
     Incomplete,
 }
 
-impl From<BodyLength> for Decoder {
+impl From<BodyLength> for BodyDecoder {
     fn from(length: BodyLength) -> Self {
         match length {
             BodyLength::Empty => Self::Done,
@@ -52,7 +52,7 @@ impl From<BodyLength> for Decoder {
     }
 }
 
-impl Decoder {
+impl BodyDecoder {
     pub(crate) fn is_done(self) -> bool {
         matches!(self, Self::Done)
     }
@@ -61,7 +61,7 @@ impl Decoder {
     ///
     /// # Errors
     /// If chunks or trailers are malformed.
-    pub(crate) fn decode(&mut self, input: &mut BytesMut) -> Result<Decoded, BadMessage> {
+    pub(crate) fn decode(&mut self, input: &mut BytesMut) -> Result<DecodedBody, BadMessage> {
         let decoded = self.step(input);
         if let Err(error) = decoded {
             *self = Self::Broken(error);
@@ -69,13 +69,13 @@ impl Decoder {
         decoded
     }
 
-    fn step(&mut self, input: &mut BytesMut) -> Result<Decoded, BadMessage> {
+    fn step(&mut self, input: &mut BytesMut) -> Result<DecodedBody, BadMessage> {
         loop {
             match self {
                 Self::Broken(error) => return Err(*error),
-                Self::Done => return Ok(Decoded::End),
+                Self::Done => return Ok(DecodedBody::End),
                 Self::ChunkSize => match chunk_size(input)? {
-                    None => return Ok(Decoded::Incomplete),
+                    None => return Ok(DecodedBody::Incomplete),
                     Some(0) => *self = Self::Trailers(HeadScanner::default()),
                     Some(size) => *self = Self::ChunkData(size),
                 },
@@ -84,37 +84,37 @@ impl Decoder {
                         input.advance(2);
                         *self = Self::ChunkSize;
                     }
-                    b"" | b"\r" => return Ok(Decoded::Incomplete),
+                    b"" | b"\r" => return Ok(DecodedBody::Incomplete),
                     _ => return Err(BadMessage::new("a chunk is longer than its size")),
                 },
                 Self::Trailers(scanner) => {
                     let Some(length) = scanner.scan(input, TRAILERS_MAX)? else {
-                        return Ok(Decoded::Incomplete);
+                        return Ok(DecodedBody::Incomplete);
                     };
                     let section = input.split_to(length).freeze();
                     *self = Self::Done;
                     return match length {
-                        2 => Ok(Decoded::End),
-                        _ => trailers(&section).map(Decoded::Trailers),
+                        2 => Ok(DecodedBody::End),
+                        _ => trailers(&section).map(DecodedBody::Trailers),
                     };
                 }
                 Self::Length(_) | Self::ChunkData(_) | Self::UntilClose if input.is_empty() => {
-                    return Ok(Decoded::Incomplete);
+                    return Ok(DecodedBody::Incomplete);
                 }
-                Self::UntilClose => return Ok(Decoded::Data(input.split().freeze())),
+                Self::UntilClose => return Ok(DecodedBody::Data(input.split().freeze())),
                 Self::Length(left) => {
                     let data = take(input, left);
                     if *left == 0 {
                         *self = Self::Done;
                     }
-                    return Ok(Decoded::Data(data));
+                    return Ok(DecodedBody::Data(data));
                 }
                 Self::ChunkData(left) => {
                     let data = take(input, left);
                     if *left == 0 {
                         *self = Self::ChunkEnd;
                     }
-                    return Ok(Decoded::Data(data));
+                    return Ok(DecodedBody::Data(data));
                 }
             }
         }
@@ -172,15 +172,15 @@ mod tests {
         length: BodyLength,
         step: usize,
     ) -> Result<(Vec<u8>, HeaderMap, Vec<u8>), BadMessage> {
-        let (mut decoder, mut input) = (Decoder::from(length), BytesMut::new());
+        let (mut decoder, mut input) = (BodyDecoder::from(length), BytesMut::new());
         let (mut data, mut found) = (Vec::new(), HeaderMap::new());
         let mut pieces = body.chunks(step);
         loop {
             match decoder.decode(&mut input)? {
-                Decoded::Data(piece) => data.extend_from_slice(&piece),
-                Decoded::Trailers(trailers) => found = trailers,
-                Decoded::End => break,
-                Decoded::Incomplete => match pieces.next() {
+                DecodedBody::Data(piece) => data.extend_from_slice(&piece),
+                DecodedBody::Trailers(trailers) => found = trailers,
+                DecodedBody::End => break,
+                DecodedBody::Incomplete => match pieces.next() {
                     Some(piece) => input.extend_from_slice(piece),
                     None => return Err(BadMessage::new("incomplete")),
                 },

@@ -10,7 +10,7 @@ mod head;
 mod request;
 mod response;
 
-pub(crate) use decoder::{Decoded, Decoder};
+pub(crate) use decoder::{BodyDecoder, DecodedBody};
 pub(crate) use framing::Framing;
 pub(crate) use head::HeadScanner;
 pub(crate) use request::{RequestHead, check_path, read_host, read_request, write_request};

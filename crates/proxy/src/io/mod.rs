@@ -8,6 +8,6 @@ mod write_queue;
 
 pub(crate) use deadline::Deadline;
 pub(crate) use rewind::Rewind;
-pub(crate) use transport::Transport;
+pub(crate) use transport::ProxyTransport;
 pub(crate) use tunnel::tunnel;
 pub(crate) use write_queue::WriteQueue;

@@ -7,16 +7,16 @@ use std::task::{Context, Poll};
 use bytes::{Buf, BytesMut};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-use super::Transport;
+use super::ProxyTransport;
 
 #[derive(Debug)]
 pub(crate) struct Rewind {
-    transport: Transport,
+    transport: ProxyTransport,
     read_already: BytesMut,
 }
 
 impl Rewind {
-    pub(crate) fn new(transport: Transport, read_already: BytesMut) -> Self {
+    pub(crate) fn new(transport: ProxyTransport, read_already: BytesMut) -> Self {
         Self { transport, read_already }
     }
 }

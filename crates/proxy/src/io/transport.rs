@@ -12,12 +12,12 @@ use tokio_util::io::{poll_read_buf, poll_write_buf};
 
 /// One type for both, so that everything above exists once.
 #[derive(Debug)]
-pub(crate) enum Transport {
+pub(crate) enum ProxyTransport {
     Tcp(TcpStream),
     Tls(Box<TlsStream<TcpStream>>),
 }
 
-impl Transport {
+impl ProxyTransport {
     /// Reads what is there into the buffer, which must have room. 0 is the end of the stream.
     pub(crate) fn poll_fill(
         &mut self,
@@ -54,7 +54,7 @@ impl Transport {
     }
 }
 
-impl AsyncRead for Transport {
+impl AsyncRead for ProxyTransport {
     fn poll_read(self: Pin<&mut Self>, cx: &mut Context<'_>, into: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         match self.get_mut() {
             Self::Tcp(stream) => Pin::new(stream).poll_read(cx, into),
@@ -63,7 +63,7 @@ impl AsyncRead for Transport {
     }
 }
 
-impl AsyncWrite for Transport {
+impl AsyncWrite for ProxyTransport {
     fn poll_write(self: Pin<&mut Self>, cx: &mut Context<'_>, data: &[u8]) -> Poll<io::Result<usize>> {
         match self.get_mut() {
             Self::Tcp(stream) => Pin::new(stream).poll_write(cx, data),

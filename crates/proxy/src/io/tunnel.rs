@@ -13,7 +13,7 @@ use std::time::Duration;
 use bytes::BytesMut;
 use tokio::io::AsyncWrite;
 
-use super::{Deadline, Transport};
+use super::{Deadline, ProxyTransport};
 
 /// Bytes that one read takes at most.
 const SCRATCH: usize = 64 * 1024;
@@ -37,8 +37,8 @@ impl Direction {
     fn poll_copy(
         &mut self,
         cx: &mut Context<'_>,
-        from: &mut Transport,
-        to: &mut Transport,
+        from: &mut ProxyTransport,
+        to: &mut ProxyTransport,
         moved: &mut bool,
     ) -> Poll<io::Result<()>> {
         loop {
@@ -66,8 +66,8 @@ impl Direction {
     fn poll_read(
         &mut self,
         cx: &mut Context<'_>,
-        from: &mut Transport,
-        to: &mut Transport,
+        from: &mut ProxyTransport,
+        to: &mut ProxyTransport,
         buffer: &mut BytesMut,
     ) -> Poll<io::Result<()>> {
         buffer.clear();
@@ -89,8 +89,8 @@ impl Direction {
 /// no limit). `early` is what the backend sent together with its answer. Returns the bytes sent by
 /// the client and by the backend.
 pub(crate) async fn tunnel(
-    mut client: Transport,
-    mut backend: Transport,
+    mut client: ProxyTransport,
+    mut backend: ProxyTransport,
     early: BytesMut,
     idle: Duration,
     deadline: &mut Deadline,

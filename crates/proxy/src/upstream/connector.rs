@@ -14,9 +14,9 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 
-use super::Failure;
+use super::UpstreamFailure;
 use crate::config::{Backend, UpstreamTls};
-use crate::io::Transport;
+use crate::io::ProxyTransport;
 
 /// The addresses of a backend, and TLS if it has it.
 pub(crate) struct Connector {
@@ -58,36 +58,41 @@ impl Connector {
     }
 
     /// Connects to the first address that accepts, beginning with another one each time.
-    pub(crate) async fn connect(&self, limit: Duration, http2: bool) -> Result<Transport, Failure> {
+    pub(crate) async fn connect(
+        &self,
+        limit: Duration,
+        http2: bool,
+    ) -> Result<ProxyTransport, UpstreamFailure> {
         let addresses = self.addresses.load_full();
         let start = self.next.fetch_add(1, Ordering::Relaxed);
-        let mut failure = Failure::Unresolved;
+        let mut failure = UpstreamFailure::Unresolved;
         for turn in 0..addresses.len() {
             let address = addresses[(start + turn) % addresses.len()];
             match timeout(limit, self.open(address, http2)).await {
                 Ok(Ok(transport)) => return Ok(transport),
                 Ok(Err(error)) => failure = error,
-                Err(_) => failure = Failure::ConnectTimeout(limit),
+                Err(_) => failure = UpstreamFailure::ConnectTimeout(limit),
             }
         }
         Err(failure)
     }
 
-    async fn open(&self, address: SocketAddr, http2: bool) -> Result<Transport, Failure> {
+    async fn open(&self, address: SocketAddr, http2: bool) -> Result<ProxyTransport, UpstreamFailure> {
         let stream = TcpStream::connect(address).await.map_err(|error| match error.raw_os_error() {
-            Some(ENFILE | EMFILE) => Failure::Exhausted,
-            _ => Failure::Connect(error),
+            Some(ENFILE | EMFILE) => UpstreamFailure::Exhausted,
+            _ => UpstreamFailure::Connect(error),
         })?;
         if !listener::leaves_descriptors(&stream) {
-            return Err(Failure::Exhausted);
+            return Err(UpstreamFailure::Exhausted);
         }
-        stream.set_nodelay(true).map_err(Failure::Connect)?;
+        stream.set_nodelay(true).map_err(UpstreamFailure::Connect)?;
         match &self.tls {
-            None => Ok(Transport::Tcp(stream)),
+            None => Ok(ProxyTransport::Tcp(stream)),
             Some(tls) => {
                 let connector = if http2 { &tls.http2 } else { &tls.http1 };
-                let stream = connector.connect(tls.name.clone(), stream).await.map_err(Failure::Tls)?;
-                Ok(Transport::Tls(Box::new(stream.into())))
+                let stream =
+                    connector.connect(tls.name.clone(), stream).await.map_err(UpstreamFailure::Tls)?;
+                Ok(ProxyTransport::Tls(Box::new(stream.into())))
             }
         }
     }

@@ -13,13 +13,13 @@ use http::{Method, StatusCode};
 use http_body::{Body, Frame};
 use tokio::io::AsyncWrite;
 
-use super::{Connection, Failure};
-use crate::body::{BodyError, RequestBody};
-use crate::endpoint::Endpoint;
+use super::{BackendConnection, UpstreamFailure};
+use crate::body::{RequestBody, RequestBodyError};
+use crate::endpoint::BackendEndpoint;
 use crate::http1::{
-    BadMessage, BodyLength, Decoded, Decoder, Framing, HeadScanner, ResponseHead, read_response,
+    BadMessage, BodyDecoder, BodyLength, DecodedBody, Framing, HeadScanner, ResponseHead, read_response,
 };
-use crate::io::{Transport, WriteQueue};
+use crate::io::{ProxyTransport, WriteQueue};
 
 /// Bytes that one read takes at most.
 const READ: usize = 32 * 1024;
@@ -32,7 +32,7 @@ const INTERIM_MAX: u32 = 100;
 
 /// A request that is ready to be sent.
 #[derive(Debug)]
-pub(crate) struct Outgoing {
+pub(crate) struct OutgoingRequest {
     pub(crate) method: Method,
     /// The serialized head.
     pub(crate) head: BytesMut,
@@ -43,9 +43,9 @@ pub(crate) struct Outgoing {
 #[derive(Debug)]
 pub(crate) struct Exchange {
     /// None once it was returned.
-    connection: Option<Connection>,
+    connection: Option<BackendConnection>,
     /// Where the connection belongs.
-    home: (Arc<Endpoint>, usize),
+    home: (Arc<BackendEndpoint>, usize),
     method: Method,
     output: WriteQueue,
     body: RequestBody,
@@ -59,14 +59,18 @@ pub(crate) struct Exchange {
     scanner: HeadScanner,
     /// Informational responses so far.
     interim: u32,
-    decoder: Decoder,
+    decoder: BodyDecoder,
     reusable: bool,
     /// Pieces sent so far: whether anything moves.
     pub(crate) progress: u64,
 }
 
 impl Exchange {
-    pub(crate) fn new(connection: Connection, home: (Arc<Endpoint>, usize), request: Outgoing) -> Self {
+    pub(crate) fn new(
+        connection: BackendConnection,
+        home: (Arc<BackendEndpoint>, usize),
+        request: OutgoingRequest,
+    ) -> Self {
         let mut output = WriteQueue::default();
         *output.text() = request.head;
         Self {
@@ -81,14 +85,14 @@ impl Exchange {
             broken: None,
             scanner: HeadScanner::default(),
             interim: 0,
-            decoder: Decoder::Done,
+            decoder: BodyDecoder::Done,
             reusable: false,
             progress: 0,
         }
     }
 
     /// Sends what it can of the request. Ready when all is sent, or nothing more can be.
-    fn poll_send(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), Failure>> {
+    fn poll_send(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), UpstreamFailure>> {
         let Some(connection) = self.connection.as_mut().filter(|_| self.sending) else {
             return Poll::Ready(Ok(()));
         };
@@ -96,11 +100,11 @@ impl Exchange {
             if !self.body_complete && self.output.remaining() < OUTPUT_MAX {
                 match Pin::new(&mut self.body).poll_frame(cx) {
                     Poll::Pending => {}
-                    Poll::Ready(Some(Err(error))) => return Poll::Ready(Err(Failure::Client(error))),
+                    Poll::Ready(Some(Err(error))) => return Poll::Ready(Err(UpstreamFailure::Client(error))),
                     Poll::Ready(frame) => {
                         let frame = frame.and_then(Result::ok);
                         let queued = self.framing.queue(frame, &mut self.output);
-                        let short = |_| Failure::Client(BodyError::Disconnected);
+                        let short = |_| UpstreamFailure::Client(RequestBodyError::Disconnected);
                         self.body_complete = queued.map_err(short)?;
                         self.progress += 1;
                         if !self.body_complete {
@@ -137,11 +141,13 @@ impl Exchange {
         &mut self,
         cx: &mut Context<'_>,
         early: &mut dyn FnMut(&ResponseHead),
-    ) -> Poll<Result<ResponseHead, Failure>> {
+    ) -> Poll<Result<ResponseHead, UpstreamFailure>> {
         if let Poll::Ready(sent) = self.poll_send(cx) {
             sent?;
         }
-        let Some(connection) = &mut self.connection else { return Poll::Ready(Err(Failure::Closed(None))) };
+        let Some(connection) = &mut self.connection else {
+            return Poll::Ready(Err(UpstreamFailure::Closed(None)));
+        };
         loop {
             while let Some(head) = read_response(&mut connection.input, &mut self.scanner, &self.method)? {
                 if head.parts.status.is_informational()
@@ -165,9 +171,9 @@ impl Exchange {
             }
             connection.input.reserve(READ);
             match ready!(connection.transport.poll_fill(cx, &mut connection.input)) {
-                Ok(0) => return Poll::Ready(Err(Failure::Closed(self.broken.take()))),
+                Ok(0) => return Poll::Ready(Err(UpstreamFailure::Closed(self.broken.take()))),
                 Ok(_) => {}
-                Err(error) => return Poll::Ready(Err(Failure::Closed(Some(error)))),
+                Err(error) => return Poll::Ready(Err(UpstreamFailure::Closed(Some(error)))),
             }
         }
     }
@@ -194,7 +200,7 @@ impl Exchange {
     }
 
     /// The bare connection after a response 101, and what has arrived behind the response.
-    pub(crate) fn into_tunnel(self) -> Option<(Transport, BytesMut)> {
+    pub(crate) fn into_tunnel(self) -> Option<(ProxyTransport, BytesMut)> {
         self.connection.map(|connection| (connection.transport, connection.input))
     }
 }
@@ -202,9 +208,12 @@ impl Exchange {
 /// The body of the response.
 impl Body for Exchange {
     type Data = Bytes;
-    type Error = Failure;
+    type Error = UpstreamFailure;
 
-    fn poll_frame(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Failure>>> {
+    fn poll_frame(
+        self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, UpstreamFailure>>> {
         let this = self.get_mut();
         if this.sending
             && let Poll::Ready(Err(error)) = this.poll_send(cx)
@@ -214,27 +223,27 @@ impl Body for Exchange {
         let Some(connection) = &mut this.connection else { return Poll::Ready(None) };
         loop {
             match this.decoder.decode(&mut connection.input) {
-                Ok(Decoded::Data(data)) => return Poll::Ready(Some(Ok(Frame::data(data)))),
-                Ok(Decoded::Trailers(trailers)) => {
+                Ok(DecodedBody::Data(data)) => return Poll::Ready(Some(Ok(Frame::data(data)))),
+                Ok(DecodedBody::Trailers(trailers)) => {
                     this.finish();
                     return Poll::Ready(Some(Ok(Frame::trailers(trailers))));
                 }
-                Ok(Decoded::End) => {
+                Ok(DecodedBody::End) => {
                     this.finish();
                     return Poll::Ready(None);
                 }
-                Ok(Decoded::Incomplete) => {}
+                Ok(DecodedBody::Incomplete) => {}
                 Err(error) => return Poll::Ready(Some(Err(error.into()))),
             }
             connection.input.reserve(READ);
             match ready!(connection.transport.poll_fill(cx, &mut connection.input)) {
-                Ok(0) if matches!(this.decoder, Decoder::UntilClose) => {
+                Ok(0) if matches!(this.decoder, BodyDecoder::UntilClose) => {
                     this.connection = None;
                     return Poll::Ready(None);
                 }
-                Ok(0) => return Poll::Ready(Some(Err(Failure::Closed(None)))),
+                Ok(0) => return Poll::Ready(Some(Err(UpstreamFailure::Closed(None)))),
                 Ok(_) => {}
-                Err(error) => return Poll::Ready(Some(Err(Failure::Closed(Some(error))))),
+                Err(error) => return Poll::Ready(Some(Err(UpstreamFailure::Closed(Some(error))))),
             }
         }
     }

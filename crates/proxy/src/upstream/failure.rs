@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use thiserror::Error;
 
-use crate::body::BodyError;
+use crate::body::RequestBodyError;
 use crate::http1::BadMessage;
 
 #[derive(Debug, Error)]
-pub(crate) enum Failure {
+pub(crate) enum UpstreamFailure {
     #[error("its name cannot be resolved")]
     Unresolved,
     #[error("it cannot be connected to")]
@@ -32,10 +32,10 @@ pub(crate) enum Failure {
     Exhausted,
     /// Not the fault of the backend.
     #[error("the request was not received completely")]
-    Client(#[source] BodyError),
+    Client(#[source] RequestBodyError),
 }
 
-impl Failure {
+impl UpstreamFailure {
     /// Whether it says something about the backend.
     pub(crate) fn is_of_backend(&self) -> bool {
         !matches!(self, Self::Client(_) | Self::Exhausted)

@@ -7,9 +7,9 @@ use std::time::Duration;
 use hyper::client::conn::http2::{Builder, SendRequest};
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 
-use super::Failure;
+use super::UpstreamFailure;
 use crate::body::RequestBody;
-use crate::io::Transport;
+use crate::io::ProxyTransport;
 
 /// A connection that several requests share.
 #[derive(Clone, Debug)]
@@ -43,12 +43,13 @@ pub(crate) fn is_stale(error: &hyper::Error, repeatable: bool) -> bool {
 }
 
 /// Begins to speak HTTP/2 on a new connection.
-pub(crate) async fn open_http2(transport: Transport) -> Result<Http2Connection, Failure> {
+pub(crate) async fn open_http2(transport: ProxyTransport) -> Result<Http2Connection, UpstreamFailure> {
     let mut builder = Builder::new(TokioExecutor::new());
     builder.timer(TokioTimer::new()).keep_alive_interval(Duration::from_secs(20)).adaptive_window(true);
     // A connection that a firewall has forgotten is closed before a request waits for it.
     builder.keep_alive_while_idle(true);
-    let (sender, connection) = builder.handshake(TokioIo::new(transport)).await.map_err(Failure::Http2)?;
+    let (sender, connection) =
+        builder.handshake(TokioIo::new(transport)).await.map_err(UpstreamFailure::Http2)?;
     tokio::spawn(async move {
         if let Err(error) = connection.await {
             tracing::debug!(%error, "an HTTP/2 connection to a backend has ended");

@@ -8,12 +8,12 @@ use bytes::BytesMut;
 use parking_lot::Mutex;
 
 use super::Http2Connection;
-use crate::io::Transport;
+use crate::io::ProxyTransport;
 
 /// A connection for HTTP/1.1.
 #[derive(Debug)]
-pub(crate) struct Connection {
-    pub(crate) transport: Transport,
+pub(crate) struct BackendConnection {
+    pub(crate) transport: ProxyTransport,
     pub(crate) input: BytesMut,
     opened: Instant,
     idle_since: Instant,
@@ -30,7 +30,7 @@ pub(crate) struct IdleConnections {
 
 #[derive(Default, Debug)]
 struct WorkerConnections {
-    idle: Mutex<Vec<Connection>>,
+    idle: Mutex<Vec<BackendConnection>>,
     http2: Mutex<Vec<Http2Connection>>,
 }
 
@@ -44,8 +44,8 @@ const IDLE_LIMIT: Duration = Duration::from_secs(30);
 /// one may be closed by the backend at the same moment.
 const FRESH: Duration = Duration::from_secs(1);
 
-impl Connection {
-    pub(crate) fn new(transport: Transport) -> Self {
+impl BackendConnection {
+    pub(crate) fn new(transport: ProxyTransport) -> Self {
         let now = Instant::now();
         Self { transport, input: BytesMut::new(), opened: now, idle_since: now }
     }
@@ -62,7 +62,7 @@ impl IdleConnections {
     }
 
     /// Takes the connection that was used last, if it still works.
-    pub(crate) fn take(&self, worker: usize, repeatable: bool) -> Option<Connection> {
+    pub(crate) fn take(&self, worker: usize, repeatable: bool) -> Option<BackendConnection> {
         let mut idle = self.workers[worker].idle.lock();
         while let Some(connection) = idle.pop() {
             let age = connection.idle_since.elapsed();
@@ -77,7 +77,7 @@ impl IdleConnections {
         None
     }
 
-    pub(crate) fn put(&self, worker: usize, mut connection: Connection) {
+    pub(crate) fn put(&self, worker: usize, mut connection: BackendConnection) {
         if self.age_at(connection.opened) < self.closed_at.load(Ordering::Relaxed) {
             return;
         }
@@ -109,7 +109,8 @@ impl IdleConnections {
     /// Closes connections that have been idle for too long, or that the backend has closed.
     pub(crate) fn close_old(&self) {
         for worker in &self.workers {
-            let usable = |it: &Connection| it.idle_since.elapsed() < IDLE_LIMIT && it.transport.is_quiet();
+            let usable =
+                |it: &BackendConnection| it.idle_since.elapsed() < IDLE_LIMIT && it.transport.is_quiet();
             worker.idle.lock().retain(usable);
         }
     }

@@ -8,7 +8,7 @@ use hickory_resolver::config::{ConnectionConfig, NameServerConfig, ResolverConfi
 use hickory_resolver::net::runtime::TokioRuntimeProvider;
 use hickory_resolver::{ResolverBuilder, TokioResolver};
 
-use crate::endpoint::Endpoint;
+use crate::endpoint::BackendEndpoint;
 use crate::options::resolver_address;
 use crate::proxy::StartError;
 
@@ -21,7 +21,7 @@ const AGES: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(
 const RETRY: Duration = Duration::from_secs(2);
 
 /// Keeps the addresses of a backend up to date until it is retired.
-pub(crate) async fn follow_name(endpoint: Arc<Endpoint>, resolver: Arc<Resolver>) {
+pub(crate) async fn follow_name(endpoint: Arc<BackendEndpoint>, resolver: Arc<Resolver>) {
     let Some((host, port)) = endpoint.server.host_and_port() else { return };
     if host.parse::<IpAddr>().is_ok() {
         return;

@@ -2,7 +2,7 @@
 
 use super::super::answer::ResponseBuffer;
 use super::super::request::Args;
-use super::{Planned, ReadContext, Render, integer, update};
+use super::{PlannedWork, ReadContext, Render, integer, update};
 use store::Command;
 
 pub(super) fn ttl(context: &ReadContext<'_>, args: Args<'_>, to: &mut ResponseBuffer) {
@@ -32,24 +32,24 @@ fn expiry(context: &ReadContext<'_>, args: Args<'_>, figure: impl Fn(u64, u64) -
     }
 }
 
-pub(super) fn expire(args: Args<'_>, now: u64) -> Result<Planned, String> {
+pub(super) fn expire(args: Args<'_>, now: u64) -> Result<PlannedWork, String> {
     end(args, now, 1_000, false)
 }
 
-pub(super) fn pexpire(args: Args<'_>, now: u64) -> Result<Planned, String> {
+pub(super) fn pexpire(args: Args<'_>, now: u64) -> Result<PlannedWork, String> {
     end(args, now, 1, false)
 }
 
-pub(super) fn expireat(args: Args<'_>, now: u64) -> Result<Planned, String> {
+pub(super) fn expireat(args: Args<'_>, now: u64) -> Result<PlannedWork, String> {
     end(args, now, 1_000, true)
 }
 
-pub(super) fn pexpireat(args: Args<'_>, now: u64) -> Result<Planned, String> {
+pub(super) fn pexpireat(args: Args<'_>, now: u64) -> Result<PlannedWork, String> {
     end(args, now, 1, true)
 }
 
 /// EXPIRE key time [NX | XX | GT | LT].
-fn end(args: Args<'_>, now: u64, factor: i64, absolute: bool) -> Result<Planned, String> {
+fn end(args: Args<'_>, now: u64, factor: i64, absolute: bool) -> Result<PlannedWork, String> {
     let condition = ExpiryCondition::parse(args)?;
     let name = String::from_utf8_lossy(args.get(0)).to_lowercase();
     let ms = integer(args.get(2))?.checked_mul(factor);
@@ -59,7 +59,7 @@ fn end(args: Args<'_>, now: u64, factor: i64, absolute: bool) -> Result<Planned,
     let at = u64::try_from(at).unwrap_or(0);
     let expire = move |args: Args<'_>| Command::Expire { key: args.get(1).into(), at: Some(at) };
     if condition == ExpiryCondition::default() {
-        return Ok(Planned::one(expire(args), Render::Count));
+        return Ok(PlannedWork::one(expire(args), Render::Count));
     }
     Ok(update(args, move |view, args, to| {
         let current = view.get(args.get(1)).map(|entry| entry.expires_at);
@@ -112,8 +112,8 @@ impl ExpiryCondition {
     }
 }
 
-pub(super) fn persist(args: Args<'_>, _: u64) -> Result<Planned, String> {
-    Ok(Planned::one(Command::Expire { key: args.get(1).into(), at: None }, Render::Persisted))
+pub(super) fn persist(args: Args<'_>, _: u64) -> Result<PlannedWork, String> {
+    Ok(PlannedWork::one(Command::Expire { key: args.get(1).into(), at: None }, Render::Persisted))
 }
 
 /// The expiry time of SET, SETEX or GETEX, in milliseconds since the Unix epoch. `unit` is EX, PX,

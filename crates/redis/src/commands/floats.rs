@@ -1,7 +1,7 @@
 //! INCRBYFLOAT. Decimal fractions are added exactly: 0.1 + 0.2 is 0.3.
 
 use super::super::request::Args;
-use super::{Planned, update};
+use super::{PlannedWork, update};
 use store::{Command, Condition, Expiry, Value, ValueKind};
 
 /// Digits after the decimal point, as in Redis.
@@ -10,7 +10,7 @@ const DECIMALS: usize = 17;
 /// The longest number.
 const TEXT_MAX: usize = 5 * 1024;
 
-pub(super) fn incrbyfloat(args: Args<'_>, _: u64) -> Result<Planned, String> {
+pub(super) fn incrbyfloat(args: Args<'_>, _: u64) -> Result<PlannedWork, String> {
     parse(args.get(2))?;
     Ok(update(args, |view, args, to| {
         let key = args.get(1);

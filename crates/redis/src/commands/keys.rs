@@ -7,7 +7,7 @@ use super::super::glob;
 use super::super::port::PortState;
 use super::super::request::{self, Args};
 use super::super::scan;
-use super::{Planned, ReadContext, Render, integer, update};
+use super::{PlannedWork, ReadContext, Render, integer, update};
 use base::Random;
 use store::{Command, Condition, Entry, Expiry, Keyspace, RESERVED, Value, View};
 
@@ -141,15 +141,15 @@ fn scan_options(args: Args<'_>) -> Result<ScanOptions<'_>, String> {
     Ok(options)
 }
 
-pub(super) fn del(args: Args<'_>, _: u64) -> Result<Planned, String> {
+pub(super) fn del(args: Args<'_>, _: u64) -> Result<PlannedWork, String> {
     if args.len() == 2 {
-        return Ok(Planned::one(Command::delete(args.get(1)), Render::Count));
+        return Ok(PlannedWork::one(Command::delete(args.get(1)), Render::Count));
     }
-    Ok(Planned::all(args.from(1).map(Command::delete).collect(), Render::Count))
+    Ok(PlannedWork::all(args.from(1).map(Command::delete).collect(), Render::Count))
 }
 
 /// RENAME key newkey: moves the value with its expiry time.
-pub(super) fn rename(args: Args<'_>, _: u64) -> Result<Planned, String> {
+pub(super) fn rename(args: Args<'_>, _: u64) -> Result<PlannedWork, String> {
     Ok(update(args, |view, args, to| {
         let Some(entry) = view.get(args.get(1)) else {
             to.error(NO_KEY);
@@ -161,7 +161,7 @@ pub(super) fn rename(args: Args<'_>, _: u64) -> Result<Planned, String> {
 }
 
 /// RENAMENX key newkey: only if the new key does not exist.
-pub(super) fn renamenx(args: Args<'_>, _: u64) -> Result<Planned, String> {
+pub(super) fn renamenx(args: Args<'_>, _: u64) -> Result<PlannedWork, String> {
     Ok(update(args, |view, args, to| {
         let Some(entry) = view.get(args.get(1)) else {
             to.error(NO_KEY);
@@ -191,7 +191,7 @@ fn placed(key: &[u8], entry: &Entry) -> Command {
 }
 
 /// COPY source destination [DB 0] [REPLACE].
-pub(super) fn copy(args: Args<'_>, _: u64) -> Result<Planned, String> {
+pub(super) fn copy(args: Args<'_>, _: u64) -> Result<PlannedWork, String> {
     let (mut replace, mut at) = (false, 3);
     while at < args.len() {
         match args.get(at).to_ascii_uppercase().as_slice() {
@@ -217,10 +217,14 @@ pub(super) fn copy(args: Args<'_>, _: u64) -> Result<Planned, String> {
 }
 
 /// FLUSHALL [SYNC | ASYNC]. The returned function plans the deletion for a port.
-pub(in super::super) fn flush(args: Args<'_>) -> Result<impl FnOnce(&PortState) -> Planned + use<>, String> {
+pub(in super::super) fn flush(
+    args: Args<'_>,
+) -> Result<impl FnOnce(&PortState) -> PlannedWork + use<>, String> {
     let option = args.get(1).to_ascii_uppercase();
     if args.len() > 2 || !matches!(option.as_slice(), b"" | b"SYNC" | b"ASYNC") {
         return Err("ERR syntax error".to_owned());
     }
-    Ok(|port: &PortState| Planned::one(Command::Clear { keep: Arc::clone(&port.protected_keys) }, Render::Ok))
+    Ok(|port: &PortState| {
+        PlannedWork::one(Command::Clear { keep: Arc::clone(&port.protected_keys) }, Render::Ok)
+    })
 }

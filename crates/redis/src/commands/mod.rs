@@ -13,7 +13,7 @@ mod strings;
 
 pub(super) use keys::flush;
 use planned::update;
-pub(super) use planned::{Planned, Render};
+pub(super) use planned::{PlannedWork, Render};
 
 use std::collections::HashMap;
 use std::sync::OnceLock;
@@ -32,38 +32,40 @@ pub(super) struct CommandSpec {
     /// Number of arguments, including the name: exactly this many, or at least as many if it is
     /// negative.
     pub(super) arity: i64,
-    pub(super) kind: Kind,
+    pub(super) kind: CommandKind,
     /// The first key, the last (negative counts from the end) and the step between keys; 0 is none.
     pub(super) keys: (i64, i64, i64),
 }
 
 /// How a command is processed.
 #[derive(Clone, Copy)]
-pub(super) enum Kind {
+pub(super) enum CommandKind {
     /// Reads from a version of the store.
     Read(fn(&ReadContext<'_>, Args<'_>, &mut ResponseBuffer)),
     /// Plans work for the store. The second argument is the current time, in milliseconds since the
     /// Unix epoch.
-    Write(fn(Args<'_>, u64) -> Result<Planned, String>),
+    Write(fn(Args<'_>, u64) -> Result<PlannedWork, String>),
     /// Deletes all keys that the port may delete.
     Flush,
     /// Concerns the connection.
-    Session(Session),
+    Session(SessionCommand),
 }
 
-impl Kind {
+impl CommandKind {
     /// Whether the command writes; `None` if it concerns the connection alone.
     pub(super) fn writes(self) -> Option<bool> {
         match self {
             Self::Read(_) => Some(false),
-            Self::Write(_) | Self::Flush | Self::Session(Session::Exec | Session::Publish) => Some(true),
+            Self::Write(_) | Self::Flush | Self::Session(SessionCommand::Exec | SessionCommand::Publish) => {
+                Some(true)
+            }
             Self::Session(_) => None,
         }
     }
 
     /// Whether clients of version 2 may send it while they have subscriptions.
     pub(super) fn is_allowed_while_subscribed(self) -> bool {
-        use Session::{PSubscribe, PUnsubscribe, Ping, Quit, Reset, Subscribe, Unsubscribe};
+        use SessionCommand::{PSubscribe, PUnsubscribe, Ping, Quit, Reset, Subscribe, Unsubscribe};
         let allowed = [Subscribe, Unsubscribe, PSubscribe, PUnsubscribe, Ping, Quit, Reset];
         matches!(self, Self::Session(command) if allowed.contains(&command))
     }
@@ -71,7 +73,7 @@ impl Kind {
 
 /// Commands that concern the connection.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Session {
+pub(super) enum SessionCommand {
     Ping,
     Echo,
     Hello,
@@ -115,20 +117,20 @@ const fn read(
     keys: (i64, i64, i64),
     run: fn(&ReadContext<'_>, Args<'_>, &mut ResponseBuffer),
 ) -> CommandSpec {
-    CommandSpec { name, arity, kind: Kind::Read(run), keys }
+    CommandSpec { name, arity, kind: CommandKind::Read(run), keys }
 }
 
 const fn write(
     name: &'static str,
     arity: i64,
     keys: (i64, i64, i64),
-    plan: fn(Args<'_>, u64) -> Result<Planned, String>,
+    plan: fn(Args<'_>, u64) -> Result<PlannedWork, String>,
 ) -> CommandSpec {
-    CommandSpec { name, arity, kind: Kind::Write(plan), keys }
+    CommandSpec { name, arity, kind: CommandKind::Write(plan), keys }
 }
 
-const fn session(name: &'static str, arity: i64, kind: Session) -> CommandSpec {
-    CommandSpec { name, arity, kind: Kind::Session(kind), keys: (0, 0, 0) }
+const fn session(name: &'static str, arity: i64, kind: SessionCommand) -> CommandSpec {
+    CommandSpec { name, arity, kind: CommandKind::Session(kind), keys: (0, 0, 0) }
 }
 
 /// No key, one, two, and keys to the end.
@@ -142,32 +144,32 @@ const SECOND: (i64, i64, i64) = (2, 2, 1);
 
 /// All commands.
 pub(super) const COMMANDS: &[CommandSpec] = &[
-    session("ping", -1, Session::Ping),
-    session("echo", 2, Session::Echo),
-    session("hello", -1, Session::Hello),
-    session("auth", -2, Session::Auth),
-    session("select", 2, Session::Select),
-    session("quit", -1, Session::Quit),
-    session("reset", 1, Session::Reset),
-    session("command", -1, Session::Command),
-    session("config", -2, Session::Config),
-    session("client", -2, Session::Client),
-    session("multi", 1, Session::Multi),
-    session("exec", 1, Session::Exec),
-    session("discard", 1, Session::Discard),
-    CommandSpec { name: "watch", arity: -2, kind: Kind::Session(Session::Watch), keys: ALL },
-    session("unwatch", 1, Session::Unwatch),
-    session("readonly", 1, Session::ReadOnly),
-    session("readwrite", 1, Session::ReadWrite),
-    session("save", 1, Session::Save),
-    session("bgsave", -1, Session::BgSave),
-    session("subscribe", -2, Session::Subscribe),
-    session("unsubscribe", -1, Session::Unsubscribe),
-    session("psubscribe", -2, Session::PSubscribe),
-    session("punsubscribe", -1, Session::PUnsubscribe),
-    session("wait", 3, Session::Wait),
-    session("shutdown", -1, Session::Shutdown),
-    session("publish", 3, Session::Publish),
+    session("ping", -1, SessionCommand::Ping),
+    session("echo", 2, SessionCommand::Echo),
+    session("hello", -1, SessionCommand::Hello),
+    session("auth", -2, SessionCommand::Auth),
+    session("select", 2, SessionCommand::Select),
+    session("quit", -1, SessionCommand::Quit),
+    session("reset", 1, SessionCommand::Reset),
+    session("command", -1, SessionCommand::Command),
+    session("config", -2, SessionCommand::Config),
+    session("client", -2, SessionCommand::Client),
+    session("multi", 1, SessionCommand::Multi),
+    session("exec", 1, SessionCommand::Exec),
+    session("discard", 1, SessionCommand::Discard),
+    CommandSpec { name: "watch", arity: -2, kind: CommandKind::Session(SessionCommand::Watch), keys: ALL },
+    session("unwatch", 1, SessionCommand::Unwatch),
+    session("readonly", 1, SessionCommand::ReadOnly),
+    session("readwrite", 1, SessionCommand::ReadWrite),
+    session("save", 1, SessionCommand::Save),
+    session("bgsave", -1, SessionCommand::BgSave),
+    session("subscribe", -2, SessionCommand::Subscribe),
+    session("unsubscribe", -1, SessionCommand::Unsubscribe),
+    session("psubscribe", -2, SessionCommand::PSubscribe),
+    session("punsubscribe", -1, SessionCommand::PUnsubscribe),
+    session("wait", 3, SessionCommand::Wait),
+    session("shutdown", -1, SessionCommand::Shutdown),
+    session("publish", 3, SessionCommand::Publish),
     read("pubsub", -2, NONE, subscriptions::pubsub),
     read("lastsave", 1, NONE, info::last_save),
     read("info", -1, NONE, info::info),
@@ -220,8 +222,8 @@ pub(super) const COMMANDS: &[CommandSpec] = &[
     write("expireat", -3, ONE, expiry::expireat),
     write("pexpireat", -3, ONE, expiry::pexpireat),
     write("persist", 2, ONE, expiry::persist),
-    CommandSpec { name: "flushdb", arity: -1, kind: Kind::Flush, keys: NONE },
-    CommandSpec { name: "flushall", arity: -1, kind: Kind::Flush, keys: NONE },
+    CommandSpec { name: "flushdb", arity: -1, kind: CommandKind::Flush, keys: NONE },
+    CommandSpec { name: "flushall", arity: -1, kind: CommandKind::Flush, keys: NONE },
 ];
 
 /// The longest name of a command.
@@ -270,9 +272,9 @@ impl CommandSpec {
     /// Writes the description that COMMAND returns.
     pub(super) fn describe(&self, to: &mut ResponseBuffer) {
         let flag = match self.kind {
-            Kind::Read(_) => "readonly",
-            Kind::Write(_) | Kind::Flush => "write",
-            Kind::Session(_) => "fast",
+            CommandKind::Read(_) => "readonly",
+            CommandKind::Write(_) | CommandKind::Flush => "write",
+            CommandKind::Session(_) => "fast",
         };
         let (first, last, step) = self.keys;
         to.array(10);

@@ -6,7 +6,7 @@ use store::{Command, CommandError, Commit, Entry, Outcome, Transaction, View, Wo
 
 /// Work for the store, and how its outcome is written.
 #[derive(Debug)]
-pub(crate) struct Planned {
+pub(crate) struct PlannedWork {
     pub(crate) work: Work,
     pub(crate) render: Render,
     /// Zero bytes that it may have to write before the bytes of the request.
@@ -34,7 +34,7 @@ pub(crate) enum Render {
     Publish,
 }
 
-impl Planned {
+impl PlannedWork {
     pub(crate) fn one(command: Command, render: Render) -> Self {
         Self { work: Work::One(command), render, gap: 0 }
     }
@@ -63,14 +63,14 @@ impl Planned {
 pub(super) fn update(
     args: Args<'_>,
     run: impl FnOnce(&View, Args<'_>, &mut ResponseBuffer) -> Vec<Command> + Send + 'static,
-) -> Planned {
+) -> PlannedWork {
     let args = args.to_owned();
     let transaction = Transaction::with_answer(args.size(), move |view| {
         let mut to = ResponseBuffer::new(false);
         let commands = run(view, args.as_args(), &mut to);
         (commands, to.bytes)
     });
-    Planned::one(Command::Transact(transaction), Render::Read)
+    PlannedWork::one(Command::Transact(transaction), Render::Read)
 }
 
 impl Render {

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use super::super::answer::ResponseBuffer;
 use super::super::request::Args;
-use super::{Planned, ReadContext, Render, integer, update};
+use super::{PlannedWork, ReadContext, Render, integer, update};
 use store::{Command, Value};
 
 pub(super) fn getrange(context: &ReadContext<'_>, args: Args<'_>, to: &mut ResponseBuffer) {
@@ -25,10 +25,10 @@ fn range(first: &[u8], last: &[u8], length: usize) -> Result<Range<usize>, Strin
     Ok(if backwards || start > end { 0..0 } else { start as usize..end as usize + 1 })
 }
 
-pub(super) fn setrange(args: Args<'_>, _: u64) -> Result<Planned, String> {
+pub(super) fn setrange(args: Args<'_>, _: u64) -> Result<PlannedWork, String> {
     let offset = usize::try_from(integer(args.get(2))?).map_err(|_| "ERR offset is out of range")?;
     let command = Command::SetRange { key: args.get(1).into(), offset, bytes: args.get(3).to_vec() };
-    Ok(Planned { gap: offset, ..Planned::one(command, Render::Number) })
+    Ok(PlannedWork { gap: offset, ..PlannedWork::one(command, Render::Number) })
 }
 
 /// Parses the position of a bit. Bit 0 is the highest of the first byte.
@@ -53,7 +53,7 @@ pub(super) fn getbit(context: &ReadContext<'_>, args: Args<'_>, to: &mut Respons
 }
 
 /// SETBIT key offset bit. Returns the previous bit.
-pub(super) fn setbit(args: Args<'_>, _: u64) -> Result<Planned, String> {
+pub(super) fn setbit(args: Args<'_>, _: u64) -> Result<PlannedWork, String> {
     let offset = bit_offset(args.get(2))?;
     let set = match args.get(3) {
         b"0" => false,
@@ -71,7 +71,7 @@ pub(super) fn setbit(args: Args<'_>, _: u64) -> Result<Planned, String> {
         }
         vec![Command::SetRange { key: key.into(), offset: offset / 8, bytes: vec![after] }]
     });
-    Ok(Planned { gap: offset / 8, ..planned })
+    Ok(PlannedWork { gap: offset / 8, ..planned })
 }
 
 /// BITCOUNT key [start end [BYTE | BIT]].

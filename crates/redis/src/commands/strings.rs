@@ -3,7 +3,7 @@
 use super::super::answer::ResponseBuffer;
 use super::super::request::Args;
 use super::expiry::ends_at;
-use super::{Planned, ReadContext, Render, integer, update};
+use super::{PlannedWork, ReadContext, Render, integer, update};
 use store::{Command, Condition, Expiry, ReadOp, Value};
 
 pub(super) fn get(context: &ReadContext<'_>, args: Args<'_>, to: &mut ResponseBuffer) {
@@ -30,7 +30,7 @@ pub(super) fn strlen(context: &ReadContext<'_>, args: Args<'_>, to: &mut Respons
 }
 
 /// SET key value [NX | XX] [GET] [EX s | PX ms | EXAT s | PXAT ms | KEEPTTL].
-pub(super) fn set(args: Args<'_>, now: u64) -> Result<Planned, String> {
+pub(super) fn set(args: Args<'_>, now: u64) -> Result<PlannedWork, String> {
     let syntax = || "ERR syntax error".to_owned();
     let (mut condition, mut expiry, mut get) = (Condition::Always, Expiry::Never, false);
     let mut at = 3;
@@ -58,35 +58,35 @@ pub(super) fn set(args: Args<'_>, now: u64) -> Result<Planned, String> {
     Ok(put(args.get(1), args.get(2), condition, expiry, render))
 }
 
-fn put(key: &[u8], value: &[u8], condition: Condition, expiry: Expiry, render: Render) -> Planned {
+fn put(key: &[u8], value: &[u8], condition: Condition, expiry: Expiry, render: Render) -> PlannedWork {
     let (key, value) = (key.into(), Value::bytes(value));
-    Planned::one(Command::Set { key, value, condition, expiry }, render)
+    PlannedWork::one(Command::Set { key, value, condition, expiry }, render)
 }
 
-pub(super) fn setex(args: Args<'_>, now: u64) -> Result<Planned, String> {
+pub(super) fn setex(args: Args<'_>, now: u64) -> Result<PlannedWork, String> {
     let expiry = Expiry::At(ends_at(b"EX", args.get(2), now, "setex")?);
     Ok(put(args.get(1), args.get(3), Condition::Always, expiry, Render::Ok))
 }
 
-pub(super) fn psetex(args: Args<'_>, now: u64) -> Result<Planned, String> {
+pub(super) fn psetex(args: Args<'_>, now: u64) -> Result<PlannedWork, String> {
     let expiry = Expiry::At(ends_at(b"PX", args.get(2), now, "psetex")?);
     Ok(put(args.get(1), args.get(3), Condition::Always, expiry, Render::Ok))
 }
 
-pub(super) fn setnx(args: Args<'_>, _: u64) -> Result<Planned, String> {
+pub(super) fn setnx(args: Args<'_>, _: u64) -> Result<PlannedWork, String> {
     Ok(put(args.get(1), args.get(2), Condition::IfAbsent, Expiry::Never, Render::Count))
 }
 
-pub(super) fn getset(args: Args<'_>, _: u64) -> Result<Planned, String> {
+pub(super) fn getset(args: Args<'_>, _: u64) -> Result<PlannedWork, String> {
     Ok(put(args.get(1), args.get(2), Condition::Always, Expiry::Never, Render::Previous))
 }
 
-pub(super) fn getdel(args: Args<'_>, _: u64) -> Result<Planned, String> {
-    Ok(Planned::one(Command::delete(args.get(1)), Render::Previous))
+pub(super) fn getdel(args: Args<'_>, _: u64) -> Result<PlannedWork, String> {
+    Ok(PlannedWork::one(Command::delete(args.get(1)), Render::Previous))
 }
 
 /// GETEX key [EX s | PX ms | EXAT s | PXAT ms | PERSIST].
-pub(super) fn getex(args: Args<'_>, now: u64) -> Result<Planned, String> {
+pub(super) fn getex(args: Args<'_>, now: u64) -> Result<PlannedWork, String> {
     let key = args.get(1).into();
     let option = args.get(2).to_ascii_uppercase();
     let at = match (option.as_slice(), args.len()) {
@@ -100,22 +100,22 @@ pub(super) fn getex(args: Args<'_>, now: u64) -> Result<Planned, String> {
                 }
                 to.bytes
             });
-            return Ok(Planned::one(Command::Read(reader), Render::Read));
+            return Ok(PlannedWork::one(Command::Read(reader), Render::Read));
         }
         (b"PERSIST", 3) => None,
         (unit @ (b"EX" | b"PX" | b"EXAT" | b"PXAT"), 4) => Some(ends_at(unit, args.get(3), now, "getex")?),
         _ => return Err("ERR syntax error".to_owned()),
     };
-    Ok(Planned::one(Command::Expire { key, at }, Render::Previous))
+    Ok(PlannedWork::one(Command::Expire { key, at }, Render::Previous))
 }
 
-pub(super) fn mset(args: Args<'_>, _: u64) -> Result<Planned, String> {
+pub(super) fn mset(args: Args<'_>, _: u64) -> Result<PlannedWork, String> {
     check_pairs(args, "mset")?;
-    Ok(Planned::all(set_pairs(args), Render::Ok))
+    Ok(PlannedWork::all(set_pairs(args), Render::Ok))
 }
 
 /// Sets all keys, or none if one of them exists.
-pub(super) fn msetnx(args: Args<'_>, _: u64) -> Result<Planned, String> {
+pub(super) fn msetnx(args: Args<'_>, _: u64) -> Result<PlannedWork, String> {
     check_pairs(args, "msetnx")?;
     Ok(update(args, |view, args, to| {
         let exists = args.from(1).step_by(2).any(|key| view.get(key).is_some());
@@ -135,28 +135,28 @@ fn set_pairs(args: Args<'_>) -> Vec<Command> {
     pairs.map(|(key, value)| Command::set(key, Value::bytes(value))).collect()
 }
 
-pub(super) fn append(args: Args<'_>, _: u64) -> Result<Planned, String> {
+pub(super) fn append(args: Args<'_>, _: u64) -> Result<PlannedWork, String> {
     let command = Command::Append { key: args.get(1).into(), tail: args.get(2).to_vec() };
-    Ok(Planned::one(command, Render::Number))
+    Ok(PlannedWork::one(command, Render::Number))
 }
 
-pub(super) fn incr(args: Args<'_>, _: u64) -> Result<Planned, String> {
+pub(super) fn incr(args: Args<'_>, _: u64) -> Result<PlannedWork, String> {
     Ok(add(args, 1))
 }
 
-pub(super) fn decr(args: Args<'_>, _: u64) -> Result<Planned, String> {
+pub(super) fn decr(args: Args<'_>, _: u64) -> Result<PlannedWork, String> {
     Ok(add(args, -1))
 }
 
-pub(super) fn incrby(args: Args<'_>, _: u64) -> Result<Planned, String> {
+pub(super) fn incrby(args: Args<'_>, _: u64) -> Result<PlannedWork, String> {
     Ok(add(args, integer(args.get(2))?))
 }
 
-pub(super) fn decrby(args: Args<'_>, _: u64) -> Result<Planned, String> {
+pub(super) fn decrby(args: Args<'_>, _: u64) -> Result<PlannedWork, String> {
     let by = integer(args.get(2))?.checked_neg();
     Ok(add(args, by.ok_or_else(|| "ERR decrement would overflow".to_owned())?))
 }
 
-fn add(args: Args<'_>, by: i64) -> Planned {
-    Planned::one(Command::Increment { key: args.get(1).into(), by, json: false }, Render::Number)
+fn add(args: Args<'_>, by: i64) -> PlannedWork {
+    PlannedWork::one(Command::Increment { key: args.get(1).into(), by, json: false }, Render::Number)
 }

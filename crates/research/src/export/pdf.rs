@@ -9,7 +9,7 @@ use krilla::paint::Fill;
 use krilla::surface::Surface;
 
 use super::font::Face;
-use super::report::{Cell, Chart, Report, ReportTable};
+use super::report::{Chart, Report, ReportTable, TableCell};
 
 /// Points: 72 are an inch.
 const WIDTH: f32 = 612.0;
@@ -165,7 +165,7 @@ impl Layout<'_> {
                 let text = self.regular.fitting(&cell.to_string(), TEXT, width - GAP);
                 // Numbers stand below each other by their ends.
                 let indent = match cell {
-                    Cell::Number(_) => width - GAP - self.regular.width(&text, TEXT),
+                    TableCell::Number(_) => width - GAP - self.regular.width(&text, TEXT),
                     _ => 0.0,
                 };
                 self.text(x + indent, TEXT, false, text);

@@ -27,14 +27,14 @@ pub(super) struct ReportTable {
     /// The names of its columns.
     pub(super) columns: Vec<String>,
     /// Its rows, each with as many cells as there are columns.
-    pub(super) rows: Vec<Vec<Cell>>,
+    pub(super) rows: Vec<Vec<TableCell>>,
     /// How many rows were measured, if that is a question. They come first, however the table is sorted.
     pub(super) measured: Option<usize>,
 }
 
 /// A cell of a table.
 #[derive(Clone, PartialEq, Debug)]
-pub(super) enum Cell {
+pub(super) enum TableCell {
     /// A text.
     Text(String),
     /// A number.
@@ -67,13 +67,13 @@ impl ReportTable {
     /// Sorts by a column, if there is one of this name. Empty cells come last.
     pub(super) fn sort(&mut self, column: &str, ascending: bool) {
         let Some(at) = self.columns.iter().position(|name| name == column) else { return };
-        let order = |a: &Vec<Cell>, b: &Vec<Cell>| match (&a[at], &b[at]) {
-            (Cell::Empty, Cell::Empty) => std::cmp::Ordering::Equal,
-            (Cell::Empty, _) => std::cmp::Ordering::Greater,
-            (_, Cell::Empty) => std::cmp::Ordering::Less,
+        let order = |a: &Vec<TableCell>, b: &Vec<TableCell>| match (&a[at], &b[at]) {
+            (TableCell::Empty, TableCell::Empty) => std::cmp::Ordering::Equal,
+            (TableCell::Empty, _) => std::cmp::Ordering::Greater,
+            (_, TableCell::Empty) => std::cmp::Ordering::Less,
             (a, b) => {
                 let order = match (a, b) {
-                    (Cell::Number(a), Cell::Number(b)) => a.total_cmp(b),
+                    (TableCell::Number(a), TableCell::Number(b)) => a.total_cmp(b),
                     (a, b) => a.to_string().to_lowercase().cmp(&b.to_string().to_lowercase()),
                 };
                 if ascending { order } else { order.reverse() }
@@ -87,13 +87,15 @@ impl ReportTable {
 
     /// The rows as objects.
     pub(super) fn to_json(&self) -> Json {
-        let cell = |cell: &Cell| match cell {
-            Cell::Text(text) => text.as_str().into(),
-            Cell::Number(number) if number.fract() == 0.0 && number.abs() < 1e15 => json!(*number as i64),
-            Cell::Number(number) => json!(number),
-            Cell::Empty => Json::Null,
+        let cell = |cell: &TableCell| match cell {
+            TableCell::Text(text) => text.as_str().into(),
+            TableCell::Number(number) if number.fract() == 0.0 && number.abs() < 1e15 => {
+                json!(*number as i64)
+            }
+            TableCell::Number(number) => json!(number),
+            TableCell::Empty => Json::Null,
         };
-        let row = |(at, row): (usize, &Vec<Cell>)| -> Json {
+        let row = |(at, row): (usize, &Vec<TableCell>)| -> Json {
             let mut members: Map<_, _> = self.columns.iter().cloned().zip(row.iter().map(cell)).collect();
             if let Some(measured) = self.measured {
                 members.insert("measured".to_owned(), (at < measured).into());
@@ -104,7 +106,7 @@ impl ReportTable {
     }
 }
 
-impl std::fmt::Display for Cell {
+impl std::fmt::Display for TableCell {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::Text(text) => f.write_str(text),
@@ -114,25 +116,25 @@ impl std::fmt::Display for Cell {
     }
 }
 
-impl From<&str> for Cell {
+impl From<&str> for TableCell {
     fn from(text: &str) -> Self {
         Self::Text(text.to_owned())
     }
 }
 
-impl From<String> for Cell {
+impl From<String> for TableCell {
     fn from(text: String) -> Self {
         Self::Text(text)
     }
 }
 
-impl From<f64> for Cell {
+impl From<f64> for TableCell {
     fn from(number: f64) -> Self {
         Self::Number(number)
     }
 }
 
-impl From<Option<f64>> for Cell {
+impl From<Option<f64>> for TableCell {
     fn from(number: Option<f64>) -> Self {
         number.map_or(Self::Empty, Self::Number)
     }

@@ -2,7 +2,7 @@
 
 use rust_xlsxwriter::{Format, Workbook, XlsxError};
 
-use super::report::{Cell, Report, ReportTable};
+use super::report::{Report, ReportTable, TableCell};
 
 /// The most characters of a cell, and of the name of a sheet.
 const CELL_MAX: usize = 32_767;
@@ -27,12 +27,12 @@ fn write(book: &mut Workbook, table: &ReportTable) -> Result<(), XlsxError> {
         for (column, cell) in (0..).zip(row) {
             match cell {
                 // Written as texts, which are never read as formulas.
-                Cell::Text(text) => {
+                TableCell::Text(text) => {
                     let text: String = text.chars().take(CELL_MAX).collect();
                     sheet.write_string(number, column, text)?;
                 }
-                Cell::Number(value) => drop(sheet.write_number(number, column, *value)?),
-                Cell::Empty => {}
+                TableCell::Number(value) => drop(sheet.write_number(number, column, *value)?),
+                TableCell::Empty => {}
             }
         }
     }

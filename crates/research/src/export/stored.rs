@@ -11,7 +11,7 @@ use super::{ExportFormat, ExportRequest, Exports};
 use crate::actor::Actor;
 use crate::error::ResearchError;
 use crate::id::{Record, RecordId, Time};
-use crate::records::{self, Records};
+use crate::records::{self, RecordStore};
 use jobs::{JobContext, JobFailure, JobOwner, JobQueue, JobReply, NewJob};
 use store::{Command, Condition, Expiry, Transaction, Value, View};
 
@@ -109,7 +109,7 @@ impl StoredExports {
         Self { exports, queue }
     }
 
-    fn records(&self) -> &Records {
+    fn records(&self) -> &RecordStore {
         &self.exports.analytics.hypotheses.records
     }
 

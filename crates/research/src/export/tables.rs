@@ -1,17 +1,17 @@
 //! The tables of algorithms.
 
-use super::report::{Cell, ReportTable};
+use super::report::{ReportTable, TableCell};
 use crate::runs::BoardEntry;
 
 /// The name of an algorithm. Numbers of samples must not pass for measured ones, in whatever format.
-fn name(entry: &BoardEntry) -> Cell {
+fn name(entry: &BoardEntry) -> TableCell {
     match entry.measured {
         true => entry.name.as_str().into(),
         false => format!("{} (sample, not measured)", entry.name).into(),
     }
 }
 
-fn kind(entry: &BoardEntry) -> Cell {
+fn kind(entry: &BoardEntry) -> TableCell {
     format!("{:?}", entry.r#type).to_lowercase().into()
 }
 
@@ -28,7 +28,7 @@ pub(super) fn algorithms(entries: &[&BoardEntry]) -> ReportTable {
     table.rows = entries
         .iter()
         .map(|entry| {
-            let numbers = [entry.quality, entry.speedup, Some(entry.tests as f64)].map(Cell::from);
+            let numbers = [entry.quality, entry.speedup, Some(entry.tests as f64)].map(TableCell::from);
             [name(entry), entry.domain.as_str().into(), kind(entry)].into_iter().chain(numbers).collect()
         })
         .collect();

@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use serde_json::{Map, json};
 
-use super::report::{Cell, Chart, Report, ReportTable};
+use super::report::{Chart, Report, ReportTable, TableCell};
 
 /// RFC 4180. Spreadsheets read cells that begin with these characters as formulas, so texts get a quote
 /// before them.
@@ -22,9 +22,9 @@ pub(super) fn csv(report: &Report) -> String {
     tables.collect::<Vec<_>>().join("\r\n")
 }
 
-fn harmless(cell: &Cell) -> String {
+fn harmless(cell: &TableCell) -> String {
     match cell {
-        Cell::Text(text) if text.starts_with(FORMULA) => format!("'{text}"),
+        TableCell::Text(text) if text.starts_with(FORMULA) => format!("'{text}"),
         other => other.to_string(),
     }
 }
@@ -124,7 +124,7 @@ fn html_table(table: &ReportTable) -> String {
     for row in &table.rows {
         text += "<tr>";
         for cell in row {
-            let class = if matches!(cell, Cell::Number(_)) { " class=\"number\"" } else { "" };
+            let class = if matches!(cell, TableCell::Number(_)) { " class=\"number\"" } else { "" };
             let _ = write!(text, "<td{class}>{}</td>", escape(&cell.to_string()));
         }
         text += "</tr>\n";
@@ -166,7 +166,7 @@ mod tests {
         let mut table = ReportTable::new("Things", &["name", "value"]);
         table.rows = vec![
             vec!["=1+1".into(), 2.0.into()],
-            vec!["a, \"b\"\n<i>|".into(), Cell::Empty],
+            vec!["a, \"b\"\n<i>|".into(), TableCell::Empty],
             vec!["-".into(), (-0.5).into()],
         ];
         Report { tables: vec![table], ..Report::new("A & B".into(), Time(0)) }
@@ -192,9 +192,9 @@ mod tests {
         table.sort("value", false);
         assert_eq!(
             table.rows.iter().map(|row| row[1].clone()).collect::<Vec<_>>(),
-            [2.0.into(), (-0.5).into(), Cell::Empty]
+            [2.0.into(), (-0.5).into(), TableCell::Empty]
         );
         table.sort("value", true);
-        assert_eq!(table.rows[2][1], Cell::Empty);
+        assert_eq!(table.rows[2][1], TableCell::Empty);
     }
 }

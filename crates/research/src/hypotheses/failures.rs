@@ -8,9 +8,9 @@ use serde_json::json;
 use super::similarity::{Corpus, jaccard, words};
 use crate::actor::Actor;
 use crate::error::ResearchError;
-use crate::events::Events;
+use crate::events::ResearchEvents;
 use crate::id::{Record, RecordId, Time};
-use crate::records::{self, Change, Records};
+use crate::records::{self, RecordChange, RecordStore};
 use store::View;
 
 /// What has failed.
@@ -170,8 +170,8 @@ const FAILURES_MAX: usize = 10_000;
 /// The recorded failures. Clones share them.
 #[derive(Clone, Debug)]
 pub struct Failures {
-    pub(crate) records: Records,
-    pub(crate) events: Events,
+    pub(crate) records: RecordStore,
+    pub(crate) events: ResearchEvents,
 }
 
 impl Failures {
@@ -196,14 +196,14 @@ impl Failures {
             created_by: actor.name.clone(),
             owner_id: actor.subject.clone(),
         };
-        let plan = move |records: &Records, view: &View| {
+        let plan = move |records: &RecordStore, view: &View| {
             if view.count(records::all::<Failure>().as_bytes()) >= FAILURES_MAX {
                 return Err(ResearchError::Full(format!(
                     "there are {FAILURES_MAX} failures: delete old ones"
                 )));
             }
             let entry = AuditEntry::done("failure.create", format!("failure:{}", failure.id));
-            Ok(Change { entry, commands: vec![records.put(failure.id, &failure)], result: failure })
+            Ok(RecordChange { entry, commands: vec![records.put(failure.id, &failure)], result: failure })
         };
         let failure: Failure = self.records.change(&actor.caller, plan).await?;
         self.events.emit("failure.recorded", json!({ "id": failure.id }), None);
@@ -226,10 +226,10 @@ impl Failures {
         if !actor.owns(failure.owner_id.as_ref()) {
             return Err(ResearchError::Denied("only who has recorded a failure may delete it".to_owned()));
         }
-        let plan = move |_: &Records, _: &View| {
+        let plan = move |_: &RecordStore, _: &View| {
             let entry = AuditEntry::done("failure.delete", format!("failure:{id}"));
             let commands = vec![store::Command::delete(records::key(id).into_bytes())];
-            Ok(Change { entry, commands, result: () })
+            Ok(RecordChange { entry, commands, result: () })
         };
         self.records.change(&actor.caller, plan).await
     }

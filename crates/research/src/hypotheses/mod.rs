@@ -22,13 +22,13 @@ pub use hypothesis::{ExaminationOptions, Hypothesis, NewHypothesis};
 use crate::actor::Actor;
 use crate::domains::Domain;
 use crate::error::ResearchError;
-use crate::events::Events;
+use crate::events::ResearchEvents;
 use crate::examination::Examination;
 use crate::id::{Record, RecordId, Time};
 use crate::metrics::ResearchMetrics;
 use crate::model::{self, LanguageModel, Opinion};
 use crate::projects::{Project, ProjectRole, Projects, noted};
-use crate::records::{self, Change, Records};
+use crate::records::{self, RecordChange, RecordStore};
 use plugins::Plugins;
 use store::{Command, View};
 
@@ -56,9 +56,9 @@ const VALIDATIONS_KEPT_MS: u64 = 400 * 86_400_000;
 /// The hypotheses of the workspace. Clones share them.
 #[derive(Clone, Debug)]
 pub struct Hypotheses {
-    pub(crate) records: Records,
+    pub(crate) records: RecordStore,
     pub(crate) projects: Projects,
-    pub(crate) events: Events,
+    pub(crate) events: ResearchEvents,
     pub(crate) metrics: Arc<ResearchMetrics>,
     pub(crate) model: Option<Arc<dyn LanguageModel>>,
     pub(crate) plugins: Option<Plugins>,
@@ -159,7 +159,7 @@ impl Hypotheses {
             let result = kept.validation_result.as_ref();
             let after = json!({ "domain": kept.domain, "project": kept.project, "score": result.map(|it| it.overall_score) });
             let entry = AuditEntry::done(action, format!("hypothesis:{}", kept.id)).with_change(None, Some(after));
-            Ok(Change { entry, commands, result: () })
+            Ok(RecordChange { entry, commands, result: () })
         });
         saved.await.inspect_err(|error| Self::not_kept(actor, &hypothesis, error))?;
         if is_new {
@@ -260,7 +260,7 @@ impl Hypotheses {
         }
         let (project, who) = (hypothesis.project, actor.clone());
         let (indexes, owner) = (index_of(hypothesis.domain, project), hypothesis.owner_id);
-        let plan = move |records: &Records, view: &View| {
+        let plan = move |records: &RecordStore, view: &View| {
             let mut commands = vec![Command::delete(records::key(id).into_bytes())];
             commands.extend(indexes.iter().map(|index| records::unindexed(index, id)));
             commands.push(records::uncounted(owner.as_deref(), id));
@@ -269,7 +269,7 @@ impl Hypotheses {
                 commands.extend(noted(records, view, &who, action));
             }
             let entry = AuditEntry::done("hypothesis.delete", format!("hypothesis:{id}"));
-            Ok(Change { entry, commands, result: () })
+            Ok(RecordChange { entry, commands, result: () })
         };
         self.records.change(&actor.caller, plan).await?;
         self.events.emit("hypothesis.deleted", json!({ "id": id }), project);
@@ -278,7 +278,7 @@ impl Hypotheses {
 }
 
 /// The line of the statistics that an examination leaves.
-fn validation_of(records: &Records, hypothesis: &Hypothesis) -> Option<Command> {
+fn validation_of(records: &RecordStore, hypothesis: &Hypothesis) -> Option<Command> {
     let result = hypothesis.validation_result.as_ref()?;
     let at = Time(records.store.now_ms());
     let validation = Validation {

@@ -3,7 +3,7 @@
 
 use base::Random;
 
-use super::{Graph, Instance, Problem, Qap, Table, Tsp};
+use super::{AccuracyTable, Graph, Instance, Problem, Qap, Tsp};
 use crate::Domain;
 
 /// How an instance is made.
@@ -159,7 +159,7 @@ fn ranking(len: usize) -> (Problem, f64) {
 
 fn table(parameters: usize) -> (Problem, f64) {
     let choices = if parameters == 6 { vec![5; 6] } else { vec![10; 4] };
-    let table = Table::generated(parameters as u64, &choices);
+    let table = AccuracyTable::generated(parameters as u64, &choices);
     let best = table.best();
     (Problem::Table(table), best)
 }

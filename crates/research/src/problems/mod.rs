@@ -15,7 +15,7 @@ pub use formats::{FormatError, read_instance};
 pub use generated::{generated, names};
 pub(crate) use graph::{DAMPING, Graph};
 pub(crate) use qap::Qap;
-pub(crate) use table::Table;
+pub(crate) use table::AccuracyTable;
 pub(crate) use tsp::Tsp;
 
 use crate::Domain;
@@ -53,7 +53,7 @@ pub(crate) enum Problem {
     Partition(Graph),
     /// With the number of vertices to find.
     Ranking(Graph, usize),
-    Table(Table),
+    Table(AccuracyTable),
 }
 
 /// A problem instance.

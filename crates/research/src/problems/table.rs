@@ -7,13 +7,13 @@ use super::InvalidSolution;
 
 /// The accuracy of each configuration. A solution is one choice for each parameter.
 #[derive(Clone, Debug)]
-pub(crate) struct Table {
+pub(crate) struct AccuracyTable {
     /// How many choices each parameter has.
     pub(crate) choices: Vec<u32>,
     values: Vec<f64>,
 }
 
-impl Table {
+impl AccuracyTable {
     /// Makes a table in which most parameters matter by themselves, some only together, and each
     /// value has a little noise.
     pub(crate) fn generated(seed: u64, choices: &[u32]) -> Self {
@@ -84,7 +84,7 @@ mod tests {
 
     #[test]
     fn each_configuration_has_its_value() {
-        let table = Table::generated(3, &[3, 4, 5]);
+        let table = AccuracyTable::generated(3, &[3, 4, 5]);
         assert_eq!(table.len(), 60);
         for number in 0..60 {
             assert_eq!(table.value_of(&table.chosen(number)), Ok(table.values[number as usize]));

@@ -7,7 +7,7 @@ use super::{Project, Projects};
 use crate::actor::Actor;
 use crate::error::ResearchError;
 use crate::id::{Record, RecordId, Time};
-use crate::records::{self, Records};
+use crate::records::{self, RecordStore};
 use store::{Command, View};
 
 /// Entries that are kept for each project.
@@ -39,7 +39,7 @@ pub(super) fn prefix_of(project: RecordId<Project>) -> String {
 
 /// The commands that add an entry, and delete the oldest beyond what is kept. They belong to the commit of the change.
 pub(crate) fn noted(
-    records: &Records,
+    records: &RecordStore,
     view: &View,
     actor: &Actor,
     (project, action, target): (RecordId<Project>, &str, String),

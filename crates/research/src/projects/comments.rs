@@ -13,7 +13,7 @@ use crate::actor::Actor;
 use crate::error::ResearchError;
 use crate::id::{Record, RecordId, Time};
 use crate::people::{self, NotificationKind};
-use crate::records::{self, Change, Records, indexed};
+use crate::records::{self, RecordChange, RecordStore, indexed};
 use store::View;
 
 /// A comment.
@@ -138,12 +138,12 @@ impl Comments {
         };
         let text = format!("{} has commented in {}", comment.name, about.name);
         let who = actor.clone();
-        let plan = move |records: &Records, view: &View| {
+        let plan = move |records: &RecordStore, view: &View| {
             let mut commands =
                 vec![records.put(comment.id, &comment), indexed(&index_of(project), comment.id)];
             commands.extend(noted(records, view, &who, (project, "comment.create", comment.id.to_string())));
             let entry = AuditEntry::done("comment.create", format!("comment:{}", comment.id));
-            Ok(Change { entry, commands, result: comment })
+            Ok(RecordChange { entry, commands, result: comment })
         };
         let comment = records.change(&actor.caller, plan).await?;
         people::notify(
@@ -238,14 +238,18 @@ impl Comments {
         edit: impl FnOnce(&mut Comment, &Project) -> Result<(), ResearchError> + Send + 'static,
     ) -> Result<Comment, ResearchError> {
         let (projects, who) = (self.projects.clone(), actor.clone());
-        let plan = move |records: &Records, view: &View| {
+        let plan = move |records: &RecordStore, view: &View| {
             let mut comment: Comment = records.get(view, id)?;
             let hidden = |_| ResearchError::NotFound(Comment::KIND, id.to_string());
             let project = projects.needs(view, &who, comment.project, ProjectRole::Viewer).map_err(hidden)?;
             edit(&mut comment, &project)?;
             let mut commands = vec![records.put(id, &comment)];
             commands.extend(noted(records, view, &who, (project.id, action, id.to_string())));
-            Ok(Change { entry: AuditEntry::done(action, format!("comment:{id}")), commands, result: comment })
+            Ok(RecordChange {
+                entry: AuditEntry::done(action, format!("comment:{id}")),
+                commands,
+                result: comment,
+            })
         };
         let comment = self.projects.records.change(&actor.caller, plan).await?;
         self.projects.events.emit("comment.updated", json!(comment), Some(comment.project));
@@ -255,7 +259,7 @@ impl Comments {
 
 /// Reads the comment that is to be answered, and checks that its thread is not too deep.
 fn thread(
-    records: &Records,
+    records: &RecordStore,
     view: &View,
     parent: RecordId<Comment>,
     project: RecordId<Project>,

@@ -21,18 +21,18 @@ pub use project::{Collaborator, Project, ProjectEdit, ProjectRole, SharedResult,
 use self::project::{of_member, of_team, public};
 use crate::actor::Actor;
 use crate::error::ResearchError;
-use crate::events::Events;
+use crate::events::ResearchEvents;
 use crate::id::{Record, RecordId, Time};
 use crate::people::{self, Profile};
-use crate::records::{self, Change, Records, indexed, unindexed};
+use crate::records::{self, RecordChange, RecordStore, indexed, unindexed};
 use store::{Command, View};
 
 /// The projects of the workspace. Clones share them.
 #[derive(Clone, Debug)]
 pub struct Projects {
-    pub(crate) records: Records,
+    pub(crate) records: RecordStore,
     pub(crate) accounts: Option<Accounts>,
-    pub(crate) events: Events,
+    pub(crate) events: ResearchEvents,
 }
 
 /// The most projects of one index that a list looks at.
@@ -122,7 +122,7 @@ impl Projects {
             ..new
         })?;
         let author = actor.clone();
-        let plan = move |records: &Records, view: &View| {
+        let plan = move |records: &RecordStore, view: &View| {
             let mut commands =
                 vec![records.put(project.id, &project), records.counted(view, &author, project.id)?];
             commands.extend(project.indexes().iter().map(|index| indexed(index, project.id)));
@@ -134,7 +134,7 @@ impl Projects {
                 (project.id, "project.create", project.id.to_string()),
             ));
             let entry = AuditEntry::done("project.create", format!("project:{}", project.id));
-            Ok(Change { entry: entry.with_change(None, Some(after)), commands, result: project })
+            Ok(RecordChange { entry: entry.with_change(None, Some(after)), commands, result: project })
         };
         let project = self.records.change(&actor.caller, plan).await?;
         let data = json!({ "id": project.id, "name": project.name });
@@ -207,7 +207,7 @@ impl Projects {
     /// If the caller does not own it.
     pub async fn delete(&self, actor: &Actor, id: RecordId<Project>) -> Result<(), ResearchError> {
         let known = self.needs(&self.records.view(), actor, id, ProjectRole::Owner)?;
-        let plan = move |records: &Records, view: &View| {
+        let plan = move |records: &RecordStore, view: &View| {
             let project: Project = records.get(view, id)?;
             let digits = id.digits();
             let mut commands: Vec<Command> =
@@ -240,7 +240,7 @@ impl Projects {
             let before = json!({ "name": project.name, "hypotheses": hypotheses.total });
             let entry =
                 AuditEntry::done("project.delete", format!("project:{id}")).with_change(Some(before), None);
-            Ok(Change { entry, commands, result: () })
+            Ok(RecordChange { entry, commands, result: () })
         };
         self.records.change(&actor.caller, plan).await?;
         self.events.project_deleted(id, known.collaborators.into_iter().map(|it| it.user_id).collect());
@@ -257,7 +257,7 @@ impl Projects {
     ) -> Result<Project, ResearchError> {
         let (me, who, now) = (self.clone(), actor.clone(), Time(self.records.store.now_ms()));
         let least = least.into();
-        let plan = move |records: &Records, view: &View| {
+        let plan = move |records: &RecordStore, view: &View| {
             let before = match least {
                 Some(least) => me.needs(view, &who, id, least)?,
                 None => records.get(view, id)?,
@@ -273,7 +273,7 @@ impl Projects {
             commands.extend(noted(records, view, &who, (id, action, id.to_string())));
             let entry = AuditEntry::done(action, format!("project:{id}"));
             let (was, is) = changes::between(&before, &after);
-            Ok(Change { entry: entry.with_change(Some(was), Some(is)), commands, result: after })
+            Ok(RecordChange { entry: entry.with_change(Some(was), Some(is)), commands, result: after })
         };
         let project = self.records.change(&actor.caller, plan).await?;
         self.events.emit("project.updated", json!({ "id": id, "name": project.name }), Some(id));
@@ -284,7 +284,7 @@ impl Projects {
 }
 
 /// The commands that replace a project, and its place in the indexes.
-fn replaced(records: &Records, before: &Project, after: &Project) -> Vec<Command> {
+fn replaced(records: &RecordStore, before: &Project, after: &Project) -> Vec<Command> {
     let (id, old, new) = (after.id, before.indexes(), after.indexes());
     let mut commands = vec![records.put(id, after)];
     commands.extend(old.difference(&new).map(|index| unindexed(index, id)));
@@ -293,7 +293,7 @@ fn replaced(records: &Records, before: &Project, after: &Project) -> Vec<Command
 }
 
 /// The commands that tell the projects of a user what has changed in its profile.
-pub(crate) fn follow_owner(records: &Records, view: &View, owner: &Profile) -> Vec<Command> {
+pub(crate) fn follow_owner(records: &RecordStore, view: &View, owner: &Profile) -> Vec<Command> {
     let ids = records::newest::<Project>(view, &of_member(&owner.id), 0, LISTED_MAX).ids;
     let own = records.get_all(view, &ids).into_iter().map(|(_, project)| project);
     let changed = own.filter(|project| project.owner_id == owner.id).flat_map(|before| {

@@ -13,7 +13,7 @@ use crate::domains::Domain;
 use crate::error::ResearchError;
 use crate::id::{Record, Time};
 use crate::problems::{Instance, ProblemKind, generated, names, read_instance};
-use crate::records::{self, Change, Records};
+use crate::records::{self, RecordChange, RecordStore};
 use store::{Command, View};
 
 /// A file that a user has added.
@@ -159,7 +159,7 @@ impl Runs {
             summary: summary.clone(),
         };
         let who = actor.clone();
-        let plan = move |records: &Records, view: &View| {
+        let plan = move |records: &RecordStore, view: &View| {
             let (key, all) = (key(&stored.name), records::all::<StoredInstance>());
             match records.read::<StoredInstance>(key.as_bytes(), view)? {
                 Some(known) if !who.owns(known.owner_id.as_ref()) => {
@@ -175,7 +175,7 @@ impl Runs {
             let after = json!({ "problem": summary.problem, "size": summary.size, "hash": summary.hash });
             let entry = AuditEntry::done("instance.set", format!("instance:{}", stored.name));
             let commands = vec![records.put_at(key, &stored)];
-            Ok(Change { entry: entry.with_change(None, Some(after)), commands, result: summary })
+            Ok(RecordChange { entry: entry.with_change(None, Some(after)), commands, result: summary })
         };
         self.records.change(&actor.caller, plan).await
     }
@@ -186,13 +186,13 @@ impl Runs {
     /// If there is none.
     pub async fn remove_instance(&self, actor: &Actor, name: &str) -> Result<(), ResearchError> {
         let name = name.to_owned();
-        let plan = move |_: &Records, view: &View| {
+        let plan = move |_: &RecordStore, view: &View| {
             let key = key(&name);
             if view.get(key.as_bytes()).is_none() {
                 return Err(ResearchError::NotFound("instance", name));
             }
             let entry = AuditEntry::done("instance.delete", format!("instance:{name}"));
-            Ok(Change { entry, commands: vec![Command::delete(key.into_bytes())], result: () })
+            Ok(RecordChange { entry, commands: vec![Command::delete(key.into_bytes())], result: () })
         };
         self.records.change(&actor.caller, plan).await
     }

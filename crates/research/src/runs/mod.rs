@@ -34,7 +34,7 @@ use crate::id::RecordId;
 use crate::metrics::ResearchMetrics;
 use crate::options::ResearchOptions;
 use crate::problems::names;
-use crate::records::{self, Records};
+use crate::records::{self, RecordStore};
 use crate::solvers::{ALGORITHMS, Budget, algorithm_by_id};
 use jobs::{Deduplication, JobId, JobOwner, JobQueue, NewJob};
 use store::{Command, Value, View};
@@ -54,7 +54,7 @@ const SEEDS_MAX: u64 = 100;
 /// The runs of the workspace. Clones share them.
 #[derive(Clone, Debug)]
 pub struct Runs {
-    pub(crate) records: Records,
+    pub(crate) records: RecordStore,
     pub(crate) queue: Option<JobQueue>,
     pub(crate) options: ResearchOptions,
     pub(crate) metrics: Arc<ResearchMetrics>,
@@ -172,7 +172,7 @@ impl Runs {
     ) -> Result<JobId, ResearchError> {
         let queue = self.queue.as_ref().ok_or(ResearchError::NoJobs)?;
         let id = RecordId::generate();
-        let payload = to_raw_value(&work::Payload { request: id });
+        let payload = to_raw_value(&work::RunPayload { request: id });
         let payload = payload.map_err(|error| ResearchError::invalid("request", error))?;
         let kind = RUN_JOB.parse().map_err(|error| ResearchError::invalid("type", error))?;
         let owner = JobOwner { subject: actor.subject.clone(), grants: actor.grants.clone() };

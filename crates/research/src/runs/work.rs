@@ -19,7 +19,7 @@ use store::Command;
 
 /// The payload of a job.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Payload {
+pub(super) struct RunPayload {
     pub(super) request: RecordId<Measurement>,
 }
 
@@ -106,7 +106,7 @@ impl Runs {
     /// # Errors
     /// If the payload is invalid, or a run fails.
     pub async fn work(&self, context: JobContext) -> Result<JobReply, JobFailure> {
-        let asked = context.payload::<Payload>().ok().map(|payload| payload.request);
+        let asked = context.payload::<RunPayload>().ok().map(|payload| payload.request);
         let known = asked.and_then(|id| Some((id, self.records.get(&self.records.view(), id).ok()?)));
         let Some((id, Measurement { request, budget, by })) = known else {
             let text = format!("jobs of the type {RUN_JOB} come from research:run");

@@ -1,6 +1,6 @@
 //! Ant colony optimization: trails that good solutions have left lead the next ants.
 
-use super::permutation::{Order, descend};
+use super::permutation::{PermutationProblem, descend};
 use super::search::Search;
 
 /// Ants between two updates of the trails.
@@ -13,7 +13,7 @@ const EVAPORATION: f64 = 0.1;
 const WEAKEST: f64 = 0.01;
 
 /// Lets colonies search until the budget is used up.
-pub(super) fn search(problem: &impl Order, search: &mut Search<'_>) {
+pub(super) fn search(problem: &impl PermutationProblem, search: &mut Search<'_>) {
     let len = problem.len();
     // From a thing to the next one, or from a place to its thing.
     let mut trails = vec![1.0_f64; len * len];
@@ -45,7 +45,7 @@ pub(super) fn search(problem: &impl Order, search: &mut Search<'_>) {
 }
 
 /// Where an order leaves its trail.
-fn steps(problem: &impl Order, order: &[u32]) -> Vec<(usize, usize)> {
+fn steps(problem: &impl PermutationProblem, order: &[u32]) -> Vec<(usize, usize)> {
     match problem.is_tour() {
         true => {
             let next = order.iter().cycle().skip(1);
@@ -55,7 +55,7 @@ fn steps(problem: &impl Order, order: &[u32]) -> Vec<(usize, usize)> {
     }
 }
 
-fn build(problem: &impl Order, search: &mut Search<'_>, trails: &[f64]) -> Vec<u32> {
+fn build(problem: &impl PermutationProblem, search: &mut Search<'_>, trails: &[f64]) -> Vec<u32> {
     let len = problem.len();
     let mut left: Vec<u32> = (0..len as u32).collect();
     let mut order: Vec<u32> = Vec::with_capacity(len);

@@ -7,7 +7,7 @@ use crate::problems::{Qap, Tsp};
 
 /// A problem whose solutions are permutations. A move changes the places from `i` to `j`: it swaps
 /// both, or reverses everything between them.
-pub(super) trait Order {
+pub(super) trait PermutationProblem {
     fn len(&self) -> usize;
 
     fn cost(&self, order: &[u32]) -> i64;
@@ -42,7 +42,7 @@ pub(super) trait Order {
     fn is_tour(&self) -> bool;
 }
 
-impl Order for Qap {
+impl PermutationProblem for Qap {
     fn len(&self) -> usize {
         self.len()
     }
@@ -85,7 +85,7 @@ impl Order for Qap {
     }
 }
 
-impl Order for Tsp {
+impl PermutationProblem for Tsp {
     fn len(&self) -> usize {
         self.len()
     }
@@ -116,7 +116,7 @@ impl Order for Tsp {
 }
 
 /// Runs the algorithm with this id, if it is one for orders.
-pub(super) fn solve(id: &str, problem: &impl Order, search: &mut Search<'_>) -> Option<()> {
+pub(super) fn solve(id: &str, problem: &impl PermutationProblem, search: &mut Search<'_>) -> Option<()> {
     match id {
         "random_search" => random(problem, search),
         "greedy" => greedy(problem, search),
@@ -131,7 +131,7 @@ pub(super) fn solve(id: &str, problem: &impl Order, search: &mut Search<'_>) -> 
     Some(())
 }
 
-fn random(problem: &impl Order, search: &mut Search<'_>) {
+fn random(problem: &impl PermutationProblem, search: &mut Search<'_>) {
     loop {
         let order = search.permutation(problem.len());
         search.offer(problem.cost(&order) as f64, &order);
@@ -141,7 +141,7 @@ fn random(problem: &impl Order, search: &mut Search<'_>) {
     }
 }
 
-fn greedy(problem: &impl Order, search: &mut Search<'_>) {
+fn greedy(problem: &impl PermutationProblem, search: &mut Search<'_>) {
     // More than one beginning per city gives nothing new.
     for number in 0..problem.len() {
         let order = problem.construct(number);
@@ -152,7 +152,7 @@ fn greedy(problem: &impl Order, search: &mut Search<'_>) {
     }
 }
 
-fn restarts(problem: &impl Order, search: &mut Search<'_>) {
+fn restarts(problem: &impl PermutationProblem, search: &mut Search<'_>) {
     while !search.is_over() {
         let mut order = search.permutation(problem.len());
         descend(problem, search, &mut order);
@@ -160,7 +160,7 @@ fn restarts(problem: &impl Order, search: &mut Search<'_>) {
 }
 
 /// Makes moves that improve an order until none does. Returns its cost.
-pub(super) fn descend(problem: &impl Order, search: &mut Search<'_>, order: &mut [u32]) -> i64 {
+pub(super) fn descend(problem: &impl PermutationProblem, search: &mut Search<'_>, order: &mut [u32]) -> i64 {
     let len = problem.len();
     let mut cost = problem.cost(order);
     let mut quiet = 0;
@@ -185,7 +185,7 @@ pub(super) fn descend(problem: &impl Order, search: &mut Search<'_>, order: &mut
     cost
 }
 
-fn anneal(problem: &impl Order, search: &mut Search<'_>) {
+fn anneal(problem: &impl PermutationProblem, search: &mut Search<'_>) {
     let len = problem.len();
     let mut order = search.permutation(len);
     let mut cost = problem.cost(&order);

@@ -1,6 +1,6 @@
 //! Genetic and memetic search: children of good solutions replace bad ones.
 
-use super::permutation::{Order, descend, pair};
+use super::permutation::{PermutationProblem, descend, pair};
 use super::search::Search;
 use super::tabu;
 
@@ -22,7 +22,7 @@ const TOURNAMENT: usize = 3;
 type Member = (i64, Vec<u32>);
 
 /// Evolves a population until the budget is used up.
-pub(super) fn evolve(problem: &impl Order, search: &mut Search<'_>, improvement: Improvement) {
+pub(super) fn evolve(problem: &impl PermutationProblem, search: &mut Search<'_>, improvement: Improvement) {
     let size = if improvement == Improvement::None { GENETIC_SIZE } else { MEMETIC_SIZE };
     let mut members: Vec<Member> = Vec::with_capacity(size);
     while members.len() < size && !search.is_over() {
@@ -53,7 +53,7 @@ pub(super) fn evolve(problem: &impl Order, search: &mut Search<'_>, improvement:
 
 /// Improves an order as far as it should be, and counts it.
 fn grown(
-    problem: &impl Order,
+    problem: &impl PermutationProblem,
     search: &mut Search<'_>,
     mut order: Vec<u32>,
     improvement: Improvement,

@@ -3,23 +3,23 @@
 use std::collections::VecDeque;
 
 use super::search::Search;
-use crate::problems::Table;
+use crate::problems::AccuracyTable;
 
 type Known = (f64, Vec<u32>);
 
 /// Looks a configuration up. Returns whether the search may go on.
-fn look(table: &Table, search: &mut Search<'_>, chosen: &[u32]) -> (f64, bool) {
+fn look(table: &AccuracyTable, search: &mut Search<'_>, chosen: &[u32]) -> (f64, bool) {
     let value = table.value(chosen);
     search.offer(-value, chosen);
     (value, search.spend(1))
 }
 
-fn draw(table: &Table, search: &mut Search<'_>) -> Vec<u32> {
+fn draw(table: &AccuracyTable, search: &mut Search<'_>) -> Vec<u32> {
     let number = search.below(table.len()) as u32;
     table.chosen(number)
 }
 
-pub(super) fn random(table: &Table, search: &mut Search<'_>) {
+pub(super) fn random(table: &AccuracyTable, search: &mut Search<'_>) {
     loop {
         let chosen = draw(table, search);
         if !look(table, search, &chosen).1 {
@@ -32,7 +32,7 @@ pub(super) fn random(table: &Table, search: &mut Search<'_>) {
 const ALIVE: usize = 50;
 const COMPETE: usize = 10;
 
-pub(super) fn evolve(table: &Table, search: &mut Search<'_>) {
+pub(super) fn evolve(table: &AccuracyTable, search: &mut Search<'_>) {
     let mut alive: VecDeque<Known> = VecDeque::with_capacity(ALIVE + 1);
     loop {
         let chosen = if alive.len() < ALIVE {
@@ -65,7 +65,7 @@ const CANDIDATES: usize = 24;
 /// Looks that an estimate is made of: the latest and the best ones.
 const KNOWN_MAX: usize = 400;
 
-pub(super) fn bayesian(table: &Table, search: &mut Search<'_>) {
+pub(super) fn bayesian(table: &AccuracyTable, search: &mut Search<'_>) {
     let mut known: Vec<Known> = Vec::new();
     loop {
         let chosen = if known.len() < FIRST { draw(table, search) } else { promising(table, search, &known) };
@@ -83,7 +83,7 @@ pub(super) fn bayesian(table: &Table, search: &mut Search<'_>) {
 }
 
 /// Draws candidates as the good ones are, and takes the one that is least like the others.
-fn promising(table: &Table, search: &mut Search<'_>, known: &[Known]) -> Vec<u32> {
+fn promising(table: &AccuracyTable, search: &mut Search<'_>, known: &[Known]) -> Vec<u32> {
     let (good, bad) = known.split_at((known.len() as f64 * GOOD).ceil() as usize);
     let shares = |of: &[Known], at: usize| -> Vec<f64> {
         let choices = table.choices[at] as usize;

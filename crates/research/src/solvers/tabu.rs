@@ -1,17 +1,22 @@
 //! Tabu search: the best move that was not undone lately, even if it makes things worse.
 
-use super::permutation::Order;
+use super::permutation::PermutationProblem;
 use super::search::Search;
 
 /// Searches from random solutions until the budget is used up.
-pub(super) fn search(problem: &impl Order, search: &mut Search<'_>) {
+pub(super) fn search(problem: &impl PermutationProblem, search: &mut Search<'_>) {
     let mut order = search.permutation(problem.len());
     walk(problem, search, &mut order, u64::MAX);
 }
 
 /// Makes this many moves from a solution, and leaves the best one that it has seen there. Returns its
 /// cost.
-pub(super) fn walk(problem: &impl Order, search: &mut Search<'_>, order: &mut Vec<u32>, moves: u64) -> i64 {
+pub(super) fn walk(
+    problem: &impl PermutationProblem,
+    search: &mut Search<'_>,
+    order: &mut Vec<u32>,
+    moves: u64,
+) -> i64 {
     let len = problem.len();
     let mut costs = vec![0; len * len];
     problem.all_moves(order, &mut costs);

@@ -18,7 +18,7 @@ use crate::actor::Actor;
 use crate::error::ResearchError;
 use crate::hypotheses::{Failures, Hypotheses};
 use crate::id::{RecordId, Time};
-use crate::records::{self, Change, Records};
+use crate::records::{self, RecordChange, RecordStore};
 use crate::runs::Runs;
 use jobs::{JobQueue, NewJob};
 use store::{Command, View};
@@ -27,7 +27,7 @@ use universes::Universes;
 /// The studies of the workspace. Clones share them.
 #[derive(Clone, Debug)]
 pub struct Studies {
-    pub(crate) records: Records,
+    pub(crate) records: RecordStore,
     pub(crate) hypotheses: Hypotheses,
     pub(crate) failures: Failures,
     pub(crate) runs: Runs,
@@ -81,11 +81,15 @@ impl Studies {
         // In one commit: a study without its job would wait for ever.
         let (job, pending) = queue.enqueue_in_commit(NewJob::new(kind, payload))?;
         let author = actor.clone();
-        let plan = move |records: &Records, view: &View| {
+        let plan = move |records: &RecordStore, view: &View| {
             let counted = records.counted(view, &author, study.id)?;
             let entry = AuditEntry::done("study.create", format!("study:{}", study.id));
             let entry = entry.with_change(None, Some(json!({ "domain": study.domain })));
-            Ok(Change { entry, commands: vec![records.put(study.id, &study), counted, job], result: study })
+            Ok(RecordChange {
+                entry,
+                commands: vec![records.put(study.id, &study), counted, job],
+                result: study,
+            })
         };
         let study = self.records.change(&actor.caller, plan).await?;
         pending.committed().await?;
@@ -113,7 +117,7 @@ impl Studies {
     /// If there is none, it has not ended, or it belongs to somebody else.
     pub async fn delete(&self, actor: &Actor, id: RecordId<Study>) -> Result<(), ResearchError> {
         let who = actor.clone();
-        let plan = move |records: &Records, view: &View| {
+        let plan = move |records: &RecordStore, view: &View| {
             let study: Study = records.get(view, id)?;
             if !who.owns(study.owner_id.as_ref()) {
                 return Err(ResearchError::Denied("only who has requested a study may delete it".to_owned()));
@@ -123,7 +127,7 @@ impl Studies {
             }
             let entry = AuditEntry::done("study.delete", format!("study:{id}"));
             let gone = Command::delete(records::key(id).into_bytes());
-            Ok(Change {
+            Ok(RecordChange {
                 entry,
                 commands: vec![gone, records::uncounted(study.owner_id.as_deref(), id)],
                 result: (),
@@ -138,7 +142,7 @@ impl Studies {
     /// If there is none, it has ended, or it belongs to somebody else.
     pub async fn cancel(&self, actor: &Actor, id: RecordId<Study>) -> Result<Study, ResearchError> {
         let (who, now) = (actor.clone(), Time(self.records.store.now_ms()));
-        let plan = move |records: &Records, view: &View| {
+        let plan = move |records: &RecordStore, view: &View| {
             let mut study: Study = records.get(view, id)?;
             if !who.owns(study.owner_id.as_ref()) {
                 return Err(ResearchError::Denied("only who has requested a study may cancel it".to_owned()));
@@ -148,7 +152,7 @@ impl Studies {
             }
             (study.status, study.finished_at) = (StudyStatus::Cancelled, Some(now));
             let entry = AuditEntry::done("study.cancel", format!("study:{id}"));
-            Ok(Change { entry, commands: vec![records.put(id, &study)], result: study })
+            Ok(RecordChange { entry, commands: vec![records.put(id, &study)], result: study })
         };
         self.records.change(&actor.caller, plan).await
     }

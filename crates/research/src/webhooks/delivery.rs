@@ -24,7 +24,7 @@ pub const DELIVERY_JOB: &str = "research.webhook";
 
 /// The payload of a job. What is sent stands in the record, which may be encrypted.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Call {
+pub(super) struct WebhookCall {
     pub(super) webhook: RecordId<Webhook>,
     pub(super) delivery: RecordId<Delivery>,
     /// Whether somebody wants it, also if the webhook is disabled.
@@ -131,7 +131,7 @@ impl Webhooks {
     /// # Errors
     /// If the webhook does not accept the call; the queue tries it again.
     pub async fn work(&self, context: JobContext) -> Result<JobReply, JobFailure> {
-        let Call { webhook: id, delivery, requested } = context.payload()?;
+        let WebhookCall { webhook: id, delivery, requested } = context.payload()?;
         let view = self.records.view();
         // It may have been deleted or disabled meanwhile.
         let webhook = self.records.get::<Webhook>(&view, id).ok().filter(|it| it.enabled || requested);

@@ -13,15 +13,15 @@ use tokio::sync::broadcast::error::RecvError;
 pub use delivery::{DELIVERY_JOB, Delivery};
 pub use webhook::Webhook;
 
-use self::delivery::{Call, deliveries_of};
+use self::delivery::{WebhookCall, deliveries_of};
 use self::webhook::{check_url, new_secret};
 use crate::actor::Actor;
 use crate::error::ResearchError;
-use crate::events::{EVENT_KINDS, Events, ResearchEvent};
+use crate::events::{EVENT_KINDS, ResearchEvent, ResearchEvents};
 use crate::id::{Record, RecordId, Time};
 use crate::options::ResearchOptions;
 use crate::projects::Projects;
-use crate::records::{self, Change, Records};
+use crate::records::{self, RecordChange, RecordStore};
 use jobs::{Backoff, JobOwner, JobQueue, NewJob};
 use store::{Command, View};
 use telemetry::in_request;
@@ -41,11 +41,11 @@ const OLD_SECRETS_MAX: usize = 5;
 /// The webhooks of the workspace. Clones share them.
 #[derive(Clone, Debug)]
 pub struct Webhooks {
-    pub(crate) records: Records,
+    pub(crate) records: RecordStore,
     pub(crate) projects: Projects,
     pub(crate) queue: Option<JobQueue>,
     pub(crate) options: ResearchOptions,
-    pub(crate) events: Events,
+    pub(crate) events: ResearchEvents,
 }
 
 impl Webhooks {
@@ -77,7 +77,7 @@ impl Webhooks {
             user_id: actor.subject.clone(),
         };
         let me = self.clone();
-        let plan = move |records: &Records, view: &View| {
+        let plan = move |records: &RecordStore, view: &View| {
             let all = me.all(view);
             let own = all.iter().filter(|it| it.user_id == webhook.user_id).count();
             if own >= OWN_MAX || all.len() >= WEBHOOKS_MAX {
@@ -90,7 +90,7 @@ impl Webhooks {
             let after = json!({ "host": host, "events": webhook.events });
             let entry = AuditEntry::done("webhook.create", format!("webhook:{}", webhook.id));
             let commands = vec![records.put(webhook.id, &webhook)];
-            Ok(Change { entry: entry.with_change(None, Some(after)), commands, result: webhook })
+            Ok(RecordChange { entry: entry.with_change(None, Some(after)), commands, result: webhook })
         };
         self.records.change(&actor.caller, plan).await
     }
@@ -127,7 +127,7 @@ impl Webhooks {
         (enabled, rotates): (Option<bool>, bool),
     ) -> Result<Webhook, ResearchError> {
         let (me, who) = (self.clone(), actor.clone());
-        let plan = move |records: &Records, view: &View| {
+        let plan = move |records: &RecordStore, view: &View| {
             let mut webhook = me.own(view, &who, id)?;
             if let Some(enabled) = enabled {
                 (webhook.enabled, webhook.failures) = (enabled, 0);
@@ -148,7 +148,11 @@ impl Webhooks {
                 AuditEntry::done("webhook.update", format!("webhook:{id}")).with_change(None, Some(after));
             let commands = vec![records.put(id, &webhook)];
             let secret = webhook.secret.clone().filter(|_| rotates);
-            Ok(Change { entry, commands, result: Webhook { secret, old_secrets: Vec::new(), ..webhook } })
+            Ok(RecordChange {
+                entry,
+                commands,
+                result: Webhook { secret, old_secrets: Vec::new(), ..webhook },
+            })
         };
         self.records.change(&actor.caller, plan).await
     }
@@ -159,11 +163,11 @@ impl Webhooks {
     /// If the caller has no such webhook.
     pub async fn delete(&self, actor: &Actor, id: RecordId<Webhook>) -> Result<(), ResearchError> {
         let (me, who) = (self.clone(), actor.clone());
-        let plan = move |_: &Records, view: &View| {
+        let plan = move |_: &RecordStore, view: &View| {
             me.own(view, &who, id)?;
             let mut commands = vec![Command::delete(records::key(id).into_bytes())];
             commands.extend(view.prefix(deliveries_of(id).as_bytes()).map(|(key, _)| Command::delete(key)));
-            Ok(Change {
+            Ok(RecordChange {
                 entry: AuditEntry::done("webhook.delete", format!("webhook:{id}")),
                 commands,
                 result: (),
@@ -229,7 +233,7 @@ impl Webhooks {
         let (id, at) = (RecordId::generate(), Time(self.records.store.now_ms()));
         let (status, error, delivered, attempts, took_ms) = (None, None, false, 0, 0);
         let delivery = Delivery { id, event, body, status, error, delivered, attempts, took_ms, at };
-        let payload = to_raw_value(&Call { webhook: webhook.id, delivery: id, requested });
+        let payload = to_raw_value(&WebhookCall { webhook: webhook.id, delivery: id, requested });
         let payload = payload.map_err(|error| ResearchError::invalid("event", error))?;
         let kind = DELIVERY_JOB.parse().map_err(|error| ResearchError::invalid("type", error))?;
         // It counts among the jobs of the user.

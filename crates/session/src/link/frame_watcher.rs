@@ -29,7 +29,7 @@ pub struct WatchedFrame {
 }
 
 /// The payload of a frame that is queued.
-pub(super) enum Queued<'a> {
+pub(super) enum QueuedPayload<'a> {
     /// One message.
     Message(Opcode, &'a [u8]),
     /// A whole frame, with its head.
@@ -49,10 +49,10 @@ impl FrameWatcher {
     }
 
     /// Shows a frame. Returns whether anybody still watches.
-    pub(super) fn show(&mut self, inbound: bool, frame: &Queued<'_>) -> bool {
+    pub(super) fn show(&mut self, inbound: bool, frame: &QueuedPayload<'_>) -> bool {
         let (binary, payload) = match frame {
-            Queued::Message(opcode, payload) => (*opcode == Opcode::Binary, *payload),
-            Queued::Frame(frame) => split(frame),
+            QueuedPayload::Message(opcode, payload) => (*opcode == Opcode::Binary, *payload),
+            QueuedPayload::Frame(frame) => split(frame),
         };
         let content = payload[..payload.len().min(SHOWN_MAX)].to_vec();
         let shown = WatchedFrame { inbound, binary, bytes: payload.len(), content, missed: self.missed };
@@ -77,11 +77,11 @@ impl Link {
     /// Shows a frame that was received, if somebody watches.
     pub(crate) fn show_received(&self, opcode: Opcode, payload: &[u8]) {
         if self.is_watched.load(Ordering::Relaxed) {
-            self.show(&mut self.state.lock(), true, &Queued::Message(opcode, payload));
+            self.show(&mut self.state.lock(), true, &QueuedPayload::Message(opcode, payload));
         }
     }
 
-    pub(super) fn show(&self, state: &mut State, inbound: bool, frame: &Queued<'_>) {
+    pub(super) fn show(&self, state: &mut State, inbound: bool, frame: &QueuedPayload<'_>) {
         if let Some(watcher) = &mut state.watcher
             && !watcher.show(inbound, frame)
         {
@@ -113,14 +113,14 @@ mod tests {
             let payload = vec![b'x'; length];
             let mut frame = Vec::new();
             write_frame(Opcode::Binary, &payload, &mut frame);
-            assert!(watcher.show(false, &Queued::Frame(&frame)));
+            assert!(watcher.show(false, &QueuedPayload::Frame(&frame)));
             let shown = frames.try_recv().expect("it is shown");
             assert_eq!(
                 (shown.bytes, shown.content.len(), shown.binary),
                 (length, length.min(SHOWN_MAX), true)
             );
         }
-        let message = Queued::Message(Opcode::Text, b"hello");
+        let message = QueuedPayload::Message(Opcode::Text, b"hello");
         assert!((0..WAITING_MAX + 3).all(|_| watcher.show(true, &message)));
         (0..WAITING_MAX).for_each(|_| drop(frames.try_recv()));
         assert!(watcher.show(true, &message));

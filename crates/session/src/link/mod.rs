@@ -16,7 +16,7 @@ use parking_lot::Mutex;
 
 pub use frame_watcher::WatchedFrame;
 
-use self::frame_watcher::{FrameWatcher, Queued};
+use self::frame_watcher::{FrameWatcher, QueuedPayload};
 use super::heartbeat::Liveness;
 use super::outbox::Outbox;
 use super::websocket::Opcode;
@@ -124,7 +124,7 @@ impl Link {
     /// # Errors
     /// If the connection is closing, or its outbox is full; in that case it is closed as a slow consumer.
     pub fn send(&self, opcode: Opcode, payload: &[u8]) -> Result<(), DeliveryError> {
-        self.push(&Queued::Message(opcode, payload), |outbox, limit| {
+        self.push(&QueuedPayload::Message(opcode, payload), |outbox, limit| {
             outbox.push(opcode, payload, limit).is_ok()
         })
     }
@@ -160,7 +160,7 @@ impl Link {
     /// # Errors
     /// As [`Link::send`].
     pub(crate) fn send_marked(&self, opcode: Opcode, payload: &[u8]) -> Result<(), DeliveryError> {
-        self.push(&Queued::Message(opcode, payload), |outbox, limit| {
+        self.push(&QueuedPayload::Message(opcode, payload), |outbox, limit| {
             let pushed = outbox.push(opcode, payload, limit).is_ok();
             if pushed {
                 outbox.mark();
@@ -174,7 +174,7 @@ impl Link {
     /// # Errors
     /// If the connection is closing.
     pub(crate) fn replay(&self, opcode: Opcode, payload: &[u8]) -> Result<(), DeliveryError> {
-        self.push(&Queued::Message(opcode, payload), |outbox, _| {
+        self.push(&QueuedPayload::Message(opcode, payload), |outbox, _| {
             outbox.push_replayed(opcode, payload);
             outbox.mark();
             true
@@ -183,7 +183,7 @@ impl Link {
 
     /// Queues a notification about the connection, even if the outbox is full.
     pub(crate) fn announce(&self, opcode: Opcode, payload: &[u8]) {
-        let queued = self.push(&Queued::Message(opcode, payload), |outbox, _| {
+        let queued = self.push(&QueuedPayload::Message(opcode, payload), |outbox, _| {
             outbox.push_replayed(opcode, payload);
             true
         });
@@ -220,7 +220,7 @@ impl Link {
     /// # Errors
     /// As [`Link::send`].
     pub fn send_shared(&self, frame: &Bytes) -> Result<(), DeliveryError> {
-        self.push(&Queued::Frame(frame), |outbox, limit| {
+        self.push(&QueuedPayload::Frame(frame), |outbox, limit| {
             let pushed = outbox.push_shared(frame, limit).is_ok();
             if pushed {
                 outbox.mark();
@@ -265,7 +265,7 @@ impl Link {
 
     fn push(
         &self,
-        frame: &Queued<'_>,
+        frame: &QueuedPayload<'_>,
         queue: impl FnOnce(&mut Outbox, usize) -> bool,
     ) -> Result<(), DeliveryError> {
         let mut state = self.state.lock();

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::Session;
-use super::state::{Event, Tokens};
+use super::state::{LifecycleEvent, Tokens};
 use crate::dispatch::Peer;
 use crate::recovery::{Ended, SessionChange, SessionEvent};
 use protocol::CloseCode;
@@ -40,7 +40,7 @@ impl Session {
 
     /// Ends the session, whatever it does at the moment.
     pub(crate) fn end(self: &Arc<Self>, reason: Ended) {
-        let effects = self.step(&mut self.outbound.lock(), Event::End(reason));
+        let effects = self.step(&mut self.outbound.lock(), LifecycleEvent::End(reason));
         self.complete(effects);
     }
 

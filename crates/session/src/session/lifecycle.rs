@@ -9,7 +9,7 @@ use tokio::sync::mpsc;
 use super::Session;
 use super::inbound_counter::ConnectionEpoch;
 use super::outbound::{Outbound, opcode_of};
-use super::state::{Effect, Event};
+use super::state::{Effect, LifecycleEvent};
 use crate::link::{Link, WatchedFrame};
 use crate::recovery::{OpenedSession, ResumeOutcome, ResumeRefusal, SessionEvent};
 use protocol::{CloseCode, Codec, Outgoing, Payload, TOPIC_HELLO, TOPIC_RECOVERED};
@@ -53,7 +53,7 @@ impl Session {
             return None;
         }
         outbound.drop_written(self.dialect);
-        let effects = self.step(&mut outbound, Event::Attach(Arc::clone(link)));
+        let effects = self.step(&mut outbound, LifecycleEvent::Attach(Arc::clone(link)));
         let (epoch, received) = self.inbound_counter.take_over();
         let greeting = self.catch_up(&mut outbound, link, opened, received);
         outbound.events.push(SessionEvent::Connected);
@@ -196,7 +196,7 @@ impl Session {
         }
         outbound.drop_written(self.dialect);
         outbound.last_address = link.address().or(outbound.last_address);
-        let closed = Event::Closed { tokens: self.tokens.get(), full: self.too_many_wait() };
+        let closed = LifecycleEvent::Closed { tokens: self.tokens.get(), full: self.too_many_wait() };
         let effects = self.step(&mut outbound, closed);
         outbound.events.push(SessionEvent::Disconnected { code, reason: link.close_reason() });
         // The next connection must find them paused.
@@ -219,7 +219,7 @@ impl Session {
     /// Starts to wait for a resume, for `sessions.disconnection_ttl`, unless there was a connection
     /// in this process. The session ends if too many wait.
     pub(crate) fn wait_for_resume(self: &Arc<Self>) {
-        let wait = Event::Wait { full: self.too_many_wait() };
+        let wait = LifecycleEvent::Wait { full: self.too_many_wait() };
         let effects = self.step(&mut self.outbound.lock(), wait);
         self.complete(effects);
     }
@@ -231,13 +231,17 @@ impl Session {
 
     /// Ends the session if it was not resumed since the disconnect with this number.
     pub(crate) fn end_if_not_resumed(self: &Arc<Self>, disconnect: u32) {
-        let effects = self.step(&mut self.outbound.lock(), Event::TimedOut { disconnect });
+        let effects = self.step(&mut self.outbound.lock(), LifecycleEvent::TimedOut { disconnect });
         self.complete(effects);
     }
 
     /// Makes a transition, and performs those of its effects that need the lock. The others are for
     /// [`Session::complete`], once the lock is free.
-    pub(super) fn step(&self, outbound: &mut Outbound, event: Event<Arc<Link>>) -> Vec<Effect<Arc<Link>>> {
+    pub(super) fn step(
+        &self,
+        outbound: &mut Outbound,
+        event: LifecycleEvent<Arc<Link>>,
+    ) -> Vec<Effect<Arc<Link>>> {
         let effects = outbound.lifecycle.step(event);
         let waiting = &self.shared.session_metrics.disconnected;
         for effect in &effects {

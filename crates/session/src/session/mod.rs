@@ -50,7 +50,7 @@ use self::state::{TokenState, Tokens};
 use self::subscriptions::Subscriptions;
 use super::link::Link;
 use super::pending::PendingRequests;
-use super::request_sequencer::{Backlog, RequestSequencer};
+use super::request_sequencer::{RequestBacklog, RequestSequencer};
 use super::shared::ServerState;
 use crate::dispatch::{Extensions, Peer, RunningCalls, SendError, SessionData, Starling};
 use base::{Random, StarlingId};
@@ -70,7 +70,7 @@ pub struct Session {
     outbound: Mutex<Outbound>,
     pub(super) inbound_counter: InboundCounter,
     /// What the last connection has received and not processed yet.
-    backlog: Mutex<Option<Arc<Backlog>>>,
+    backlog: Mutex<Option<Arc<RequestBacklog>>>,
     /// The resume state. Only a session with a token has one.
     resume: Mutex<Option<Box<ResumeState>>>,
     subscriptions: Subscriptions,

@@ -16,13 +16,13 @@ use crate::recovery::Ended;
 /// The phase of a session, and its transitions. `L` is the connection; tests use a number.
 #[derive(Debug)]
 pub(super) struct Lifecycle<L> {
-    phase: Phase<L>,
+    phase: SessionPhase<L>,
     /// The number of disconnects, to tell the timeout of one from that of the next.
     disconnects: u32,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) enum Phase<L> {
+pub(super) enum SessionPhase<L> {
     /// There has been no connection yet in this process.
     Idle,
     /// There is a connection.
@@ -35,7 +35,7 @@ pub(super) enum Phase<L> {
 
 /// What happens to a session.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) enum Event<L> {
+pub(super) enum LifecycleEvent<L> {
     /// A connection takes the session.
     Attach(L),
     /// The connection is closed. `full`: as many sessions wait for a resume as the options allow.
@@ -67,34 +67,34 @@ pub(super) enum Effect<L> {
 
 impl<L> Default for Lifecycle<L> {
     fn default() -> Self {
-        Self { phase: Phase::Idle, disconnects: 0 }
+        Self { phase: SessionPhase::Idle, disconnects: 0 }
     }
 }
 
 impl<L> Lifecycle<L> {
     /// The connection, if there is one.
     pub(super) fn link(&self) -> Option<&L> {
-        if let Phase::Attached(link) = &self.phase { Some(link) } else { None }
+        if let SessionPhase::Attached(link) = &self.phase { Some(link) } else { None }
     }
 
     /// Whether the session is over.
     pub(super) fn has_ended(&self) -> bool {
-        matches!(self.phase, Phase::Ended)
+        matches!(self.phase, SessionPhase::Ended)
     }
 
     /// Whether the session counts as disconnected.
     #[cfg(any(debug_assertions, feature = "testing"))]
     pub(super) fn is_waiting(&self) -> bool {
-        matches!(self.phase, Phase::Waiting)
+        matches!(self.phase, SessionPhase::Waiting)
     }
 
     /// Makes the transition for an event. An event that comes too late has no effects.
-    pub(super) fn step(&mut self, event: Event<L>) -> Vec<Effect<L>> {
+    pub(super) fn step(&mut self, event: LifecycleEvent<L>) -> Vec<Effect<L>> {
         match (&self.phase, event) {
-            (Phase::Ended, _) => Vec::new(),
-            (_, Event::Attach(link)) => self.attach(link),
-            (Phase::Attached(_), Event::Closed { tokens, full }) => {
-                self.phase = Phase::Idle;
+            (SessionPhase::Ended, _) => Vec::new(),
+            (_, LifecycleEvent::Attach(link)) => self.attach(link),
+            (SessionPhase::Attached(_), LifecycleEvent::Closed { tokens, full }) => {
+                self.phase = SessionPhase::Idle;
                 let mut effects = vec![Effect::ReportPresence(false)];
                 effects.extend(match tokens {
                     Tokens::None => self.end(Ended::Left),
@@ -103,21 +103,26 @@ impl<L> Lifecycle<L> {
                 });
                 effects
             }
-            (Phase::Idle, Event::Wait { full }) => self.wait(full),
-            (Phase::Waiting, Event::TimedOut { disconnect }) if disconnect == self.disconnects => {
+            (SessionPhase::Idle, LifecycleEvent::Wait { full }) => self.wait(full),
+            (SessionPhase::Waiting, LifecycleEvent::TimedOut { disconnect })
+                if disconnect == self.disconnects =>
+            {
                 self.end(Ended::TimedOut)
             }
-            (_, Event::End(reason)) => self.end(reason),
-            (_, Event::Closed { .. } | Event::Wait { .. } | Event::TimedOut { .. }) => Vec::new(),
+            (_, LifecycleEvent::End(reason)) => self.end(reason),
+            (
+                _,
+                LifecycleEvent::Closed { .. } | LifecycleEvent::Wait { .. } | LifecycleEvent::TimedOut { .. },
+            ) => Vec::new(),
         }
     }
 
     fn attach(&mut self, link: L) -> Vec<Effect<L>> {
         let mut effects = vec![Effect::ReportPresence(true)];
-        match std::mem::replace(&mut self.phase, Phase::Attached(link)) {
-            Phase::Attached(old) => effects.push(Effect::CloseReplaced(old)),
-            Phase::Waiting => effects.push(Effect::StopWaiting),
-            Phase::Idle | Phase::Ended => {}
+        match std::mem::replace(&mut self.phase, SessionPhase::Attached(link)) {
+            SessionPhase::Attached(old) => effects.push(Effect::CloseReplaced(old)),
+            SessionPhase::Waiting => effects.push(Effect::StopWaiting),
+            SessionPhase::Idle | SessionPhase::Ended => {}
         }
         effects
     }
@@ -126,17 +131,17 @@ impl<L> Lifecycle<L> {
         if full {
             return self.end(Ended::Crowded);
         }
-        self.phase = Phase::Waiting;
+        self.phase = SessionPhase::Waiting;
         self.disconnects = self.disconnects.wrapping_add(1);
         vec![Effect::StartWaiting { disconnect: self.disconnects }]
     }
 
     fn end(&mut self, reason: Ended) -> Vec<Effect<L>> {
         let mut effects = Vec::new();
-        match std::mem::replace(&mut self.phase, Phase::Ended) {
-            Phase::Attached(link) => effects.push(Effect::CloseLast(link)),
-            Phase::Waiting => effects.push(Effect::StopWaiting),
-            Phase::Idle | Phase::Ended => {}
+        match std::mem::replace(&mut self.phase, SessionPhase::Ended) {
+            SessionPhase::Attached(link) => effects.push(Effect::CloseLast(link)),
+            SessionPhase::Waiting => effects.push(Effect::StopWaiting),
+            SessionPhase::Idle | SessionPhase::Ended => {}
         }
         effects.push(Effect::Release(reason));
         effects

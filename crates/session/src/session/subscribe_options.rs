@@ -52,7 +52,7 @@ impl SessionSubscription {
     /// The subscription as it is persisted.
     pub(super) fn written(&self) -> Option<Value> {
         let options = self.options.as_deref().cloned().unwrap_or_default();
-        serde_json::to_value(Written { position: self.position.to_string(), options }).ok()
+        serde_json::to_value(StoredSubscription { position: self.position.to_string(), options }).ok()
     }
 }
 
@@ -63,7 +63,7 @@ pub(super) fn boxed(options: &SubscribeOptions) -> Option<Box<SubscribeOptions>>
 
 /// The persisted form of a subscription.
 #[derive(Serialize, Deserialize)]
-pub(super) struct Written {
+pub(super) struct StoredSubscription {
     pub(super) position: String,
     #[serde(flatten)]
     pub(super) options: SubscribeOptions,

@@ -15,7 +15,7 @@ use super::Session;
 use super::publication_listener::NullListener;
 use super::small_map::SmallMap;
 use super::subscribe_options::{
-    SessionSubscribeError, SessionSubscription, SubscribeOptions, SubscribeResult, Written, boxed,
+    SessionSubscribeError, SessionSubscription, StoredSubscription, SubscribeOptions, SubscribeResult, boxed,
     describe_replay,
 };
 use crate::dispatch::Peer;
@@ -248,7 +248,7 @@ impl Session {
 
     /// Restores a subscription of the previous process.
     pub(crate) fn restore_subscription(&self, topic: &str, written: Value) {
-        let Ok(Written { position, options }) = serde_json::from_value(written) else { return };
+        let Ok(StoredSubscription { position, options }) = serde_json::from_value(written) else { return };
         let Ok(position) = position.parse() else { return };
         let principal = self.principal();
         self.shared.hub.restore_presence(topic, self.id(), principal.name(), options.about.as_ref());

@@ -5,7 +5,7 @@
 
 use thiserror::Error;
 
-use super::head::{HEAD_MAX, Head, check_start};
+use super::head::{FrameHead, HEAD_MAX, check_start};
 use super::mask::unmask;
 use super::text::TextCheck;
 use protocol::CloseCode;
@@ -79,7 +79,7 @@ pub struct Step<'a> {
 #[derive(Debug)]
 pub struct Decoder {
     limits: FrameLimits,
-    head: Head,
+    head: FrameHead,
     head_bytes: [u8; HEAD_MAX],
     head_len: u8,
     /// Whether the payload of `head` is being read. `payload_at` is the position in it.
@@ -114,7 +114,7 @@ impl Decoder {
     pub fn new(limits: FrameLimits) -> Self {
         Self {
             limits,
-            head: Head::default(),
+            head: FrameHead::default(),
             head_bytes: [0; HEAD_MAX],
             head_len: 0,
             in_payload: false,
@@ -198,7 +198,7 @@ impl Decoder {
         }
     }
 
-    fn parse_head(&self) -> Result<Head, Violation> {
+    fn parse_head(&self) -> Result<FrameHead, Violation> {
         let bytes = &self.head_bytes;
         let word = |at: usize, width: usize| {
             bytes[at..at + width].iter().fold(0_u64, |value, byte| value << 8 | u64::from(*byte))
@@ -212,9 +212,9 @@ impl Decoder {
             return Err(Violation::Framing("the highest bit of a length is set"));
         }
         let mask = [bytes[mask_at], bytes[mask_at + 1], bytes[mask_at + 2], bytes[mask_at + 3]];
-        let head = Head { fin: bytes[0] & 0x80 != 0, opcode: bytes[0] & 0x0f, len: 0, mask };
+        let head = FrameHead { fin: bytes[0] & 0x80 != 0, opcode: bytes[0] & 0x0f, len: 0, mask };
         if head.control() {
-            return Ok(Head { len: len as usize, ..head });
+            return Ok(FrameHead { len: len as usize, ..head });
         }
         let collecting = self.message.as_ref().filter(|message| message.fragmented);
         match (head.opcode, collecting) {
@@ -227,7 +227,7 @@ impl Decoder {
         if before.saturating_add(len) > self.limits.frame_bytes_max as u64 {
             return Err(Violation::TooBig);
         }
-        Ok(Head { len: usize::try_from(len).map_err(|_| Violation::TooBig)?, ..head })
+        Ok(FrameHead { len: usize::try_from(len).map_err(|_| Violation::TooBig)?, ..head })
     }
 
     fn control_piece<'a>(

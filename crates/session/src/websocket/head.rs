@@ -6,14 +6,14 @@ pub(super) const HEAD_MAX: usize = 14;
 const CONTROL_MAX: usize = 125;
 
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Head {
+pub(super) struct FrameHead {
     pub(super) fin: bool,
     pub(super) opcode: u8,
     pub(super) len: usize,
     pub(super) mask: [u8; 4],
 }
 
-impl Head {
+impl FrameHead {
     pub(super) fn control(self) -> bool {
         self.opcode & 0x8 != 0
     }

@@ -19,7 +19,7 @@ use std::path::{Path, PathBuf};
 use super::change::CommitRecord;
 
 pub(super) use encode::encode;
-pub(super) use scan::{Damage, Scan, scan};
+pub(super) use scan::{SegmentDamage, SegmentScan, scan};
 
 /// The version of the format, in the first line of each segment.
 pub(super) const VERSION: u32 = 1;

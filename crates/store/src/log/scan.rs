@@ -8,7 +8,7 @@ use crate::change::CommitRecord;
 
 /// The result of reading a segment.
 #[derive(Debug, Default)]
-pub(crate) struct Scan {
+pub(crate) struct SegmentScan {
     /// The number of the first record, if the first line is valid.
     pub(crate) first: Option<u64>,
     /// Valid records before any damage.
@@ -20,14 +20,14 @@ pub(crate) struct Scan {
     /// Length of the file.
     pub(crate) bytes: u64,
     /// The first damage.
-    pub(crate) damage: Option<Damage>,
+    pub(crate) damage: Option<SegmentDamage>,
     /// Further damage after it: the first hundred places.
-    pub(crate) further: Vec<Damage>,
+    pub(crate) further: Vec<SegmentDamage>,
 }
 
 /// A damaged line of a segment.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Damage {
+pub(crate) struct SegmentDamage {
     /// Its offset in bytes.
     pub(crate) offset: u64,
     /// Its number, counted from 1.
@@ -42,7 +42,7 @@ pub(crate) struct Damage {
     pub(crate) cut_off: bool,
 }
 
-impl Damage {
+impl SegmentDamage {
     fn new(offset: u64, number: u64, line: &[u8], reason: String) -> Self {
         let excerpt = String::from_utf8_lossy(line).chars().take(EXCERPT_CHARS).collect();
         Self { offset, line: number, excerpt, reason, records_behind: 0, cut_off: !line.ends_with(b"\n") }
@@ -64,9 +64,9 @@ const EXCERPT_CHARS: usize = 100;
 ///
 /// # Errors
 /// If the file cannot be read. Damage is not an error.
-pub(crate) fn scan(file: impl Read, mut each: impl FnMut(CommitRecord)) -> io::Result<Scan> {
+pub(crate) fn scan(file: impl Read, mut each: impl FnMut(CommitRecord)) -> io::Result<SegmentScan> {
     let mut file = BufReader::with_capacity(1 << 16, file);
-    let (mut found, mut line, mut number) = (Scan::default(), Vec::new(), 0_u64);
+    let (mut found, mut line, mut number) = (SegmentScan::default(), Vec::new(), 0_u64);
     loop {
         line.clear();
         if file.by_ref().take(LINE_BYTES_MAX).read_until(b'\n', &mut line)? == 0 {
@@ -84,7 +84,7 @@ pub(crate) fn scan(file: impl Read, mut each: impl FnMut(CommitRecord)) -> io::R
         let offset = found.bytes;
         found.bytes += line.len() as u64;
         if let Err(reason) = read {
-            found.damage = Some(Damage::new(offset, number, &line, reason));
+            found.damage = Some(SegmentDamage::new(offset, number, &line, reason));
             break;
         }
         found.good_bytes = found.bytes;
@@ -100,7 +100,7 @@ fn read_header(line: &[u8]) -> Result<u64, String> {
     decode::header(&json).map_err(|error| error.to_string())
 }
 
-fn read_record(line: &[u8], found: &Scan) -> Result<CommitRecord, String> {
+fn read_record(line: &[u8], found: &SegmentScan) -> Result<CommitRecord, String> {
     let json = strip_checksum(line).ok_or(BAD_CHECKSUM)?;
     let record = decode::record(&json).map_err(|error: DecodeError| error.to_string())?;
     let expected = found.last.map(|last| last + 1).or(found.first);
@@ -113,7 +113,7 @@ fn read_record(line: &[u8], found: &Scan) -> Result<CommitRecord, String> {
 }
 
 /// Reads the rest after the first damage: counts valid records and reports further damage.
-fn rest(file: &mut impl BufRead, found: &mut Scan, mut number: u64, damaged: &[u8]) -> io::Result<()> {
+fn rest(file: &mut impl BufRead, found: &mut SegmentScan, mut number: u64, damaged: &[u8]) -> io::Result<()> {
     // A complete line with a correct checksum is a record, even if it is the wrong one here.
     let (mut records, mut line) = (u64::from(strip_checksum(damaged).is_some()), Vec::new());
     loop {
@@ -127,7 +127,7 @@ fn rest(file: &mut impl BufRead, found: &mut Scan, mut number: u64, damaged: &[u
         match strip_checksum(&line) {
             Some(_) => records += 1,
             None if found.further.len() < FURTHER_MAX => {
-                found.further.push(Damage::new(offset, number, &line, BAD_CHECKSUM.to_owned()));
+                found.further.push(SegmentDamage::new(offset, number, &line, BAD_CHECKSUM.to_owned()));
             }
             None => {}
         }

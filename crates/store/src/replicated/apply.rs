@@ -4,14 +4,14 @@ use std::collections::VecDeque;
 use std::{io, mem};
 
 use super::entry::{LogEntry, LogPayload, LogPosition, Members};
-use super::proposals::InFlight;
+use super::proposals::InFlightBatch;
 use super::reads::HeldReplies;
 use super::{Replica, Tenure};
 use crate::change::CommitRecord;
 use crate::engine::CommandEngine;
 use crate::error::StoreError;
 use crate::log;
-use crate::reply_batching::{self, Reply, ReplyTo};
+use crate::reply_batching::{self, ReplyTo, WorkReply};
 use crate::state::StoreState;
 
 /// The state of a node.
@@ -26,7 +26,7 @@ pub(super) struct ReplicaState {
     /// Executes requests on the leader. Its state is ahead: it includes the proposals in flight.
     pub(super) engine: CommandEngine,
     /// Batches that were proposed and are not applied yet, oldest first.
-    pub(super) in_flight: VecDeque<InFlight>,
+    pub(super) in_flight: VecDeque<InFlightBatch>,
     /// The term in which this node was elected.
     pub(super) elected: Option<u64>,
     /// The term of the last blank entry: when it is applied, so is everything before it, and a
@@ -42,7 +42,7 @@ pub(super) struct ReplicaState {
 #[derive(Default)]
 struct Applied {
     commits: Vec<CommitRecord>,
-    replies: Vec<(ReplyTo, Reply)>,
+    replies: Vec<(ReplyTo, WorkReply)>,
     /// What requests have seen that changed nothing.
     seen: Vec<HeldReplies>,
 }
@@ -70,8 +70,8 @@ impl ReplicaState {
     }
 
     /// Fails the requests of all proposals in flight.
-    pub(super) fn fail_in_flight(&mut self, error: &StoreError) -> Vec<(ReplyTo, Reply)> {
-        let answers = self.in_flight.drain(..).flat_map(InFlight::into_answers);
+    pub(super) fn fail_in_flight(&mut self, error: &StoreError) -> Vec<(ReplyTo, WorkReply)> {
+        let answers = self.in_flight.drain(..).flat_map(InFlightBatch::into_answers);
         answers.map(|(answer, _)| (answer, Err(error.clone()))).collect()
     }
 

@@ -26,11 +26,11 @@ pub enum FlushMode {
 
 #[derive(Debug)]
 pub(super) enum Flusher {
-    Thread(Sender<Job>),
+    Thread(Sender<FlushJob>),
     Caller(Mutex<SegmentWriter>, Arc<AtlasMetrics>),
 }
 
-pub(super) struct Job {
+pub(super) struct FlushJob {
     pub(super) writes: Vec<LogWrite>,
     /// Who waits for the flush. Without anyone, the writes are flushed with the next ones.
     pub(super) flushed: Option<Flushed>,
@@ -51,7 +51,7 @@ impl Flusher {
         Ok(Self::Thread(jobs))
     }
 
-    pub(super) fn write(&self, job: Job) {
+    pub(super) fn write(&self, job: FlushJob) {
         match self {
             Self::Caller(writer, atlas) => perform(&mut writer.lock(), vec![job], atlas),
             Self::Thread(jobs) => {
@@ -66,7 +66,7 @@ impl Flusher {
 }
 
 /// Writes whatever waits, with one flush, until the log is dropped.
-fn run(writer: &mut SegmentWriter, waiting: &Receiver<Job>, atlas: &AtlasMetrics) {
+fn run(writer: &mut SegmentWriter, waiting: &Receiver<FlushJob>, atlas: &AtlasMetrics) {
     while let Ok(job) = waiting.recv() {
         let mut jobs = vec![job];
         jobs.extend(waiting.try_iter());
@@ -74,7 +74,7 @@ fn run(writer: &mut SegmentWriter, waiting: &Receiver<Job>, atlas: &AtlasMetrics
     }
 }
 
-fn perform(writer: &mut SegmentWriter, jobs: Vec<Job>, atlas: &AtlasMetrics) {
+fn perform(writer: &mut SegmentWriter, jobs: Vec<FlushJob>, atlas: &AtlasMetrics) {
     let (mut writes, mut flushed) = (Vec::new(), Vec::new());
     for job in jobs {
         writes.extend(job.writes);

@@ -24,7 +24,7 @@ pub(super) const VERSION: u32 = 2;
 /// A line of the replicated log that is not a record of a commit.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase", deny_unknown_fields)]
-pub(super) enum Mark {
+pub(super) enum LogMark {
     /// The position of the entry before this segment. Entries after it that are known belong to the
     /// past: a snapshot has replaced them.
     After(LogPosition),
@@ -84,7 +84,7 @@ pub(super) fn header(first: u64) -> Vec<u8> {
 }
 
 /// Appends a line.
-pub(super) fn encode(mark: &Mark, to: &mut Vec<u8>) {
+pub(super) fn encode(mark: &LogMark, to: &mut Vec<u8>) {
     let start = to.len();
     // Writing to memory cannot fail, and every mark is a JSON object.
     let _ = serde_json::to_writer(&mut *to, mark);
@@ -93,7 +93,7 @@ pub(super) fn encode(mark: &Mark, to: &mut Vec<u8>) {
 }
 
 /// Decodes a line.
-pub(super) fn decode(line: &[u8]) -> Result<Mark, String> {
+pub(super) fn decode(line: &[u8]) -> Result<LogMark, String> {
     let json = log::strip_checksum(line).ok_or("the line is incomplete or its checksum is wrong")?;
     serde_json::from_slice(&json).map_err(|error| error.to_string())
 }
@@ -103,14 +103,14 @@ pub fn encode_entries(entries: &[LogEntry], to: &mut Vec<u8>) {
     for LogEntry { at: LogPosition { term, index }, payload } in entries {
         let (term, index) = (*term, *index);
         match payload {
-            LogPayload::Blank => encode(&Mark::Entry(EntryMark { term, index, bytes: 0, sum: 0 }), to),
+            LogPayload::Blank => encode(&LogMark::Entry(EntryMark { term, index, bytes: 0, sum: 0 }), to),
             LogPayload::Records(records) => {
                 let (bytes, sum) = (records.len() as u64, crc32c::crc32c(records));
-                encode(&Mark::Entry(EntryMark { term, index, bytes, sum }), to);
+                encode(&LogMark::Entry(EntryMark { term, index, bytes, sum }), to);
                 to.extend_from_slice(records);
             }
             LogPayload::Members(members) => {
-                encode(&Mark::Members(MembersMark { term, index, members: members.clone() }), to);
+                encode(&LogMark::Members(MembersMark { term, index, members: members.clone() }), to);
             }
         }
     }
@@ -126,8 +126,8 @@ pub fn decode_entries(mut bytes: Bytes) -> io::Result<Vec<LogEntry>> {
     while !bytes.is_empty() {
         let end = memchr::memchr(b'\n', &bytes).map_or(bytes.len(), |end| end + 1);
         let entry = match decode(&bytes.split_to(end)).map_err(wrong)? {
-            Mark::Members(members) => Some(members.entry()),
-            Mark::Entry(mark) if mark.bytes <= bytes.len() as u64 => {
+            LogMark::Members(members) => Some(members.entry()),
+            LogMark::Entry(mark) if mark.bytes <= bytes.len() as u64 => {
                 mark.entry(bytes.split_to(mark.bytes as usize))
             }
             _ => None,

@@ -9,10 +9,10 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 
 use super::entry::{LogEntry, LogPosition, Vote};
-use super::flusher::{FlushMode, Flushed, Flusher, Job};
-use super::format::{self, Mark};
+use super::flusher::{FlushJob, FlushMode, Flushed, Flusher};
+use super::format::{self, LogMark};
 use super::scan::LogContent;
-use super::segments::{LogWrite, Segment, SegmentWriter};
+use super::segments::{LogSegment, LogWrite, SegmentWriter};
 use crate::disk::Disk;
 use crate::error::OpenError;
 use crate::metrics::AtlasMetrics;
@@ -64,7 +64,7 @@ impl ReplicatedLog {
                 // The first start, or one that was interrupted while it began a segment.
                 content.segments.pop_back();
                 let (number, lines) = (last.map_or(0, |last| last.number), content.head());
-                content.segments.push_back(Segment { number, last: 0, bytes: lines.len() as u64 });
+                content.segments.push_back(LogSegment { number, last: 0, bytes: lines.len() as u64 });
                 SegmentWriter::start(disk, directory, number, &lines)
             }
         };
@@ -126,7 +126,7 @@ impl ReplicatedLog {
         memory.content.note_last();
         writes.push(LogWrite::Append(lines));
         // Under the lock, so that the order on the disk is the same.
-        self.0.flush.write(Job { writes, flushed: Some(flushed) });
+        self.0.flush.write(FlushJob { writes, flushed: Some(flushed) });
     }
 
     /// Stores the vote of this node. It counts once `flushed` is called.
@@ -134,7 +134,7 @@ impl ReplicatedLog {
         let mut memory = self.0.memory.lock();
         memory.content.vote = Some(vote);
         let mut line = Vec::new();
-        format::encode(&Mark::Vote(vote), &mut line);
+        format::encode(&LogMark::Vote(vote), &mut line);
         self.write(&mut memory, line, Some(flushed));
     }
 
@@ -164,16 +164,16 @@ impl ReplicatedLog {
             memory.bytes -= gone.map_or(0, |entry| entry.bytes());
         }
         let mut lines = Vec::new();
-        format::encode(&Mark::Truncate(index), &mut lines);
+        format::encode(&LogMark::Truncate(index), &mut lines);
         // If the entries before it are in an older segment, that one may be deleted first.
-        let last = memory.content.last().map(Mark::After);
+        let last = memory.content.last().map(LogMark::After);
         last.iter().for_each(|last| format::encode(last, &mut lines));
         self.write(&mut memory, lines, Some(flushed));
     }
 
     fn write(&self, memory: &mut LogMemory, lines: Vec<u8>, flushed: Option<Flushed>) {
         memory.grow(lines.len());
-        self.0.flush.write(Job { writes: vec![LogWrite::Append(lines)], flushed });
+        self.0.flush.write(FlushJob { writes: vec![LogWrite::Append(lines)], flushed });
     }
 
     /// Returns the last index of the entries before a snapshot that need not be kept: the last
@@ -208,7 +208,7 @@ impl ReplicatedLog {
         }
         writes.extend(memory.obsolete_segments(upto.index));
         if !writes.is_empty() {
-            self.0.flush.write(Job { writes, flushed: None });
+            self.0.flush.write(FlushJob { writes, flushed: None });
         }
     }
 }
@@ -217,8 +217,11 @@ impl LogContent {
     /// Returns the lines that begin a segment: with them, older ones can be deleted.
     fn head(&self) -> Vec<u8> {
         let mut lines = Vec::new();
-        let marks =
-            [self.last().map(Mark::After), self.vote.map(Mark::Vote), self.committed.map(Mark::Commit)];
+        let marks = [
+            self.last().map(LogMark::After),
+            self.vote.map(LogMark::Vote),
+            self.committed.map(LogMark::Commit),
+        ];
         marks.into_iter().flatten().for_each(|mark| format::encode(&mark, &mut lines));
         lines
     }
@@ -233,7 +236,7 @@ impl LogMemory {
 
     fn encode_committed(&mut self, lines: &mut Vec<u8>) {
         if let (true, Some(committed)) = (mem::take(&mut self.commit_unwritten), self.content.committed) {
-            format::encode(&Mark::Commit(committed), lines);
+            format::encode(&LogMark::Commit(committed), lines);
         }
     }
 
@@ -245,7 +248,7 @@ impl LogMemory {
     fn rotate(&mut self) -> LogWrite {
         let (number, lines) =
             (self.content.segments.back().map_or(0, |last| last.number + 1), self.content.head());
-        self.content.segments.push_back(Segment { number, last: 0, bytes: lines.len() as u64 });
+        self.content.segments.push_back(LogSegment { number, last: 0, bytes: lines.len() as u64 });
         LogWrite::Rotate { number, lines }
     }
 

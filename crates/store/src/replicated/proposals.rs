@@ -44,7 +44,7 @@ pub enum ReplicaEvent {
 
 /// A proposed batch.
 #[derive(Debug)]
-pub(super) struct InFlight {
+pub(super) struct InFlightBatch {
     pub(super) term: u64,
     records: Bytes,
     /// The version after the batch.
@@ -56,7 +56,7 @@ pub(super) struct InFlight {
     since: Instant,
 }
 
-impl InFlight {
+impl InFlightBatch {
     pub(super) fn into_answers(self) -> Vec<(ReplyTo, Vec<Done>)> {
         self.answers.into_iter().chain(self.seen).collect()
     }
@@ -170,7 +170,7 @@ impl Replica {
         let number = state.in_flight.iter().position(|in_flight| in_flight.is(&proposal.records));
         let gone = number.and_then(|number| state.in_flight.remove(number));
         drop(state);
-        let answers = gone.into_iter().flat_map(InFlight::into_answers);
+        let answers = gone.into_iter().flat_map(InFlightBatch::into_answers);
         reply_batching::send_replies(answers.map(|(answer, _)| (answer, Err(refused.clone()))));
     }
 
@@ -179,7 +179,7 @@ impl Replica {
     pub fn give_up_after(&self, limit: Duration) {
         let mut state = self.0.state.lock();
         let mut replies = Vec::new();
-        let late = |proposal: &InFlight| proposal.since.elapsed() >= limit;
+        let late = |proposal: &InFlightBatch| proposal.since.elapsed() >= limit;
         if state.in_flight.iter().any(late) {
             state.barrier = None;
         }
@@ -271,7 +271,7 @@ impl ReplicaState {
         }
         let (term, records) = (self.elected?, Bytes::from(records));
         let (state, seen, since) = (self.engine.state.clone(), Vec::new(), Instant::now());
-        self.in_flight.push_back(InFlight {
+        self.in_flight.push_back(InFlightBatch {
             term,
             records: records.clone(),
             state,

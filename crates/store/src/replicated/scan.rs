@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use bytes::Bytes;
 
 use super::entry::{LogEntry, LogPosition, Vote};
-use super::format::{self, Mark};
-use super::segments::{self, Segment};
+use super::format::{self, LogMark};
+use super::segments::{self, LogSegment};
 use crate::disk::Disk;
 use crate::error::OpenError;
 
@@ -21,7 +21,7 @@ pub(crate) struct LogContent {
     pub(crate) vote: Option<Vote>,
     pub(crate) committed: Option<LogPosition>,
     /// The files, with their length up to the last complete line.
-    pub(crate) segments: VecDeque<Segment>,
+    pub(crate) segments: VecDeque<LogSegment>,
     /// Bytes after that: an incomplete write, which nobody was told of.
     pub(crate) torn_bytes: u64,
 }
@@ -39,7 +39,7 @@ fn is_torn(rest: &[u8]) -> bool {
     let first = lines.next().unwrap_or_default();
     // An entry whose records are not all there may end with a complete one.
     let has_more =
-        |mark| matches!(mark, Mark::Entry(entry) if entry.bytes > (rest.len() - first.len()) as u64);
+        |mark| matches!(mark, LogMark::Entry(entry) if entry.bytes > (rest.len() - first.len()) as u64);
     rest.contains(&0)
         || format::decode(first).is_ok_and(has_more)
         || (!rest.ends_with(b"\n") && !lines.any(|line| format::decode(line).is_ok()))
@@ -59,7 +59,7 @@ impl LogContent {
         let (mut content, last) = (Self::default(), files.len().saturating_sub(1));
         for (place, (number, path)) in files.into_iter().enumerate() {
             let bytes = crate::disk::read(disk, &path).map_err(OpenError::io(&path, "read"))?;
-            content.segments.push_back(Segment { number, last: 0, bytes: 0 });
+            content.segments.push_back(LogSegment { number, last: 0, bytes: 0 });
             let (good, damage) = content.read_segment(number, &bytes);
             if let Some(Damage { line, reason }) = damage {
                 let rest = &bytes[good..];
@@ -100,12 +100,12 @@ impl LogContent {
     /// Reads a line and what belongs to it. Returns the length of the latter.
     fn line(&mut self, line: &[u8], rest: &mut impl Read) -> Result<usize, String> {
         match format::decode(line)? {
-            Mark::After(before) => self.start_after(before),
-            Mark::Vote(vote) => self.vote = Some(vote),
-            Mark::Commit(committed) => self.committed = Some(committed),
-            Mark::Truncate(from) => self.entries.retain(|entry| entry.at.index < from),
-            Mark::Members(members) => self.push(members.entry())?,
-            Mark::Entry(mark) => {
+            LogMark::After(before) => self.start_after(before),
+            LogMark::Vote(vote) => self.vote = Some(vote),
+            LogMark::Commit(committed) => self.committed = Some(committed),
+            LogMark::Truncate(from) => self.entries.retain(|entry| entry.at.index < from),
+            LogMark::Members(members) => self.push(members.entry())?,
+            LogMark::Entry(mark) => {
                 let mut records = Vec::new();
                 let read = rest.take(mark.bytes).read_to_end(&mut records);
                 let length = read.map_err(|error: io::Error| error.to_string())?;

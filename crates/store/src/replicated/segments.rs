@@ -9,7 +9,7 @@ use crate::disk::{self, AppendFile, Disk};
 
 /// A file of the log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Segment {
+pub(crate) struct LogSegment {
     /// Its number, which names the file.
     pub(super) number: u64,
     /// The highest index of an entry in it, even if that was replaced since.
@@ -50,7 +50,7 @@ pub(super) fn number_of(path: &Path) -> Option<u64> {
 
 impl SegmentWriter {
     /// Opens the last segment, and cuts off an incomplete write.
-    pub(super) fn open(disk: Arc<dyn Disk>, directory: &Path, last: Segment) -> io::Result<Self> {
+    pub(super) fn open(disk: Arc<dyn Disk>, directory: &Path, last: LogSegment) -> io::Result<Self> {
         let mut file = disk.append(&path(directory, last.number))?;
         if file.length()? != last.bytes {
             file.truncate(last.bytes)?;

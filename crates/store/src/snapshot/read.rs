@@ -7,7 +7,7 @@ use crate::value::{Entry, Value};
 
 /// The header of a snapshot.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Head {
+pub(crate) struct SnapshotHead {
     /// The revision of the last commit in it.
     pub(crate) revision: u64,
     /// The time of the snapshot, in milliseconds since the Unix epoch.
@@ -20,7 +20,7 @@ pub(crate) struct Head {
 ///
 /// # Errors
 /// If the file cannot be read, or any part of it is damaged.
-pub(crate) fn read(mut file: impl Read, mut each: impl FnMut(&[u8], Entry)) -> io::Result<Head> {
+pub(crate) fn read(mut file: impl Read, mut each: impl FnMut(&[u8], Entry)) -> io::Result<SnapshotHead> {
     let head = read_head(&mut file)?;
     let (mut checksums, mut block, mut entries) = (0, Vec::new(), 0_u64);
     loop {
@@ -58,7 +58,7 @@ pub(crate) fn read(mut file: impl Read, mut each: impl FnMut(&[u8], Entry)) -> i
 ///
 /// # Errors
 /// If it cannot be read or is not that of a snapshot.
-pub(crate) fn read_head(file: &mut impl Read) -> io::Result<Head> {
+pub(crate) fn read_head(file: &mut impl Read) -> io::Result<SnapshotHead> {
     let mut head = [0; HEAD_BYTES];
     file.read_exact(&mut head)?;
     let (said, mut crc) = head.split_at(HEAD_BYTES - 4);
@@ -67,7 +67,7 @@ pub(crate) fn read_head(file: &mut impl Read) -> io::Result<Head> {
     match (take_u32(rest), take_u32(&mut crc) == Some(crc32c::crc32c(said))) {
         (_, false) => Err(wrong("the checksum of its header is wrong")),
         (Some(VERSION), true) => match (take_u64(rest), take_u64(rest), take_u64(rest)) {
-            (Some(revision), Some(at), Some(entries)) => Ok(Head { revision, at, entries }),
+            (Some(revision), Some(at), Some(entries)) => Ok(SnapshotHead { revision, at, entries }),
             _ => Err(wrong("its header is incomplete")),
         },
         (version, true) => Err(wrong(&format!("its version is {}", version.unwrap_or(0)))),

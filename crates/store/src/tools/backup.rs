@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use super::super::disk::{self, RealDisk, private};
 use super::super::error::OpenError;
-use super::super::manifest::{self, Manifest, ManifestError};
+use super::super::manifest::{self, ManifestError, StoreManifest};
 use super::super::state::View;
 use super::super::{Store, archive, log, snapshot};
 use super::node::copy_node;
@@ -250,9 +250,9 @@ fn whole_bytes(path: &Path) -> Result<u64, ToolError> {
     }
 }
 
-fn read_manifest(directory: &Path) -> Result<Manifest, ToolError> {
+fn read_manifest(directory: &Path) -> Result<StoreManifest, ToolError> {
     let path = directory.join(manifest::NAME);
-    match Manifest::read(&RealDisk, directory) {
+    match StoreManifest::read(&RealDisk, directory) {
         Ok(Some(manifest)) => Ok(manifest),
         Ok(None) => Err(ToolError::invalid(directory, "there is no store here")),
         Err(ManifestError::Io(source)) => Err(ToolError::io(&path, "read")(source)),

@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use super::super::disk::{Disk, RealDisk};
 use super::super::log;
-use super::super::manifest::{Manifest, ManifestError};
+use super::super::manifest::{ManifestError, StoreManifest};
 use super::super::objects;
 use super::super::recovery::RecoveredStore;
 use super::super::snapshot;
@@ -74,9 +74,9 @@ impl DamageReport {
     }
 }
 
-impl From<log::Damage> for DamageReport {
-    fn from(damage: log::Damage) -> Self {
-        let log::Damage { offset, line, excerpt, reason, records_behind, cut_off } = damage;
+impl From<log::SegmentDamage> for DamageReport {
+    fn from(damage: log::SegmentDamage) -> Self {
+        let log::SegmentDamage { offset, line, excerpt, reason, records_behind, cut_off } = damage;
         Self { offset, line, excerpt, reason, records_behind, cut_off }
     }
 }
@@ -115,7 +115,7 @@ fn check_directory(path: &Path) -> Result<CheckReport, ToolError> {
         torn_bytes: 0,
         files,
     };
-    match Manifest::read(&RealDisk, path) {
+    match StoreManifest::read(&RealDisk, path) {
         Ok(None) if report.files.is_empty() => "there is no store here".clone_into(&mut report.message),
         Err(ManifestError::Io(source)) => return Err(ToolError::io(path, "read")(source)),
         _ => match recover(path) {

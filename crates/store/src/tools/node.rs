@@ -5,7 +5,7 @@ use std::path::Path;
 
 use super::super::disk::{self, RealDisk};
 use super::super::error::OpenError;
-use super::super::manifest::{self, Manifest};
+use super::super::manifest::{self, StoreManifest};
 use super::super::replicated::{LogContent, LogPayload, ReplicaManifest};
 use super::super::{log, snapshot};
 use super::ToolError;
@@ -23,7 +23,7 @@ pub(super) fn copy_node(from: &Path, to: &Path, known: u64) -> Result<bool, Tool
     let Some(ReplicaManifest { snapshot, imported, .. }) = read else { return Ok(false) };
     let base = snapshot.as_ref().map(|record| record.revision).or(imported);
     let next = base.unwrap_or(0) + 1;
-    let mut copied = Manifest::new(0);
+    let mut copied = StoreManifest::new(0);
     (copied.segments, copied.clean, copied.anew) = (vec![next], true, true);
     if let Some(revision) = base {
         copy(&snapshot::path(from, revision), &snapshot::path(to, revision), u64::MAX)?;

@@ -13,7 +13,7 @@ use serde::Serialize;
 use super::super::disk::{self, Disk, RealDisk};
 use super::super::error::OpenError;
 use super::super::log;
-use super::super::manifest::{self, Manifest, ManifestError};
+use super::super::manifest::{self, ManifestError, StoreManifest};
 use super::super::objects;
 use super::super::recovery::{JUMP, RecoveredStore};
 use super::super::snapshot;
@@ -45,7 +45,7 @@ enum Step {
     /// Start a new segment.
     Begin(u64),
     /// Write the manifest.
-    Manifest(Manifest),
+    Manifest(StoreManifest),
 }
 
 /// Plans the repair of a store, and executes it if `write` is set.
@@ -58,7 +58,7 @@ pub fn repair(directory: &Path, write: bool) -> Result<Repair, ToolError> {
     if !listed.iter().any(ours) {
         return Err(ToolError::invalid(directory, "there is no store here"));
     }
-    if let Err(ManifestError::Cluster) = Manifest::read(&RealDisk, directory) {
+    if let Err(ManifestError::Cluster) = StoreManifest::read(&RealDisk, directory) {
         return Err(OpenError::Cluster(directory.to_owned()).into());
     }
     let (step, left) = objects_step(directory)?;
@@ -99,7 +99,7 @@ fn lock(directory: &Path) -> Result<Box<dyn Send + Sync + std::fmt::Debug>, Tool
 }
 
 fn plan(directory: &Path) -> Result<Vec<Step>, ToolError> {
-    let known = Manifest::read(&RealDisk, directory).ok().flatten();
+    let known = StoreManifest::read(&RealDisk, directory).ok().flatten();
     // Recovery removes unreadable snapshots from the manifest.
     let whole = |found: RecoveredStore| {
         let snapshots = known.as_ref().map(|manifest| &manifest.snapshots);
@@ -126,7 +126,7 @@ fn plan(directory: &Path) -> Result<Vec<Step>, ToolError> {
         }
     };
     let is_known = known.is_some();
-    let mut manifest = known.unwrap_or_else(|| Manifest::new(0));
+    let mut manifest = known.unwrap_or_else(|| StoreManifest::new(0));
     let (kept, older) =
         valid_segments(directory, &segments, (base, &mut manifest.jumps, is_known), &mut steps)?;
     // Clients may know commits that are removed: positions in the old history become invalid.

@@ -5,7 +5,7 @@ use std::fs::File;
 use std::path::Path;
 
 use super::super::disk::{self, RealDisk};
-use super::super::manifest::Manifest;
+use super::super::manifest::StoreManifest;
 use super::super::state::{StoreState, View};
 use super::super::{log, recovery, snapshot};
 use super::ToolError;
@@ -16,7 +16,7 @@ pub(super) fn write(view: &View, to: &Path) -> Result<(), ToolError> {
     let next = view.revision() + 1;
     let segment = log::segment_path(to, next);
     disk::replace(&RealDisk, &segment, &log::header(next)).map_err(ToolError::io(&segment, "written"))?;
-    let mut manifest = Manifest::new(0);
+    let mut manifest = StoreManifest::new(0);
     (manifest.snapshots, manifest.segments) = (vec![view.revision()], vec![next]);
     (manifest.clean, manifest.anew) = (true, true);
     manifest.write(&RealDisk, to).map_err(ToolError::io(to, "written to"))
@@ -24,7 +24,7 @@ pub(super) fn write(view: &View, to: &Path) -> Result<(), ToolError> {
 
 /// Rebuilds the state that a store had at a time, in milliseconds since the Unix epoch, from its snapshot and the
 /// log after it.
-pub(super) fn at(directory: &Path, manifest: &Manifest, until: u64) -> Result<StoreState, ToolError> {
+pub(super) fn at(directory: &Path, manifest: &StoreManifest, until: u64) -> Result<StoreState, ToolError> {
     let time = |ms: u64| i64::try_from(ms).ok().and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok());
     let mut state = StoreState::default();
     if let Some(revision) = manifest.snapshots.first() {

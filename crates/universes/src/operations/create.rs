@@ -6,7 +6,7 @@ use serde_json::{Map, Value as Json};
 
 use super::super::commit::{Commit, CommitNote};
 use super::super::draft::{Draft, StateSizes};
-use super::super::engine::Engine;
+use super::super::engine::UniverseEngine;
 use super::super::error::UniverseError;
 use super::super::state::check_value;
 use super::super::universe::{ResidentState, Universe, UniverseHead, UniverseId};
@@ -86,7 +86,7 @@ pub(super) struct StartingPoint {
     pub(super) keys_base: Option<ContentId>,
 }
 
-impl Engine {
+impl UniverseEngine {
     /// Creates universes. All of them start with the same state and share it.
     pub(in super::super) fn create(
         &mut self,

@@ -4,7 +4,7 @@ use serde::Serialize;
 use serde_json::{Map, Value as Json};
 
 use super::super::draft::Draft;
-use super::super::engine::Engine;
+use super::super::engine::UniverseEngine;
 use super::super::error::UniverseError;
 use super::super::path::file_key;
 use super::super::path_conflict::above;
@@ -35,7 +35,7 @@ pub struct FileChange {
     pub append: bool,
 }
 
-impl Engine {
+impl UniverseEngine {
     /// Changes the JSON state: applies a merge patch, or replaces the whole state.
     pub(in super::super) fn update(
         &mut self,

@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::super::commit::CommitNote;
-use super::super::engine::Engine;
+use super::super::engine::UniverseEngine;
 use super::super::error::UniverseError;
 use super::super::universe::{ResidentState, UniverseHead, UniverseId};
 use store::Entry;
@@ -67,7 +67,7 @@ impl CommitInsight {
     }
 }
 
-impl Engine {
+impl UniverseEngine {
     /// Commits the state of a universe at the request of a caller.
     pub(in super::super) fn commit_state(
         &mut self,

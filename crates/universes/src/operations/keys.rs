@@ -3,7 +3,7 @@
 
 use super::super::commit::{Commit, CommitNote};
 use super::super::draft::Draft;
-use super::super::engine::Engine;
+use super::super::engine::UniverseEngine;
 use super::super::error::UniverseError;
 use super::super::kv_fork::MayWrite;
 use super::super::merge::{same, value_preview};
@@ -15,7 +15,7 @@ use crate::StateSizes;
 use store::{Check, Command, CommitOutcome, Condition, Entry, Expiry, Key, Store, Value, View};
 use trie::Tree;
 
-impl Engine {
+impl UniverseEngine {
     /// Creates universes that start with the application's keys, which are in the object store
     /// already.
     pub(in super::super) fn fork_keys(

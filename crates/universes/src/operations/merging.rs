@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::super::commit::CommitNote;
 use super::super::draft::Draft;
-use super::super::engine::Engine;
+use super::super::engine::UniverseEngine;
 use super::super::error::UniverseError;
 use super::super::strategy::{ConflictResolution, ConflictRules, MergeSide, MergeStrategy, rules};
 use super::super::universe::{Universe, UniverseHead, UniverseId};
@@ -46,7 +46,7 @@ pub struct MergeResult {
     pub snapshot: ContentId,
 }
 
-impl Engine {
+impl UniverseEngine {
     /// Merges the states of other universes into one and commits the result. Uncommitted changes on
     /// both sides are committed first: so a merge can be undone, and the next one starts from here.
     pub(in super::super) fn merge(&mut self, request: MergeRequest) -> Result<MergeResult, UniverseError> {

@@ -62,7 +62,8 @@ for (const count of [3, 5]) {
     for (let round = 0; performance.now() < end; round += 1) {
       const leader = await machines.whole();
       const victims = new Set([round % 3 < 2 ? leader : pick(machines.numbers), ...(count > 3 ? [pick(machines.numbers)] : [])]);
-      const faults = [...victims].map((node) => [node, pick(Object.keys(FAULTS)), Math.round(random() * 5_000)]);
+      // A short pause may go unnoticed, so the first leader is killed.
+      const faults = [...victims].map((node) => [node, pick(round ? Object.keys(FAULTS) : ['killed']), Math.round(random() * 5_000)]);
       console.log(`# HELIOS_SEED=${SEED}, node ${leader} leads: ${faults.map(([node, fault, ms]) => `node ${node} is ${fault} for ${ms} ms`).join(', ')}`);
       const lasting = faults.map(([node, fault, ms]) => FAULTS[fault](machines, node, ms));
       load.vanish();

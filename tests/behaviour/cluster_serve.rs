@@ -1,5 +1,7 @@
 //! `helios serve` on three nodes: clients go on when the node that serves them is lost.
 
+use std::io::{Read, Write};
+use std::net::TcpStream;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -179,6 +181,23 @@ fn a_node_that_stops_hands_its_clients_over() {
     });
     cluster.run(leader);
     cluster.leader();
+}
+
+#[test]
+fn a_follower_that_stops_refuses_new_clients_and_answers_those_it_has() {
+    let cluster = Cluster::start("serve", OPEN);
+    let follower = (cluster.leader() + 1) % 3;
+    cluster.serves(follower);
+    let address = &cluster.members[follower].clients;
+    let (mut client, mut answer) = (TcpStream::connect(address).unwrap(), [0; 7]);
+    client.write_all(b"PING\r\n").unwrap();
+    client.read_exact(&mut answer).unwrap();
+    client.write_all(b"PI").unwrap();
+    cluster.signal(follower, "-TERM");
+    wait_for("its port is closed", || TcpStream::connect(address).err());
+    client.write_all(b"NG\r\n").unwrap();
+    client.read_exact(&mut answer).unwrap();
+    assert_eq!(&answer, b"+PONG\r\n");
 }
 
 #[test]

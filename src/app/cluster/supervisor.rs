@@ -48,8 +48,8 @@ enum Next {
     Follow,
     /// It serves all clients, beginning with this one.
     Lead(Option<Forwarded>),
-    /// It was asked to stop.
-    Stop,
+    /// It was asked to stop. Clients that it has forwarded may still wait for their answers.
+    Stop(Option<TaskTracker>),
 }
 
 /// Clients for the server of this node.
@@ -80,16 +80,20 @@ impl Supervisor {
             next = match next {
                 Ok(Next::Follow) => self.follow(&to_here, &mut arriving).await,
                 Ok(Next::Lead(first)) => self.lead(first, &mut arriving, &mut before).await,
-                Ok(Next::Stop) => break Ok(()),
+                Ok(Next::Stop(forwarded)) => break Ok(forwarded),
                 Err(error) => break Err(error),
             };
         };
-        // Other nodes keep their clients until there is another leader.
-        drop(arriving);
+        // Other nodes keep their clients until there is another leader. New ones are refused, so that they and
+        // their balancers try the next node at once.
+        drop((arriving, self.sockets));
+        if let Ok(Some(forwarded)) = &ended {
+            forwarded.wait().await;
+        }
         wait_for(&mut before).await;
         self.node.hand_over().await;
         self.node.close().await;
-        ended
+        ended.map(drop)
     }
 
     /// Forwards clients to the leader until this node is the one.
@@ -130,8 +134,7 @@ impl Supervisor {
         }
         closed.cancel();
         running.close();
-        running.wait().await;
-        Ok(Next::Stop)
+        Ok(Next::Stop(Some(running)))
     }
 
     /// Serves all clients until another node leads.
@@ -170,7 +173,7 @@ impl Supervisor {
                         () = server.drain() => {}
                         () = self.lost(tenure) => warn!("the node stops without a majority: unfinished requests are lost"),
                     }
-                    return Ok(Next::Stop);
+                    return Ok(Next::Stop(None));
                 }
             }
         }

@@ -4,7 +4,7 @@
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use helios::base::DurationOption;
 use helios::client::{Client, ClientError, ClientOptions, ConnectError};
@@ -162,8 +162,13 @@ async fn an_application_that_fails_is_spared_and_comes_back() {
             "{late:?}"
         );
     }
-    let refused = peer.request("slow:call", &json!({})).await.unwrap_err().to_string();
-    assert!(!refused.contains("did not answer"), "nobody waits for it any more: {refused}");
+    // A call that waits takes the whole timeout; one that does not may be late by chance.
+    crate::wait::found("nobody waits for it any more", async || {
+        let begun = Instant::now();
+        assert!(peer.request("slow:call", &json!({})).await.is_err());
+        (begun.elapsed() < Duration::from_millis(50)).then_some(())
+    })
+    .await;
     broken.store(false, std::sync::atomic::Ordering::SeqCst);
     crate::wait::found("it is asked again", async || peer.request("slow:call", &json!({})).await.ok()).await;
     assert!(seen.lock().iter().all(|(_, event)| event["event"] == "method"), "a call is never sent twice");

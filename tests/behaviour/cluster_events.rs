@@ -1,5 +1,6 @@
 //! Administrators follow what happens to the nodes: in the topic `cluster:events`, or at `/ws/cluster`.
 
+use helios::client::{Client, ClientOptions, ConnectError};
 use helios::testing::{MockFrame, MockStarling, MockWebSocket};
 use serde_json::{Value, json};
 
@@ -80,4 +81,39 @@ async fn a_dashboard_gets_the_status_and_what_it_subscribes_to() {
     let subscribed = message(&mut socket, "subscribed").await;
     assert_eq!((&subscribed["uptime"], &subscribed["latency"]), (&json!(false), &json!(true)));
     assert_eq!(message(&mut socket, "status_update").await["peers"].as_array().unwrap().len(), 3);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_dashboard_is_closed_to_foreign_pages_and_ends_with_the_permission() {
+    let cluster = Cluster::start("serve", "");
+    let leader = cluster.leader();
+    let admin = cluster.login(leader);
+    let ask = |request: &str, body: Value| {
+        let (status, answer) = cluster.http(leader, request, &admin, &body).unwrap();
+        assert!(status < 300, "{request}: {answer}");
+        answer
+    };
+    let ann = json!({ "username": "ann", "password": "the password of ann" });
+    ask("POST /admin/users", ann.clone());
+    ask("POST /admin/users/ann/roles", json!({ "role": "admin" }));
+    let token = ask("POST /api/v1/auth/login", ann)["token"].as_str().unwrap().to_owned();
+    let url = format!("{}/cluster?token={token}", cluster.url(leader));
+    let foreign = ClientOptions {
+        origin: Some("https://evil.example".into()),
+        plain: true,
+        ..ClientOptions::default()
+    };
+    let refused = Client::connect(&url, &foreign).await;
+    assert!(matches!(&refused, Err(ConnectError::Refused { status, .. }) if *status == 403), "{refused:?}");
+
+    let mut socket = MockWebSocket::connect(&url).await;
+    message(&mut socket, "status").await;
+    ask("DELETE /admin/users/ann/roles/admin", Value::Null);
+    // At most one status was on its way.
+    for _ in 0..3 {
+        if matches!(socket.receive().await, MockFrame::Close { .. }) {
+            return;
+        }
+    }
+    panic!("the events go on");
 }

@@ -1,5 +1,6 @@
 //! Servers that share topics through a real NATS server.
 
+use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
 use std::process::{Command, Stdio};
 
@@ -13,7 +14,7 @@ use serde_json::{Value, json};
 
 use crate::cluster_nodes::{Cluster, addresses};
 use crate::outside::{Killed, is_there};
-use crate::wait::{found, until};
+use crate::wait::{PATIENCE, found, until};
 
 const TOPIC: &str = "chat:lobby";
 
@@ -224,6 +225,50 @@ async fn an_edge_follows_the_durable_topics_of_a_cluster_through_a_fail_over() {
     assert_eq!(bob.expect_publication(TOPIC).await, "after");
     // The lost leader may have committed more than it has sent.
     bob.expect_notification("topic:gap").await;
+}
+
+#[tokio::test]
+async fn garbage_on_the_subjects_reaches_no_other_namespace_and_stops_nothing() {
+    let Some(nats) = Nats::start().await else { return };
+    let (here, there) = (server(&nats.address, |_| {}), server(&nats.address, |_| {}));
+    let mut bob = subscriber(&there).await;
+    bob.subscribe("own:news").await;
+    publish(&here, "before").await;
+    assert_eq!(bob.expect_publication(TOPIC).await, "before");
+
+    // An origin of the test, which answers the first fetch with a topic that is not imported.
+    let message = |origin: &str, first: u64, lost: u64, publications: Value| {
+        let segment = json!({ "first": first, "lost": lost, "publications": publications });
+        json!({ "origin": origin, "heartbeatMs": 60_000, "closed": false, "segment": segment }).to_string()
+    };
+    let (origin, mut forger) = ("00000000000000aa", TcpStream::connect(&nats.address).unwrap());
+    forger.set_read_timeout(Some(PATIENCE)).unwrap();
+    let mut lines = BufReader::new(forger.try_clone().unwrap()).lines().map(Result::unwrap);
+    write!(
+        forger,
+        "CONNECT {{\"user\":\"helios\",\"pass\":\"secret\"}}\r\nSUB helios.chat.fetch.{origin} 1\r\n"
+    )
+    .unwrap();
+    let mut send =
+        |subject: &str, text: &str| write!(forger, "PUB {subject} {}\r\n{text}\r\n", text.len()).unwrap();
+    let extreme = message("00000000000000bb", u64::MAX, u64::MAX, json!([1]));
+    for text in [
+        "",
+        "{",
+        &"[".repeat(100_000),
+        &message("a b\r\n", 0, 0, json!([])),
+        &extreme,
+        &message(origin, 0, 0, json!([])),
+    ] {
+        send("helios.chat.live", text);
+    }
+    let forged = message(origin, 0, 0, json!([{ "topic": "own:news", "data": "forged" }, 7]));
+    for fetch in lines.by_ref().filter(|line| line.starts_with("MSG ")).take(2) {
+        send(fetch.split(' ').nth(3).unwrap(), &forged);
+    }
+    bob.expect_notification("topic:gap").await;
+    publish(&here, "after").await;
+    assert_eq!(bob.publication_within(PATIENCE).await.unwrap(), Some((TOPIC.to_owned(), json!("after"))));
 }
 
 #[test]

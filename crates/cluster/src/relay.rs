@@ -24,7 +24,7 @@ use crate::wire::{ClientPort, Request, Response};
 const LEADER_WAIT: Duration = Duration::from_secs(5);
 
 /// Connections that a node opens to the leader at the same time. Their handshakes run on the threads that send the
-/// heartbeats: after a fail-over, all clients at once would delay those until the next election.
+/// heartbeats: after a fail-over, all clients at once (a thundering herd) would delay those until the next election.
 pub(crate) const DIALS_MAX: usize = 16;
 
 /// Takes clients of this node to the leader.

@@ -157,12 +157,13 @@ impl Hub {
         // it already.
         let Some(namespace) = self.namespace(name) else { return };
         let at = (Position { epoch: namespace.epoch(), offset }, self.next_sequence());
-        let PublicationRecord { data, tags, from, except, at_ms, .. } = entry;
-        let request = PublishRequest { tags, from, ..PublishRequest::new(name, data) };
-        self.forward(namespace, &request);
-        let about = About { except, ..About::new(request.tags, request.from) };
+        if self.0.deps.outlet.is_some() {
+            let PublicationRecord { data, tags, from, .. } = entry.clone();
+            self.forward(namespace, &PublishRequest { tags, from, ..PublishRequest::new(name, data) });
+        }
+        let about = About { except: entry.except, ..About::new(entry.tags, entry.from) };
         let publication =
-            Publication::new(PublicationKind::Message, &name.into(), at, at_ms, request.data, about);
+            Publication::new(PublicationKind::Message, &name.into(), at, entry.at_ms, entry.data, about);
         namespace.patterns.enqueue_on_shards(&publication, &fanout);
     }
 

@@ -79,7 +79,7 @@ impl Importer {
         let accepted = window.receive(message, arrival, now_ms);
         self.fetch(&origin).await;
         if accepted.gap {
-            self.report_gap("another server cannot send them any more");
+            self.report_gap("the origin no longer has the missed publications");
         }
         for publication in &accepted.publications {
             self.publish(publication).await;

@@ -88,7 +88,7 @@ impl ReceiveWindow {
             if mem::replace(&mut self.lagging, accepted.gap) && accepted.gap {
                 (self.next, self.lagging, accepted.publications) = (Some(known.end), false, Vec::new());
             }
-            // Earlier ones were too old to ask for, but not too old for this server.
+            // The first fetch is limited in age, so it has left out publications from the lifetime of this server.
             accepted.gap |= before.is_none() && now_ms > AGE_MAX_MS && known.start > 0;
         }
         self.known = Some(known);
@@ -127,14 +127,14 @@ impl ReceiveWindow {
         Some(self.next.map_or(Fetch::WithinMs(now_ms.min(AGE_MAX_MS) + MARGIN_MS), Fetch::From))
     }
 
-    /// Whether a gap is to be reported now, because the origin is silent or does not answer. That is so once for each
-    /// such time.
+    /// Whether a gap is to be reported now, because the origin is silent or does not answer. Returns `true` once
+    /// for each outage.
     pub(crate) fn times_out(&mut self, now_ms: u64) -> bool {
         let is_late = |since_ms: &mut u64| now_ms > *since_ms + PATIENCE_HEARTBEATS * self.heartbeat_ms;
         !self.is_over() && self.progress_ms.take_if(is_late).is_some()
     }
 
-    /// This server can hear the origin again. If it does not, that is another gap.
+    /// Restarts the timeout after a reconnect: an origin that stays silent then is another gap.
     pub(crate) fn expect_again(&mut self, now_ms: u64) {
         self.progress_ms = Some(now_ms);
     }

@@ -1,5 +1,6 @@
 //! The messages between servers. They are JSON, so that `nats sub` shows them.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -17,9 +18,9 @@ pub(crate) type Encoded = Arc<RawValue>;
 pub(crate) struct OriginMessage {
     /// The id of the server that has numbered them. It has another one after each start.
     pub(crate) origin: String,
-    /// The time between its heartbeats.
+    /// The time between the heartbeats of the origin.
     pub(crate) heartbeat_ms: u32,
-    /// Whether it stops, and publishes nothing after these.
+    /// Whether the origin stops, and publishes nothing after this message.
     pub(crate) closed: bool,
     pub(crate) segment: SequenceRange,
 }
@@ -53,27 +54,30 @@ pub(crate) enum Fetch {
 }
 
 #[derive(Serialize, Deserialize)]
-struct Publication<'a> {
-    topic: String,
+struct WirePublication<'a> {
+    topic: Cow<'a, str>,
     #[serde(borrow)]
     data: &'a RawValue,
     #[serde(default, skip_serializing_if = "Tags::is_empty")]
-    tags: Tags,
+    tags: Cow<'a, Tags>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    from: Option<Sender>,
+    from: Option<Cow<'a, Sender>>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     ephemeral: bool,
 }
 
 /// Encodes a publication; `None` if its data has no form in JSON.
 pub(crate) fn encode_publication(request: &PublishRequest) -> Option<Encoded> {
-    let PublishRequest { topic, data, tags, from, ephemeral, except: _ } = request.clone();
+    let PublishRequest { topic, data, tags, from, ephemeral, except: _ } = request;
     let json = data.as_raw().translate(Codec::Json).ok()?;
     let data = serde_json::from_slice(json.as_ref()).ok()?;
-    serde_json::value::to_raw_value(&Publication { topic, data, tags, from, ephemeral }).ok().map(Arc::from)
+    let (topic, tags, from) = (topic.into(), Cow::Borrowed(tags), from.as_ref().map(Cow::Borrowed));
+    let publication = WirePublication { topic, data, tags, from, ephemeral: *ephemeral };
+    serde_json::value::to_raw_value(&publication).ok().map(Arc::from)
 }
 
 pub(crate) fn decode_publication(encoded: &RawValue) -> Result<PublishRequest, serde_json::Error> {
-    let Publication { topic, data, tags, from, ephemeral } = serde_json::from_str(encoded.get())?;
+    let WirePublication { topic, data, tags, from, ephemeral } = serde_json::from_str(encoded.get())?;
+    let (topic, tags, from) = (topic.into_owned(), tags.into_owned(), from.map(Cow::into_owned));
     Ok(PublishRequest { topic, data: Raw::json(data.get()).to_owned(), tags, from, ephemeral, except: None })
 }

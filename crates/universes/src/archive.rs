@@ -98,7 +98,7 @@ impl ObjectArchive {
         };
         thread::scope(|scope| {
             let opened = thread::Builder::new().spawn_scoped(scope, open)?.join();
-            opened.map_err(|_| io::Error::other("it has panicked"))
+            opened.map_err(|_| io::Error::other("the thread that opens the object store has panicked"))
         })
     }
 

@@ -297,7 +297,7 @@ fn hold_universes(bytes: usize, universes: usize, divergence: f64) {
         let mut copy = Tree::new();
         for (key, entry) in tree.iter() {
             let value = store::Value::bytes(entry.value.as_bytes().to_vec());
-            copy.insert(key.to_vec(), Entry { value, ..entry.clone() });
+            copy.insert(key, Entry { value, ..entry.clone() });
         }
         copy
     };

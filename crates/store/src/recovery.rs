@@ -201,7 +201,7 @@ pub(super) fn load(disk: &dyn Disk, path: &Path) -> std::io::Result<StoreState> 
 fn load_counted(disk: &dyn Disk, path: &Path, read: Option<&IntGauge>) -> std::io::Result<StoreState> {
     let mut state = StoreState::default();
     let file = CountedReader(disk.open(path)?, read.cloned());
-    let head = snapshot::read(std::io::BufReader::new(file), |key, entry| state.put(&key.into(), entry))?;
+    let head = snapshot::read(std::io::BufReader::new(file), |key, entry| state.put(key, entry))?;
     state.finish(head.revision, head.at);
     Ok(state)
 }

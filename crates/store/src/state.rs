@@ -1,7 +1,6 @@
 //! One version of the stored data. Pure: no disk, no clock, no threads.
 
 use std::mem;
-use std::sync::Arc;
 
 use super::change::{Change, CommitRecord};
 use super::value::{Entry, Key, Value};
@@ -121,19 +120,19 @@ impl StoreState {
         let before = mem::take(&mut self.entries);
         (self.deadlines, self.bytes) = (Tree::new(), 0);
         for (key, entry) in keep.iter().flat_map(|family| before.prefix(family)) {
-            self.put(&Key::from(key), entry.clone());
+            self.put(key, entry.clone());
         }
         self.deleted += (before.len() - self.entries.len()) as u64;
     }
 
     /// Sets the entry of a key.
-    pub(super) fn put(&mut self, key: &Key, entry: Entry) {
+    pub(super) fn put(&mut self, key: &[u8], entry: Entry) {
         let existing = self.entries.get(key).cloned();
         self.replace(key, entry, existing.as_ref());
     }
 
     /// Sets the entry of a key whose current entry is known.
-    pub(super) fn replace(&mut self, key: &Key, entry: Entry, existing: Option<&Entry>) {
+    pub(super) fn replace(&mut self, key: &[u8], entry: Entry, existing: Option<&Entry>) {
         let ends = existing.map_or(0, |existing| existing.expires_at);
         if ends != entry.expires_at {
             if ends != 0 {
@@ -148,7 +147,7 @@ impl StoreState {
             Some(existing) => self.bytes -= existing.value.len(),
             None => self.bytes += key.len(),
         }
-        self.entries.insert(Arc::clone(key), entry);
+        self.entries.insert(key, entry);
     }
 
     /// Deletes a key.

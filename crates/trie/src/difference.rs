@@ -1,8 +1,6 @@
 //! The differences of two trees. Subtrees that both share are skipped, so the cost is that of the
 //! difference.
 
-use std::sync::Arc;
-
 use super::id::{Content, ContentId};
 use super::node::{Node, first_difference, slot};
 use super::record::{write_branch, write_leaf};
@@ -12,7 +10,7 @@ use super::tree::Tree;
 #[derive(Debug)]
 pub struct Difference<'a, V> {
     /// The key.
-    pub key: &'a Arc<[u8]>,
+    pub key: &'a [u8],
     /// The value in the first tree, if it has the key.
     pub before: Option<&'a V>,
     /// The value in the second tree, if it has the key.
@@ -63,19 +61,14 @@ fn counterpart<'a, V>(node: &Node<V>, mut other: Option<&'a Node<V>>) -> Option<
     while let Some(Node::Branch(branch)) = other
         && branch.at < node.at()
     {
-        other = branch.index_of(slot(&node.any().key, branch.at)).map(|index| &branch.children[index]);
+        other = branch.index_of(slot(node.any().key(), branch.at)).map(|index| &branch.children[index]);
     }
     other
 }
 
 /// Whether two nodes are the same, or have equal ids that were computed before.
 fn same<V>(a: &Node<V>, b: &Node<V>) -> bool {
-    let one = match (a, b) {
-        (Node::Leaf(a), Node::Leaf(b)) => Arc::ptr_eq(a, b),
-        (Node::Branch(a), Node::Branch(b)) => Arc::ptr_eq(a, b),
-        _ => false,
-    };
-    one || a.known_id().is_some_and(|id| b.known_id() == Some(id))
+    a.ptr_eq(b) || a.known_id().is_some_and(|id| b.known_id() == Some(id))
 }
 
 impl<'a, V: Content> Differences<'a, V> {
@@ -83,11 +76,11 @@ impl<'a, V: Content> Differences<'a, V> {
     /// first.
     fn open(&mut self, a: &'a Node<V>, b: &'a Node<V>) {
         let (a_at, b_at) = (a.at(), b.at());
-        let apart = first_difference(&a.any().key, &b.any().key).unwrap_or(usize::MAX);
+        let apart = first_difference(a.any().key(), b.any().key()).unwrap_or(usize::MAX);
         match (a, b) {
             // Their keys diverge above both nodes: no key is in both.
             _ if apart < a_at.min(b_at) => {
-                let a_first = slot(&a.any().key, apart) < slot(&b.any().key, apart);
+                let a_first = slot(a.any().key(), apart) < slot(b.any().key(), apart);
                 let (a, b) = ((Some(a), None), (None, Some(b)));
                 self.waiting.extend(if a_first { [b, a] } else { [a, b] });
             }
@@ -98,7 +91,7 @@ impl<'a, V: Content> Differences<'a, V> {
                 self.waiting.extend(pairs.filter(|pair| pair.0.is_some() || pair.1.is_some()));
             }
             (Node::Branch(branch), other) if a_at < b_at => {
-                let there = slot(&other.any().key, a_at);
+                let there = slot(other.any().key(), a_at);
                 let pair = |(slot, child)| (Some(child), (slot == there).then_some(other));
                 let children: Vec<_> = branch.slots().map(pair).collect();
                 self.descend(
@@ -108,7 +101,7 @@ impl<'a, V: Content> Differences<'a, V> {
                 );
             }
             (other, Node::Branch(branch)) => {
-                let there = slot(&other.any().key, b_at);
+                let there = slot(other.any().key(), b_at);
                 let pair = |(slot, child)| ((slot == there).then_some(other), Some(child));
                 let children: Vec<_> = branch.slots().map(pair).collect();
                 self.descend(
@@ -128,7 +121,7 @@ impl<'a, V: Content> Differences<'a, V> {
     fn descend(&mut self, mut children: Vec<Pair<'a, V>>, alone: Option<(u32, Pair<'a, V>)>, at: usize) {
         if let Some((there, pair)) = alone {
             let place =
-                |it: &Pair<'a, V>| it.0.or(it.1).is_some_and(|node| slot(&node.any().key, at) < there);
+                |it: &Pair<'a, V>| it.0.or(it.1).is_some_and(|node| slot(node.any().key(), at) < there);
             let index = children.partition_point(place);
             children.insert(index, pair);
         }
@@ -144,25 +137,18 @@ impl<'a, V: Content> Iterator for Differences<'a, V> {
             match pair {
                 (None, None) => {}
                 (Some(a), Some(b)) if same(a, b) => {}
-                (Some(Node::Leaf(a)), Some(Node::Leaf(b))) if a.key == b.key => {
-                    let equal = || {
-                        let id = |leaf: &Arc<super::node::Leaf<V>>| Node::Leaf(Arc::clone(leaf)).compute_id();
-                        id(a) == id(b)
-                    };
-                    if !equal() {
-                        return Some(Difference {
-                            key: &b.key,
-                            before: Some(&a.value),
-                            after: Some(&b.value),
-                        });
+                (Some(Node::Leaf(a)), Some(Node::Leaf(b))) if a.key() == b.key() => {
+                    if a.compute_id() != b.compute_id() {
+                        let (before, after) = (Some(a.value()), Some(b.value()));
+                        return Some(Difference { key: b.key(), before, after });
                     }
                 }
                 (Some(a), Some(b)) => self.open(a, b),
                 (Some(Node::Leaf(a)), None) => {
-                    return Some(Difference { key: &a.key, before: Some(&a.value), after: None });
+                    return Some(Difference { key: a.key(), before: Some(a.value()), after: None });
                 }
                 (None, Some(Node::Leaf(b))) => {
-                    return Some(Difference { key: &b.key, before: None, after: Some(&b.value) });
+                    return Some(Difference { key: b.key(), before: None, after: Some(b.value()) });
                 }
                 (Some(Node::Branch(branch)), None) => {
                     self.waiting.extend(branch.children.iter().rev().map(|child| (Some(child), None)));

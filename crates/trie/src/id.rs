@@ -115,7 +115,7 @@ impl<V: Content> Node<V> {
     /// Computes the id from the ids of the children.
     pub(super) fn compute_id(&self) -> ContentId {
         match self {
-            Self::Leaf(leaf) => *leaf.id.get_or_init(|| Box::new(leaf_id(leaf))),
+            Self::Leaf(leaf) => leaf.compute_id(),
             Self::Branch(branch) => *branch.id.get_or_init(|| Box::new(branch_id(branch))),
         }
     }
@@ -125,10 +125,16 @@ impl<V> Node<V> {
     /// The id, if it was computed before.
     pub(super) fn known_id(&self) -> Option<ContentId> {
         match self {
-            Self::Leaf(leaf) => leaf.id.get(),
+            Self::Leaf(leaf) => leaf.id().get(),
             Self::Branch(branch) => branch.id.get(),
         }
         .copied()
+    }
+}
+
+impl<V: Content> Leaf<V> {
+    pub(super) fn compute_id(&self) -> ContentId {
+        *self.id().get_or_init(|| Box::new(leaf_id(self)))
     }
 }
 

@@ -19,7 +19,7 @@ pub(super) fn from<'a, V>(root: Option<&'a Node<V>>, start: &[u8]) -> Entries<'a
     let mut waiting = Vec::new();
     let Some(mut node) = root else { return Entries { waiting } };
     let nearest = node.nearest(start);
-    let difference = first_difference(&nearest.key, start);
+    let difference = first_difference(nearest.key(), start);
     // Up to the difference the path is that of `start`; siblings to the right of it are greater.
     let end = difference.unwrap_or(usize::MAX);
     while let Node::Branch(branch) = node
@@ -33,7 +33,7 @@ pub(super) fn from<'a, V>(root: Option<&'a Node<V>>, start: &[u8]) -> Entries<'a
         (Node::Branch(branch), Some(at)) if branch.at == at => {
             waiting.push(branch.children[branch.index_at(slot(start, at))..].iter());
         }
-        (_, Some(at)) if slot(&nearest.key, at) < slot(start, at) => {}
+        (_, Some(at)) if slot(nearest.key(), at) < slot(start, at) => {}
         _ => waiting.push(slice::from_ref(node).iter()),
     }
     Entries { waiting }
@@ -67,7 +67,7 @@ impl<'a, V> Iterator for Entries<'a, V> {
         loop {
             match self.waiting.last_mut()?.next() {
                 None => drop(self.waiting.pop()),
-                Some(Node::Leaf(leaf)) => return Some((&leaf.key, &leaf.value)),
+                Some(Node::Leaf(leaf)) => return Some((leaf.key(), leaf.value())),
                 Some(Node::Branch(branch)) => self.waiting.push(branch.children.iter()),
             }
         }

@@ -6,24 +6,20 @@
 //! order of insertion.
 
 use std::mem;
-use std::sync::Arc;
 
 use once_cell::race::OnceBox;
+use triomphe::{Arc, ThinArc};
 
 use super::id::ContentId;
 
 /// A leaf or a branch.
 pub(super) enum Node<V> {
-    Leaf(Arc<Leaf<V>>),
+    Leaf(Leaf<V>),
     Branch(Arc<Branch<V>>),
 }
 
-/// One key and its value.
-pub(super) struct Leaf<V> {
-    pub(super) key: Arc<[u8]>,
-    pub(super) value: V,
-    pub(super) id: OnceBox<ContentId>,
-}
+/// One key and its value, shared. The key is in the same allocation, so a lookup reads one place in memory.
+pub(super) struct Leaf<V>(ThinArc<(V, OnceBox<ContentId>), u8>);
 
 /// Two to seventeen children whose keys are equal before nibble `at`.
 pub(super) struct Branch<V> {
@@ -49,7 +45,9 @@ pub(super) fn slot(key: &[u8], at: usize) -> u32 {
 
 /// The first nibble at which two keys differ; `None` if they are equal.
 pub(super) fn first_difference(a: &[u8], b: &[u8]) -> Option<usize> {
-    let same = a.iter().zip(b).take_while(|(a, b)| a == b).count();
+    // Keys share long prefixes, so whole words are compared first.
+    let words = a.as_chunks::<8>().0.iter().zip(b.as_chunks().0).take_while(|(a, b)| a == b).count();
+    let same = 8 * words + a[8 * words..].iter().zip(&b[8 * words..]).take_while(|(a, b)| a == b).count();
     match (a.get(same), b.get(same)) {
         (None, None) => None,
         (Some(a), Some(b)) if a >> 4 == b >> 4 => Some(2 * same + 1),
@@ -57,9 +55,41 @@ pub(super) fn first_difference(a: &[u8], b: &[u8]) -> Option<usize> {
     }
 }
 
+impl<V> Leaf<V> {
+    pub(super) fn new(key: &[u8], value: V, id: OnceBox<ContentId>) -> Self {
+        Self(ThinArc::from_header_and_slice((value, id), key))
+    }
+
+    pub(super) fn key(&self) -> &[u8] {
+        &self.0.slice
+    }
+
+    pub(super) fn value(&self) -> &V {
+        &self.0.header.header.0
+    }
+
+    /// Its id, once it is computed.
+    pub(super) fn id(&self) -> &OnceBox<ContentId> {
+        &self.0.header.header.1
+    }
+}
+
 impl<V> Node<V> {
-    pub(super) fn leaf(key: Arc<[u8]>, value: V) -> Self {
-        Self::Leaf(Arc::new(Leaf { key, value, id: OnceBox::new() }))
+    pub(super) fn leaf(key: &[u8], value: V) -> Self {
+        Self::Leaf(Leaf::new(key, value, OnceBox::new()))
+    }
+
+    pub(super) fn branch(branch: Branch<V>) -> Self {
+        Self::Branch(Arc::new(branch))
+    }
+
+    /// Whether both are the same node. Compares pointers, not content.
+    pub(super) fn ptr_eq(&self, other: &Self) -> bool {
+        match (self, other) {
+            (Self::Leaf(a), Self::Leaf(b)) => a.0.ptr() == b.0.ptr(),
+            (Self::Branch(a), Self::Branch(b)) => Arc::ptr_eq(a, b),
+            _ => false,
+        }
     }
 
     /// The number of keys at and below this node.
@@ -153,7 +183,7 @@ impl<V> Branch<V> {
 impl<V> Clone for Node<V> {
     fn clone(&self) -> Self {
         match self {
-            Self::Leaf(leaf) => Self::Leaf(Arc::clone(leaf)),
+            Self::Leaf(leaf) => Self::Leaf(Leaf(leaf.0.clone())),
             Self::Branch(branch) => Self::Branch(Arc::clone(branch)),
         }
     }
@@ -174,8 +204,8 @@ impl<V> Drop for Branch<V> {
     fn drop(&mut self) {
         let mut waiting = mem::take(&mut self.children);
         while let Some(node) = waiting.pop() {
-            if let Node::Branch(branch) = node
-                && let Some(mut last) = Arc::into_inner(branch)
+            if let Node::Branch(mut branch) = node
+                && let Some(last) = Arc::get_mut(&mut branch)
             {
                 waiting.append(&mut last.children);
             }

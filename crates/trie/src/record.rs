@@ -49,9 +49,9 @@ impl FromContent for Vec<u8> {
 
 pub(super) fn write_leaf<V: Content>(leaf: &Leaf<V>, to: &mut dyn FnMut(&[u8])) {
     to(&[VERSION, LEAF]);
-    to(&(leaf.key.len() as u64).to_le_bytes());
-    to(&leaf.key);
-    leaf.value.write_content(to);
+    to(&(leaf.key().len() as u64).to_le_bytes());
+    to(leaf.key());
+    leaf.value().write_content(to);
 }
 
 /// Computes the ids of the children if they are missing, which recurses: call it for the lowest
@@ -75,21 +75,21 @@ pub fn children_of(record: &[u8]) -> Option<Vec<ContentId>> {
 }
 
 /// A decoded record.
-enum Record<V> {
+enum Record<'a, V> {
     Empty,
-    Leaf(Arc<[u8]>, V),
+    Leaf(&'a [u8], V),
     Branch { at: usize, children: Vec<(u32, ContentId)> },
 }
 
-impl<V: FromContent> Record<V> {
-    fn read(record: &[u8]) -> Option<Self> {
+impl<'a, V: FromContent> Record<'a, V> {
+    fn read(record: &'a [u8]) -> Option<Self> {
         let (head, rest) = record.split_first_chunk::<2>()?;
         let number = |rest: &[u8]| Some(u64::from_le_bytes(*rest.first_chunk()?) as usize);
         match *head {
             EMPTY if rest.is_empty() => Some(Self::Empty),
             [VERSION, LEAF] => {
                 let (key, content) = rest.get(8..)?.split_at_checked(number(rest)?)?;
-                Some(Self::Leaf(key.into(), V::read_content(content)?))
+                Some(Self::Leaf(key, V::read_content(content)?))
             }
             [VERSION, BRANCH] => {
                 let (at, rest) = (number(rest)?, &rest[8..]);
@@ -154,9 +154,7 @@ impl<V: FromContent> Tree<V> {
             let mut node = match near.filter(|near| near.known_id() == Some(id)) {
                 Some(same) => same.clone(),
                 None => match Record::read(&fetch(id).map_err(LoadError::Fetch)?) {
-                    Some(Record::Leaf(key, value)) => {
-                        Node::Leaf(Arc::new(Leaf { key, value, id: known(id) }))
-                    }
+                    Some(Record::Leaf(key, value)) => Node::Leaf(Leaf::new(key, value, known(id))),
                     Some(Record::Branch { at, children }) => {
                         let wanted = beside(at, children, near);
                         let (first, next_near) = (wanted[0].1, wanted[0].2);
@@ -193,11 +191,11 @@ impl<V> PartialBranch<'_, V> {
     /// Completes the branch, if every child belongs in its slot.
     fn finish(self) -> Option<Node<V>> {
         let fits = |(slot, child): &(u32, Node<V>)| {
-            super::node::slot(&child.any().key, self.at) == *slot
+            super::node::slot(child.any().key(), self.at) == *slot
                 && !matches!(child, Node::Branch(branch) if branch.at <= self.at)
         };
         let fine = self.children.iter().all(fits);
-        fine.then(|| Node::Branch(Arc::new(Branch::of_many(self.at, self.children, known(self.id)))))
+        fine.then(|| Node::branch(Branch::of_many(self.at, self.children, known(self.id))))
     }
 }
 
@@ -217,7 +215,7 @@ fn beside<V>(
         Node::Branch(branch) if branch.at < at => {
             branch.children.iter().find(|child| child.known_id() == Some(id))
         }
-        near => (super::node::slot(&near.any().key, at) == slot).then_some(near),
+        near => (super::node::slot(near.any().key(), at) == slot).then_some(near),
     };
     children.into_iter().map(|(slot, id)| (slot, id, find(slot, id))).collect()
 }

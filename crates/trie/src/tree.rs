@@ -1,9 +1,9 @@
 //! The persistent map.
 
 use std::fmt;
-use std::sync::Arc;
 
 use once_cell::race::OnceBox;
+use triomphe::Arc;
 
 use super::id::{Content, ContentId, empty_id};
 use super::iterate::{self, Entries};
@@ -39,30 +39,29 @@ impl<V> Tree<V> {
         let mut node = self.root.as_ref()?;
         loop {
             match node {
-                Node::Leaf(leaf) => return (*leaf.key == *key).then_some(&leaf.value),
+                Node::Leaf(leaf) => return (leaf.key() == key).then_some(leaf.value()),
                 Node::Branch(branch) => node = &branch.children[branch.index_of(slot(key, branch.at))?],
             }
         }
     }
 
-    /// Sets the value of a key. Returns whether the key is new. A key that is already an `Arc` is
-    /// not copied.
-    pub fn insert<K: AsRef<[u8]> + Into<Arc<[u8]>>>(&mut self, key: K, value: V) -> bool {
+    /// Sets the value of a key. Returns whether the key is new.
+    pub fn insert(&mut self, key: impl AsRef<[u8]>, value: V) -> bool {
+        let key = key.as_ref();
+        let leaf = Node::leaf(key, value);
         let Some(root) = &mut self.root else {
-            self.root = Some(Node::leaf(key.into(), value));
+            self.root = Some(leaf);
             return true;
         };
-        let nearest = root.nearest(key.as_ref());
-        match first_difference(&nearest.key, key.as_ref()) {
+        let nearest = root.nearest(key).key();
+        match first_difference(nearest, key) {
             None => {
-                let node = changed_path(root, key.as_ref(), usize::MAX, |len| len);
-                *node = Node::leaf(key.into(), value);
+                *changed_path(root, key, usize::MAX, |len| len) = leaf;
                 false
             }
             Some(at) => {
-                let there = slot(&nearest.key, at);
-                let node = changed_path(root, key.as_ref(), at, |len| len + 1);
-                add(node, at, there, slot(key.as_ref(), at), Node::leaf(key.into(), value));
+                let there = slot(nearest, at);
+                add(changed_path(root, key, at, |len| len + 1), at, there, slot(key, at), leaf);
                 true
             }
         }
@@ -72,7 +71,7 @@ impl<V> Tree<V> {
     pub fn remove(&mut self, key: &[u8]) -> bool {
         let Some(root) = &mut self.root else { return false };
         let Some(end) = last_branch(root, key) else {
-            let alone = matches!(root, Node::Leaf(leaf) if *leaf.key == *key);
+            let alone = matches!(root, Node::Leaf(leaf) if leaf.key() == key);
             if alone {
                 self.root = None;
             }
@@ -126,10 +125,8 @@ impl<V> Tree<V> {
     /// Whether both are the same version. Compares pointers, not content.
     pub fn ptr_eq(&self, other: &Self) -> bool {
         match (&self.root, &other.root) {
-            (None, None) => true,
-            (Some(Node::Leaf(a)), Some(Node::Leaf(b))) => Arc::ptr_eq(a, b),
-            (Some(Node::Branch(a)), Some(Node::Branch(b))) => Arc::ptr_eq(a, b),
-            _ => false,
+            (Some(a), Some(b)) => a.ptr_eq(b),
+            (a, b) => a.is_none() && b.is_none(),
         }
     }
 
@@ -141,7 +138,7 @@ impl<V> Tree<V> {
         {
             node = &branch.children[branch.index_of(slot(prefix, branch.at))?];
         }
-        node.nearest(prefix).key.starts_with(prefix).then_some(node)
+        node.nearest(prefix).key().starts_with(prefix).then_some(node)
     }
 }
 
@@ -158,7 +155,7 @@ fn last_branch<V>(root: &Node<V>, key: &[u8]) -> Option<usize> {
     let (mut node, mut end) = (root, None);
     loop {
         match node {
-            Node::Leaf(leaf) => return end.filter(|_| *leaf.key == *key),
+            Node::Leaf(leaf) => return end.filter(|_| leaf.key() == key),
             Node::Branch(branch) => {
                 end = Some(branch.at);
                 node = &branch.children[branch.index_of(slot(key, branch.at))?];
@@ -190,7 +187,7 @@ fn changed_path<'a, V>(
 fn add<V>(node: &mut Node<V>, at: usize, there: u32, here: u32, leaf: Node<V>) {
     match node {
         Node::Branch(branch) if branch.at == at => changed(branch, |len| len + 1).add(here, leaf),
-        _ => *node = Node::Branch(Arc::new(Branch::of_two(at, (there, node.clone()), (here, leaf)))),
+        _ => *node = Node::branch(Branch::of_two(at, (there, node.clone()), (here, leaf))),
     }
 }
 

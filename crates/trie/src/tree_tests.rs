@@ -1,6 +1,7 @@
 //! Compares the tree with a `BTreeMap`, while old versions are kept.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -83,7 +84,7 @@ proptest! {
         keys.dedup();
         keys.retain(|key| a_model.get(key) != b_model.get(key));
         let found: Vec<_> = a.differences(&b).map(|it| {
-            assert_eq!((it.before, it.after), (a_model.get(&**it.key), b_model.get(&**it.key)));
+            assert_eq!((it.before, it.after), (a_model.get(it.key), b_model.get(it.key)));
             it.key.to_vec()
         }).collect();
         prop_assert_eq!(found, keys);

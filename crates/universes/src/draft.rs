@@ -60,25 +60,25 @@ impl Draft {
     }
 
     /// Writes a value at a key. Writing an equal value is not a change.
-    pub(super) fn put(&mut self, key: Key, value: Value, expires_at: u64) -> Result<(), UniverseError> {
-        let before = self.tree.get(&key);
+    pub(super) fn put(&mut self, key: &[u8], value: Value, expires_at: u64) -> Result<(), UniverseError> {
+        let before = self.tree.get(key);
         if before.is_some_and(|entry| entry.value == value && entry.expires_at == expires_at) {
             return Ok(());
         }
-        self.check(&key, &value)?;
+        self.check(key, &value)?;
         let known = before.map(|entry| entry.value.len() as u64);
         let now = value.len() as u64;
         match known {
             Some(before) => {
-                let bytes = self.bytes_of(&key);
+                let bytes = self.bytes_of(key);
                 *bytes = *bytes + now - before;
             }
             None => {
                 if key.starts_with(JSON) {
-                    self.count_member(&key, true);
+                    self.count_member(key, true);
                 }
                 let name = if key.starts_with(KV) { key.len() as u64 } else { 0 };
-                *self.bytes_of(&key) += now + name;
+                *self.bytes_of(key) += now + name;
                 self.sizes.entries += 1;
             }
         }

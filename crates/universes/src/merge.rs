@@ -45,13 +45,13 @@ impl Draft {
             }
             let value = united.unwrap_or_else(|| entry.value.clone());
             self.clear_around(difference.key);
-            self.put(difference.key.clone(), value, entry.expires_at)?;
+            self.put(difference.key, value, entry.expires_at)?;
         }
         Ok(())
     }
 
     /// Whether the key exists, or a value that would have to be removed for it.
-    fn lies_in_the_way(&self, key: &Key) -> bool {
+    fn lies_in_the_way(&self, key: &[u8]) -> bool {
         let is_path = key.starts_with(JSON) || key.starts_with(FILE);
         let leaf = |at: &[u8]| self.tree.get(at).is_some_and(|entry| !is_empty_object(at, entry));
         leaf(key) || (is_path && (above(key).any(leaf) || self.any(&[key, &b"/"[..]].concat())))
@@ -83,13 +83,13 @@ impl Draft {
                 // object.
                 let leaf =
                     |above: &&[u8]| ours.get(above).is_some_and(|entry| !is_empty_object(above, entry));
-                let place = above(change.key).find(leaf).map_or_else(|| change.key.clone(), Key::from);
+                let place = above(change.key).find(leaf).map_or_else(|| change.key.into(), Key::from);
                 conflicts.insert(place);
             }
         }
         taken.iter().for_each(|key| self.remove(key));
         for (key, entry) in &put {
-            self.put((*key).clone(), entry.value.clone(), entry.expires_at)?;
+            self.put(key, entry.value.clone(), entry.expires_at)?;
         }
         for (key, _) in put {
             conflicts.extend(self.crossing(key, &ours));
@@ -102,7 +102,7 @@ impl Draft {
 
     /// Returns the place where a key that was written and an existing value exclude each other. An
     /// empty object gives way.
-    fn crossing(&mut self, key: &Key, ours: &Tree<Entry>) -> Option<Key> {
+    fn crossing(&mut self, key: &[u8], ours: &Tree<Entry>) -> Option<Key> {
         if !(key.starts_with(JSON) || key.starts_with(FILE)) {
             return None;
         }
@@ -121,11 +121,11 @@ impl Draft {
             self.remove(key);
             return None;
         }
-        (ours.prefix_len(&below) > 0).then(|| key.clone())
+        (ours.prefix_len(&below) > 0).then(|| key.into())
     }
 
     /// Keeps an object whose last member was removed as an empty object, if the other side has it.
-    fn keep_empty_object(&mut self, key: &Key, there: &Tree<Entry>) -> Result<(), UniverseError> {
+    fn keep_empty_object(&mut self, key: &[u8], there: &Tree<Entry>) -> Result<(), UniverseError> {
         let objects = above(key).take_while(|above| above.starts_with(JSON));
         for object in objects {
             let below = [object, b"/"].concat();
@@ -133,7 +133,7 @@ impl Draft {
                 break;
             }
             if there.prefix_len(&below) > 0 || there.get(object).is_some() {
-                return self.put(object.into(), Value::json(*b"{}"), 0);
+                return self.put(object, Value::json(*b"{}"), 0);
             }
         }
         Ok(())
@@ -166,7 +166,7 @@ impl Draft {
                     self.clear_above(key);
                     // The expiry time 1 occurs in no real entry, so the marker differs from both
                     // sides.
-                    self.put(key.clone(), Value::bytes(*b"?"), 1)?;
+                    self.put(key, Value::bytes(*b"?"), 1)?;
                 }
                 None => {
                     let sides = [base, ours, theirs];
@@ -191,7 +191,7 @@ impl Draft {
             let text = format!("{} is a file: resolve it with take or delete", display_path(key));
             return Err(UniverseError::Invalid { place: "resolutions", text });
         }
-        self.put(key.clone(), Value::json(value.to_string().into_bytes()), 0)
+        self.put(key, Value::json(value.to_string().into_bytes()), 0)
     }
 
     /// Replaces everything at and below a key with what another state has there.
@@ -201,19 +201,19 @@ impl Draft {
         if !key.starts_with(JSON) && !key.starts_with(FILE) {
             return from
                 .get(key)
-                .map_or(Ok(()), |entry| self.put(key.clone(), entry.value.clone(), entry.expires_at));
+                .map_or(Ok(()), |entry| self.put(key, entry.value.clone(), entry.expires_at));
         }
         self.remove_prefix(&below);
         let at = from.get(key).map(|entry| (&**key, entry));
         for (key, entry) in at.into_iter().chain(from.prefix(&below)) {
             self.clear_above(key);
-            self.put(key.into(), entry.value.clone(), entry.expires_at)?;
+            self.put(key, entry.value.clone(), entry.expires_at)?;
         }
         self.keep_empty_object(key, from)
     }
 
     /// Removes the leaves above a key and everything below it, so that the key can be written.
-    fn clear_around(&mut self, key: &Key) {
+    fn clear_around(&mut self, key: &[u8]) {
         if key.starts_with(JSON) || key.starts_with(FILE) {
             self.clear_above(key);
             self.remove_prefix(&[key, &b"/"[..]].concat());

@@ -37,7 +37,7 @@ impl Draft {
         let gone: Vec<_> = self.tree.prefix(JSON).filter(|(key, _)| wanted.get(key).is_none()).collect();
         let gone: Vec<Vec<u8>> = gone.into_iter().map(|(key, _)| key.to_vec()).collect();
         gone.iter().for_each(|key| self.remove(key));
-        wanted.iter().try_for_each(|(key, value)| self.put(key.into(), value.clone(), 0))
+        wanted.iter().try_for_each(|(key, value)| self.put(key, value.clone(), 0))
     }
 
     /// Applies a JSON Merge Patch (RFC 7396): null deletes a member, objects are merged
@@ -54,7 +54,7 @@ impl Draft {
             Json::Object(members) if !members.is_empty() => flatten(&pointer, members, 1, &mut leaves)?,
             value => leaves.push((pointer, leaf(value)?)),
         }
-        leaves.into_iter().try_for_each(|(pointer, value)| self.put(json_key(&pointer), value, 0))
+        leaves.into_iter().try_for_each(|(pointer, value)| self.put(&json_key(&pointer), value, 0))
     }
 
     fn merge_at(&mut self, at: &str, patch: &Map<String, Json>, depth: usize) -> Result<(), UniverseError> {
@@ -72,12 +72,12 @@ impl Draft {
                     self.remove(&key);
                     self.merge_at(&pointer, members, depth + 1)?;
                     if !self.any(&below) {
-                        self.put(key, Value::json(*b"{}"), 0)?;
+                        self.put(&key, Value::json(*b"{}"), 0)?;
                     }
                 }
                 value => {
                     self.remove_prefix(&below);
-                    self.put(key, leaf(value)?, 0)?;
+                    self.put(&key, leaf(value)?, 0)?;
                 }
             }
         }

@@ -93,6 +93,6 @@ impl Draft {
             Some(entry) => [entry.value.as_bytes(), &content].concat(),
             None => content,
         };
-        self.put(key, Value::bytes(content), 0)
+        self.put(&key, Value::bytes(content), 0)
     }
 }

@@ -60,7 +60,7 @@ impl UniverseEngine {
         let after = after.keys(KV);
         for difference in keys.differences(&after) {
             match difference.after {
-                Some(entry) => draft.put(difference.key.clone(), entry.value.clone(), entry.expires_at)?,
+                Some(entry) => draft.put(difference.key, entry.value.clone(), entry.expires_at)?,
                 None => draft.remove(difference.key),
             }
         }
@@ -129,7 +129,7 @@ impl UniverseEngine {
                     Some(ConflictResolution::Delete(_)) => Some(becomes(change.key, None)),
                     Some(ConflictResolution::Value(value)) => {
                         let value = Value::json(value.to_string().into_bytes());
-                        Some(Command::set(change.key.clone(), value))
+                        Some(Command::set(change.key, value))
                     }
                     None => {
                         let sides = [before.as_ref(), here, after.as_ref()];
@@ -148,7 +148,7 @@ impl UniverseEngine {
                 }
                 changes += 1;
                 let condition = Condition::IfVersion(here.map_or(0, |entry| entry.version));
-                self.checks.push(Check { key: change.key.clone(), condition });
+                self.checks.push(Check { key: change.key.into(), condition });
                 self.commands.push(command);
             }
         }
@@ -172,11 +172,11 @@ impl Draft {
     }
 }
 
-fn becomes(key: &Key, entry: Option<&Entry>) -> Command {
+fn becomes(key: &[u8], entry: Option<&Entry>) -> Command {
     match entry {
-        None => Command::delete(key.clone()),
+        None => Command::delete(key),
         Some(entry) => Command::Set {
-            key: key.clone(),
+            key: key.into(),
             value: entry.value.clone(),
             condition: Condition::Always,
             expiry: if entry.expires_at == 0 { Expiry::Never } else { Expiry::At(entry.expires_at) },

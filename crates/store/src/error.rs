@@ -125,8 +125,8 @@ pub enum OpenError {
         /// What is wrong.
         reason: String,
     },
-    /// The writer thread could not be started.
-    #[error("the writer thread of the store cannot be started")]
+    /// A thread could not be started.
+    #[error("a thread of the store cannot be started")]
     Thread(#[source] io::Error),
 }
 

@@ -27,6 +27,7 @@ mod explicit_sync;
 mod health;
 mod limits;
 mod log;
+mod log_replay;
 mod log_writer;
 mod lookup;
 mod maintenance;

@@ -1,7 +1,6 @@
 //! Crash recovery: rebuilds the state from the newest readable snapshot and the log after it.
 
 use std::collections::VecDeque;
-use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use prometheus::IntGauge;
@@ -10,7 +9,8 @@ use super::change::CommitRecord;
 use super::disk::Disk;
 use super::error::OpenError;
 use super::events;
-use super::log::{self, SegmentScan};
+use super::log;
+use super::log_replay::{CountedReader, LogReplay};
 use super::manifest::{self, ManifestError, StoreManifest};
 use super::metrics::AtlasMetrics;
 use super::options::{StoreOptions, SyncMode};
@@ -65,27 +65,14 @@ pub(super) fn recover(
     metrics.recovery_total_bytes.set(bytes);
     metrics.recovery_read_bytes.set(0);
     let mut state = base(disk, directory, &mut manifest, metrics)?;
-    let (mut recent, mut lengths, mut torn_bytes) = (Recent::new(options), Vec::new(), 0);
-    let mut damaged = false;
-    for (index, first) in manifest.segments.iter().enumerate() {
-        let path = log::segment_path(directory, *first);
-        let next = manifest.segments.get(index + 1);
-        if manifest.jumps.contains(first) {
-            state.revision = state.revision.max(first - 1);
-        }
-        let each = |commit| recent.remember(commit);
-        let scan = replay(disk, directory, &path, (&mut state, metrics), each)?;
-        // After a clean shutdown no write can be incomplete.
-        let may_be_torn = next.is_none() && !manifest.clean;
-        let follows = next.copied().filter(|next| !manifest.jumps.contains(next));
-        check(directory, &path, &scan, *first, (follows, may_be_torn))?;
-        lengths.push(scan.good_bytes);
-        torn_bytes = scan.bytes - scan.good_bytes;
-        damaged = scan.damage.is_some_and(|damage| !damage.cut_off);
-    }
+    let mut replay = LogReplay::new(disk, options, &manifest, &metrics.recovery_read_bytes);
+    let scans = replay.apply_to(&mut state)?;
+    let lengths = scans.iter().map(|scan| scan.good_bytes).collect();
+    let torn_bytes = scans.last().map_or(0, |scan| scan.bytes - scan.good_bytes);
+    let damaged = scans.last().and_then(|scan| scan.damage.as_ref()).is_some_and(|damage| !damage.cut_off);
     // If every write is flushed before its reply, an incomplete write was never answered.
     let may_be_answered = damaged || !manifest.synced;
-    let recent = recent.commits;
+    let recent = replay.into_recent();
     Ok(RecoveredStore { state, manifest, lengths, torn_bytes, damaged, may_be_answered, recent })
 }
 
@@ -118,7 +105,7 @@ impl RecoveredStore {
     }
 }
 
-fn incomplete(directory: &Path, file: PathBuf, reason: impl Into<String>) -> OpenError {
+pub(super) fn incomplete(directory: &Path, file: PathBuf, reason: impl Into<String>) -> OpenError {
     OpenError::Incomplete { dir: directory.to_owned(), file, reason: reason.into() }
 }
 
@@ -204,104 +191,4 @@ fn load_counted(disk: &dyn Disk, path: &Path, read: Option<&IntGauge>) -> std::i
     let head = snapshot::read(std::io::BufReader::new(file), |key, entry| state.put(key, entry))?;
     state.finish(head.revision, head.at);
     Ok(state)
-}
-
-/// Replays the records of a segment that are newer than the state.
-fn replay(
-    disk: &dyn Disk,
-    directory: &Path,
-    path: &Path,
-    (state, metrics): (&mut StoreState, &AtlasMetrics),
-    mut each: impl FnMut(CommitRecord),
-) -> Result<SegmentScan, OpenError> {
-    let mut gap = None;
-    let file = disk.open(path).map_err(|source| match source.kind() {
-        std::io::ErrorKind::NotFound => incomplete(directory, path.to_owned(), "the file is missing"),
-        _ => OpenError::io(path, "opened")(source),
-    })?;
-    let file = CountedReader(file, Some(metrics.recovery_read_bytes.clone()));
-    let scan = log::scan(file, |commit| {
-        if commit.revision == state.revision + 1 {
-            state.apply(&commit);
-        } else if commit.revision > state.revision {
-            gap = gap.or(Some(commit.revision));
-        }
-        each(commit);
-    })
-    .map_err(OpenError::io(path, "read"))?;
-    match gap {
-        None => Ok(scan),
-        Some(found) => {
-            let reason = format!("record {found} follows record {}", state.revision);
-            Err(incomplete(directory, path.to_owned(), reason))
-        }
-    }
-}
-
-/// Checks that a segment is complete. Only the last one may end in an incomplete write.
-fn check(
-    directory: &Path,
-    path: &Path,
-    scan: &SegmentScan,
-    first: u64,
-    (next, may_be_torn): (Option<u64>, bool),
-) -> Result<(), OpenError> {
-    if let Some(damage) = &scan.damage
-        && (!may_be_torn || damage.records_behind > 0 || damage.line == 1)
-    {
-        return Err(OpenError::Damaged {
-            dir: directory.to_owned(),
-            file: path.to_owned(),
-            offset: damage.offset,
-            line: damage.line,
-            reason: damage.reason.clone(),
-        });
-    }
-    let end = scan.last.map_or(first, |last| last + 1);
-    match (scan.first == Some(first), next) {
-        (false, _) => {
-            Err(incomplete(directory, path.to_owned(), "its first line belongs to a different segment"))
-        }
-        (true, Some(next)) if next != end => {
-            Err(incomplete(directory, path.to_owned(), format!("it ends before record {end}, not {next}")))
-        }
-        _ => Ok(()),
-    }
-}
-
-/// A file whose bytes count for the progress of the recovery.
-struct CountedReader(Box<dyn Read + Send>, Option<IntGauge>);
-
-impl Read for CountedReader {
-    fn read(&mut self, buffer: &mut [u8]) -> std::io::Result<usize> {
-        let count = self.0.read(buffer)?;
-        if let Some(read) = &self.1 {
-            read.add(count as i64);
-        }
-        Ok(count)
-    }
-}
-
-/// The latest commits, up to the limits of the watch history.
-struct Recent {
-    commits: VecDeque<CommitRecord>,
-    bytes: usize,
-    commits_max: usize,
-    bytes_max: usize,
-}
-
-impl Recent {
-    fn new(options: &StoreOptions) -> Self {
-        let (commits_max, bytes_max) = (options.history_commits_max, options.history_bytes_max.0);
-        Self { commits: VecDeque::new(), bytes: 0, commits_max, bytes_max }
-    }
-
-    fn remember(&mut self, commit: CommitRecord) {
-        self.bytes += commit.bytes();
-        self.commits.push_back(commit);
-        while self.commits.len() > self.commits_max || self.bytes > self.bytes_max {
-            let Some(gone) = self.commits.pop_front() else { break };
-            self.bytes -= gone.bytes();
-        }
-    }
 }

@@ -12,6 +12,7 @@
 
 mod decode;
 mod encode;
+mod read_ahead;
 mod scan;
 
 use std::path::{Path, PathBuf};
@@ -19,6 +20,7 @@ use std::path::{Path, PathBuf};
 use super::change::CommitRecord;
 
 pub(super) use encode::encode;
+pub(super) use read_ahead::{DecodingSegment, ReadAhead};
 pub(super) use scan::{SegmentDamage, SegmentScan, scan};
 
 /// The version of the format, in the first line of each segment.

@@ -7,12 +7,12 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::HubDeps;
-use super::listener::FrameBatch;
+use super::listener::{Frame, FrameBatch};
 use super::publication::{Publication, PublicationKind};
 use protocol::Dialect;
 
-/// The frames of a batch in one piece, for each dialect.
-pub(super) type JoinedFrames = [OnceCell<Bytes>; 4];
+/// The frames of a batch in one piece, for each dialect; `None` inside if one cannot be encoded.
+pub(super) type JoinedFrames = [OnceCell<Option<Bytes>>; 4];
 
 /// Consecutive publications of one topic.
 pub(super) struct PublicationBatch<'a> {
@@ -20,7 +20,6 @@ pub(super) struct PublicationBatch<'a> {
     /// Whether all of them are application messages for every subscriber.
     messages: bool,
     joined: &'a JoinedFrames,
-    bundles: [OnceCell<Option<FrameBatch<'a>>>; 4],
 }
 
 impl<'a> PublicationBatch<'a> {
@@ -28,7 +27,7 @@ impl<'a> PublicationBatch<'a> {
     pub(super) fn new(publications: &'a [Arc<Publication>], joined: &'a JoinedFrames) -> Self {
         let messages =
             publications.iter().all(|it| it.kind == PublicationKind::Message && it.about.except.is_none());
-        Self { publications, messages, joined, bundles: Default::default() }
+        Self { publications, messages, joined }
     }
 
     pub(super) fn publications(&self) -> &'a [Arc<Publication>] {
@@ -42,17 +41,16 @@ impl<'a> PublicationBatch<'a> {
     }
 
     /// Returns all publications joined for a dialect; `None` if one of them cannot be encoded.
-    pub(super) fn bundle(&self, dialect: Dialect, deps: &HubDeps) -> Option<&FrameBatch<'a>> {
+    pub(super) fn bundle(&self, dialect: Dialect, deps: &HubDeps) -> Option<FrameBatch<'a>> {
+        let publications = self.publications;
         let join = || {
-            let frames: Option<Vec<_>> = self.publications.iter().map(|it| it.frame(dialect, deps)).collect();
-            let frames = frames?;
-            let bytes = self.joined[dialect.index()].get_or_init(|| {
-                let mut bytes = Vec::with_capacity(frames.iter().map(|frame| frame.bytes().len()).sum());
-                frames.iter().for_each(|frame| bytes.extend_from_slice(frame.bytes()));
-                bytes.into()
-            });
-            Some(FrameBatch { frames, bytes: bytes.clone() })
+            let frames = publications.iter().map(|it| it.frame(dialect, deps).map(Frame::bytes));
+            let length: Option<usize> = frames.clone().map(|frame| frame.map(Bytes::len)).sum();
+            let mut bytes = Vec::with_capacity(length?);
+            frames.flatten().for_each(|frame| bytes.extend_from_slice(frame));
+            Some(bytes.into())
         };
-        self.bundles[dialect.index()].get_or_init(join).as_ref()
+        let bytes = self.joined[dialect.index()].get_or_init(join).as_ref()?;
+        Some(FrameBatch { publications, dialect, bytes })
     }
 }

@@ -1,7 +1,12 @@
 //! The receiving side of a subscription, as an event listener that sessions implement.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 use thiserror::Error;
+
+use super::publication::Publication;
+use protocol::Dialect;
 
 /// An encoded message as it goes to a socket: written once, shared by all receivers.
 #[derive(Clone, Debug)]
@@ -25,19 +30,26 @@ impl Frame {
 /// Several consecutive frames, joined for all subscribers that get exactly these.
 #[derive(Debug)]
 pub struct FrameBatch<'a> {
-    pub(super) frames: Vec<&'a Frame>,
-    pub(super) bytes: Bytes,
+    /// All of them are encoded for the dialect.
+    pub(super) publications: &'a [Arc<Publication>],
+    pub(super) dialect: Dialect,
+    pub(super) bytes: &'a Bytes,
 }
 
 impl FrameBatch<'_> {
     /// Returns the frames, in order.
-    pub fn frames(&self) -> &[&Frame] {
-        &self.frames
+    pub fn frames(&self) -> impl Iterator<Item = &Frame> {
+        self.publications.iter().filter_map(|publication| publication.encoded(self.dialect))
+    }
+
+    /// Returns the number of frames.
+    pub fn count(&self) -> usize {
+        self.publications.len()
     }
 
     /// Returns the joined bytes of all frames.
     pub fn bytes(&self) -> &Bytes {
-        &self.bytes
+        self.bytes
     }
 }
 
@@ -68,7 +80,7 @@ pub trait Listener: Send + Sync + 'static {
     /// # Errors
     /// If at least one of them cannot be delivered.
     fn deliver_all(&self, bundle: &FrameBatch<'_>) -> Result<(), DeliveryError> {
-        bundle.frames.iter().try_for_each(|frame| self.deliver(frame))
+        bundle.frames().try_for_each(|frame| self.deliver(frame))
     }
 
     /// Returns the bytes that its socket has not accepted yet.

@@ -107,6 +107,11 @@ impl Publication {
         self.frames[dialect.index()].get_or_init(|| self.write(dialect, deps).map(Box::new)).as_deref()
     }
 
+    /// Returns the frame for a dialect, if it was encoded before.
+    pub(super) fn encoded(&self, dialect: Dialect) -> Option<&Frame> {
+        self.frames[dialect.index()].get()?.as_deref()
+    }
+
     fn write(&self, dialect: Dialect, deps: &HubDeps) -> Option<Frame> {
         let About { tags, from, .. } = &self.about;
         let tags = tags.as_ref().and_then(|tags| Payload::write(dialect.codec, &**tags).ok());

@@ -30,7 +30,7 @@ impl Listener for Received {
     }
 
     fn deliver_all(&self, bundle: &FrameBatch<'_>) -> Result<(), DeliveryError> {
-        self.0.lock().push(bundle.frames().iter().map(|frame| number(frame)).collect());
+        self.0.lock().push(bundle.frames().map(number).collect());
         Ok(())
     }
 

@@ -131,7 +131,7 @@ impl Subscriber {
         if !plain || !run.is_whole_after(self.after) {
             return None;
         }
-        Some(offer_outcome(self.listener.deliver_all(run.bundle(self.dialect, deps)?)))
+        Some(offer_outcome(self.listener.deliver_all(&run.bundle(self.dialect, deps)?)))
     }
 
     fn send(&self, publication: &Publication, deps: &HubDeps) -> OfferOutcome {

@@ -45,9 +45,9 @@ impl Listener for Session {
 
     fn deliver_all(&self, bundle: &FrameBatch<'_>) -> Result<(), DeliveryError> {
         // A session with a replay buffer needs each message by itself.
-        match self.send_unbuffered(bundle.bytes(), bundle.frames().len()) {
+        match self.send_unbuffered(bundle.bytes(), bundle.count()) {
             Some(sent) => sent,
-            None => bundle.frames().iter().try_for_each(|frame| self.deliver(frame)),
+            None => bundle.frames().try_for_each(|frame| self.deliver(frame)),
         }
     }
 

@@ -185,7 +185,7 @@ impl<'a> MethodCaller<'a> {
         let payload = Some(payload).filter(|payload| !payload.is_null()).map(Payload::json);
         let payload = payload.transpose().map_err(|error| MethodError::invalid([error]))?;
         let admit = if self.limited { Call::admit } else { Call::admit_private };
-        let admitted = admit(&shared.registry, &shared.metrics, &starling, self.id, method);
+        let admitted = admit(&starling, self.id, method);
         let call = admitted.map_err(|CallRejected(error)| error)?;
         // Graceful shutdown waits for requests in flight.
         shared.metrics.in_flight.inc();

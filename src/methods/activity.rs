@@ -5,7 +5,6 @@ use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
-use prometheus::IntCounterVec;
 use prometheus::core::Collector;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -142,7 +141,7 @@ impl Totals {
 }
 
 /// The sum of a counter over all its labels.
-fn sum(of: &IntCounterVec) -> f64 {
+fn sum(of: &impl Collector) -> f64 {
     let counted = of.collect().into_iter().flat_map(|mut family| family.take_metric());
     counted.map(|metric| metric.get_counter().get_value()).sum()
 }

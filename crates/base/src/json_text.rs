@@ -11,7 +11,8 @@ pub fn unescaped_len(bytes: &[u8]) -> usize {
 
 #[inline]
 fn needs_escape(byte: u8) -> bool {
-    (byte == b'"') | (byte == b'\\') | (byte < 0x20)
+    // Flipping a bit moves the quote next to the control characters, so that one comparison finds both.
+    (byte ^ 2 <= 0x20) | (byte == b'\\')
 }
 
 /// The same, eight bytes at a time.

@@ -20,6 +20,8 @@ use super::connection_traits::{ConnectionHandler, SocketStream};
 use super::heartbeat::{self, Liveness, Timing};
 use super::link::{Link, NextWrite};
 use super::options::ConnectionOptions;
+use super::outbox;
+use super::read_time::ReadScope;
 use super::websocket::{Decoder, Event, FrameLimits, Opcode};
 use telemetry::Metrics;
 
@@ -191,6 +193,7 @@ impl<T: SocketStream, S: ConnectionHandler> Connection<T, S> {
                     }
                 }
             }
+            outbox::recycle(std::mem::take(&mut self.writing));
             match self.link.next(std::mem::take(&mut self.written)) {
                 NextWrite::Bytes(bytes) => self.writing = bytes,
                 NextWrite::Close(bytes) => {
@@ -269,7 +272,7 @@ impl<T: SocketStream, S: ConnectionHandler> Connection<T, S> {
     }
 
     fn handle_bytes(&mut self, mut bytes: &mut [u8]) {
-        let mut spoken = false;
+        let (_read, mut spoken) = (ReadScope::enter(), false);
         while !bytes.is_empty() && !matches!(self.phase, Phase::Discarding { .. }) {
             // Once a close was requested, no message is handled any more.
             if self.phase == Phase::Open && self.link.is_closing() {

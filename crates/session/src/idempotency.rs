@@ -94,9 +94,16 @@ impl InboundMessages {
             sequencer.mark_ready(
                 slot,
                 Box::new(move || match persisted {
-                    Ok(()) => call.run(payload.as_ref().map(|it| it.as_raw()), move |answer, context| {
-                        actix_rt::spawn(persist_and_respond(in_flight, idempotent, answer, context.clone()));
-                    }),
+                    Ok(()) => {
+                        call.run_delayed(payload.as_ref().map(|it| it.as_raw()), move |answer, context| {
+                            actix_rt::spawn(persist_and_respond(
+                                in_flight,
+                                idempotent,
+                                answer,
+                                context.clone(),
+                            ));
+                        })
+                    }
                     Err(_) => {
                         in_flight.session.undo_call(&id);
                         let error = MethodError::from(ErrorCode::StoreUnavailable);

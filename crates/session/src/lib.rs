@@ -36,6 +36,7 @@ mod options;
 mod outbox;
 mod pending;
 mod proxy;
+mod read_time;
 mod recovery;
 mod request_sequencer;
 mod responses;

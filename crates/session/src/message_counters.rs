@@ -2,20 +2,20 @@
 
 use std::borrow::Cow;
 
-use telemetry::Metrics;
+use telemetry::{Metrics, PerThreadCounter};
 
 /// Counters of received messages by kind, looked up once for each server.
 #[derive(Debug)]
 pub(super) struct MessageCounters {
-    pub(super) request: prometheus::IntCounter,
-    pub(super) response: prometheus::IntCounter,
-    pub(super) notification: prometheus::IntCounter,
-    pub(super) error: prometheus::IntCounter,
-    pub(super) ack: prometheus::IntCounter,
-    pub(super) text: prometheus::IntCounter,
-    pub(super) json: prometheus::IntCounter,
-    pub(super) binary: prometheus::IntCounter,
-    pub(super) refused: prometheus::IntCounter,
+    pub(super) request: PerThreadCounter,
+    pub(super) response: PerThreadCounter,
+    pub(super) notification: PerThreadCounter,
+    pub(super) error: PerThreadCounter,
+    pub(super) ack: PerThreadCounter,
+    pub(super) text: PerThreadCounter,
+    pub(super) json: PerThreadCounter,
+    pub(super) binary: PerThreadCounter,
+    pub(super) refused: PerThreadCounter,
 }
 
 impl MessageCounters {

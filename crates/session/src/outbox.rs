@@ -1,6 +1,7 @@
 //! The outbox of one socket: a bounded queue of frames that joins small frames into few writes and
 //! shares large ones with other outboxes.
 
+use std::cell::RefCell;
 use std::collections::VecDeque;
 
 use bytes::Bytes;
@@ -9,6 +10,28 @@ use super::websocket::{Opcode, frame_head};
 
 /// Shared frames of this size or more are queued without a copy; smaller ones are cheaper to copy.
 const SHARE_BYTES: usize = 4 * 1024;
+
+/// A larger buffer is freed when it is written.
+const SPARE_BYTES_MAX: usize = 64 * 1024;
+
+thread_local! {
+    /// The buffer of a finished write, for the next outbox. Connections of a thread mostly write one after the other, so
+    /// that their answers need no allocation, and idle ones have no buffer.
+    static SPARE: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
+}
+
+/// Keeps the buffer of bytes that are written, unless it is shared.
+pub(super) fn recycle(written: Bytes) {
+    if written.is_unique() {
+        let mut buffer = Vec::from(written);
+        buffer.clear();
+        SPARE.with_borrow_mut(|spare| {
+            if (spare.capacity()..=SPARE_BYTES_MAX).contains(&buffer.capacity()) {
+                *spare = buffer;
+            }
+        });
+    }
+}
 
 /// Queued frames, in the order in which they were pushed.
 #[derive(Debug, Default)]
@@ -45,6 +68,10 @@ impl Outbox {
     /// taken while no other byte waits, because it could never be sent otherwise.
     pub(super) fn push(&mut self, opcode: Opcode, payload: &[u8], limit: usize) -> Result<(), OutboxFull> {
         let (head, used) = frame_head(opcode, payload.len());
+        // Not behind other bytes: a slow reader would collect buffers that are nearly empty.
+        if self.waiting == 0 {
+            self.open = SPARE.take();
+        }
         self.admit(used + payload.len(), limit)?;
         self.open.reserve(used + payload.len());
         self.open.extend_from_slice(&head[..used]);
@@ -185,6 +212,19 @@ mod tests {
         assert_eq!(outbox.take().unwrap(), b"\x81\x01d"[..]);
         assert_eq!(outbox.take(), None);
         assert!(outbox.is_empty());
+    }
+
+    #[test]
+    fn a_written_buffer_serves_the_next_outbox_that_is_empty() {
+        let (mut first, mut second) = (Outbox::default(), Outbox::default());
+        first.push(Opcode::Text, b"a long answer", usize::MAX).unwrap();
+        let written = first.take().unwrap();
+        let buffer = written.as_ptr();
+        recycle(written);
+        first.push(Opcode::Text, b"behind", usize::MAX).unwrap();
+        second.push(Opcode::Text, b"next", usize::MAX).unwrap();
+        let next = second.take().unwrap();
+        assert_eq!((&next[..], next.as_ptr()), (&b"\x81\x04next"[..], buffer));
     }
 
     #[test]

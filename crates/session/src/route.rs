@@ -74,8 +74,7 @@ impl InboundMessages {
         if let Some(peer) = request.peer {
             return proxy::request(in_flight, &self.starlings, request, peer);
         }
-        let mut admitted =
-            Call::admit(&shared.registry, &shared.metrics, &self.starling, id, &request.method);
+        let mut admitted = Call::admit(&self.starling, id, &request.method);
         if let (Ok(call), Some(trace)) = (&mut admitted, &request.trace) {
             call.continue_trace(trace);
         }

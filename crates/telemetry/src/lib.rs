@@ -4,6 +4,7 @@
 //! Each crate defines its own metrics as a [`MetricGroup`]. Labels come from closed sets, never from ids
 //! or from what a client has sent.
 
+mod call_metrics;
 mod custom_metric;
 mod custom_metrics;
 mod format;
@@ -13,6 +14,7 @@ mod memory;
 mod metrics;
 mod open_metrics;
 mod options;
+mod per_thread;
 mod process;
 mod profile;
 mod recent_lines;
@@ -22,13 +24,15 @@ mod time_buckets;
 mod trace;
 mod writer;
 
+pub use call_metrics::CallMetrics;
 pub use custom_metric::{CustomMetric, CustomMetricError, CustomMetricKind};
 pub use custom_metrics::CustomMetrics;
 pub use format::LogFormat;
 pub use logging::{LoggingError, TelemetryGuard, init, reconfigure};
 pub use memory::available_memory;
-pub use metrics::{CallMetrics, MetricGroup, Metrics};
+pub use metrics::{MetricGroup, Metrics};
 pub use options::TelemetryOptions;
+pub use per_thread::{PerThread, PerThreadCounter, PerThreadCounterVec};
 pub use process::{CpuTime, cpu_time, resident_memory};
 pub use profile::{CpuProfile, ProfileError};
 pub use recent_lines::{LoggedLine, recent_log_lines};

@@ -2,18 +2,18 @@
 
 use std::any::{Any, TypeId};
 use std::collections::HashMap;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use prometheus::core::Collector;
 use prometheus::proto::MetricFamily;
-use prometheus::{
-    Gauge, Histogram, HistogramVec, IntCounter, IntCounterVec, IntGauge, Registry, TextEncoder,
-};
+use prometheus::{Gauge, Histogram, IntCounter, IntCounterVec, IntGauge, Opts, Registry, TextEncoder};
 
+use super::call_metrics::{CallMetrics, RequestMetrics};
 use super::custom_metrics::CustomMetrics;
-use super::open_metrics::{self, Exemplars, OPEN_METRICS, REQUEST_DURATION};
+use super::open_metrics::{self, OPEN_METRICS, REQUEST_DURATION};
+use super::per_thread::{PerThreadCounter, PerThreadCounterVec};
 use super::process::ProcessMetrics;
 use super::register::{counter, counters, gauge, gauge_f64, histograms, registered, sizes};
 use super::time_buckets::TimeBuckets;
@@ -25,10 +25,7 @@ pub struct Metrics {
     registry: Registry,
     started: Instant,
     uptime: Gauge,
-    /// Requests answered, by `method` (GET, WS …), `endpoint` (route or registered method) and `status`.
-    pub requests: IntCounterVec,
-    /// Time from the complete request to its answer.
-    pub request_duration: HistogramVec,
+    requests: Arc<RequestMetrics>,
     /// Errors sent to clients, by error code.
     pub errors: IntCounterVec,
     /// Messages that violated the protocol.
@@ -42,13 +39,13 @@ pub struct Metrics {
     /// Sockets refused before the handshake, by reason.
     pub connections_refused: IntCounterVec,
     /// Bytes read from sockets.
-    pub received_bytes: IntCounter,
+    pub received_bytes: PerThreadCounter,
     /// Bytes written to sockets.
-    pub sent_bytes: IntCounter,
+    pub sent_bytes: PerThreadCounter,
     /// Whole messages read, by kind: request, response, notification, error, ack, text, json, binary, refused.
-    pub messages_received: IntCounterVec,
+    pub messages_received: PerThreadCounterVec,
     /// Whole messages written.
-    pub messages_sent: IntCounter,
+    pub messages_sent: PerThreadCounter,
     /// Bytes in the bodies of HTTP requests, and of answers that are sent as a whole.
     http_request_size: Histogram,
     http_response_size: Histogram,
@@ -71,7 +68,6 @@ pub struct Metrics {
     /// The groups of metrics that other crates have registered, by type.
     groups: Mutex<HashMap<TypeId, Arc<dyn Any + Send + Sync>>>,
     custom: CustomMetrics,
-    exemplars: Arc<Exemplars>,
 }
 
 /// The metrics of one crate. [`Metrics::group`] creates them once for each server.
@@ -80,17 +76,6 @@ pub trait MetricGroup: Any + Send + Sync {
     fn register(registry: &Registry) -> Self
     where
         Self: Sized;
-}
-
-/// The metrics of one method, with its labels resolved once.
-#[derive(Clone, Debug)]
-pub struct CallMetrics {
-    endpoint: Box<str>,
-    requests: IntCounterVec,
-    times: HistogramVec,
-    /// From the first call on: hundreds of methods that nobody calls would be most of a page.
-    resolved: OnceLock<(IntCounter, Histogram)>,
-    exemplars: Arc<Exemplars>,
 }
 
 impl Metrics {
@@ -102,16 +87,15 @@ impl Metrics {
         registered(of, ProcessMetrics::new());
         registered(of, Ok(super::trace::exported_metric()));
         registered(of, Ok(super::trace::dropped_metric()));
+        let per_thread = |name, help| registered(of, PerThreadCounter::new(name, help));
+        let received = Opts::new("helios_messages_received_total", "Whole messages read");
         Self {
             started: Instant::now(),
             uptime: gauge_f64(of, "helios_uptime_seconds", "Seconds since the start"),
-            requests: counters(
-                of,
-                "helios_requests_total",
-                "Requests answered",
-                &["method", "endpoint", "status"],
-            ),
-            request_duration: histograms(of, REQUEST_DURATION, "Time to the answer", &["method", "endpoint"]),
+            requests: Arc::new(RequestMetrics::new(
+                counters(of, "helios_requests_total", "Requests answered", &["method", "endpoint", "status"]),
+                histograms(of, REQUEST_DURATION, "Time to the answer", &["method", "endpoint"]),
+            )),
             errors: counters(of, "helios_errors_total", "Errors sent to clients", &["code"]),
             violations: counter(of, "helios_protocol_violations_total", "Protocol violations"),
             connections: gauge(of, "helios_connections", "Open sockets"),
@@ -123,15 +107,10 @@ impl Metrics {
                 "Sockets refused",
                 &["reason"],
             ),
-            received_bytes: counter(of, "helios_received_bytes_total", "Bytes read from sockets"),
-            sent_bytes: counter(of, "helios_sent_bytes_total", "Bytes written to sockets"),
-            messages_received: counters(
-                of,
-                "helios_messages_received_total",
-                "Whole messages read",
-                &["kind"],
-            ),
-            messages_sent: counter(of, "helios_messages_sent_total", "Whole messages written"),
+            received_bytes: per_thread("helios_received_bytes_total", "Bytes read from sockets"),
+            sent_bytes: per_thread("helios_sent_bytes_total", "Bytes written to sockets"),
+            messages_received: registered(of, PerThreadCounterVec::new(received, &["kind"])),
+            messages_sent: per_thread("helios_messages_sent_total", "Whole messages written"),
             http_request_size: sizes(of, "helios_http_request_size_bytes", "Bodies of HTTP requests"),
             http_response_size: sizes(of, "helios_http_response_size_bytes", "Bodies of HTTP answers"),
             outbox_bytes: gauge(of, "helios_outbox_bytes", "Bytes queued for slow sockets"),
@@ -149,26 +128,20 @@ impl Metrics {
             callbacks: counters(of, "helios_callbacks_total", "Requests sent to clients", &["outcome"]),
             groups: Mutex::default(),
             custom: CustomMetrics::new(&registry),
-            exemplars: Arc::default(),
             registry,
         }
     }
 
     /// The metrics of one method that is called over sockets.
     pub fn call(&self, endpoint: &str) -> CallMetrics {
-        CallMetrics {
-            endpoint: endpoint.into(),
-            requests: self.requests.clone(),
-            times: self.request_duration.clone(),
-            resolved: OnceLock::new(),
-            exemplars: Arc::clone(&self.exemplars),
-        }
+        CallMetrics::new(endpoint, &self.requests)
     }
 
     /// The number of requests answered since the start, including refused ones, and their total
     /// duration in seconds.
     pub fn request_totals(&self) -> (u64, f64) {
-        let (counted, timed) = (self.requests.collect(), self.request_duration.collect());
+        let requests = self.requests.merged();
+        let (counted, timed) = (requests.counts.collect(), requests.times.collect());
         let counted = counted.iter().flat_map(MetricFamily::get_metric);
         let timed = timed.iter().flat_map(MetricFamily::get_metric);
         let requests: f64 = counted.map(|metric| metric.get_counter().get_value()).sum();
@@ -177,7 +150,7 @@ impl Metrics {
 
     /// Returns how many requests took at most how many seconds since the start, for each bound of the histogram.
     pub fn request_times(&self) -> TimeBuckets {
-        let timed = self.request_duration.collect();
+        let timed = self.requests.merged().times.collect();
         let timed = timed.iter().flat_map(MetricFamily::get_metric);
         timed.fold(TimeBuckets::default(), |all, metric| all.and(metric.get_histogram()))
     }
@@ -191,10 +164,10 @@ impl Metrics {
         took: Option<Duration>,
         trace: Option<TraceContext>,
     ) {
-        self.requests.with_label_values(&[method, endpoint, &status.to_string()]).inc();
+        self.requests.counts.with_label_values(&[method, endpoint, &status.to_string()]).inc();
         if let Some(took) = took {
-            self.request_duration.with_label_values(&[method, endpoint]).observe(took.as_secs_f64());
-            self.exemplars.record(method, endpoint, took, trace);
+            self.requests.times.with_label_values(&[method, endpoint]).observe(took.as_secs_f64());
+            self.requests.exemplars.record(method, endpoint, took, trace);
         }
     }
 
@@ -209,7 +182,7 @@ impl Metrics {
 
     /// Counts a failed call over a socket.
     pub fn observe_failure(&self, endpoint: &str, code: &str) {
-        self.requests.with_label_values(&["WS", endpoint, code]).inc();
+        self.requests.counts.with_label_values(&["WS", endpoint, code]).inc();
         self.observe_error(code);
     }
 
@@ -252,13 +225,14 @@ impl Metrics {
     /// with the ids of their traces, or in the Prometheus text format. Returns the content type too.
     pub fn page(&self, accept: &str) -> (&'static str, String) {
         match accept.contains("application/openmetrics-text") {
-            true => (OPEN_METRICS, open_metrics::encode(&self.gather(), &self.exemplars)),
+            true => (OPEN_METRICS, open_metrics::encode(&self.gather(), &self.requests.exemplars)),
             false => ("text/plain; version=0.0.4; charset=utf-8", self.render()),
         }
     }
 
     fn gather(&self) -> Vec<MetricFamily> {
         self.uptime.set(self.uptime().as_secs_f64());
+        self.requests.merged();
         self.registry.gather()
     }
 }
@@ -266,32 +240,5 @@ impl Metrics {
 impl Default for Metrics {
     fn default() -> Self {
         Self::new()
-    }
-}
-
-impl CallMetrics {
-    /// The name of the method in these metrics.
-    pub fn endpoint(&self) -> &str {
-        &self.endpoint
-    }
-
-    fn resolved(&self) -> &(IntCounter, Histogram) {
-        self.resolved.get_or_init(|| {
-            let endpoint = &*self.endpoint;
-            let ok = self.requests.with_label_values(&["WS", endpoint, "ok"]);
-            (ok, self.times.with_label_values(&["WS", endpoint]))
-        })
-    }
-
-    /// Counts a call that was answered with success.
-    pub fn succeeded(&self, took: Duration, trace: Option<TraceContext>) {
-        self.resolved().0.inc();
-        self.took(took, trace);
-    }
-
-    /// Counts the time of a call, whatever its answer.
-    pub fn took(&self, took: Duration, trace: Option<TraceContext>) {
-        self.resolved().1.observe(took.as_secs_f64());
-        self.exemplars.record("WS", &self.endpoint, took, trace);
     }
 }

@@ -122,8 +122,8 @@ mod tests {
     fn a_bucket_has_the_last_trace_in_it() {
         let metrics = Metrics::new();
         let trace: TraceContext = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01".parse().unwrap();
-        metrics.call("a:b").succeeded(Duration::from_micros(700), Some(trace));
-        metrics.call("a:b").succeeded(Duration::from_secs(60), None);
+        metrics.call("a:b").observe(true, Duration::from_micros(700), Some(trace));
+        metrics.call("a:b").observe(true, Duration::from_secs(60), None);
         let (kind, page) = metrics.page("application/openmetrics-text;version=1.0.0,text/plain;q=0.5");
         assert_eq!(kind, OPEN_METRICS);
         assert!(page.contains(

@@ -168,7 +168,6 @@ async fn call_access_method(
     topic: &str,
     action: Action,
 ) -> Result<(), MethodError> {
-    let server = starling.server();
     let payload = Payload::json(&json!({ "topic": topic, "action": action.as_str() }))
         .map_err(|_| MethodError::from(ErrorCode::InternalError))?;
     let (sender, answer) = oneshot::channel();
@@ -178,8 +177,7 @@ async fn call_access_method(
         let bytes =
             payload.as_raw().translate(codec).map_err(|_| MethodError::from(ErrorCode::InternalError))?;
         let raw = Raw { codec, bytes: bytes.as_ref() };
-        let (registry, metrics) = (&server.registry, &server.metrics);
-        let call = Call::admit_private(registry, metrics, starling, RequestId::generate(), method);
+        let call = Call::admit_private(starling, RequestId::generate(), method);
         call.map_err(|refused| refused.0)?.run(Some(raw), move |answer, _| drop(sender.send(answer)));
     }
     let answer = answer.await.map_err(|_| MethodError::from(ErrorCode::InternalError))??;

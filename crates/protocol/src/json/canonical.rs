@@ -19,7 +19,7 @@ pub(super) fn request(text: &str) -> Option<Request<'_>> {
     let rest = text.strip_prefix(HEAD)?;
     // Thirteen digits of milliseconds last until the year 2286.
     let (digits, rest) = rest.split_at_checked(13)?;
-    if digits.starts_with('0') || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
+    if digits.starts_with('0') || !digits.bytes().fold(true, |all, byte| all & byte.is_ascii_digit()) {
         return None;
     }
     let (id, rest) = rest.strip_prefix(REQUEST)?.split_at_checked(36)?;

@@ -17,10 +17,10 @@ use super::error::MethodError;
 use super::events;
 use super::limits::{RateLimiter, Transport};
 use super::method::Method;
-use super::registry::Registry;
 use super::reply::Reply;
 use super::running_calls::ListedCall;
 use super::starling::Starling;
+use crate::read_time;
 use protocol::{ErrorCode, Raw, RequestId, TraceFields};
 use telemetry::{EndedSpan, Metrics, RequestLabels, Span, SpanKind, enter_request};
 
@@ -33,7 +33,8 @@ type Outcome = Result<MethodResult, Box<dyn Any + Send>>;
 #[derive(Debug)]
 pub struct Call {
     context: Context,
-    metrics: Arc<Metrics>,
+    /// Whether it came over a socket. Calls over HTTP are counted by route, in the gateway.
+    is_over_socket: bool,
     started: Instant,
     span: Span,
 }
@@ -47,15 +48,10 @@ impl Call {
     ///
     /// # Errors
     /// If the call is rejected; the error is for the caller.
-    pub fn admit(
-        registry: &Registry,
-        metrics: &Arc<Metrics>,
-        starling: &Starling,
-        request_id: RequestId,
-        name: &str,
-    ) -> Result<Self, CallRejected> {
+    pub fn admit(starling: &Starling, request_id: RequestId, name: &str) -> Result<Self, CallRejected> {
+        let registry = &starling.server().registry;
         let known = registry.get(name).filter(|method| !method.options().private);
-        Self::admit_known(known, Some(registry.limits()), metrics, starling, request_id, name)
+        Self::admit_known(known, Some(registry.limits()), starling, request_id, name)
     }
 
     /// Admits a call that the server makes on behalf of a caller, to which private methods are open
@@ -64,52 +60,49 @@ impl Call {
     /// # Errors
     /// If the call is rejected; the error is for the caller.
     pub fn admit_private(
-        registry: &Registry,
-        metrics: &Arc<Metrics>,
         starling: &Starling,
         request_id: RequestId,
         name: &str,
     ) -> Result<Self, CallRejected> {
-        Self::admit_known(registry.get(name), None, metrics, starling, request_id, name)
+        Self::admit_known(starling.server().registry.get(name), None, starling, request_id, name)
     }
 
     fn admit_known(
         known: Option<Arc<Method>>,
         limits: Option<&RateLimiter>,
-        metrics: &Arc<Metrics>,
         starling: &Starling,
         request_id: RequestId,
         name: &str,
     ) -> Result<Self, CallRejected> {
-        let started = Instant::now();
-        let endpoint = known.as_ref().map_or("unknown", |method| method.metrics.endpoint());
-        let refused = |error: MethodError| {
-            match starling.transport() {
-                Transport::Socket => metrics.observe_failure(endpoint, error.label()),
-                Transport::Rest | Transport::Demo => metrics.observe_error(error.label()),
+        let (started, is_over_socket) = (read_time::instant(), starling.transport() == Transport::Socket);
+        let refused = |endpoint: &str, error: MethodError| {
+            match is_over_socket {
+                true => starling.server().metrics.observe_failure(endpoint, error.label()),
+                false => starling.server().metrics.observe_error(error.label()),
             }
             CallRejected(error)
         };
-        let Some(method) = &known else {
+        let Some(method) = known else {
             let text = format!("Method {name} not found");
-            return Err(refused(MethodError::of(ErrorCode::MethodNotFound, text)));
+            return Err(refused("unknown", MethodError::of(ErrorCode::MethodNotFound, text)));
         };
+        let refused = |error| refused(method.metrics.endpoint(), error);
         let principal = starling.principal();
         if let Some(limits) = limits {
             limits.take(&method.limits, starling, &principal).map_err(|exceeded| refused(exceeded.into()))?;
         }
         method.admits(&principal).map_err(refused)?;
-        if method.options().needs_session && starling.transport() != Transport::Socket {
+        if method.options().needs_session && !is_over_socket {
             return Err(refused(MethodError::needs_session()));
         }
         method.enter().map_err(refused)?;
         if let Some(user) = principal.user() {
             starling.server().session_metrics.active_users.called(user, started);
         }
-        let context = Context::new((starling.clone(), principal), request_id, Arc::clone(method), started);
+        let context = Context::new((starling.clone(), principal), request_id, method, started);
         // A request over HTTP has a span already.
         let span = Span::begin(telemetry::current_trace());
-        Ok(Self { context, metrics: Arc::clone(metrics), started, span })
+        Ok(Self { context, is_over_socket, started, span })
     }
 
     /// Continues the trace of the caller, if it has sent a valid position in one.
@@ -138,9 +131,8 @@ impl Call {
         let scope = enter_request(labels);
         // The validation and the handler may also panic before they return a future.
         let called = catch_unwind(AssertUnwindSafe(|| {
-            self.recheck_permission()?;
             method.check(payload)?;
-            Ok(method.call(self.context.clone(), payload.map(Raw::to_owned)))
+            Ok(method.call(self.context.clone(), payload))
         }));
         let mut work = match called {
             Ok(Ok(work)) => CatchPanic(work),
@@ -170,17 +162,32 @@ impl Call {
         }
     }
 
+    /// [`Call::run`] for a call that has waited since it was admitted: the caller may have logged out or lost a
+    /// permission meanwhile.
+    pub(crate) fn run_delayed(
+        self,
+        payload: Option<Raw<'_>>,
+        answer: impl FnOnce(MethodResult, &Context) + 'static,
+    ) {
+        match self.recheck_permission() {
+            Ok(()) => self.run(payload, answer),
+            Err(error) => answer(self.finish(Err(error)), &self.context),
+        }
+    }
+
+    fn metrics(&self) -> &Metrics {
+        &self.context.starling().server().metrics
+    }
+
     /// What log lines say about the call.
     fn labels(&self) -> RequestLabels {
-        let (id, user) = (self.context.request_id().as_ascii(), self.context.principal().user());
+        let (id, user) = (self.context.request_id().as_ascii(), self.context.first_principal().user());
         RequestLabels { id, user, trace: self.span.context() }
     }
 
-    /// Checks permissions again: the call may have waited for its request log entry, and the caller
-    /// may have logged out or lost a permission since.
     fn recheck_permission(&self) -> Result<(), MethodError> {
-        let (then, now) = (self.context.principal(), self.context.starling().principal());
-        if Arc::ptr_eq(&then, &now) {
+        let (then, now) = (self.context.first_principal(), self.context.starling().principal());
+        if Arc::ptr_eq(then, &now) {
             return Ok(());
         }
         if !then.is_same(&now) {
@@ -220,41 +227,36 @@ impl Call {
     fn catch_panic(&self, outcome: Outcome) -> MethodResult {
         outcome.unwrap_or_else(|_| {
             let _scope = enter_request(self.labels());
-            events::panicked(&self.context, &self.metrics);
+            events::panicked(&self.context, self.metrics());
             Err(ErrorCode::MethodError.into())
         })
     }
 
     /// Records metrics, and closes the request for notifications.
     fn finish(&self, answer: MethodResult) -> MethodResult {
-        self.context.take_answer();
+        self.context.mark_answered();
         let method = self.context.method_entry();
         #[cfg(feature = "testing")]
         let answer = method.check_answer(answer);
-        let socket = self.context.starling().transport() == Transport::Socket;
         let fault = answer.as_ref().err().filter(|error| error.is_fault());
         self.span.end(fault.map(MethodError::label), || {
             // A call over HTTP is part of its request.
-            let kind = if socket { SpanKind::Server } else { SpanKind::Internal };
+            let kind = if self.is_over_socket { SpanKind::Server } else { SpanKind::Internal };
             EndedSpan::new(kind, method.name().to_owned(), self.started.elapsed())
                 .with("rpc.system", "helios-starling")
                 .with("rpc.method", method.name().to_owned())
                 .with("helios.request_id", self.context.request_id().to_string())
         });
-        // Calls over HTTP are counted by route, in the gateway.
-        match &answer {
-            Ok(_) if socket => method.metrics.succeeded(self.started.elapsed(), self.span.context()),
-            Ok(_) => {}
-            Err(error) => {
-                if socket {
-                    method.metrics.took(self.started.elapsed(), self.span.context());
-                    self.metrics.observe_failure(method.metrics.endpoint(), error.label());
-                } else {
-                    self.metrics.observe_error(error.label());
-                }
-                let _scope = enter_request(self.labels());
-                events::failed(&self.context, error);
+        if self.is_over_socket {
+            method.metrics.observe(answer.is_ok(), self.started.elapsed(), self.span.context());
+        }
+        if let Err(error) = &answer {
+            match self.is_over_socket {
+                true => self.metrics().observe_failure(method.metrics.endpoint(), error.label()),
+                false => self.metrics().observe_error(error.label()),
             }
+            let _scope = enter_request(self.labels());
+            events::failed(&self.context, error);
         }
         answer
     }

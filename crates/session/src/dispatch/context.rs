@@ -220,9 +220,14 @@ impl Context {
         })
     }
 
-    /// Claims the right to answer. Returns `false` if it was claimed before.
-    pub(super) fn take_answer(&self) -> bool {
-        !self.0.answered.swap(true, Ordering::SeqCst)
+    /// Closes the request for notifications.
+    pub(super) fn mark_answered(&self) {
+        self.0.answered.store(true, Ordering::Release);
+    }
+
+    /// [`Context::principal`], without a reference count.
+    pub(super) fn first_principal(&self) -> &Arc<Principal> {
+        &self.0.principal
     }
 
     pub(super) fn cancel(&self) {

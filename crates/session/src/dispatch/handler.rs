@@ -16,7 +16,7 @@ use super::error::MethodError;
 use super::events;
 use super::method::Handler;
 use super::reply::{IntoReply, Reply};
-use protocol::{ErrorCode, Payload};
+use protocol::{ErrorCode, Payload, Raw};
 use telemetry::Metrics;
 
 /// Parameters of a method that takes none. Any payload is accepted and ignored.
@@ -62,7 +62,7 @@ where
     F: Fn(Context, Option<Payload>) -> Fut + Send + Sync + 'static,
     Fut: Future<Output = Result<Reply, MethodError>> + Send + 'static,
 {
-    Box::new(move |context, payload| Box::pin(handler(context, payload)))
+    Box::new(move |context, payload| Box::pin(handler(context, payload.map(Raw::to_owned))))
 }
 
 /// Sends the answer of a raw handler: once, at any time before the handler returns.
@@ -120,7 +120,7 @@ where
         let slot = Arc::new(Mutex::new(Some(sender)));
         let responder =
             Responder { context: context.clone(), metrics: Arc::clone(&metrics), slot: Arc::clone(&slot) };
-        let work = handler(context.clone(), payload, responder);
+        let work = handler(context.clone(), payload.map(Raw::to_owned), responder);
         let metrics = Arc::clone(&metrics);
         Box::pin(async move {
             let mut work = Box::pin(work);

@@ -17,15 +17,16 @@ use super::method_options::MethodOptions;
 use super::options::MethodDefaults;
 use super::reply::Reply;
 use identity::Principal;
-use protocol::{ErrorCode, MethodName, Payload, Raw};
+use protocol::{ErrorCode, MethodName, Raw};
 use telemetry::CallMetrics;
 
 /// Limits of a validation answer: the number of errors, and the characters of each.
 const ERRORS_MAX: usize = 16;
 const ERROR_CHARS_MAX: usize = 256;
 
+/// The payload is lent: most handlers decode it before they first wait, and need no copy.
 pub(super) type Handler =
-    Box<dyn Fn(Context, Option<Payload>) -> BoxFuture<Result<Reply, MethodError>> + Send + Sync>;
+    Box<dyn Fn(Context, Option<Raw<'_>>) -> BoxFuture<Result<Reply, MethodError>> + Send + Sync>;
 
 /// A method, as `system:methods` lists it.
 #[derive(Clone, PartialEq, Debug, Serialize, JsonSchema)]
@@ -170,18 +171,14 @@ impl Method {
                 Ok(value) => value.unwrap_or(Value::Null),
                 Err(error) => return Err(MethodError::invalid([error])),
             };
-            let errors: Vec<String> = schema
-                .iter_errors(&value)
-                .take(ERRORS_MAX)
-                .map(|error| {
+            if !schema.is_valid(&value) {
+                let errors = schema.iter_errors(&value).take(ERRORS_MAX).map(|error| {
                     let text = match self.options.secret_payload {
                         true => shortened(&error.masked()),
                         false => shortened(&error),
                     };
                     format!("{}: {text}", pointer(&error.instance_path().to_string()))
-                })
-                .collect();
-            if !errors.is_empty() {
+                });
                 return Err(MethodError::invalid(errors));
             }
         }
@@ -210,7 +207,7 @@ impl Method {
     pub(super) fn call(
         &self,
         context: Context,
-        payload: Option<Payload>,
+        payload: Option<Raw<'_>>,
     ) -> BoxFuture<Result<Reply, MethodError>> {
         (self.handler)(context, payload)
     }

@@ -50,6 +50,7 @@ use self::state::{TokenState, Tokens};
 use self::subscriptions::Subscriptions;
 use super::link::Link;
 use super::pending::PendingRequests;
+use super::read_time;
 use super::request_sequencer::{RequestBacklog, RequestSequencer};
 use super::shared::ServerState;
 use crate::dispatch::{Extensions, Peer, RunningCalls, SendError, SessionData, Starling};
@@ -189,7 +190,7 @@ impl Session {
     /// Encodes a message for this peer.
     pub(super) fn written(&self, message: &Outgoing<'_>) -> Result<Vec<u8>, EncodeError> {
         let mut payload = Vec::new();
-        self.dialect.codec.encode(message, self.shared.clock.now_ms(), &mut payload)?;
+        self.dialect.codec.encode(message, read_time::wall_ms(&self.shared.clock), &mut payload)?;
         Ok(payload)
     }
 

@@ -14,7 +14,7 @@ use crate::dispatch::{
     SessionPeer, TokenRequest, Transport,
 };
 use crate::shared::ServerState;
-use crate::{pending, recovery};
+use crate::{pending, read_time, recovery};
 use base::StarlingId;
 use identity::{IssuedToken, Principal};
 use protocol::{CloseCode, Dialect, ErrorCode, Outgoing, Payload};
@@ -56,7 +56,8 @@ impl Peer for Session {
     fn send(&self, message: &Outgoing<'_>) -> Result<(), SendError> {
         let mut payload = SCRATCH.take();
         payload.clear();
-        let written = self.dialect.codec.encode(message, self.shared.clock.now_ms(), &mut payload);
+        let written =
+            self.dialect.codec.encode(message, read_time::wall_ms(&self.shared.clock), &mut payload);
         let sent = written
             .map_err(SendError::from)
             .and_then(|()| self.send_written(&payload, MessageScope::of(message)));

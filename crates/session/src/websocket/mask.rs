@@ -2,15 +2,13 @@
 
 /// Unmasks `bytes` with `key`. `offset` is the position of their first byte in the payload.
 pub(super) fn unmask(bytes: &mut [u8], key: [u8; 4], offset: usize) {
-    let mut turned = key;
-    turned.rotate_left(offset % 4);
-    let [a, b, c, d] = turned;
-    let wide = u64::from_ne_bytes([a, b, c, d, a, b, c, d]);
+    let turned = u64::from(u32::from_le_bytes(key).rotate_right(8 * (offset % 4) as u32));
+    let wide = turned << 32 | turned;
     let (chunks, rest) = bytes.as_chunks_mut::<8>();
     for chunk in chunks {
-        *chunk = (u64::from_ne_bytes(*chunk) ^ wide).to_ne_bytes();
+        *chunk = (u64::from_le_bytes(*chunk) ^ wide).to_le_bytes();
     }
-    for (byte, key) in rest.iter_mut().zip(turned.iter().cycle()) {
+    for (byte, key) in rest.iter_mut().zip(wide.to_le_bytes()) {
         *byte ^= key;
     }
 }

@@ -32,12 +32,13 @@ pub struct ConnectionSession {
     state: State,
 }
 
+/// Everything is boxed: the state is part of the actor for as long as the connection lives.
 #[derive(Debug)]
 enum State {
     /// The socket is not open yet.
-    Opening(OpenedSession),
+    Opening(Box<OpenedSession>),
     /// The socket is not open yet, and its first message will bring a token.
-    AwaitingToken(Dialect, Principal),
+    AwaitingToken(Dialect, Box<Principal>),
     /// The session is being looked up.
     Resolving(PendingSession),
     /// The session handles the messages.
@@ -106,7 +107,7 @@ struct ResumeData {
 impl ConnectionSession {
     /// Creates the handler for a connection whose session is known.
     pub fn new(opened: OpenedSession, starlings: Starlings, slot: impl Into<Option<ConnectionSlot>>) -> Self {
-        Self { starlings, _slot: slot.into(), state: State::Opening(opened) }
+        Self { starlings, _slot: slot.into(), state: State::Opening(Box::new(opened)) }
     }
 
     /// Creates the handler for a peer that sends its token in the first message.
@@ -116,7 +117,7 @@ impl ConnectionSession {
         starlings: Starlings,
         slot: ConnectionSlot,
     ) -> Self {
-        Self { starlings, _slot: slot.into(), state: State::AwaitingToken(dialect, principal) }
+        Self { starlings, _slot: slot.into(), state: State::AwaitingToken(dialect, Box::new(principal)) }
     }
 
     /// Gives the session up: the handshake failed, and no socket was opened.
@@ -252,7 +253,7 @@ impl ConnectionHandler for ConnectionSession {
             State::AwaitingToken(dialect, principal) => {
                 let buffered = BufferedMessages {
                     dialect,
-                    principal,
+                    principal: *principal,
                     link: Arc::clone(link),
                     begun: false,
                     frames: VecDeque::new(),

@@ -127,10 +127,9 @@ impl Outbox {
 
     /// Takes the next bytes to write.
     pub(super) fn take(&mut self) -> Option<Bytes> {
-        if self.sealed.is_empty() {
-            self.seal();
-        }
-        let first = self.sealed.pop_front()?;
+        let Some(first) = self.sealed.pop_front() else {
+            return (!self.open.is_empty()).then(|| std::mem::take(&mut self.open).into());
+        };
         if first.len() >= SHARE_BYTES || !self.sealed.is_empty() || self.open.is_empty() {
             return Some(first);
         }

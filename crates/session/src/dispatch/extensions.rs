@@ -1,29 +1,26 @@
 //! In-memory values that an application attaches to a session, one of each type.
 
-use std::any::{Any, TypeId};
-use std::collections::HashMap;
+use std::any::Any;
 use std::fmt;
 
 use parking_lot::Mutex;
 
-type Values = HashMap<TypeId, Box<dyn Any + Send>>;
-
-/// At most one value of each type. Takes two words when empty.
+/// At most one value of each type. There are few, so a list is smaller than a map, and as fast.
 #[derive(Default)]
-pub struct Extensions(Mutex<Option<Box<Values>>>);
+pub struct Extensions(Mutex<Vec<Box<dyn Any + Send>>>);
 
 impl Extensions {
     /// Calls `use_it` with the value of type `T`, which is created by `Default` on first use. Other
     /// values of this session are locked meanwhile.
     pub fn with<T: Default + Send + 'static, R>(&self, use_it: impl FnOnce(&mut T) -> R) -> R {
         let mut values = self.0.lock();
-        let entry = values.get_or_insert_default().entry(TypeId::of::<T>());
-        let value = entry.or_insert_with(|| Box::<T>::default());
-        match value.downcast_mut() {
-            Some(value) => use_it(value),
-            // Cannot happen, because the key is the type; a fresh value is better than a panic.
-            None => use_it(&mut T::default()),
+        if let Some(value) = values.iter_mut().find_map(|value| value.downcast_mut()) {
+            return use_it(value);
         }
+        let mut value = Box::<T>::default();
+        let result = use_it(&mut value);
+        values.push(value);
+        result
     }
 }
 

@@ -48,7 +48,12 @@ impl<'a> ListedCall<'a> {
 impl Drop for ListedCall<'_> {
     fn drop(&mut self) {
         if let Some((session, id)) = self.0 {
-            session.running_calls().0.lock().retain(|call| call.id != id);
+            let mut calls = session.running_calls().0.lock();
+            calls.retain(|call| call.id != id);
+            // An idle session keeps no memory for it.
+            if calls.is_empty() {
+                *calls = Vec::new();
+            }
         }
     }
 }

@@ -53,7 +53,8 @@ pub struct ServerStopping;
 /// The handle of all sessions: those that are connected, and those that may be resumed.
 #[derive(Clone, Debug)]
 pub struct Starlings {
-    manager: Addr<StarlingsManager>,
+    /// Each connection has a clone of the handle, and a clone of an address would allocate.
+    manager: Arc<Addr<StarlingsManager>>,
     slots: Arc<ConnectionSlots>,
     gone: CancellationToken,
     shared: Arc<ServerState>,
@@ -65,7 +66,7 @@ impl Starlings {
         let (slots, gone) = (Arc::default(), CancellationToken::new());
         let manager = StarlingsManager::new(Arc::clone(shared), Arc::clone(&slots), gone.clone()).start();
         actix_rt::spawn(shared.journal.clone().run());
-        let starlings = Self { manager, slots, gone, shared: Arc::clone(shared) };
+        let starlings = Self { manager: Arc::new(manager), slots, gone, shared: Arc::clone(shared) };
         starlings.load_stored_sessions();
         account_sessions::start_maintenance(shared);
         #[cfg(debug_assertions)]

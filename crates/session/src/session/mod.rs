@@ -79,7 +79,7 @@ pub struct Session {
     data: SessionData,
     tokens: TokenState,
     /// The values that the session keeps by name were not loaded from the storage yet.
-    data_dormant: Mutex<bool>,
+    is_data_stored: Mutex<bool>,
     /// The journal knows that the session has changes.
     changed: AtomicBool,
     ended_token: OnceLock<CancellationToken>,
@@ -130,7 +130,7 @@ impl Session {
             extensions: Extensions::default(),
             data: SessionData::new(shared.session_options.data_bytes_max.0),
             tokens: TokenState::default(),
-            data_dormant: Mutex::default(),
+            is_data_stored: Mutex::default(),
             changed: AtomicBool::new(false),
             ended_token: OnceLock::new(),
             page_token: Mutex::default(),

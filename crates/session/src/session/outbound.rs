@@ -11,6 +11,7 @@ use super::event_queue::EventQueue;
 use super::replay_buffer::{BufferLimits, Durability, ReplayBuffer};
 use super::state::Lifecycle;
 use crate::link::Link;
+use crate::recovery::SessionRecord;
 use crate::shared::ServerState;
 use crate::websocket::{Opcode, write_frame};
 use hub::DeliveryError;
@@ -59,8 +60,9 @@ pub(crate) struct Outbound {
     pub(super) replay_buffer: Option<Box<ReplayBuffer>>,
     /// The number before the first message that this link counts as written.
     pub(super) marked_from: u64,
-    /// The session is of the previous process, and the position of its peer is not known yet.
-    pub(super) dormant: bool,
+    /// The record of a session of the previous process, until its peer has told its position. Its messages and
+    /// requests are in the storage until then.
+    pub(super) dormant: Option<Box<SessionRecord>>,
     /// Events that listeners have not heard yet.
     pub(super) events: EventQueue,
     /// The bytes of this session in the metric of all waiting bytes.
@@ -113,7 +115,7 @@ impl Outbound {
         send: impl FnOnce(&Link) -> Result<(), DeliveryError>,
     ) -> Result<bool, DeliveryError> {
         self.drop_written(dialect);
-        if self.dormant && self.replay_buffer.is_none() {
+        if self.dormant.is_some() && self.replay_buffer.is_none() {
             self.replay_buffer = Some(Box::new(ReplayBuffer::after(0)));
         }
         let Self { lifecycle, replay_buffer, .. } = self;
@@ -145,7 +147,7 @@ impl Outbound {
         frames: &Bytes,
         count: usize,
     ) -> Option<Result<(), DeliveryError>> {
-        if self.replay_buffer.is_some() || self.dormant {
+        if self.replay_buffer.is_some() || self.dormant.is_some() {
             return None;
         }
         let sent = self.lifecycle.link().map_or(Err(DeliveryError::Closed), |link| link.send_shared(frames));

@@ -36,9 +36,11 @@ pub(crate) enum Durability {
 /// The messages that the peer may not have, the oldest first.
 #[derive(Debug, Default)]
 pub(crate) struct ReplayBuffer {
-    /// The bytes of all messages, one after the other, from `start` on.
+    /// The bytes of the inline messages, one after the other, from `start` on.
     bytes: Vec<u8>,
     start: usize,
+    /// The size of all messages.
+    held: usize,
     entries: VecDeque<Entry>,
     /// The number of the last message that was sent, whether it is buffered or not.
     sent: u64,
@@ -55,10 +57,12 @@ pub(crate) struct ReplayBuffer {
     collected: u64,
 }
 
-#[derive(Clone, Copy, Debug)]
-struct Entry {
-    length: u32,
-    kind: Durability,
+#[derive(Debug)]
+enum Entry {
+    /// Most messages are acknowledged soon, and need no allocation of their own.
+    Inline { length: u32, kind: Durability },
+    /// A durable message for a disconnected peer. It will be persisted, and the storage keeps the same bytes.
+    Shared(Arc<[u8]>),
 }
 
 /// An empty buffer with more capacity than this is freed.
@@ -155,7 +159,10 @@ impl ReplayBuffer {
             self.gap = true;
             return Err(BufferFull);
         }
-        self.append(payload, kind);
+        match kind {
+            Durability::Durable => self.add(payload.len(), Entry::Shared(payload.into())),
+            _ => self.append(payload, kind),
+        }
         Ok(())
     }
 
@@ -166,13 +173,17 @@ impl ReplayBuffer {
 
     /// The size of the buffered messages in bytes.
     pub(crate) fn buffered_bytes(&self) -> usize {
-        self.bytes.len() - self.start
+        self.held
     }
 
     fn append(&mut self, payload: &[u8], kind: Durability) {
-        self.sent += 1;
         self.bytes.extend_from_slice(payload);
-        self.entries.push_back(Entry { length: payload.len() as u32, kind });
+        self.add(payload.len(), Entry::Inline { length: payload.len() as u32, kind });
+    }
+
+    fn add(&mut self, bytes: usize, entry: Entry) {
+        (self.sent, self.held) = (self.sent + 1, self.held + bytes);
+        self.entries.push_back(entry);
     }
 
     /// Removes the messages up to `number`: the application of the peer has handled them.
@@ -195,8 +206,13 @@ impl ReplayBuffer {
 
     fn drop_first(&mut self) {
         let number = self.first();
-        let Some(entry) = self.entries.pop_front() else { return };
-        self.start += entry.length as usize;
+        match self.entries.pop_front() {
+            Some(Entry::Inline { length, .. }) => {
+                (self.start, self.held) = (self.start + length as usize, self.held - length as usize);
+            }
+            Some(Entry::Shared(payload)) => self.held -= payload.len(),
+            None => return,
+        }
         // After a failed write, a number may be in the list twice.
         while self.written.front().is_some_and(|written| *written <= number) {
             self.done.extend(self.written.pop_front());
@@ -228,10 +244,13 @@ impl ReplayBuffer {
 
     fn messages(&self) -> impl Iterator<Item = (u64, &[u8], Durability)> {
         let mut at = self.start;
-        self.entries.iter().zip(self.first()..).map(move |(entry, number)| {
-            let from = at;
-            at += entry.length as usize;
-            (number, &self.bytes[from..at], entry.kind)
+        self.entries.iter().zip(self.first()..).map(move |(entry, number)| match entry {
+            Entry::Inline { length, kind } => {
+                let from = at;
+                at += *length as usize;
+                (number, &self.bytes[from..at], *kind)
+            }
+            Entry::Shared(payload) => (number, &payload[..], Durability::Durable),
         })
     }
 
@@ -268,9 +287,12 @@ impl ReplayBuffer {
         let wanted = |number: u64, kind| number > from && (all || kind == Durability::Durable);
         let new: Vec<(u64, Arc<[u8]>)> = self
             .messages()
-            .filter(|(number, _, kind)| wanted(*number, *kind))
-            .map(|(number, payload, kind)| {
-                (number, if kind == Durability::Secret { Arc::default() } else { payload.into() })
+            .zip(&self.entries)
+            .filter(|((number, _, kind), _)| wanted(*number, *kind))
+            .map(|((number, payload, kind), entry)| match (entry, kind) {
+                (Entry::Shared(payload), _) => (number, Arc::clone(payload)),
+                (_, Durability::Secret) => (number, Arc::default()),
+                _ => (number, payload.into()),
             })
             .collect();
         if all {

@@ -269,3 +269,16 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn a_missed_message_is_held_once_and_keeps_its_place() {
+    let mut replay_buffer = ReplayBuffer::after(0);
+    push(&mut replay_buffer, "sent");
+    replay_buffer.try_push(b"missed", Durability::Durable, LIMITS).unwrap();
+    replay_buffer.try_push(b"answer", Durability::Transient, LIMITS).unwrap();
+    let (_, stored) = replay_buffer.collect(false).new.remove(1);
+    assert_eq!(replay_buffer.messages_after(1).next().map(<[u8]>::as_ptr), Some(stored.as_ptr()));
+    assert_eq!(kept(&replay_buffer, 0), ["sent", "missed", "answer"]);
+    replay_buffer.acknowledge(2);
+    assert_eq!((kept(&replay_buffer, 0), replay_buffer.buffered_bytes()), (vec!["answer".to_owned()], 6));
+}

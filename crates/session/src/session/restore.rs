@@ -40,16 +40,11 @@ impl Session {
         let (dialect, principal) = (record.dialect(), record.principal.clone());
         let session = Self::with_id(id, shared, dialect, principal, record.created_at);
         session.tokens.issue();
-        let resume = ResumeState {
-            used: record.used,
-            lost: record.lost,
-            dormant: Some(record),
-            ..ResumeState::default()
-        };
+        let resume = ResumeState { used: record.used, lost: record.lost, ..ResumeState::default() };
         *session.resume.lock() = Some(Box::new(resume));
         shared.account_sessions.enter(id, &session.principal());
-        session.outbound.lock().dormant = true;
-        *session.data_dormant.lock() = true;
+        session.outbound.lock().dormant = Some(Box::new(record));
+        *session.is_data_stored.lock() = true;
         session
     }
 
@@ -59,7 +54,8 @@ impl Session {
     pub(crate) fn restore_stored(&self, position: Option<u64>) -> Option<Restarted> {
         let mut resume = self.resume.lock();
         let resume = resume.as_mut()?;
-        if let Some(record) = resume.dormant.take() {
+        let dormant = self.outbound.lock().dormant.clone();
+        if let Some(record) = dormant {
             resume.restarted =
                 Some(self.load_contents(resume, &record, position.map(|number| number.min(POSITION_MAX))));
             resume.unwritten = true;
@@ -90,7 +86,7 @@ impl Session {
         if lost {
             replay_buffer.mark_gap();
         }
-        (outbound.replay_buffer, outbound.dormant) = (Some(Box::new(replay_buffer)), false);
+        (outbound.replay_buffer, outbound.dormant) = (Some(Box::new(replay_buffer)), None);
         outbound.count_waiting(&self.shared);
         drop(outbound);
         if let Some(rest) = exact {
@@ -116,8 +112,8 @@ impl Session {
     /// Loads the values that the session keeps by name, on the first access.
     pub(super) fn load_data(&self) {
         // The lock is held, so that other callers wait until the values are loaded.
-        let mut is_dormant = self.data_dormant.lock();
-        if std::mem::take(&mut *is_dormant) {
+        let mut is_stored = self.is_data_stored.lock();
+        if std::mem::take(&mut *is_stored) {
             self.data.restore(self.contents().data);
         }
     }

@@ -27,8 +27,6 @@ pub(super) struct ResumeState {
     pub(super) attempt: u64,
     /// When the session was reserved for a client that has not resumed it yet.
     pub(super) reserved_at: Option<Instant>,
-    /// The record of a session of the previous process whose contents were not loaded yet.
-    pub(super) dormant: Option<SessionRecord>,
     /// The number of the last message that is lost to the peer, as it was persisted.
     pub(super) lost: u64,
     /// The record itself must be written.
@@ -102,7 +100,7 @@ impl Session {
         let behind = self.unreachable_position();
         let mut outbound = self.outbound.lock();
         outbound.drop_written(self.dialect());
-        if let Some(number) = behind.filter(|_| outbound.dormant) {
+        if let Some(number) = behind.filter(|_| outbound.dormant.is_some()) {
             outbound
                 .replay_buffer
                 .get_or_insert_with(|| Box::new(ReplayBuffer::after(0)))
@@ -123,7 +121,7 @@ impl Session {
         let withheld = |payload: Arc<[u8]>| if payload.is_empty() { self.withheld() } else { payload };
         let new = collected.new.into_iter().map(|(number, payload)| (number, withheld(payload)));
         changes.extend(new.map(|(number, payload)| SessionChange::Message { number, payload }));
-        if !*self.data_dormant.lock() {
+        if !*self.is_data_stored.lock() {
             let changed = self.data.take_changed().into_iter();
             changes.extend(changed.map(|(name, value)| SessionChange::Data { name, value }));
         }
@@ -134,7 +132,7 @@ impl Session {
     /// The number behind which new messages are persisted while the peer has not resumed the
     /// session since a restart: one that it cannot have reached. `None` if it has resumed.
     fn unreachable_position(&self) -> Option<u64> {
-        let storage = self.shared.journal.storage().filter(|_| self.outbound.lock().dormant)?;
+        let storage = self.shared.journal.storage().filter(|_| self.outbound.lock().dormant.is_some())?;
         Some(storage.last_message(self.id()).max(POSITION_MAX))
     }
 
@@ -143,15 +141,15 @@ impl Session {
         let mut resume = self.resume.lock();
         let Some(resume) = resume.as_mut() else { return Vec::new() };
         let mut changes = Vec::new();
-        let before = resume.dormant.as_ref();
-        let lost = before.map_or(lost, |before| before.lost.max(lost));
+        let before = self.outbound.lock().dormant.as_ref().map(|record| (record.lost, record.rest));
+        let lost = before.map_or(lost, |(before, _)| before.max(lost));
         resume.unwritten |= std::mem::replace(&mut resume.lost, lost) != lost;
         if std::mem::take(&mut resume.unwritten) || (all && before.is_none()) {
             // Running requests end with the process, so the peer must send them again. And counts
             // that became unknown by a crash stay unknown until the peer is heard.
             let unknown = resume.restarted.is_some_and(|restarted| !restarted.is_exact_at(rest.received));
             let rest = match before {
-                Some(before) => before.rest,
+                Some((_, before)) => before,
                 None => Some(rest).filter(|_| all && self.requests.is_empty() && !unknown),
             };
             changes.push(SessionChange::Session(SessionRecord { rest, lost, ..self.record(resume.used) }));

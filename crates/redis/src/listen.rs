@@ -118,7 +118,8 @@ impl AtlasPort {
         let port = PortState::new(store, options, accounts, keyspace, relay, channels, (shutdown, plugins));
         let closing = CancellationToken::new();
         let workers = match port.options.workers {
-            0 => thread::available_parallelism().map_or(1, usize::from),
+            // The writer and the thread that frees old versions need processors too.
+            0 => thread::available_parallelism().map_or(1, |processors| processors.get().div_ceil(2)),
             workers => workers,
         };
         let (mut threads, mut forwarded) = (Vec::new(), Vec::new());

@@ -29,7 +29,7 @@ pub struct AtlasOptions {
     /// Keyspace notifications, in the letters of Redis, such as "KEA": changes of keys are messages on
     /// channels. CONFIG SET changes it on this node until the next start.
     pub notify_keyspace_events: String,
-    /// Threads that serve the port; 0 is one per CPU.
+    /// Threads that serve the port; 0 is one for every two CPUs.
     pub workers: usize,
     /// Maximum number of connections; more are refused.
     pub connections_max: usize,

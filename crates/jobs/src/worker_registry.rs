@@ -193,8 +193,8 @@ impl WorkerRegistry {
         let expired =
             event.job.history.last().is_some_and(|attempt| attempt.outcome == AttemptOutcome::Expired);
         // If the same worker has leased the job again already, it has to continue.
-        let has_again = entry.held.values().any(|held| *held == id);
-        if (expired || event.kind == EventKind::Cancelled) && !has_again {
+        let has_again = || entry.held.values().any(|held| *held == id);
+        if (expired || event.kind == EventKind::Cancelled) && !has_again() {
             // If the worker has gone, it needs no message.
             let _ = entry.sink.send(WorkerMessage::Lost { id, kind: event.kind });
         }

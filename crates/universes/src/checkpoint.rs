@@ -12,8 +12,7 @@ use super::commit::Commit;
 use super::error::UniverseError;
 use super::queue::UniverseMessage;
 use super::shared::UniversesShared;
-use super::table::UniverseTable;
-use super::universe::UniverseHead;
+use super::universe::{Universe, UniverseHead};
 use trie::{ContentId, children_of};
 
 /// A checkpoint to run.
@@ -26,11 +25,15 @@ pub(super) struct Checkpoint {
 
 impl Checkpoint {
     /// Plans a checkpoint of all journal entries up to `number`. Only states and commits in the
-    /// overlay have objects to write.
-    pub(super) fn of(shared: &UniversesShared, table: &UniverseTable, number: u64) -> Self {
+    /// overlay have objects to write. Universes that the last checkpoint has covered may be left out.
+    pub(super) fn of<'a>(
+        shared: &UniversesShared,
+        universes: impl Iterator<Item = &'a Arc<Universe>>,
+        number: u64,
+    ) -> Self {
         let overlay = shared.archive.overlay.read();
         let of = |head: &UniverseHead| [Some(head.root), Some(head.commit), head.keys_base];
-        let heads = table.from(0).flat_map(|universe| of(&universe.head)).flatten();
+        let heads = universes.flat_map(|universe| of(&universe.head)).flatten();
         let commits = overlay.names.values().map(|(_, id)| *id);
         let mut roots: Vec<_> = heads.chain(commits).filter(|id| overlay.objects.contains_key(id)).collect();
         roots.sort_unstable();

@@ -30,6 +30,7 @@ mod gc;
 mod journal;
 mod kv_fork;
 mod legacy_id;
+mod maintenance;
 mod materialize;
 pub mod measure;
 mod merge;
@@ -131,6 +132,8 @@ impl Universes {
             checkpointing: false,
             failed: false,
             waiting_since: waits.then(Instant::now),
+            changed: None,
+            unscanned_ticks: 0,
             last_maintenance: Instant::now(),
         };
         shared.events.update_gauges(&shared);

@@ -64,11 +64,11 @@ impl UniversesShared {
         }
         let limit = self.options.resident_bytes_max.0 as u64;
         let own_memory = |universe: &super::universe::Universe| universe.own_memory.load(Ordering::Relaxed);
-        let mut sum: u64 = table.from(0).map(|universe| own_memory(universe)).sum();
+        let mut sum: u64 = table.all().map(|universe| own_memory(universe)).sum();
         if sum <= limit {
             return;
         }
-        let mut oldest: Vec<_> = table.from(0).filter(|universe| own_memory(universe) > 0).collect();
+        let mut oldest: Vec<_> = table.all().filter(|universe| own_memory(universe) > 0).collect();
         oldest.sort_by_key(|universe| universe.last_used_ms());
         for universe in oldest {
             if sum <= limit {

@@ -72,8 +72,8 @@ impl Universes {
             batch_operations: metrics.batch_operations.get(),
             mean_creation_seconds: mean(&metrics.creation_duration),
             waiting: shared.queue.len(),
-            own_bytes: shared.published().from(0).map(|universe| universe.own_bytes() + HEAD_BYTES).sum(),
-            snapshots: shared.published().from(0).map(|universe| universe.head.snapshots).sum(),
+            own_bytes: shared.published().all().map(|universe| universe.own_bytes() + HEAD_BYTES).sum(),
+            snapshots: shared.published().all().map(|universe| universe.head.snapshots).sum(),
             overlay_bytes: shared.archive.overlay.read().bytes,
             objects: shared.archive.objects.stats(),
         }

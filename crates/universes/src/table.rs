@@ -57,6 +57,11 @@ impl UniverseTable {
         self.universes.remove(id.as_bytes());
     }
 
+    /// Iterates over all universes, in no particular order.
+    pub(super) fn all(&self) -> impl Iterator<Item = &Arc<Universe>> {
+        self.universes.iter().map(|(_, universe)| universe)
+    }
+
     /// Iterates over universes in order of creation, starting at an index.
     pub(super) fn from(&self, index: u64) -> impl Iterator<Item = &Arc<Universe>> {
         self.order.range_from(&index.to_be_bytes()).filter_map(|(key, ())| self.universes.get(&key[8..]))

@@ -1,18 +1,20 @@
 //! The writer thread, the only one that changes universes: applies queued operations, writes them
 //! to the store in one commit (group commit), publishes the next version, and only then answers.
 
+use std::collections::HashSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use super::checkpoint::{Checkpoint, Checkpointer, pending_objects, referenced_ids};
+use super::checkpoint::{Checkpointer, pending_objects, referenced_ids};
 use super::engine::UniverseEngine;
 use super::error::UniverseError;
 use super::journal;
 use super::path::display_path;
 use super::queue::{CompletedOperation, QueuedOperation, UniverseMessage};
 use super::shared::UniversesShared;
+use super::universe::UniverseId;
 use super::write_batch::WriteBatch;
 use store::{Check, Command, Commit, CommitOutcome, Done, Work};
 
@@ -25,13 +27,10 @@ const PLACE_BITS: u32 = BATCH_MAX.ilog2();
 /// The number of changed universes that ends a group commit: the size of a store commit is limited.
 const BATCH_HEADS_MAX: usize = 1_000;
 
-/// The number of journal entries that are deleted in one commit.
-const JOURNAL_DELETIONS_MAX: usize = 10_000;
-
 /// New objects above this size are written to the object store before the commit, not to the log.
 const JOURNAL_BYTES_MAX: usize = 1 << 20;
 
-const TICK_INTERVAL: Duration = Duration::from_secs(1);
+pub(super) const TICK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The state of the writer thread.
 pub(super) struct UniverseWriter {
@@ -48,7 +47,12 @@ pub(super) struct UniverseWriter {
     pub(super) failed: bool,
     /// When the oldest journal entry was written that no checkpoint covers.
     pub(super) waiting_since: Option<Instant>,
+    /// The universes that were written since the last checkpoint began. `None` if the next one must look at all: after
+    /// the start, and after a failure.
+    pub(super) changed: Option<HashSet<UniverseId>>,
     pub(super) last_maintenance: Instant,
+    /// The ticks of maintenance since it last looked at all universes.
+    pub(super) unscanned_ticks: usize,
 }
 
 impl UniverseWriter {
@@ -129,6 +133,10 @@ impl UniverseWriter {
         let written = self.write_to_store(&batch, commands, checks);
         match &written {
             Ok(()) => {
+                if let Some(changed) = &mut self.changed {
+                    changed.extend(batch.heads.iter().map(|universe| universe.head.id));
+                    batch.deleted.iter().for_each(|id| _ = changed.remove(id));
+                }
                 self.shared.publish(self.engine.table.clone());
             }
             Err(_) => self.engine.table = (**self.shared.published()).clone(),
@@ -186,101 +194,6 @@ impl UniverseWriter {
             overlay.names.extend(batch.names.iter().map(|(name, id)| (name.clone(), (number, *id))));
         }
         Ok(())
-    }
-
-    /// Maintenance: starts due checkpoints, evicts unused states and deletes expired universes.
-    fn maintain(&mut self) {
-        if self.shared.archive.objects.usable().is_err() {
-            return;
-        }
-        let overlay = self.shared.archive.overlay.read().bytes;
-        let due = self.waiting_since.is_some_and(|since| {
-            since.elapsed() >= self.shared.options.checkpoint_interval.get()
-                || (overlay >= self.shared.options.overlay_bytes.0 && !self.failed)
-        });
-        if due && !self.checkpointing {
-            self.begin_checkpoint();
-        }
-        if self.last_maintenance.elapsed() < TICK_INTERVAL {
-            return;
-        }
-        self.last_maintenance = Instant::now();
-        self.shared.evict(&self.engine.table);
-        self.shared.events.update_gauges(&self.shared);
-        if self.shared.options.ttl.as_ms() > 0 {
-            self.expire();
-        }
-    }
-
-    fn expire(&mut self) {
-        self.engine.now_ms = self.shared.store.now_ms().max(self.engine.now_ms);
-        let deleted = self.engine.expire();
-        if deleted == 0 {
-            return;
-        }
-        match self.write() {
-            Ok(()) => self.shared.events.deleted(deleted),
-            Err(error) => tracing::warn!(%error, "expired universes could not be deleted"),
-        }
-    }
-
-    fn begin_checkpoint(&mut self) {
-        let checkpoint = Checkpoint::of(&self.shared, &self.engine.table, self.number);
-        self.waiting_since = None;
-        self.checkpointing = self.checkpointer.begin(checkpoint);
-    }
-
-    /// Handles the end of a checkpoint: deletes the journal entries that it covers.
-    pub(super) fn checkpointed(&mut self, done: Result<u64, UniverseError>) {
-        self.checkpointing = false;
-        let truncated = done.and_then(|number| self.discard_up_to(number));
-        self.failed = truncated.is_err();
-        match truncated {
-            Ok(()) => {}
-            Err(error) if error.is_not_leader() => {}
-            Err(error) => {
-                self.shared.events.checkpoint_failed(&error);
-                // The checkpoint is retried after the interval.
-                self.waiting_since = Some(Instant::now());
-            }
-        }
-    }
-
-    fn discard_up_to(&mut self, number: u64) -> Result<(), UniverseError> {
-        while self.truncated < number {
-            let last = number.min(self.truncated + JOURNAL_DELETIONS_MAX as u64);
-            let unreadable = self.shared.archive.unreadable.lock();
-            // An unreadable entry stays: a newer version may have written it.
-            let keys =
-                (self.truncated + 1..=last).map(journal::log_key).filter(|key| !unreadable.contains(key));
-            let commands = keys.map(Command::delete).collect();
-            drop(unreadable);
-            let commit = Commit { commands, ..Commit::default() };
-            match self.shared.store.run_all_blocking(vec![Work::Commit(commit)])?.pop() {
-                Some(Done::Commit(CommitOutcome::Done { .. })) => self.truncated = last,
-                Some(Done::Commit(CommitOutcome::Refused { refusal, .. })) => return Err(refusal.into()),
-                Some(Done::Failed(error)) => return Err(error.into()),
-                _ => return Err(UniverseError::Closed),
-            }
-        }
-        self.shared.archive.overlay.write().discard_up_to(number);
-        Ok(())
-    }
-
-    /// Runs a last checkpoint, so that the next start has little to recover.
-    fn close(mut self) {
-        self.checkpointer.end();
-        if let Some(error) = self.checkpoint_now().err().filter(|error| !error.is_not_leader()) {
-            tracing::warn!(%error, "the last checkpoint failed: changes to universes stay in the log until the next start");
-        }
-    }
-
-    /// Runs a checkpoint now, after the running one.
-    pub(super) fn checkpoint_now(&mut self) -> Result<(), UniverseError> {
-        let checkpoint = Checkpoint::of(&self.shared, &self.engine.table, self.number);
-        let number = checkpoint.carry_out(&self.shared.archive)?;
-        self.waiting_since = None;
-        self.discard_up_to(number)
     }
 }
 

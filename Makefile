@@ -6,11 +6,11 @@ TEST := $(shell command -v cargo-nextest >/dev/null 2>&1 && echo "nextest run" |
 BUILD := cargo build --workspace --features testing --bins --examples
 NPM := client-js/node_modules/.package-lock.json
 
-.PHONY: test check fmt clippy deny docs test-rust test-client test-python test-redis test-openapi test-observability test-packages test-backup client fuzz bench gate soak storm
+.PHONY: test check fmt clippy deny docs test-rust test-client test-python test-redis test-openapi test-observability test-packages test-backup client fuzz bench instructions gate measure soak storm
 
 test: test-rust test-client test-python test-redis test-openapi test-observability test-packages test-backup
 
-check: fmt clippy deny docs test-rust doctest test-client test-python test-redis test-openapi test-observability test-packages test-backup
+check: fmt clippy deny docs test-rust doctest instructions test-client test-python test-redis test-openapi test-observability test-packages test-backup
 
 fmt:
 	cargo fmt --all --check
@@ -117,8 +117,17 @@ bench:
 	cargo bench --bench store
 	cargo bench --bench sessions
 
-# Instructions of ten hot paths, against benches/gate/counts.json; UPDATE=1 writes that. Needs valgrind. It takes 40 seconds, but
-# the release build before it a quarter of an hour, so `check` does not have it.
+# Instructions of ten hot paths, against benches/gate/counts.json; UPDATE=1 writes that. Needs valgrind, which CI installs.
+instructions:
+	$(BUILD)
+	@if command -v valgrind >/dev/null; then python3 -B -m benches.gate debug; \
+	else echo "instructions are not counted: install valgrind"; [ -z "$${CI:-}" ]; fi
+
+# The same for the release build, which takes a quarter of an hour, so `check` does not have it.
 gate:
-	cargo build --release --bin helios
-	python3 -B benches/gate/gate.py target/release/helios
+	cargo build --release
+	python3 -B -m benches.gate release
+
+# Writes the tables of docs/performance.md: all rows, or those of ONLY="echo fanout". benches/measure says what it needs.
+measure:
+	python3 -B -m benches.measure $(ONLY)

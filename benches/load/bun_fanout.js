@@ -1,4 +1,4 @@
-// Fan-out by Bun's own topics, for fanout.sh: `sub <topic>` subscribes, `pub <topic> <data>` publishes.
+// Fan-out by Bun's own topics, for benches/measure: `sub <topic>` subscribes, `pub <topic> <data>` publishes.
 const server = Bun.serve({
   hostname: '127.0.0.1',
   port: Number(process.argv[2]),

@@ -130,7 +130,7 @@ fn all(now_ms: u64, directory: &Path) -> Result<(Json, Run), BenchmarkError> {
     let began = Instant::now();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build();
     let runtime = runtime.map_err(|error| BenchmarkError(error.to_string()))?;
-    let cases = [(1, 1), (10, 1), (100, 1), (1_000, 1), (100, 100)];
+    let cases = [(1, 1), (10, 1), (100, 1), (1_000, 1), (100, 100), (10_000, 1)];
     let commits = cases.map(|(files, dirty)| measure::commit_latency(CommitCase { files, dirty }, 1_000));
     let commits = commits.into_iter().collect::<Result<Vec<CommitLatency>, _>>()?;
     let commit = commits[2].spread;

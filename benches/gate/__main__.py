@@ -1,27 +1,29 @@
 """The regression guard: instructions of ten hot paths in a real server, counted by callgrind.
 
-    python3 benches/gate/gate.py target/release/helios [PATH]...
+    python3 -m benches.gate debug|release [PATH]...
 
-Fails if one differs by more than 3 % from counts.json; UPDATE=1 writes that file, and KEEP=DIRECTORY keeps the profiles for
-callgrind_annotate. Counts are those of all threads, without the kernel. Unlike times, they do not depend on what else the
-machine does; they do depend on the compiler and the architecture.
+`debug` is the binary that the tests have built: it shows more work, such as a copy or an allocation. `release` also shows what the
+compiler makes of it. Fails if a path differs by more than 3 % from counts.json; UPDATE=1 writes that file, and KEEP=DIRECTORY keeps
+the profiles for callgrind_annotate. Counts are those of all threads, without the kernel. Unlike times, they do not depend on what
+else the machine does. They do depend on the compiler and the system: with others than those of the file, they are only printed.
 """
 
 import json
 import os
+import platform
 import re
 import shutil
-import socket
 import subprocess
 import sys
-import tempfile
 from collections.abc import Callable
 from pathlib import Path
 
-from peers import Redis, Starling
+from ..peers import Redis, Starling
+from ..servers import TARGET, Server, free_port, helios
 
 COUNTS = Path(__file__).with_name("counts.json")
 TOLERANCE = 0.03
+ROUNDS = {"debug": 20, "release": 200}
 DEPTH = 16
 VALUE = "x" * 64
 
@@ -68,59 +70,56 @@ def paths(web: int, atlas: int) -> dict[str, Round]:
     }
 
 
-def free_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        return listener.getsockname()[1]
+def counted_server(profile: str, atlas: int) -> Server:
+    callgrind = ["valgrind", "-q", "--tool=callgrind", "--instr-atstart=no", "--callgrind-out-file={dir}/out"]
+    options = {"GATEWAY__WORKERS": 1, "ATLAS__WORKERS": 1, "ATLAS__LISTEN": f"127.0.0.1:{atlas}", "STORE__SYNC_MODE": "none"}
+    # What comes by the clock would fall into some runs and not into others.
+    timers = {"UNIVERSES__CHECKPOINT_INTERVAL": "1h", "CONNECTIONS__PING_INTERVAL": "1h"}
+    return helios(callgrind, str(TARGET / profile / "helios"), AUTH__ENABLED="false", **options, **timers)
 
 
-def start(binary: str, directory: Path, web: int, atlas: int) -> subprocess.Popen:
-    options = {
-        "GATEWAY__WORKERS": "1", "ATLAS__WORKERS": "1", "ATLAS__LISTEN": f"127.0.0.1:{atlas}", "STORE__SYNC_MODE": "none",
-        "LIMITS__ENABLED": "false", "KV__EVERYONE": "true", "JOBS__EVERYONE": "true", "AUTH__ENABLED": "false",
-    }  # fmt: skip
-    callgrind = ["valgrind", "-q", "--tool=callgrind", "--instr-atstart=no", f"--callgrind-out-file={directory}/out"]
-    serve = [binary, "serve", "--demo", "--listen", f"127.0.0.1:{web}", "--data-dir", f"{directory}/data"]
-    environment = os.environ | {f"HELIOS__{name}": value for name, value in options.items()}
-    server = subprocess.Popen(callgrind + serve, env=environment, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
-    said = []
-    for line in server.stderr:
-        if "WebSocket" in line:
-            return server
-        said.append(line)
-    sys.exit(f"the server has not started:\n{''.join(said)}")
+def toolchain() -> str:
+    compiler = subprocess.check_output(["rustc", "--version"], text=True).split()[1]
+    return f"Rust {compiler}, {platform.machine()}, {' '.join(platform.libc_ver())}"
 
 
-def count(server: subprocess.Popen, directory: Path, name: str, run: Round) -> int:
+def control(server: Server, flag: str) -> None:
+    subprocess.run(["callgrind_control", flag, str(server.process.pid)], check=True, capture_output=True)
+
+
+def count(server: Server, name: str, run: Round, rounds: int) -> int:
     """Instructions per operation: the fewest of three runs, because timers of the server add some at times."""
-    control = lambda flag: subprocess.run(["callgrind_control", flag, str(server.pid)], check=True, capture_output=True)
     counts = []
-    for first in range(0, 800, 200):
-        control("--zero")
-        operations = sum(map(run, range(first, first + 200)))
-        control("--dump")
-        (profile,) = directory.glob("out.*")
+    for first in range(0, 4 * rounds, rounds):
+        control(server, "--zero")
+        operations = sum(map(run, range(first, first + rounds)))
+        control(server, "--dump")
+        (profile,) = server.directory.glob("out.*")
         counts.append(int(re.search(r"^totals: (\d+)", profile.read_text(), re.M)[1]) / operations)
-        shutil.move(profile, Path(os.environ.get("KEEP", directory)) / f"{name}.callgrind")
+        shutil.move(profile, Path(os.environ.get("KEEP", server.directory)) / f"{name}.callgrind")
     # The first run fills caches.
     return round(min(counts[1:]))
 
 
-def main(binary: str, *wanted: str) -> None:
-    known, found = json.loads(COUNTS.read_text()), {}
-    with tempfile.TemporaryDirectory() as temporary:
-        web, atlas = free_port(), free_port()
-        server = start(binary, Path(temporary), web, atlas)
-        try:
-            all = paths(web, atlas)
-            subprocess.run(["callgrind_control", "--instr=on", str(server.pid)], check=True, capture_output=True)
-            for name in wanted or all:
-                found[name] = count(server, Path(temporary), name, all[name])
-                print(f"{name:16} {found[name]:7} instructions, {found[name] / known.get(name, found[name]) - 1:+.1%}", flush=True)
-        finally:
-            server.kill()
-            server.wait()
+def measure(profile: str, wanted: tuple[str, ...], known: dict[str, int]) -> dict[str, int]:
+    found, atlas = {}, free_port()
+    with counted_server(profile, atlas) as server:
+        all = paths(server.port, atlas)
+        control(server, "--instr=on")
+        for name in wanted or all:
+            found[name] = count(server, name, all[name], ROUNDS[profile])
+            print(f"{name:16} {found[name]:7} instructions, {found[name] / known.get(name, found[name]) - 1:+.1%}", flush=True)
+    return found
+
+
+def main(profile: str, *wanted: str) -> None:
+    counts = json.loads(COUNTS.read_text())
+    known = counts[profile]
+    found = measure(profile, wanted, known)
     if os.environ.get("UPDATE"):
-        COUNTS.write_text(json.dumps(known | found, indent=2) + "\n")
+        COUNTS.write_text(json.dumps(counts | {"toolchain": toolchain(), profile: known | found}, indent=2) + "\n")
+    elif counts["toolchain"] != toolchain():
+        print(f"not compared: {COUNTS.name} is for {counts['toolchain']}, and this is {toolchain()}")
     elif moved := [name for name in found if abs(found[name] - known.get(name, 0)) > TOLERANCE * known.get(name, 0)]:
         sys.exit(f"{', '.join(moved)}: more than {TOLERANCE:.0%} from {COUNTS.name}; if that is meant, run this with UPDATE=1")
 

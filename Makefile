@@ -117,11 +117,12 @@ bench:
 	cargo bench --bench store
 	cargo bench --bench sessions
 
-# Instructions of ten hot paths, against benches/gate/counts.json; UPDATE=1 writes that. Needs valgrind, which CI installs.
+# Instructions of ten hot paths, against benches/gate/counts.json; UPDATE=1 writes that. Needs valgrind and libfaketime,
+# which CI installs.
 instructions:
 	$(BUILD)
-	@if command -v valgrind >/dev/null; then python3 -B -m benches.gate debug; \
-	else echo "instructions are not counted: install valgrind"; [ -z "$${CI:-}" ]; fi
+	@if command -v valgrind >/dev/null && ls /usr/lib/*/faketime >/dev/null 2>&1; then python3 -B -m benches.gate debug; \
+	else echo "instructions are not counted: install valgrind and libfaketime"; [ -z "$${CI:-}" ]; fi
 
 # The same for the release build, which takes a quarter of an hour, so `check` does not have it.
 gate:

@@ -23,7 +23,8 @@ from ..servers import TARGET, Server, free_port, helios
 
 COUNTS = Path(__file__).with_name("counts.json")
 TOLERANCE = 0.03
-ROUNDS = {"debug": 20, "release": 200}
+# The rounds of one run, and the runs.
+SIZES = {"debug": (16, 4), "release": (200, 3)}
 DEPTH = 16
 VALUE = "x" * 64
 
@@ -73,9 +74,13 @@ def paths(web: int, atlas: int) -> dict[str, Round]:
 def counted_server(profile: str, atlas: int) -> Server:
     callgrind = ["valgrind", "-q", "--tool=callgrind", "--instr-atstart=no", "--callgrind-out-file={dir}/out"]
     options = {"GATEWAY__WORKERS": 1, "ATLAS__WORKERS": 1, "ATLAS__LISTEN": f"127.0.0.1:{atlas}", "STORE__SYNC_MODE": "none"}
-    # What comes by the clock would fall into some runs and not into others.
-    timers = {"UNIVERSES__CHECKPOINT_INTERVAL": "1h", "CONNECTIONS__PING_INTERVAL": "1h"}
-    return helios(callgrind, str(TARGET / profile / "helios"), AUTH__ENABLED="false", **options, **timers)
+    # Timers would add more to a slow run than to a fast one, so the clock of a debug build goes fifty times slower.
+    slowly = []
+    if profile == "debug":
+        (faketime,) = Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1")
+        slowly = ["env", f"LD_PRELOAD={faketime}", "FAKETIME=+0 x0.02"]
+    rarely = {"UNIVERSES__CHECKPOINT_INTERVAL": "1h", "CONNECTIONS__PING_INTERVAL": "1h"}
+    return helios(slowly + callgrind, str(TARGET / profile / "helios"), AUTH__ENABLED="false", **options, **rarely)
 
 
 def toolchain() -> str:
@@ -83,17 +88,18 @@ def toolchain() -> str:
     return f"Rust {compiler}, {platform.machine()}, {' '.join(platform.libc_ver())}"
 
 
-def control(server: Server, flag: str) -> None:
-    subprocess.run(["callgrind_control", flag, str(server.process.pid)], check=True, capture_output=True)
+def control(server: Server, command: str) -> None:
+    vgdb = ["vgdb", f"--pid={server.process.pid}", "--max-invoke-ms=5"]
+    subprocess.run([*vgdb, *command.split()], check=True, capture_output=True)
 
 
-def count(server: Server, name: str, run: Round, rounds: int) -> int:
-    """Instructions per operation: the fewest of three runs, because timers of the server add some at times."""
+def count(server: Server, name: str, run: Round, rounds: int, runs: int) -> int:
+    """Instructions per operation: the fewest of several runs, because timers of the server add some at times."""
     counts = []
-    for first in range(0, 4 * rounds, rounds):
-        control(server, "--zero")
+    for first in range(0, (runs + 1) * rounds, rounds):
+        control(server, "zero")
         operations = sum(map(run, range(first, first + rounds)))
-        control(server, "--dump")
+        control(server, "dump")
         (profile,) = server.directory.glob("out.*")
         counts.append(int(re.search(r"^totals: (\d+)", profile.read_text(), re.M)[1]) / operations)
         shutil.move(profile, Path(os.environ.get("KEEP", server.directory)) / f"{name}.callgrind")
@@ -105,11 +111,15 @@ def measure(profile: str, wanted: tuple[str, ...], known: dict[str, int]) -> dic
     found, atlas = {}, free_port()
     with counted_server(profile, atlas) as server:
         all = paths(server.port, atlas)
-        control(server, "--instr=on")
+        control(server, "instrumentation on")
         for name in wanted or all:
-            found[name] = count(server, name, all[name], ROUNDS[profile])
+            found[name] = count(server, name, all[name], *SIZES[profile])
             print(f"{name:16} {found[name]:7} instructions, {found[name] / known.get(name, found[name]) - 1:+.1%}", flush=True)
     return found
+
+
+def moved_from(known: dict[str, int], found: dict[str, int]) -> set[str]:
+    return {name for name in found if abs(found[name] - known.get(name, 0)) > TOLERANCE * known.get(name, 0)}
 
 
 def main(profile: str, *wanted: str) -> None:
@@ -120,8 +130,9 @@ def main(profile: str, *wanted: str) -> None:
         COUNTS.write_text(json.dumps(counts | {"toolchain": toolchain(), profile: known | found}, indent=2) + "\n")
     elif counts["toolchain"] != toolchain():
         print(f"not compared: {COUNTS.name} is for {counts['toolchain']}, and this is {toolchain()}")
-    elif moved := [name for name in found if abs(found[name] - known.get(name, 0)) > TOLERANCE * known.get(name, 0)]:
-        sys.exit(f"{', '.join(moved)}: more than {TOLERANCE:.0%} from {COUNTS.name}; if that is meant, run this with UPDATE=1")
+    # Random ids shape the trees differently each time, so a difference counts only if a second server shows it too.
+    elif (moved := moved_from(known, found)) and (moved := moved & moved_from(known, measure(profile, wanted, known))):
+        sys.exit(f"{', '.join(sorted(moved))}: more than {TOLERANCE:.0%} from {COUNTS.name}; if that is meant, run this with UPDATE=1")
 
 
 main(*sys.argv[1:])

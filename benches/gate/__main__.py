@@ -4,8 +4,9 @@
 
 `debug` is the binary that the tests have built: it shows more work, such as a copy or an allocation. `release` also shows what the
 compiler makes of it. Fails if a path differs by more than 3 % from counts.json; UPDATE=1 writes that file, and KEEP=DIRECTORY keeps
-the profiles for callgrind_annotate. Counts are those of all threads, without the kernel. Unlike times, they do not depend on what
+the profiles for callgrind_annotate. Counts are those of all threads, without the kernel. Unlike times, they hardly depend on what
 else the machine does. They do depend on the compiler and the system: with others than those of the file, they are only printed.
+A path that differs is measured again on a second server, and fails only if it differs there too.
 """
 
 import json

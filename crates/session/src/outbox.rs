@@ -68,7 +68,7 @@ impl Outbox {
     /// taken while no other byte waits, because it could never be sent otherwise.
     pub(super) fn push(&mut self, opcode: Opcode, payload: &[u8], limit: usize) -> Result<(), OutboxFull> {
         let (head, used) = frame_head(opcode, payload.len());
-        // Not behind other bytes: a slow reader would collect buffers that are nearly empty.
+        // Only an empty outbox takes the spare buffer: a slow reader would collect buffers that are nearly empty.
         if self.waiting == 0 {
             self.open = SPARE.take();
         }

@@ -12,8 +12,8 @@ use store::{Command, Commit, CommitOutcome, Done, Work};
 /// The number of journal entries that are deleted in one commit.
 const JOURNAL_DELETIONS_MAX: usize = 10_000;
 
-/// Eviction and expiry look at all universes. So that their share of the writer does not grow, they wait one more
-/// tick for each so many.
+/// The universes that eviction and expiry scan per tick, on average. A scan visits all universes, so with more of
+/// them it runs less often, and its share of the writer's time stays the same.
 const SCANNED_PER_TICK: usize = 10_000;
 
 impl UniverseWriter {

@@ -33,7 +33,7 @@ type Outcome = Result<MethodResult, Box<dyn Any + Send>>;
 #[derive(Debug)]
 pub struct Call {
     context: Context,
-    /// Whether it came over a socket. Calls over HTTP are counted by route, in the gateway.
+    /// Whether the call came over a socket. Calls over HTTP are counted by route, in the gateway.
     is_over_socket: bool,
     started: Instant,
     span: Span,
@@ -185,6 +185,8 @@ impl Call {
         RequestLabels { id, user, trace: self.span.context() }
     }
 
+    /// Checks permissions again: the call may have waited for its request log entry, and the caller
+    /// may have logged out or lost a permission since.
     fn recheck_permission(&self) -> Result<(), MethodError> {
         let (then, now) = (self.context.first_principal(), self.context.starling().principal());
         if Arc::ptr_eq(then, &now) {

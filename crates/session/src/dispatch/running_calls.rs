@@ -50,7 +50,7 @@ impl Drop for ListedCall<'_> {
         if let Some((session, id)) = self.0 {
             let mut calls = session.running_calls().0.lock();
             calls.retain(|call| call.id != id);
-            // An idle session keeps no memory for it.
+            // Frees the list, so that an idle session holds no memory for it.
             if calls.is_empty() {
                 *calls = Vec::new();
             }

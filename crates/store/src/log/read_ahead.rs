@@ -9,7 +9,7 @@ use std::thread::{self, Scope, ScopedJoinHandle};
 use super::scan::{SegmentScan, scan};
 use crate::change::CommitRecord;
 
-/// The most segments that are decoded at once. One thread applies them, and keeps up with no more.
+/// The most segments that are decoded at once. A single thread applies the records of all of them.
 const THREADS_MAX: usize = 4;
 
 /// Records are handed over in batches of about this many bytes.

@@ -18,6 +18,9 @@ pub(super) const SLICE: usize = 64;
 /// The most publications in a round.
 const PUBLICATIONS_MAX: usize = 256;
 
+/// Roughly what a frame has around the data of its publication.
+const ENVELOPE_BYTES: usize = 256;
+
 /// A publication in the queue of a shard.
 #[derive(Debug)]
 pub(super) struct QueuedPublication {
@@ -69,6 +72,11 @@ impl Round {
 
     pub(super) fn topic(&self) -> u64 {
         self.topic
+    }
+
+    /// Roughly the bytes that one subscriber gets when its turn comes.
+    pub(super) fn frame_bytes(&self) -> usize {
+        self.bytes + self.publications.len() * ENVELOPE_BYTES
     }
 
     /// Whether the next publication of the queue may join. One of another topic waits for the end

@@ -20,7 +20,8 @@ const TOPICS: [&str; 2] = ["open:a", "open:b"];
 struct Received(Mutex<Vec<Vec<u64>>>);
 
 fn number(frame: &Frame) -> u64 {
-    serde_json::from_slice::<Value>(frame.payload()).unwrap()["notification"]["data"].as_u64().unwrap()
+    let data = serde_json::from_slice::<Value>(frame.payload()).unwrap()["notification"]["data"].take();
+    data.as_u64().or(data.as_str().map(|text| text.len() as u64)).unwrap()
 }
 
 impl Listener for Received {
@@ -90,6 +91,23 @@ fn a_publication_joins_the_one_that_is_on_its_way() {
         let second = hub.publish(message(TOPICS[0], 2)).await.unwrap();
         assert_eq!((first.delivered().await.delivered, second.delivered), (all.len(), all.len()));
         assert_eq!((got(0), got(all.len() - 1)), (vec![vec![1], vec![2]], vec![vec![1, 2]]));
+    });
+}
+
+#[test]
+fn connections_write_before_a_long_queue_is_copied_into_all_outboxes() {
+    actix_rt::System::new().block_on(async {
+        let hub = hub();
+        let all: Vec<_> = (0..8 * SLICE).map(|_| subscribe(&hub, &TOPICS)).collect();
+        let has_any = |at: usize| !all[at].0.0.lock().is_empty();
+        let long = Payload::json(&"x".repeat(60_000)).unwrap();
+        let first = hub.start_publication(PublishRequest::new(TOPICS[0], long)).await.unwrap();
+        let behind = hub.start_publication(message(TOPICS[1], 2)).await.unwrap();
+        while !has_any(0) {
+            tokio::task::yield_now().await;
+        }
+        assert!(!has_any(all.len() - 1));
+        assert_eq!(first.delivered().await.delivered + behind.delivered().await.delivered, 2 * all.len());
     });
 }
 

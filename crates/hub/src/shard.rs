@@ -48,8 +48,9 @@ pub(super) struct LocalTopic {
     pub(super) subscribers: Slab<Subscriber>,
 }
 
-/// Deliveries after which the task yields, so that the connections of the thread can write.
-const DELIVERIES_PER_YIELD: usize = 50_000;
+/// Bytes for all subscribers together after which the task yields, so that the connections of the
+/// thread can write. Until then, each outbox may hold a copy of its own.
+const BYTES_PER_YIELD: usize = 16 << 20;
 
 /// How often the shard retries subscribers whose sockets do not keep up.
 const BACKLOG_RETRY: Duration = Duration::from_millis(10);
@@ -167,9 +168,9 @@ impl Shard {
     /// Delivers publications until there are no more, or it is time for the connections to write.
     /// Returns whether a lap was completed.
     fn fan_out(&self, waiting: &mut VecDeque<QueuedPublication>, round: &mut Round) -> bool {
-        let (mut subscribers, mut burst, mut lapped) = (0, 0, false);
+        let (mut subscribers, mut queued, mut burst, mut lapped) = (0, 0, 0, false);
         // Ends before a burst can fill an outbox.
-        while subscribers < DELIVERIES_PER_YIELD && burst < self.deps.burst_bytes {
+        while queued < BYTES_PER_YIELD && burst < self.deps.burst_bytes {
             while let Some(next) = waiting.pop_front_if(|next| round.admits(next, self.deps.burst_bytes)) {
                 round.join(next);
             }
@@ -179,6 +180,7 @@ impl Shard {
             }
             let (offered, slots) = self.offer_slice(round);
             subscribers += offered;
+            queued += offered * round.frame_bytes();
             burst += round.advance(slots);
             lapped |= round.begins_lap();
         }

@@ -38,30 +38,36 @@ impl<'a> LogReplay<'a> {
         Self { disk, directory: &options.data_dir, manifest, read_bytes, ahead, recent }
     }
 
-    /// Applies the records that are newer than the state. Returns what was found in each segment.
+    /// Applies the records that are newer than the state that `load` returns. The first segments are
+    /// decoded while it runs. Returns the state, and what was found in each segment.
     ///
     /// # Errors
     /// If anything but the end of the log is damaged or missing. The error is that of the first such segment.
-    pub(super) fn apply_to(&mut self, state: &mut StoreState) -> Result<Vec<SegmentScan>, OpenError> {
+    pub(super) fn apply_to(
+        &mut self,
+        load: impl FnOnce() -> Result<StoreState, OpenError>,
+    ) -> Result<(StoreState, Vec<SegmentScan>), OpenError> {
         let StoreManifest { segments, jumps, clean, .. } = self.manifest;
         thread::scope(|scope| {
-            let (mut unopened, mut decoding, mut scans) = (segments.iter(), VecDeque::new(), Vec::new());
-            loop {
-                let more = unopened.by_ref().take(self.ahead.segments - decoding.len());
-                decoding.extend(more.map(|first| (*first, self.open(scope, *first))));
-                let Some((first, segment)) = decoding.pop_front() else { return Ok(scans) };
+            let mut unopened = segments.iter().copied();
+            let ahead = unopened.by_ref().take(self.ahead.segments);
+            let mut decoding: VecDeque<_> = ahead.map(|first| (first, self.open(scope, first))).collect();
+            let (mut state, mut scans) = (load()?, Vec::new());
+            while let Some((first, segment)) = decoding.pop_front() {
                 if jumps.contains(&first) {
                     state.revision = state.revision.max(first - 1);
                 }
                 let path = log::segment_path(self.directory, first);
-                let scan = self.replay(&path, segment?, state)?;
+                let scan = self.replay(&path, segment?, &mut state)?;
                 let next = segments.get(scans.len() + 1);
                 // After a clean shutdown no write can be incomplete.
                 let may_be_torn = next.is_none() && !clean;
                 let follows = next.copied().filter(|next| !jumps.contains(next));
                 check(self.directory, &path, &scan, first, (follows, may_be_torn))?;
                 scans.push(scan);
+                decoding.extend(unopened.next().map(|first| (first, self.open(scope, first))));
             }
+            Ok((state, scans))
         })
     }
 

@@ -64,15 +64,16 @@ pub(super) fn recover(
     let bytes = files.iter().filter_map(|path| path.metadata().ok()).map(|about| about.len() as i64).sum();
     metrics.recovery_total_bytes.set(bytes);
     metrics.recovery_read_bytes.set(0);
-    let mut state = base(disk, directory, &mut manifest, metrics)?;
+    let (mut snapshots, log_is_whole) = (manifest.snapshots.clone(), manifest.segments.first() == Some(&1));
     let mut replay = LogReplay::new(disk, options, &manifest, &metrics.recovery_read_bytes);
-    let scans = replay.apply_to(&mut state)?;
+    let (state, scans) = replay.apply_to(|| base(disk, directory, &mut snapshots, log_is_whole, metrics))?;
     let lengths = scans.iter().map(|scan| scan.good_bytes).collect();
     let torn_bytes = scans.last().map_or(0, |scan| scan.bytes - scan.good_bytes);
     let damaged = scans.last().and_then(|scan| scan.damage.as_ref()).is_some_and(|damage| !damage.cut_off);
     // If every write is flushed before its reply, an incomplete write was never answered.
     let may_be_answered = damaged || !manifest.synced;
     let recent = replay.into_recent();
+    manifest.snapshots = snapshots;
     Ok(RecoveredStore { state, manifest, lengths, torn_bytes, damaged, may_be_answered, recent })
 }
 
@@ -155,16 +156,17 @@ fn begin(disk: &dyn Disk, directory: &Path) -> Result<RecoveredStore, OpenError>
 }
 
 /// Loads the newest readable snapshot, or starts with the empty state if the log is complete.
-/// Removes unreadable snapshots from the manifest; their files stay.
+/// Removes unreadable snapshots from `snapshots`; their files stay.
 fn base(
     disk: &dyn Disk,
     directory: &Path,
-    manifest: &mut StoreManifest,
+    snapshots: &mut Vec<u64>,
+    log_is_whole: bool,
     metrics: &AtlasMetrics,
 ) -> Result<StoreState, OpenError> {
     let mut reason = "there is no snapshot to start from".to_owned();
     let mut path = directory.to_owned();
-    while let Some(revision) = manifest.snapshots.first().copied() {
+    while let Some(revision) = snapshots.first().copied() {
         path = snapshot::path(directory, revision);
         match load_counted(disk, &path, Some(&metrics.recovery_read_bytes)) {
             Ok(state) if state.revision == revision => return Ok(state),
@@ -172,9 +174,9 @@ fn base(
             Err(error) => reason = error.to_string(),
         }
         events::snapshot_unreadable(metrics, &path, &reason);
-        manifest.snapshots.remove(0);
+        snapshots.remove(0);
     }
-    if manifest.segments.first() == Some(&1) {
+    if log_is_whole {
         return Ok(StoreState::default());
     }
     Err(incomplete(directory, path, reason))

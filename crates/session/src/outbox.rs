@@ -11,6 +11,12 @@ use super::websocket::{Opcode, frame_head};
 /// Shared frames of this size or more are queued without a copy; smaller ones are cheaper to copy.
 const SHARE_BYTES: usize = 4 * 1024;
 
+/// The head of a frame with 126 bytes to 64 KiB. Another one moves the payload.
+const USUAL_HEAD_BYTES: usize = 4;
+
+/// Room for a short answer, so that a new buffer does not grow piece by piece.
+const USUAL_FRAME_BYTES: usize = 256;
+
 /// A larger buffer is freed when it is written.
 const SPARE_BYTES_MAX: usize = 64 * 1024;
 
@@ -68,16 +74,41 @@ impl Outbox {
     /// taken while no other byte waits, because it could never be sent otherwise.
     pub(super) fn push(&mut self, opcode: Opcode, payload: &[u8], limit: usize) -> Result<(), OutboxFull> {
         let (head, used) = frame_head(opcode, payload.len());
-        // Only an empty outbox takes the spare buffer: a slow reader would collect buffers that are nearly empty.
-        if self.waiting == 0 {
-            self.open = SPARE.take();
-        }
+        self.take_spare();
         self.admit(used + payload.len(), limit)?;
         self.open.reserve(used + payload.len());
         self.open.extend_from_slice(&head[..used]);
         self.open.extend_from_slice(payload);
         self.messages += u32::from(matches!(opcode, Opcode::Text | Opcode::Binary));
         Ok(())
+    }
+
+    /// Queues the message that `encode` appends to the buffer, which saves a copy. Returns its payload;
+    /// `None`, with nothing queued, if `encode` returns `false` or the outbox is full.
+    pub(super) fn push_in_place(
+        &mut self,
+        opcode: Opcode,
+        limit: usize,
+        encode: impl FnOnce(&mut Vec<u8>) -> bool,
+    ) -> Option<&[u8]> {
+        self.take_spare();
+        let start = self.open.len();
+        self.open.reserve(USUAL_FRAME_BYTES);
+        self.open.extend_from_slice(&[0; USUAL_HEAD_BYTES]);
+        let is_encoded = encode(&mut self.open);
+        let length = self.open.len() - start - USUAL_HEAD_BYTES;
+        let (head, used) = frame_head(opcode, length);
+        if !is_encoded || self.admit(used + length, limit).is_err() {
+            self.open.truncate(start);
+            self.open.shrink_to_fit();
+            return None;
+        }
+        match used {
+            USUAL_HEAD_BYTES => self.open[start..start + used].copy_from_slice(&head[..used]),
+            _ => drop(self.open.splice(start..start + USUAL_HEAD_BYTES, head[..used].iter().copied())),
+        }
+        self.messages += 1;
+        Some(&self.open[start + used..])
     }
 
     /// Queues a whole frame that is shared with other outboxes.
@@ -170,6 +201,13 @@ impl Outbox {
         self.admits(frame_head(Opcode::Text, length).1 + length, limit)
     }
 
+    /// Only an empty outbox takes it: a slow reader would collect buffers that are nearly empty.
+    fn take_spare(&mut self) {
+        if self.waiting == 0 {
+            self.open = SPARE.take();
+        }
+    }
+
     fn admits(&self, bytes: usize, limit: usize) -> bool {
         let counted = self.waiting - self.exempt;
         counted == 0 || counted.saturating_add(bytes) <= limit
@@ -194,77 +232,5 @@ impl Outbox {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn frames_keep_their_order_and_small_ones_are_joined() {
-        let mut outbox = Outbox::default();
-        let large = Bytes::from(vec![7; SHARE_BYTES]);
-        outbox.push(Opcode::Text, b"a", usize::MAX).unwrap();
-        outbox.push_shared(&Bytes::from_static(b"bc"), usize::MAX).unwrap();
-        outbox.push_shared(&large, usize::MAX).unwrap();
-        outbox.push(Opcode::Text, b"d", usize::MAX).unwrap();
-        assert_eq!(outbox.take().unwrap(), b"\x81\x01abc"[..]);
-        let shared = outbox.take().unwrap();
-        assert_eq!(shared.as_ptr(), large.as_ptr(), "not copied");
-        assert_eq!(outbox.take().unwrap(), b"\x81\x01d"[..]);
-        assert_eq!(outbox.take(), None);
-        assert!(outbox.is_empty());
-    }
-
-    #[test]
-    fn a_written_buffer_serves_the_next_outbox_that_is_empty() {
-        let (mut first, mut second) = (Outbox::default(), Outbox::default());
-        first.push(Opcode::Text, b"a long answer", usize::MAX).unwrap();
-        let written = first.take().unwrap();
-        let buffer = written.as_ptr();
-        recycle(written);
-        first.push(Opcode::Text, b"behind", usize::MAX).unwrap();
-        second.push(Opcode::Text, b"next", usize::MAX).unwrap();
-        let next = second.take().unwrap();
-        assert_eq!((&next[..], next.as_ptr()), (&b"\x81\x04next"[..], buffer));
-    }
-
-    #[test]
-    fn what_was_sent_before_does_not_count_against_the_bound() {
-        let mut outbox = Outbox::default();
-        outbox.push_replayed(Opcode::Text, &[0; 98]);
-        outbox.push_replayed(Opcode::Text, &[0; 98]);
-        outbox.push(Opcode::Text, &[0; 98], 150).unwrap();
-        assert_eq!(outbox.push(Opcode::Text, &[0; 98], 150), Err(OutboxFull));
-        outbox.written(200);
-        assert_eq!(outbox.waiting(), 100);
-        assert_eq!(outbox.push(Opcode::Text, &[0; 98], 150), Err(OutboxFull));
-    }
-
-    #[test]
-    fn a_message_is_written_when_its_last_byte_is() {
-        let mut outbox = Outbox::default();
-        outbox.push(Opcode::Text, b"before", usize::MAX).unwrap();
-        outbox.mark_from_now();
-        for text in [b"one", b"two"] {
-            outbox.push(Opcode::Text, text, usize::MAX).unwrap();
-            outbox.mark();
-        }
-        outbox.push(Opcode::Ping, b"", usize::MAX).unwrap();
-        outbox.written(12);
-        assert_eq!(outbox.marked_written(), 0);
-        outbox.written(1);
-        assert_eq!(outbox.marked_written(), 1);
-        outbox.written(7);
-        assert_eq!(outbox.marked_written(), 2);
-    }
-
-    #[test]
-    fn the_bound_counts_what_is_being_written() {
-        let mut outbox = Outbox::default();
-        outbox.push(Opcode::Text, &[0; 98], 150).unwrap();
-        let taken = outbox.take().unwrap();
-        assert_eq!(outbox.push(Opcode::Text, &[0; 98], 150), Err(OutboxFull));
-        outbox.written(taken.len());
-        assert_eq!(outbox.waiting(), 0);
-        outbox.push(Opcode::Text, &[0; 1_000], 150).unwrap();
-        assert_eq!(outbox.push(Opcode::Text, b"", 150), Err(OutboxFull), "one long message, then no more");
-    }
-}
+#[path = "outbox_tests.rs"]
+mod tests;

@@ -2,6 +2,7 @@
 //! and without a message through a mailbox.
 
 mod actor;
+mod backpressure;
 mod frame_watcher;
 
 use std::borrow::Cow;
@@ -14,6 +15,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use parking_lot::Mutex;
 
+pub use backpressure::wait_for_room;
 pub use frame_watcher::WatchedFrame;
 
 use self::frame_watcher::{FrameWatcher, QueuedPayload};
@@ -42,9 +44,6 @@ pub struct Link {
 
 /// The interval at which a task looks at what the peer has done.
 const PROBE_STEP: Duration = Duration::from_millis(10);
-
-/// How long a message waits for a peer that reads slowly.
-const ROOM_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Default)]
 struct State {
@@ -129,32 +128,6 @@ impl Link {
         })
     }
 
-    /// Queues an answer, which may be long: it waits until the peer has read enough of those before it,
-    /// as long as it is `wanted`.
-    ///
-    /// # Errors
-    /// As [`Link::send`], if there is no room after 10 seconds; [`DeliveryError::Closed`] if it is not
-    /// wanted any more before that.
-    pub async fn send_in_turn(
-        &self,
-        opcode: Opcode,
-        payload: &[u8],
-        wanted: impl Fn() -> bool,
-    ) -> Result<(), DeliveryError> {
-        let has_room = || self.has_room(payload.len());
-        wait_for_room(|| has_room() || !wanted()).await;
-        if !has_room() && !wanted() {
-            return Err(DeliveryError::Closed);
-        }
-        self.send(opcode, payload)
-    }
-
-    /// Whether the outbox has room for a message of `length` bytes, or the connection is closing.
-    pub fn has_room(&self, length: usize) -> bool {
-        let state = self.state.lock();
-        state.closing != CloseState::Open || state.outbox.has_room(length, self.outbox_bytes_max)
-    }
-
     /// Queues a message of the application. It is included in the count of written messages.
     ///
     /// # Errors
@@ -167,6 +140,29 @@ impl Link {
             }
             pushed
         })
+    }
+
+    /// Queues a message of the application that `encode` writes into the outbox, and shows its payload
+    /// to `queued`. Returns `false` if nothing was queued: [`Link::send_marked`] handles those cases.
+    pub(crate) fn send_in_place(
+        &self,
+        opcode: Opcode,
+        encode: impl FnOnce(&mut Vec<u8>) -> bool,
+        queued: impl FnOnce(&[u8]),
+    ) -> bool {
+        let mut state = self.state.lock();
+        if state.closing != CloseState::Open || state.watcher.is_some() {
+            return false;
+        }
+        let Some(payload) = state.outbox.push_in_place(opcode, self.outbox_bytes_max, encode) else {
+            return false;
+        };
+        queued(payload);
+        state.outbox.mark();
+        if !state.awake {
+            wake(state);
+        }
+        true
     }
 
     /// Queues a replayed message, even if the outbox is full.
@@ -298,13 +294,5 @@ fn wake(mut state: parking_lot::MutexGuard<'_, State>) {
     drop(state);
     if let Some(waker) = waker {
         waker.wake();
-    }
-}
-
-/// Waits until there is room for a message to a peer that reads slowly, or 10 seconds have passed.
-pub async fn wait_for_room(has_room: impl Fn() -> bool) {
-    let end = tokio::time::Instant::now() + ROOM_TIMEOUT;
-    while !has_room() && tokio::time::Instant::now() < end {
-        tokio::time::sleep(PROBE_STEP).await;
     }
 }

@@ -95,6 +95,23 @@ impl Outbound {
         self.send_or_buffer(payload, kind, dialect, shared, |link| link.send_marked(opcode, payload))
     }
 
+    /// Sends an answer that `encode` writes into the outbox. Returns `false` if that is not possible,
+    /// for whatever reason: [`Outbound::send`] then buffers it, or says why it cannot be sent.
+    pub(super) fn answer_in_place(
+        &mut self,
+        encode: impl FnOnce(&mut Vec<u8>) -> bool,
+        dialect: Dialect,
+        shared: &ServerState,
+    ) -> bool {
+        self.drop_written(dialect);
+        let Self { lifecycle, replay_buffer, sent, dormant: None, .. } = self else { return false };
+        let count = |payload: &[u8]| match replay_buffer {
+            Some(replay_buffer) => replay_buffer.push(payload, Durability::Transient, limits(shared)),
+            None => *sent += 1,
+        };
+        lifecycle.link().is_some_and(|link| link.send_in_place(opcode_of(dialect.codec), encode, count))
+    }
+
     /// Sends or buffers a message whose frame is shared with other sessions.
     pub(super) fn send_frame(
         &mut self,

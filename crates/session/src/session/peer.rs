@@ -20,7 +20,7 @@ use identity::{IssuedToken, Principal};
 use protocol::{CloseCode, Dialect, ErrorCode, Outgoing, Payload};
 
 thread_local! {
-    /// Messages are encoded here before they are queued, so that queues hold exact lengths.
+    /// Messages that are not encoded in the outbox are encoded here, so that queues hold exact lengths.
     static SCRATCH: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
 }
 
@@ -54,13 +54,18 @@ impl Peer for Session {
     }
 
     fn send(&self, message: &Outgoing<'_>) -> Result<(), SendError> {
+        let (scope, now_ms) = (MessageScope::of(message), read_time::wall_ms(&self.shared.clock));
+        let encode = |buffer: &mut Vec<u8>| self.dialect.codec.encode(message, now_ms, buffer);
+        let in_place = |buffer: &mut Vec<u8>| encode(buffer).is_ok();
+        if scope == MessageScope::ANSWER
+            && self.outbound.lock().answer_in_place(in_place, self.dialect, &self.shared)
+        {
+            return Ok(());
+        }
         let mut payload = SCRATCH.take();
         payload.clear();
-        let written =
-            self.dialect.codec.encode(message, read_time::wall_ms(&self.shared.clock), &mut payload);
-        let sent = written
-            .map_err(SendError::from)
-            .and_then(|()| self.send_written(&payload, MessageScope::of(message)));
+        let sent =
+            encode(&mut payload).map_err(SendError::from).and_then(|()| self.send_written(&payload, scope));
         if payload.capacity() <= SCRATCH_KEEP {
             SCRATCH.set(payload);
         }

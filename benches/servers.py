@@ -98,16 +98,26 @@ class Helios(Server):
         return float(self.get("/metrics").split(f"\n{name} ")[1].split()[0])
 
 
+def variables(options: dict[str, object]) -> dict[str, str]:
+    return {f"HELIOS__{name}": str(value) for name, value in options.items()}
+
+
 def helios(runner: list[str] = SERVER_CORE, binary: str = HELIOS, **options: object) -> Helios:
     """The whole server. Options are named as in the environment: `STORE__SYNC_MODE="none"`."""
     command = [*runner, binary, "serve", "--demo", "--listen", "127.0.0.1:{port}", "--data-dir", "{dir}/data"]
-    return Helios(command, {f"HELIOS__{name}": str(value) for name, value in (OPEN | options).items()})
+    return Helios(command, variables(OPEN | options))
+
+
+def simulated_sockets(**options: object) -> Helios:
+    """The whole server, which also opens connections without file descriptors: benches/load/simulated_sockets.rs."""
+    place = {"DEMO__ENABLED": "true", "GATEWAY__LISTEN": "127.0.0.1:{port}", "STORE__DATA_DIR": "{dir}/data"}
+    return Helios([*SERVER_CORE, str(TARGET / "release/examples/simulated_sockets")], variables(OPEN | place | options))
 
 
 def atlas(sync_mode: str, **options: object) -> Server:
     """The store alone, with its Redis port."""
     command = [HELIOS, "atlas", "--listen", "127.0.0.1:{port}", "--data-dir", "{dir}/data", "--sync-mode", sync_mode]
-    return Server(command, {f"HELIOS__{name}": str(value) for name, value in options.items()})
+    return Server(command, variables(options))
 
 
 def redis(sync_mode: str, runner: list[str] = []) -> Server:

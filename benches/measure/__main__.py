@@ -19,7 +19,10 @@ GOALS = [
     builds.build, builds.start, builds.client, connections.idle, connections.storm, connections.churn, requests.latency,
     requests.echo, fanout.fanout, store.commands, store.million, store.watch, universes.commits, universes.forks, jobs.jobs,
 ]  # fmt: skip
-CURVES = [scale.sessions, scale.topics, scale.keys, scale.waiting_jobs, scale.universes, scale.history]
+CURVES = [
+    scale.connected_sessions, scale.disconnected_sessions, scale.topics, scale.keys, scale.waiting_jobs, scale.universes,
+    scale.history,
+]  # fmt: skip
 PROGRAMS = ["node", "bun", "redis-server", "redis-cli", "redis-benchmark", "nats-server", "taskset", "strip"]
 
 

@@ -32,7 +32,7 @@ def cargo(*arguments: str) -> None:
 @functools.cache
 def update() -> None:
     cargo("build")
-    cargo("build", "--example", "echo_limit", "--example", "jobs_load")
+    cargo("build", "--example", "echo_limit", "--example", "jobs_load", "--example", "simulated_sockets")
 
 
 def build() -> Iterator[Row]:

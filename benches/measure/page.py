@@ -11,7 +11,7 @@ from pathlib import Path
 from ..servers import ROOT
 from .jobs import BULLMQ
 
-PAGE = Path(os.environ.get("PAGE", ROOT / "docs/performance.md"))
+PAGE = ROOT / "docs/performance.md"
 
 
 def write(table: str, row: str) -> None:

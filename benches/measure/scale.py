@@ -9,13 +9,14 @@ import time
 from collections.abc import Callable, Iterator
 
 from ..peers import Starling
-from ..servers import Server, atlas, helios, until
+from ..servers import Server, atlas, helios, simulated_sockets, until
 from .builds import NO_SNAPSHOTS
 from .connections import Session, open_sessions, resume
 from .loads import fill, redis_benchmark
 from .rows import Curve
 
 QUIET = NO_SNAPSHOTS | {"STORE__SYNC_MODE": "none", "CONNECTIONS__PING_INTERVAL": "1h"}
+INBOX = {f"TOPICS__NAMESPACES__INBOX__{action}": "everyone" for action in ("SUBSCRIBE", "PUBLISH")}
 IDLE_SECONDS = 12
 chance = random.Random(1)
 
@@ -62,34 +63,57 @@ def with_checkpoint(operation: Operation) -> Operation:
     return run
 
 
-def sessions() -> Iterator[Curve]:
-    """File descriptors end long before, so the sessions are disconnected, and wait to be resumed."""
+def cut(sessions: list[Session]) -> list[Session]:
+    for session in sessions:
+        session.peer.cut()
+    return sessions
+
+
+def resumes(server: Server, waiting: list[Session]) -> Operation:
+    def run() -> int:
+        some = chance.sample(waiting, 200)
+        assert all(it.peer.notification("hello")["recovery"]["recovered"] for it in [resume(server, it) for it in some])
+        return len(cut(some))
+
+    return run
+
+
+def connected_sessions() -> Iterator[Curve]:
+    """File descriptors end long before, so the sessions that grow have simulated sockets. Each has a token and a topic."""
+    with simulated_sockets(**QUIET, **INBOX, CONNECTIONS__MAX=200_000, SESSIONS__DISCONNECTION_TTL="1h") as server:
+        peer, waiting = Starling(server.port), cut(open_sessions(server, 200))
+        counts = lambda: peer.call("simulate:counts", [{}])[0]
+
+        def grow(size: int, wanted: int) -> None:
+            for more in range(size + 1_000, wanted + 1, 1_000):
+                peer.call("simulate:connect", [{"count": 1_000, "topic": "inbox:all"}])
+                until("all have subscribed", lambda: counts()["subscribed"] == more)
+
+        def deliver() -> int:
+            before = counts()
+            for _ in range(5):
+                peer.call("topic:publish", [{"topic": "inbox:all", "data": "counted"}])
+            until("all have them", lambda: counts()["delivered"] == before["delivered"] + 5 * before["subscribed"])
+            return 5 * before["subscribed"]
+
+        operations = {"a resume": resumes(server, waiting), "an echo": calls(peer, "demo:echo", lambda: "x", rounds=400), "a delivery": deliver}
+        yield from curves("connected sessions", server, range(3, 6), grow, operations)
+
+
+def disconnected_sessions() -> Iterator[Curve]:
     with helios(**QUIET, SESSIONS__DISCONNECTED_MAX=200_000, SESSIONS__DISCONNECTION_TTL="1h") as server:
         waiting = []
-
-        def cut(some: list[Session]) -> list[Session]:
-            for session in some:
-                session.peer.cut()
-            return some
 
         def grow(size: int, wanted: int) -> None:
             for _ in range(size, wanted, 1_000):
                 waiting.extend(cut(open_sessions(server, 1_000)))
             until("all are cut off", lambda: server.metric("helios_sessions_disconnected") == wanted)
 
-        def resume_some() -> int:
-            chance.shuffle(waiting)
-            some = [waiting.pop() for _ in range(200)]
-            assert all(it.peer.notification("hello")["recovery"]["recovered"] for it in [resume(server, it) for it in some])
-            return len(cut(some))
-
-        echo = calls(Starling(server.port), "demo:echo", lambda: "x")
-        yield from curves("sessions", server, range(3, 6), grow, {"a resume": resume_some, "an echo": echo})
+        yield from curves("disconnected sessions", server, range(3, 6), grow, {"a resume": resumes(server, waiting)})
 
 
 def topics() -> Iterator[Curve]:
-    namespace = {f"TOPICS__NAMESPACES__INBOX__{action}": "everyone" for action in ("SUBSCRIBE", "PUBLISH")}
-    with helios(**QUIET, **namespace) as server:
+    with helios(**QUIET, **INBOX) as server:
         subscribers, names, peer = [], [], Starling(server.port)
 
         def grow(size: int, wanted: int) -> None:

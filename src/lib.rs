@@ -48,7 +48,7 @@
 //!
 //! | module of this package | purpose |
 //! |---|---|
-//! | `api` | the answers of the built-in methods, one type each |
+//! | `api` | the table of the built-in methods, with the types of their parameters and answers |
 //! | `adapters` | what sessions, topics and rate limits keep in the store |
 //! | [`methods`] | the built-in methods |
 //! | [`gateway`] | HTTP routes, pages, the WebSocket upgrade |

@@ -13,11 +13,11 @@ const ROOMS: &[(&str, &[&str])] = &[
     ("api", &[]),
     ("adapters", &[]),
     ("methods", &["api", "adapters"]),
-    ("gateway", &[]),
+    ("gateway", &["api"]),
     ("config", &["methods", "gateway"]),
     ("app", &["adapters", "methods", "gateway", "config"]),
     // `helios atlas` is the store with its port and nothing else.
-    ("cli", &["gateway", "config", "app"]),
+    ("cli", &["api", "gateway", "config", "app"]),
     ("testing", &["config", "app"]),
 ];
 

@@ -2297,7 +2297,7 @@ export interface BuiltinMethods {
     universe: string;
   }; answer: UniverseRestored };
   /** Returns statistics of all universes. */
-  "universe:stats": { params: Record<string, unknown> | null; answer: any };
+  "universe:stats": { params: Record<string, unknown> | null; answer: UniverseStatistics };
   /** Sets or deletes a tag on a commit. */
   "universe:tag": { params: {
     /** The snapshot, commit, alias or tag to set the tag on. */
@@ -5048,6 +5048,16 @@ export type Universe = {
   type?: string;
 };
 
+/** The cache of the object store. */
+export type UniverseCache = {
+  bytes: number;
+  evictions: number;
+  hitRate: number | null;
+  hits: number;
+  items: number;
+  misses: number;
+};
+
 /** A commit. */
 export type UniverseCommit = {
   alias: string;
@@ -5080,6 +5090,14 @@ export type UniverseDiff = {
   deleted: DiffEntry[];
   /** The number of differences of each kind, including those that are not listed. */
   stats: DiffStats;
+};
+
+/** The number of universes in each class. */
+export type UniverseDistribution = {
+  byAge: Record<string, number>;
+  byComplexity: Record<string, number>;
+  bySize: Record<string, number>;
+  byType: Record<string, number>;
 };
 
 /** A file of a universe. */
@@ -5140,6 +5158,14 @@ export type UniverseMerged = {
   snapshotId?: string | null;
 };
 
+/** The object store, which has the history. */
+export type UniverseObjects = {
+  count: number;
+  fileBytes: number;
+  written: number;
+  writtenBytes: number;
+};
+
 export type UniverseRestored = {
   snapshotId: string;
 };
@@ -5151,6 +5177,31 @@ export type UniverseState = {
   metadata: Universe;
   /** Any JSON; missing if it was not asked for. */
   state?: any;
+};
+
+/** What has happened to universes since the start of the server. Means are null before the first operation. */
+export type UniverseStatistics = {
+  batchOperations: number;
+  bytesPerUniverse: number | null;
+  cache: UniverseCache;
+  commits: number;
+  created: number;
+  deleted: number;
+  distribution: UniverseDistribution;
+  failures: number;
+  meanCreationMs: number | null;
+  meanOperationMs: number | null;
+  objects: UniverseObjects;
+  operations: number;
+  operationsPerSecond: number;
+  /** Bytes of objects that are not in the object store yet. */
+  overlayBytes: number;
+  /** The most universes at one time. */
+  peak: number;
+  universes: number;
+  universesMax: number;
+  /** Operations that wait for the writer. */
+  waiting: number;
 };
 
 export type UniverseTag = {

@@ -4,9 +4,11 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
+use serde_json::json;
 
 use super::progress::during;
 use super::server::ServerArgs;
+use crate::api::{self, BackupsVerifyParams};
 use crate::config::{ConfigSources, environment_variables};
 use crate::universes;
 use backup::{BackupOptions, BackupSource, Backups};
@@ -86,7 +88,7 @@ pub(super) fn run(args: &BackupArgs) -> anyhow::Result<ExitCode> {
                 let made =
                     during(data_dir, || backups.create(&source, &staging(data_dir), &Clock::default()))?;
                 match args.json {
-                    true => out!("{}", serde_json::json!({ "name": made.name })),
+                    true => out!("{}", json!({ "name": made.name })),
                     false => out!("created: {}/{}", to.trim_end_matches('/'), made.name),
                 }
                 return Ok(exit_code(made.problem));
@@ -96,36 +98,34 @@ pub(super) fn run(args: &BackupArgs) -> anyhow::Result<ExitCode> {
             return Ok(exit_code(universes::check_backup(to).err()));
         }
         Command::Now { server } => {
-            let made = server.call("backups:create", &serde_json::json!({}))?;
+            let made = server.call(api::BACKUPS_CREATE.without_params())?;
             match args.json {
-                true => out!("{made}"),
-                false => out!("created: {}", made["name"].as_str().unwrap_or_default()),
+                true => out!("{}", json!(made)),
+                false => out!("created: {}", made.name),
             }
         }
         Command::List { dir: Some(dir), .. } => list(dir, args.json)?,
         Command::List { dir: None, server } => {
-            let known = server.list("backups:list", "backups")?;
+            let known = server.list(api::BACKUPS_LIST, |page| (&mut page.backups, page.total))?;
             if args.json {
-                out!("{known}");
+                out!("{}", json!(known));
                 return Ok(ExitCode::SUCCESS);
             }
             // The newest last, as the backups in a directory.
-            for backup in known["backups"].as_array().into_iter().flatten().rev() {
-                out!("{}", backup["name"].as_str().unwrap_or_default());
+            for backup in known.backups.iter().rev() {
+                out!("{}", backup.name);
             }
         }
         Command::Verify { backup, server }
             if backup::made_at(backup).is_some() && !Path::new(backup).exists() =>
         {
-            let found = server.call("backups:verify", &serde_json::json!({ "name": backup }))?;
+            let found =
+                server.call(api::BACKUPS_VERIFY.with(&BackupsVerifyParams { name: backup.clone() }))?;
             match args.json {
-                true => out!("{found}"),
-                false => out!(
-                    "intact: revision {}, {} keys, {} bytes",
-                    found["revision"],
-                    found["keys"],
-                    found["bytes"]
-                ),
+                true => out!("{}", json!(found)),
+                false => {
+                    out!("intact: revision {}, {} keys, {} bytes", found.revision, found.keys, found.bytes)
+                }
             }
         }
         Command::Verify { backup, .. } => {

@@ -6,10 +6,15 @@ use std::process::ExitCode;
 
 use anyhow::{Context, anyhow, bail};
 use clap::{Args, Subcommand};
-use serde_json::{Map, Value as Json, json};
+use serde_json::{Map, Value as Json};
 use toml::Table;
 
 use super::server::ServerArgs;
+use super::typed::{print_json, time};
+use crate::api::{
+    self, ConfigApplied, ConfigChange, ConfigCompareParams, ConfigPurgeParams, ConfigRollbackParams,
+    ConfigVersion, OptionChange,
+};
 use crate::config::{ConfigSources, migrated, read_file};
 
 /// Shows and changes the configuration of a running server. Needs the permission admin:config.
@@ -87,13 +92,13 @@ struct NewConfigArgs {
 }
 
 impl NewConfigArgs {
-    fn payload(&self) -> anyhow::Result<Json> {
+    fn change(&self) -> anyhow::Result<ConfigChange> {
         if let Some(path) = &self.file {
             let text = read_file(path).map_err(|error| anyhow!("{}: {error}", path.display()))?;
-            return Ok(json!({ "file": text }));
+            return Ok(ConfigChange { file: Some(text), values: None });
         }
         let values = self.set.iter().map(|text| assignment(text)).collect::<anyhow::Result<Map<_, _>>>()?;
-        Ok(if values.is_empty() { json!({}) } else { json!({ "values": values }) })
+        Ok(ConfigChange { file: None, values: Some(values).filter(|values| !values.is_empty()) })
     }
 }
 
@@ -108,37 +113,31 @@ fn assignment(text: &str) -> anyhow::Result<(String, Json)> {
     Ok((key.trim().to_owned(), value))
 }
 
-pub(super) fn run(args: &ConfigArgs) -> anyhow::Result<ExitCode> {
-    let call = |method: &str, payload: Json| args.server.call(method, &payload);
-    match &args.command {
-        Command::Show => out!("{}", serde_json::to_string_pretty(&call("config:get", json!({}))?)?),
+pub(super) fn run(ConfigArgs { command, server }: ConfigArgs) -> anyhow::Result<ExitCode> {
+    match command {
+        Command::Show => return server.print(api::CONFIG_GET.without_params()),
         Command::Options { contains } => {
-            let answer = call("config:options", json!({}))?;
-            let fits = |it: &&Json| it["key"].as_str().is_some_and(|key| key.contains(contains));
-            let options = answer["options"].as_array().into_iter().flatten().filter(fits);
-            out!("{}", serde_json::to_string_pretty(&options.collect::<Vec<_>>())?);
+            let mut options = server.call(api::CONFIG_OPTIONS.without_params())?.options;
+            options.retain(|option| option.key.contains(&contains));
+            print_json(&options)?;
         }
-        Command::Diff(new) => show(&call("config:diff", new.payload()?)?)?,
-        Command::Apply(new) => show(&call("config:apply", new.payload()?)?)?,
-        Command::Compare { from, to } => show(&call("config:compare", json!({ "from": from, "to": to }))?)?,
+        Command::Diff(new) => show(&server.call(api::CONFIG_DIFF.with(&new.change()?))?.changes)?,
+        Command::Apply(new) => show_applied(&server.call(api::CONFIG_APPLY.with(&new.change()?))?)?,
+        Command::Compare { from, to } => {
+            show(&server.call(api::CONFIG_COMPARE.with(&ConfigCompareParams { from, to }))?.changes)?;
+        }
         Command::Purge { keep } => {
-            out!("{} versions were deleted", call("config:purge", json!({ "keep": keep }))?["deleted"]);
+            let purged =
+                server.call(api::CONFIG_PURGE.with(&ConfigPurgeParams { keep: keep.try_into()? }))?;
+            out!("{} versions were deleted", purged.deleted);
         }
-        Command::Migrate { file, write } => migrate(file, *write)?,
-        Command::Rollback { version } => show(&call("config:rollback", json!({ "version": version }))?)?,
+        Command::Migrate { file, write } => migrate(&file, write)?,
+        Command::Rollback { version } => {
+            show_applied(&server.call(api::CONFIG_ROLLBACK.with(&ConfigRollbackParams { version }))?)?;
+        }
         Command::History { json } => {
-            let history = call("config:history", json!({}))?;
-            if *json {
-                out!("{}", serde_json::to_string_pretty(&history["versions"])?);
-                return Ok(ExitCode::SUCCESS);
-            }
-            for version in history["versions"].as_array().into_iter().flatten() {
-                let at = version["at"].as_i64().and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok());
-                let by = version["user"].as_str().map(|user| format!(" by {user}")).unwrap_or_default();
-                let source = version["source"].as_str().unwrap_or_default();
-                out!("{:4}  {}  {source}{by}", version["version"], at.unwrap_or_default());
-                print_changes(&version["changes"])?;
-            }
+            let versions = server.call(api::CONFIG_HISTORY.without_params())?.versions;
+            if json { print_json(&versions)? } else { show_history(&versions)? }
         }
     }
     Ok(ExitCode::SUCCESS)
@@ -172,28 +171,42 @@ fn migrate(file: &Path, write: bool) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn show(answer: &Json) -> anyhow::Result<()> {
-    if answer["changes"].as_array().is_none_or(Vec::is_empty) {
+fn show(changes: &[OptionChange]) -> anyhow::Result<()> {
+    if changes.is_empty() {
         out!("no difference");
     }
-    print_changes(&answer["changes"])?;
-    if let Some(version) = answer["version"].as_u64() {
+    print_changes(changes)
+}
+
+fn show_applied(applied: &ConfigApplied) -> anyhow::Result<()> {
+    show(&applied.changes)?;
+    if let Some(version) = applied.version {
         out!("version {version} is in effect");
     }
     Ok(())
 }
 
-fn print_changes(changes: &Json) -> anyhow::Result<()> {
-    for change in changes.as_array().into_iter().flatten() {
-        let restart = if change["restart"] == true { "  (needs a restart)" } else { "" };
-        let key = change["key"].as_str().unwrap_or_default();
-        out!("      {key}: {} -> {}{restart}", change["before"], change["after"]);
+fn show_history(versions: &[ConfigVersion]) -> anyhow::Result<()> {
+    for ConfigVersion { version, at, source, user, changes, .. } in versions {
+        let by = user.as_ref().map(|user| format!(" by {user}")).unwrap_or_default();
+        out!("{version:4}  {}  {source}{by}", time(*at));
+        print_changes(changes)?;
+    }
+    Ok(())
+}
+
+fn print_changes(changes: &[OptionChange]) -> anyhow::Result<()> {
+    for OptionChange { key, before, after, restart } in changes {
+        let restart = if *restart { "  (needs a restart)" } else { "" };
+        out!("      {key}: {before} -> {after}{restart}");
     }
     Ok(())
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]

@@ -11,6 +11,7 @@ use flate2::write::GzEncoder;
 use serde_json::{Value as Json, json};
 
 use super::server::ServerArgs;
+use crate::api::{self, MethodRequest, SystemProfileParams};
 
 /// Collects diagnostics from a running server.
 #[derive(Args, Debug)]
@@ -42,27 +43,29 @@ enum Command {
 }
 
 /// What is collected: its name in the file, and the method that returns it.
-const PARTS: [(&str, &str); 8] = [
-    ("configuration", "config:get"),
-    ("configurationHistory", "config:history"),
-    ("metrics", "system:metrics"),
-    ("memory", "system:memory"),
-    ("topics", "topic:stats"),
-    ("jobs", "jobs:stats"),
-    ("universes", "universe:stats"),
-    ("cluster", "cluster:status"),
-];
+fn parts() -> [(&'static str, MethodRequest<Json>); 8] {
+    [
+        ("configuration", api::CONFIG_GET.without_params().untyped()),
+        ("configurationHistory", api::CONFIG_HISTORY.without_params().untyped()),
+        ("metrics", api::SYSTEM_METRICS.without_params().untyped()),
+        ("memory", api::SYSTEM_MEMORY.without_params().untyped()),
+        ("topics", api::TOPIC_STATS.without_params().untyped()),
+        ("jobs", api::JOBS_STATS.without_params().untyped()),
+        ("universes", api::UNIVERSE_STATS.without_params().untyped()),
+        ("cluster", api::CLUSTER_STATUS.without_params().untyped()),
+    ]
+}
 
 pub(super) fn run(args: &DebugArgs) -> anyhow::Result<ExitCode> {
     let (file, bytes) = match &args.command {
         Command::Bundle { file } => (file, bundle(&args.server)?),
         Command::Profile { file, seconds } => {
-            let answer = args.server.call("system:profile", &json!({ "seconds": seconds }))?;
-            let stacks = answer["stacks"].as_str().unwrap_or_default();
+            let params = SystemProfileParams { seconds: *seconds };
+            let stacks = args.server.call(api::SYSTEM_PROFILE.with(&params))?.stacks;
             if stacks.is_empty() {
                 err!("the server was idle: there are no samples");
             }
-            (file, stacks.as_bytes().to_vec())
+            (file, stacks.into_bytes())
         }
     };
     std::fs::write(file, bytes).with_context(|| format!("cannot write {}", file.display()))?;
@@ -75,11 +78,11 @@ fn bundle(server: &ServerArgs) -> anyhow::Result<Vec<u8>> {
         "collectedAt": jiff::Timestamp::now().to_string(),
         "program": env!("CARGO_PKG_VERSION"),
         "system": { "os": std::env::consts::OS, "architecture": std::env::consts::ARCH },
-        "ping": server.call("system:ping", &json!({}))?,
+        "ping": server.call(api::SYSTEM_PING.without_params().untyped())?,
     });
-    for (name, method) in PARTS {
+    for (name, request) in parts() {
         // A part that is missing is a hint too.
-        let part = server.call(method, &json!({}));
+        let part = server.call(request);
         bundle[name] = part.unwrap_or_else(|error| json!({ "error": format!("{error:#}") }));
         if let Some(Json::String(error)) = bundle[name].get("error") {
             err!("{name} is missing: {error}");

@@ -8,6 +8,11 @@ use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 
 use super::server::ServerArgs;
+use super::typed::{TypedCalls, print_json, print_json_lines};
+use crate::api::{
+    self, Encoding, KvDeleteParams, KvEntry, KvFoldersParams, KvScanParams, KvSetParams, KvWatchParams,
+    OneKey,
+};
 use base::DurationOption;
 use client::{Client, Received};
 
@@ -71,11 +76,11 @@ enum Command {
     },
 }
 
-pub(super) fn run(args: &KvArgs) -> anyhow::Result<ExitCode> {
+pub(super) fn run(args: KvArgs) -> anyhow::Result<ExitCode> {
     actix_rt::System::new().block_on(async {
         let options = args.server.options(Duration::from_secs(30)).await?;
         let mut peer = Client::connect(&args.server.url, &options).await?;
-        let code = work(&args.command, &mut peer).await?;
+        let code = work(args.command, &mut peer).await?;
         // The result is already printed: a server that does not complete the close handshake is no
         // failure.
         let _ = tokio::time::timeout(Duration::from_secs(1), peer.close()).await;
@@ -83,81 +88,77 @@ pub(super) fn run(args: &KvArgs) -> anyhow::Result<ExitCode> {
     })
 }
 
-async fn work(command: &Command, peer: &mut Client) -> anyhow::Result<ExitCode> {
-    let found = |found: bool| if found { ExitCode::SUCCESS } else { ExitCode::FAILURE };
+async fn work(command: Command, peer: &mut Client) -> anyhow::Result<ExitCode> {
     match command {
-        Command::Get { key } => {
-            let entry = peer.request("kv:get", &json!({ "key": key })).await?;
-            match (&entry["value"], entry["encoding"].as_str()) {
-                (Value::String(text), Some("utf8" | "base64")) => out!("{text}"),
-                (value, Some(_)) => out!("{}", serde_json::to_string_pretty(value)?),
-                _ => return Ok(found(false)),
-            }
-            Ok(found(true))
-        }
+        Command::Get { key } => match peer.call(api::KV_GET.with(&OneKey { key, universe: None })).await? {
+            Some(KvEntry {
+                value: Some(Value::String(text)),
+                encoding: Some(Encoding::Utf8 | Encoding::Base64),
+                ..
+            }) => out!("{text}"),
+            Some(entry) => print_json(&entry.value)?,
+            None => return Ok(ExitCode::FAILURE),
+        },
         Command::Set { key, value, ttl } => {
-            let (value, encoding) = match serde_json::from_str::<Value>(value) {
-                Ok(json) => (json, "json"),
-                Err(_) => (value.as_str().into(), "utf8"),
+            let (value, encoding) = match serde_json::from_str(&value) {
+                Ok(json) => (json, Encoding::Json),
+                Err(_) => (value.into(), Encoding::Utf8),
             };
-            let mut params = json!({ "key": key, "value": value, "encoding": encoding });
-            if let Some(ttl) = ttl {
-                params["ttlMs"] = ttl.as_ms().into();
-            }
-            peer.request("kv:set", &params).await?;
-            Ok(found(true))
+            let ttl_ms = ttl.map(DurationOption::as_ms);
+            peer.call(api::KV_SET.with(&KvSetParams { key, value, encoding, ttl_ms, ..Default::default() }))
+                .await?;
         }
         Command::Del { key } => {
-            let answer = peer.request("kv:delete", &json!({ "key": key })).await?;
-            Ok(found(answer["deleted"] == true))
+            if !peer.call(api::KV_DELETE.with(&KvDeleteParams { key, ..Default::default() })).await?.deleted {
+                return Ok(ExitCode::FAILURE);
+            }
         }
         Command::Scan { prefix, keys_only } => {
-            let params = json!({ "prefix": prefix, "keysOnly": keys_only, "limit": 1_000 });
-            let page = peer.request("kv:scan", &params).await?;
-            list(peer, params, page).await?;
-            Ok(found(true))
+            scan(peer, KvScanParams { prefix, keys_only, limit: PAGE, ..Default::default() }).await?;
         }
-        Command::Folders { prefix } => folders(peer, prefix).await,
-        Command::Watch { prefix, from } => watch(peer, prefix, from.as_deref()).await,
+        Command::Folders { prefix } => {
+            folders(peer, KvFoldersParams { prefix, ..Default::default() }).await?
+        }
+        Command::Watch { prefix, from } => return watch(peer, prefix, from).await,
     }
+    Ok(ExitCode::SUCCESS)
 }
 
-async fn folders(peer: &mut Client, prefix: &str) -> anyhow::Result<ExitCode> {
-    let mut cursor = Value::Null;
+/// Keys per request.
+const PAGE: Option<usize> = Some(1_000);
+
+async fn folders(peer: &mut Client, mut params: KvFoldersParams) -> anyhow::Result<()> {
     loop {
-        let page = peer.request("kv:folders", &json!({ "prefix": prefix, "cursor": cursor })).await?;
-        for entry in page["entries"].as_array().into_iter().flatten() {
-            let keys = entry["keys"].as_u64().map(|count| format!("  {count} keys")).unwrap_or_default();
-            out!("{}{keys}", entry["name"].as_str().unwrap_or_default());
+        let page = peer.call(api::KV_FOLDERS.with(&params)).await?;
+        for entry in page.entries {
+            out!("{}{}", entry.name, entry.keys.map(|count| format!("  {count} keys")).unwrap_or_default());
         }
-        cursor = page["cursor"].clone();
-        if cursor.is_null() {
-            return Ok(ExitCode::SUCCESS);
+        params.cursor = page.cursor;
+        if params.cursor.is_none() {
+            return Ok(());
         }
     }
 }
 
 /// Prints the entries of a page and of all pages after it.
-async fn list(peer: &mut Client, mut params: Value, mut page: Value) -> anyhow::Result<()> {
+async fn scan(peer: &mut Client, mut params: KvScanParams) -> anyhow::Result<()> {
     loop {
-        for entry in page["entries"].as_array().into_iter().flatten() {
-            out!("{entry}");
-        }
-        if page["cursor"].is_null() {
+        let page = peer.call(api::KV_SCAN.with(&params)).await?;
+        print_json_lines(&page.entries)?;
+        params.cursor = page.cursor;
+        if params.cursor.is_none() {
             return Ok(());
         }
-        params["cursor"] = page["cursor"].take();
-        page = peer.request("kv:scan", &params).await?;
     }
 }
 
-async fn watch(peer: &mut Client, prefix: &str, from: Option<&str>) -> anyhow::Result<ExitCode> {
-    let mut params = json!({ "prefix": prefix, "limit": 1_000 });
-    if let Some(from) = from {
-        params["from"] = from.into();
+async fn watch(peer: &mut Client, prefix: String, from: Option<String>) -> anyhow::Result<ExitCode> {
+    let params = KvWatchParams { prefix: prefix.clone(), key: None, from, limit: PAGE };
+    let begun = peer.call(api::KV_WATCH.with(&params)).await.context("cannot start the watch")?;
+    print_json_lines(&begun.entries.unwrap_or_default())?;
+    if let cursor @ Some(_) = begun.cursor.flatten() {
+        scan(peer, KvScanParams { prefix, cursor, limit: PAGE, ..Default::default() }).await?;
     }
-    let begun = peer.request("kv:watch", &params).await.context("cannot start the watch")?;
-    list(peer, json!({ "prefix": prefix, "limit": 1_000 }), begun).await?;
     loop {
         // A timeout only means that nothing has changed.
         let received = match peer.receive().await {

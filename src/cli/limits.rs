@@ -3,9 +3,9 @@
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
-use serde_json::json;
 
 use super::server::ServerArgs;
+use crate::api::{self, LimitBucket};
 
 /// Shows how much a client may still do under a rate limit, and gives it a full bucket again. Needs the permission
 /// admin:limits.
@@ -33,12 +33,10 @@ struct Bucket {
     client: String,
 }
 
-pub(super) fn run(args: &LimitsArgs) -> anyhow::Result<ExitCode> {
-    let (method, Bucket { policy, client }) = match &args.command {
-        Command::Get(bucket) => ("limits:get", bucket),
-        Command::Reset(bucket) => ("limits:reset", bucket),
-    };
-    let answer = args.server.call(method, &json!({ "policy": policy, "client": client }))?;
-    out!("{}", serde_json::to_string_pretty(&answer)?);
-    Ok(ExitCode::SUCCESS)
+pub(super) fn run(LimitsArgs { command, server }: LimitsArgs) -> anyhow::Result<ExitCode> {
+    let params = |Bucket { policy, client }| LimitBucket { policy, client };
+    match command {
+        Command::Get(bucket) => server.print(api::LIMITS_GET.with(&params(bucket))),
+        Command::Reset(bucket) => server.print(api::LIMITS_RESET.with(&params(bucket))),
+    }
 }

@@ -6,11 +6,12 @@ use std::io::{Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::{Context, bail};
+use anyhow::Context;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
 use tokio_tungstenite::tungstenite::http::Uri;
 
+use super::typed::TypedCalls;
+use crate::api::{self, AuthRefreshParams, Tokens};
 use base::Clock;
 use client::{Client, ClientOptions, Credential};
 
@@ -30,17 +31,16 @@ struct Login {
 
 impl Login {
     /// Reads the tokens from the answer of `auth:login` or `auth:refresh`.
-    fn of(answer: &Value) -> anyhow::Result<Self> {
-        let text = |name: &str| answer[name].as_str().map(str::to_owned);
-        let (Some(access_token), Some(refresh_token)) = (text("accessToken"), text("refreshToken")) else {
-            bail!("the server returned no tokens");
-        };
+    fn of(tokens: &Tokens) -> Self {
         // Tokens expire at a whole second, which can be up to one second earlier than `expiresIn`
         // says.
-        let lasts_ms =
-            answer["expiresIn"].as_u64().unwrap_or_default().saturating_sub(1).saturating_mul(1_000);
+        let lasts_ms = tokens.expires_in.saturating_sub(1).saturating_mul(1_000);
         let renew_at = Clock::default().now_ms() + lasts_ms.saturating_sub(MARGIN_MS.min(lasts_ms / 3));
-        Ok(Self { access_token, refresh_token, renew_at })
+        Self {
+            access_token: tokens.access_token.clone(),
+            refresh_token: tokens.refresh_token.clone(),
+            renew_at,
+        }
     }
 
     /// How long until the access token must be renewed.
@@ -103,8 +103,8 @@ impl LockedLoginFile {
 }
 
 /// Saves the tokens of a login to a file that only its owner can read.
-pub(super) fn save(path: &Path, answer: &Value) -> anyhow::Result<()> {
-    let login = Login::of(answer)?;
+pub(super) fn save(path: &Path, tokens: &Tokens) -> anyhow::Result<()> {
+    let login = Login::of(tokens);
     if let Some(directory) = path.parent() {
         std::fs::create_dir_all(directory)
             .with_context(|| format!("{} cannot be created", directory.display()))?;
@@ -153,9 +153,9 @@ pub(super) async fn renewal_due_in(path: &Path) -> anyhow::Result<Duration> {
 }
 
 async fn refresh_tokens(peer: &mut Client, login: &Login) -> anyhow::Result<Login> {
-    let params = json!({ "refreshToken": login.refresh_token });
+    let params = AuthRefreshParams { refresh_token: login.refresh_token.clone() };
     // Other processes wait for the file lock meanwhile.
-    let answer = tokio::time::timeout(ANSWER_MAX, peer.request("auth:refresh", &params)).await;
+    let answer = tokio::time::timeout(ANSWER_MAX, peer.call(api::AUTH_REFRESH.with(&params))).await;
     let answer = answer.context("the server did not answer in time")?;
-    Login::of(&answer.context("the login has expired: log in again with helios auth login NAME")?)
+    Ok(Login::of(&answer.context("the login has expired: log in again with helios auth login NAME")?))
 }

@@ -49,6 +49,7 @@ mod token;
 mod top;
 mod top_screen;
 mod topics;
+mod typed;
 mod universe;
 mod version;
 mod worker;
@@ -123,17 +124,17 @@ pub fn main() -> ExitCode {
         Some(Command::New(args)) => new::run(&args),
         Some(Command::Atlas(args)) => atlas::run(args),
         Some(Command::Cluster(args)) => cluster::run(args),
-        Some(Command::Kv(args)) => kv::run(&args),
+        Some(Command::Kv(args)) => kv::run(args),
         Some(Command::Aof(args)) => aof::run(&args),
         Some(Command::Backup(args)) => backup::run(&args),
         Some(Command::Token(args)) => token::run(args),
         Some(Command::Admin(args)) => accounts::admin(args),
         Some(Command::Auth(args)) => accounts::auth(&args),
-        Some(Command::User(args)) => accounts::user(&args),
-        Some(Command::Role(args)) => accounts::role(&args),
-        Some(Command::Key(args)) => accounts::key(&args),
+        Some(Command::User(args)) => accounts::user(args),
+        Some(Command::Role(args)) => accounts::role(args),
+        Some(Command::Key(args)) => accounts::key(args),
         Some(Command::Audit(args)) => accounts::audit(args),
-        Some(Command::Config(args)) => config::run(&args),
+        Some(Command::Config(args)) => config::run(args),
         Some(Command::CheckConfig(args)) => check_config::run(&args),
         Some(Command::DefaultConfig(args)) => default_config::run(&args),
         Some(Command::Call(args)) => call::run(&args),
@@ -141,16 +142,16 @@ pub fn main() -> ExitCode {
         Some(Command::Pub(args)) => topics::run_pub(&args),
         Some(Command::Topics(args)) => topics::run_list(&args),
         Some(Command::Universe(args)) => universe::run(args),
-        Some(Command::Research(args)) => research::run(&args),
-        Some(Command::Plugins(args)) => plugins::run(&args),
+        Some(Command::Research(args)) => research::run(args),
+        Some(Command::Plugins(args)) => plugins::run(args),
         Some(Command::Proxy(args)) => proxy::run(args),
         Some(Command::Jobs(args)) => jobs::run(&args),
         Some(Command::Worker(args)) => worker::run(args),
         Some(Command::Health(args)) => health::run(&args),
         Some(Command::Status(args)) => status::run(&args),
         Some(Command::Logs(args)) => status::logs(&args),
-        Some(Command::Sessions(args)) => sessions::run(&args),
-        Some(Command::Limits(args)) => limits::run(&args),
+        Some(Command::Sessions(args)) => sessions::run(args),
+        Some(Command::Limits(args)) => limits::run(args),
         Some(Command::Top(args)) => top::run(&args),
         Some(Command::Doctor(args)) => doctor::run(&args),
         Some(Command::Debug(args)) => debug::run(&args),

@@ -3,9 +3,12 @@
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
-use serde_json::{Map, Value as Json, json};
+use serde_json::{Map, Value as Json};
 
 use super::server::ServerArgs;
+use super::typed::{print_json, print_json_lines, wire_name};
+use crate::api::{self, PluginList, PluginsRecordedParams, PluginsSetParams};
+use plugins::PluginStatus;
 
 /// Lists the plugins of a running server, enables them and changes their settings. It needs an administrator's
 /// login.
@@ -62,34 +65,35 @@ enum Command {
     },
 }
 
-pub(super) fn run(args: &PluginsArgs) -> anyhow::Result<ExitCode> {
-    let set = |name: &str, enabled: Option<bool>, settings: &[String]| {
-        let ask = json!({ "name": name, "enabled": enabled, "settings": parsed(settings)? });
-        args.server.call("plugins:set", &ask)
+pub(super) fn run(PluginsArgs { command, json, server }: PluginsArgs) -> anyhow::Result<ExitCode> {
+    let set = |name, enabled, settings: &[String]| {
+        let params = PluginsSetParams { name, enabled, settings: parsed(settings)?, replace_settings: false };
+        anyhow::Ok(PluginList { plugins: vec![server.call(api::PLUGINS_SET.with(&params))?] })
     };
-    let changed = match args.command.as_ref().unwrap_or(&Command::List) {
-        Command::List => return list(args, &args.server.call("plugins:list", &json!({}))?),
-        Command::Reload => return list(args, &args.server.call("plugins:reload", &json!({}))?),
+    let listed = match command.unwrap_or(Command::List) {
+        Command::List => server.call(api::PLUGINS_LIST.without_params())?,
+        Command::Reload => server.call(api::PLUGINS_RELOAD.without_params())?,
         Command::Show { name } => {
-            let all = args.server.call("plugins:list", &json!({}))?;
-            let found =
-                all["plugins"].as_array().into_iter().flatten().find(|it| it["name"] == *name).cloned();
-            let found = found.ok_or_else(|| anyhow::anyhow!("there is no plugin \"{name}\""))?;
-            out!("{found:#}");
+            let all = server.call(api::PLUGINS_LIST.without_params())?.plugins;
+            let found = all.iter().find(|plugin| plugin.name == name);
+            print_json(found.ok_or_else(|| anyhow::anyhow!("there is no plugin \"{name}\""))?)?;
             return Ok(ExitCode::SUCCESS);
         }
         Command::Recorded { name, limit } => {
-            let found = args.server.call("plugins:recorded", &json!({ "name": name, "limit": limit }))?;
-            for entry in found["entries"].as_array().into_iter().flatten() {
-                out!("{entry}");
-            }
+            let params = PluginsRecordedParams { name, limit: Some(limit) };
+            print_json_lines(&server.call(api::PLUGINS_RECORDED.with(&params))?.entries)?;
             return Ok(ExitCode::SUCCESS);
         }
-        Command::Enable { name, settings } => set(name, Some(true), settings)?,
+        Command::Enable { name, settings } => set(name, Some(true), &settings)?,
         Command::Disable { name } => set(name, Some(false), &[])?,
-        Command::Set { name, settings } => set(name, None, settings)?,
+        Command::Set { name, settings } => set(name, None, &settings)?,
     };
-    list(args, &json!({ "plugins": [changed] }))
+    if json {
+        print_json(&listed)?
+    } else {
+        list(listed.plugins)?
+    }
+    Ok(ExitCode::SUCCESS)
 }
 
 /// Settings of the command line: values are JSON, or texts.
@@ -107,20 +111,12 @@ fn parsed(settings: &[String]) -> anyhow::Result<Map<String, Json>> {
     settings.iter().map(read).collect()
 }
 
-fn list(args: &PluginsArgs, answer: &Json) -> anyhow::Result<ExitCode> {
-    if args.json {
-        out!("{answer:#}");
-        return Ok(ExitCode::SUCCESS);
-    }
-    let text = |value: &Json| value.as_str().unwrap_or_default().to_owned();
+fn list(plugins: Vec<PluginStatus>) -> anyhow::Result<()> {
     out!("{:<16} {:<10} {:<32} DESCRIPTION", "NAME", "STATE", "PERMISSIONS");
-    for plugin in answer["plugins"].as_array().into_iter().flatten() {
-        let manifest = &plugin["manifest"];
-        let permissions: Vec<String> =
-            manifest["permissions"].as_array().into_iter().flatten().map(text).collect();
-        let about = if plugin["problem"].is_null() { &manifest["description"] } else { &plugin["problem"] };
-        let (name, state) = (text(&plugin["name"]), text(&plugin["state"]));
-        out!("{name:<16} {state:<10} {:<32} {}", permissions.join(", "), text(about));
+    for PluginStatus { name, state, problem, manifest, .. } in plugins {
+        let permissions: Vec<_> = manifest.iter().flat_map(|it| &it.permissions).map(wire_name).collect();
+        let about = problem.or(manifest.map(|manifest| manifest.description)).unwrap_or_default();
+        out!("{name:<16} {:<10} {:<32} {about}", wire_name(state), permissions.join(", "));
     }
-    Ok(ExitCode::SUCCESS)
+    Ok(())
 }

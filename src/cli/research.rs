@@ -1,14 +1,23 @@
 //! `helios research`: the research workspace of a running server.
 
-use std::path::PathBuf;
+use std::fmt::Display;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::{Context, bail};
 use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use clap::{Args, Subcommand};
-use serde_json::{Value, json};
+use serde::Serialize;
+use serde_json::json;
 
 use super::server::{ServerArgs, is_too_large};
+use super::typed::{parse, print_json, wire_name};
+use crate::api::{
+    self, ExportFilters, ExportOptions, ExportParams, OneDomain, ResearchExamineParams,
+    ResearchExportPartParams, ResearchExportStatusParams, ResearchGenerateParams, ResearchLeaderboardParams,
+};
+use research::{Budget, Examination, ExportStatus, Leaderboard, NewInstance, NewStudy, RunRequest};
 
 /// Works with the research workspace of a running server: hypotheses, measured algorithms, reports.
 #[derive(Args, Debug)]
@@ -106,53 +115,91 @@ enum Command {
     },
 }
 
-pub(super) fn run(args: &ResearchArgs) -> anyhow::Result<ExitCode> {
-    let call = |method: &str, payload: Value| args.server.call(method, &payload);
-    let answer = match &args.command {
+pub(super) fn run(ResearchArgs { command, json, server }: ResearchArgs) -> anyhow::Result<ExitCode> {
+    match command {
         Command::Generate { topic, domain, num } => {
-            call("research:generate", json!({ "topic": topic, "domain": domain, "num": num }))?
+            let params = ResearchGenerateParams { topic, domain, num: Some(num), seed: None };
+            let answer = server.call(api::RESEARCH_GENERATE.with(&params))?;
+            print(json, &answer, answer.proposals.iter().map(|proposal| &proposal.text))
         }
         Command::Validate { text, domain, depth } => {
-            call("research:examine", json!({ "text": text, "domain": domain, "depth": depth }))?
+            let params = ResearchExamineParams { text, domain, depth: Some(depth), ..Default::default() };
+            let hypothesis = server.call(api::RESEARCH_EXAMINE.with(&params))?;
+            let result = hypothesis.validation_result.as_ref();
+            print(json, &hypothesis, result.map(examination_lines).unwrap_or_default())?;
+            Ok(if result.is_some_and(|result| result.refuted) {
+                ExitCode::FAILURE
+            } else {
+                ExitCode::SUCCESS
+            })
         }
         Command::Study { topic, domain, num, universe } => {
-            let ask = json!({ "topic": topic, "domain": domain, "numHypotheses": num, "universe": universe });
-            call("research:startStudy", ask)?
+            let params = NewStudy { topic, domain, num_hypotheses: num, universe, strategies: None };
+            let study = server.call(api::RESEARCH_START_STUDY.with(&params))?;
+            print(json, &study, [study.id])
         }
         Command::Run { algorithm, instance, problem, runs, time } => {
-            let name = instance_name(args, instance, problem.as_deref())?;
-            let mut ask = json!({ "algorithm": algorithm, "instance": name, "runs": runs });
-            if let Some(time) = time {
-                ask["budget"] = json!({ "timeMs": time });
-            }
-            call("research:run", ask)?
+            let instance = instance_name(&server, &instance, problem.as_deref())?;
+            let budget = time.map(|time_ms| Budget { time_ms, evaluations: 0 });
+            let answer = server.call(api::RESEARCH_RUN.with(&RunRequest {
+                algorithm,
+                instance,
+                seed: 1,
+                runs,
+                budget,
+            }))?;
+            print(json, &answer, [&answer.job])
         }
-        Command::Benchmark { domain } => call("research:benchmark", json!({ "domain": domain }))?,
-        Command::Domain { words } => match words.iter().map(String::as_str).collect::<Vec<_>>()[..] {
-            [] | ["list"] => call("research:domains", Value::Null)?,
-            [domain] | ["info", domain] => call("research:domain", json!({ "domain": domain }))?,
-            _ => bail!("write: domain, domain list, or domain info NAME"),
-        },
+        Command::Benchmark { domain } => {
+            let answer = server.call(api::RESEARCH_BENCHMARK.with(&OneDomain { domain }))?;
+            print(json, &answer, &answer.jobs)
+        }
+        Command::Domain { words } => domains(&server, json, &words),
         Command::Leaderboard { domain } => {
-            let mut ask = json!({ "limit": 100, "samples": false });
-            if let Some(domain) = domain {
-                ask["domain"] = domain.as_str().into();
-            }
-            call("research:leaderboard", ask)?
+            let params =
+                ResearchLeaderboardParams { domain, limit: Some(100), samples: false, ..Default::default() };
+            let board = server.call(api::RESEARCH_LEADERBOARD.with(&params))?;
+            print(json, &board, leaderboard_lines(&board))
         }
-        Command::Export { kind, file, domain } => return export(args, kind, file, domain.as_deref()),
-    };
-    if args.json {
-        out!("{answer:#}");
-    } else {
-        print(&args.command, &answer)?;
+        Command::Export { kind, file, domain } => export(&server, &kind, &file, domain),
     }
-    let refuted = answer["validationResult"]["refuted"] == true;
-    Ok(if refuted { ExitCode::FAILURE } else { ExitCode::SUCCESS })
+}
+
+/// Prints an answer as JSON, or as these lines.
+fn print(
+    json: bool,
+    answer: &impl Serialize,
+    lines: impl IntoIterator<Item: Display>,
+) -> anyhow::Result<ExitCode> {
+    if json {
+        print_json(answer)?;
+        return Ok(ExitCode::SUCCESS);
+    }
+    for line in lines {
+        out!("{line}");
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+fn domains(server: &ServerArgs, json: bool, words: &[String]) -> anyhow::Result<ExitCode> {
+    match words.iter().map(String::as_str).collect::<Vec<_>>()[..] {
+        [] | ["list"] => {
+            let all = server.call(api::RESEARCH_DOMAINS.without_params())?;
+            print(
+                json,
+                &all,
+                all.domains.iter().map(|domain| format!("{:<13} {}", domain.id, domain.description)),
+            )
+        }
+        [domain] | ["info", domain] => {
+            server.print(api::RESEARCH_DOMAIN.with(&OneDomain { domain: domain.to_owned() }))
+        }
+        _ => bail!("write: domain, domain list, or domain info NAME"),
+    }
 }
 
 /// The name of an instance. A file is added to the server first.
-fn instance_name(args: &ResearchArgs, instance: &str, problem: Option<&str>) -> anyhow::Result<String> {
+fn instance_name(server: &ServerArgs, instance: &str, problem: Option<&str>) -> anyhow::Result<String> {
     let path = PathBuf::from(instance);
     let Some(problem) = problem else {
         if path.is_file() {
@@ -162,23 +209,26 @@ fn instance_name(args: &ResearchArgs, instance: &str, problem: Option<&str>) -> 
     };
     let text = std::fs::read_to_string(&path).with_context(|| format!("{instance} cannot be read"))?;
     let name = path.file_stem().and_then(|name| name.to_str()).unwrap_or("instance").to_owned();
-    args.server.call("research:addInstance", &json!({ "name": name, "problem": problem, "text": text }))?;
+    let new = NewInstance { name: name.clone(), problem: parse(problem)?, text, best_known: None };
+    server.call(api::RESEARCH_ADD_INSTANCE.with(&new).untyped())?;
     Ok(name)
 }
 
 /// How often the server is asked whether a file is written.
 const POLL: std::time::Duration = std::time::Duration::from_millis(100);
 
-fn export(args: &ResearchArgs, kind: &str, file: &PathBuf, domain: Option<&str>) -> anyhow::Result<ExitCode> {
+fn export(server: &ServerArgs, kind: &str, file: &Path, domain: Option<String>) -> anyhow::Result<ExitCode> {
     let ending = file.extension().and_then(|ending| ending.to_str()).unwrap_or_default();
-    let format = if ending == "md" { "markdown" } else { ending };
-    let mut ask = json!({ "kind": kind, "format": format, "options": { "includeCharts": true } });
-    if let Some(domain) = domain {
-        ask["filters"] = json!({ "domain": domain });
-    }
-    let bytes = match args.server.call("research:export", &ask) {
-        Ok(answer) => decoded(&answer)?,
-        Err(error) if is_too_large(&error) => export_in_parts(args, &ask)?,
+    let params = ExportParams {
+        kind: parse(kind)?,
+        format: parse(ending)?,
+        include: Vec::new(),
+        filters: ExportFilters { domain, ..Default::default() },
+        options: ExportOptions { include_charts: true, ..Default::default() },
+    };
+    let bytes = match server.call(api::RESEARCH_EXPORT.with(&params)) {
+        Ok(file) => STANDARD.decode(file.base64)?,
+        Err(error) if is_too_large(&error) => export_in_parts(server, &params)?,
         Err(error) => return Err(error),
     };
     std::fs::write(file, &bytes).with_context(|| format!("{} cannot be written", file.display()))?;
@@ -186,99 +236,54 @@ fn export(args: &ResearchArgs, kind: &str, file: &PathBuf, domain: Option<&str>)
     Ok(ExitCode::SUCCESS)
 }
 
-fn decoded(answer: &Value) -> anyhow::Result<Vec<u8>> {
-    Ok(base64::engine::general_purpose::STANDARD.decode(text(&answer["base64"]))?)
-}
-
 /// Exports a file that is larger than a message.
 #[expect(clippy::disallowed_methods, reason = "the command has nothing else to do")]
-fn export_in_parts(args: &ResearchArgs, ask: &Value) -> anyhow::Result<Vec<u8>> {
-    let mut written = args.server.call("research:startExport", ask)?;
-    while written["status"] == "pending" {
+fn export_in_parts(server: &ServerArgs, params: &ExportParams) -> anyhow::Result<Vec<u8>> {
+    let mut file = server.call(api::RESEARCH_START_EXPORT.with(params))?.file;
+    while file.status == ExportStatus::Pending {
         std::thread::sleep(POLL);
-        written = args
-            .server
-            .call("research:exportStatus", &json!({ "id": written["id"], "key": written["key"] }))?;
+        file = server
+            .call(
+                api::RESEARCH_EXPORT_STATUS.with(&ResearchExportStatusParams { id: file.id, key: file.key }),
+            )?
+            .file;
     }
-    if let Some(error) = written["error"].as_str() {
+    if let Some(error) = file.error {
         bail!("{error}");
     }
     let mut bytes = Vec::new();
-    for part in 0..written["parts"].as_u64().unwrap_or(0) {
-        let ask = json!({ "id": written["id"], "key": written["key"], "part": part });
-        bytes.extend(decoded(&args.server.call("research:exportPart", &ask)?)?);
+    for part in 0..file.parts {
+        let params = ResearchExportPartParams { id: file.id, key: file.key.clone(), part };
+        bytes.extend(STANDARD.decode(server.call(api::RESEARCH_EXPORT_PART.with(&params))?.base64)?);
     }
     Ok(bytes)
 }
 
-fn text(value: &Value) -> &str {
-    value.as_str().unwrap_or_default()
-}
-
-/// A number, or a dash if it is not known.
-fn number(value: &Value) -> String {
-    if value.is_null() { "-".to_owned() } else { value.to_string() }
-}
-
-fn items<'a>(value: &'a Value, name: &str) -> impl Iterator<Item = &'a Value> {
-    value[name].as_array().into_iter().flatten()
-}
-
-fn print(command: &Command, answer: &Value) -> anyhow::Result<()> {
-    match command {
-        Command::Generate { .. } => {
-            for proposal in items(answer, "proposals") {
-                out!("{}", text(&proposal["text"]));
-            }
-        }
-        Command::Validate { .. } => print_examination(&answer["validationResult"])?,
-        Command::Study { .. } => out!("{}", text(&answer["id"])),
-        Command::Run { .. } => out!("{}", text(&answer["job"])),
-        Command::Benchmark { .. } => {
-            items(answer, "jobs").try_for_each(|job| -> anyhow::Result<()> {
-                out!("{}", text(job));
-                Ok(())
-            })?;
-        }
-        Command::Domain { .. } if answer["domains"].is_array() => {
-            for domain in items(answer, "domains") {
-                out!("{:<13} {}", text(&domain["id"]), text(&domain["description"]));
-            }
-        }
-        Command::Leaderboard { .. } => {
-            out!(
-                "{:>4}  {:<28} {:<13} {:>8} {:>8} {:>6}",
-                "RANK",
-                "ALGORITHM",
-                "DOMAIN",
-                "QUALITY",
-                "SPEEDUP",
-                "RUNS"
-            );
-            for it in items(answer, "entries") {
-                let [rank, quality, speedup, tests] =
-                    ["rank", "quality", "speedup", "tests"].map(|name| number(&it[name]));
-                let (name, domain) = (text(&it["name"]), text(&it["domain"]));
-                out!("{rank:>4}  {name:<28} {domain:<13} {quality:>8} {speedup:>8} {tests:>6}");
-            }
-        }
-        _ => out!("{answer:#}"),
+fn leaderboard_lines(board: &Leaderboard) -> Vec<String> {
+    let row = |[rank, name, domain, quality, speedup, runs]: [&str; 6]| {
+        format!("{rank:>4}  {name:<28} {domain:<13} {quality:>8} {speedup:>8} {runs:>6}")
+    };
+    let mut lines = vec![row(["RANK", "ALGORITHM", "DOMAIN", "QUALITY", "SPEEDUP", "RUNS"])];
+    for entry in &board.entries {
+        let numbers = [json!(entry.rank), json!(entry.quality), json!(entry.speedup), json!(entry.tests)];
+        let [rank, quality, speedup, runs] =
+            numbers.map(|it| if it.is_null() { "-".to_owned() } else { it.to_string() });
+        lines.push(row([&rank, &entry.name, entry.domain.as_str(), &quality, &speedup, &runs]));
     }
-    Ok(())
+    lines
 }
 
-fn print_examination(result: &Value) -> anyhow::Result<()> {
-    let refuted = if result["refuted"] == true { "refuted" } else { "not refuted" };
-    out!("{refuted}: {} of 100, {}", result["overallScore"], text(&result["verdict"]).replace('_', " "));
-    for finding in items(result, "strategies").flat_map(|strategy| items(strategy, "findings")) {
-        let quotes: Vec<String> =
-            items(finding, "quotes").map(|quote| format!("\"{}\"", text(quote))).collect();
+fn examination_lines(result: &Examination) -> Vec<String> {
+    let refuted = if result.refuted { "refuted" } else { "not refuted" };
+    let verdict = wire_name(result.verdict).replace('_', " ");
+    let mut lines = vec![format!("{refuted}: {:?} of 100, {verdict}", result.overall_score)];
+    for finding in result.strategies.iter().flat_map(|strategy| &strategy.findings) {
+        let quotes: Vec<String> = finding.quotes.iter().map(|quote| format!("\"{quote}\"")).collect();
         let quotes = if quotes.is_empty() { String::new() } else { format!(" ({})", quotes.join(", ")) };
-        out!("- {}{quotes}\n  {}", text(&finding["problem"]), text(&finding["remedy"]));
+        lines.push(format!("- {}{quotes}\n  {}", finding.problem, finding.remedy));
     }
-    let missing: Vec<&str> = items(&result["interrogationResults"], "missing").map(text).collect();
-    if !missing.is_empty() {
-        out!("Without evidence so far: {}", missing.join(", "));
+    if let Some(answers) = result.interrogation_results.as_ref().filter(|it| !it.missing.is_empty()) {
+        lines.push(format!("Without evidence so far: {}", answers.missing.join(", ")));
     }
-    Ok(())
+    lines
 }

@@ -6,11 +6,15 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
+use anyhow::Context;
 use clap::Args;
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tokio_tungstenite::tungstenite::Error as SocketError;
 
 use super::login_file;
+use super::typed::{TypedCalls, print_json, read};
+use crate::api::{MethodRequest, PageParams, Signature};
 use client::{CallFailure, Client, ClientError, ClientOptions, ConnectError, Credential, Received};
 
 /// How to reach a running server.
@@ -88,31 +92,48 @@ impl ServerArgs {
     }
 
     /// Connects, calls a method once and disconnects. An error includes the details of the server.
-    pub(super) fn call(&self, method: &str, payload: &Value) -> anyhow::Result<Value> {
-        block_on(async { self.request(&self.options(ANSWER_TIMEOUT).await?, method, payload).await })
+    pub(super) fn call<A: DeserializeOwned>(&self, request: MethodRequest<A>) -> anyhow::Result<A> {
+        read(&self.call_once(request.untyped(), false)?).context(UNREADABLE)
     }
 
-    /// Calls a method that lists by `offset` and `total`. Returns its last answer, with the items of
-    /// all pages in `member`.
-    pub(super) fn list(&self, method: &str, member: &str) -> anyhow::Result<Value> {
-        let mut items = Vec::new();
+    /// Like [`ServerArgs::call`], but without credentials, as a login needs none.
+    pub(super) fn call_anonymously<A: DeserializeOwned>(
+        &self,
+        request: MethodRequest<A>,
+    ) -> anyhow::Result<A> {
+        read(&self.call_once(request.untyped(), true)?).context(UNREADABLE)
+    }
+
+    /// Calls a method, and prints its answer as indented JSON.
+    pub(super) fn print<A>(&self, request: MethodRequest<A>) -> anyhow::Result<ExitCode> {
+        print_json(&self.call(request.untyped())?)?;
+        Ok(ExitCode::SUCCESS)
+    }
+
+    /// Calls a method that lists in pages. Returns its last answer, with the items of all pages.
+    /// `parts` picks the items and their total number.
+    pub(super) fn list<A: DeserializeOwned, T>(
+        &self,
+        method: Signature<Option<PageParams>, A>,
+        parts: fn(&mut A) -> (&mut Vec<T>, usize),
+    ) -> anyhow::Result<A> {
+        let mut all = Vec::new();
         loop {
-            let mut page =
-                self.call(method, &serde_json::json!({ "offset": items.len(), "limit": 1_000 }))?;
-            let more = page[member].as_array_mut().map(std::mem::take).unwrap_or_default();
-            let is_last =
-                more.is_empty() || Some((items.len() + more.len()) as u64) >= page["total"].as_u64();
-            items.extend(more);
+            let params = PageParams { search: String::new(), offset: all.len(), limit: Some(1_000) };
+            let mut page = self.call(method.with(&params))?;
+            let (items, total) = parts(&mut page);
+            let is_last = items.is_empty() || all.len() + items.len() >= total;
+            all.append(items);
             if is_last {
-                page[member] = items.into();
+                *items = all;
                 return Ok(page);
             }
         }
     }
 
     /// Like [`ServerArgs::call`], but `None` if the server has not found what was asked for.
-    pub(super) fn find(&self, method: &str, payload: &Value) -> anyhow::Result<Option<Value>> {
-        match self.call(method, payload) {
+    pub(super) fn find<A: DeserializeOwned>(&self, request: MethodRequest<A>) -> anyhow::Result<Option<A>> {
+        match self.call(request) {
             Err(error) if error.downcast_ref().is_some_and(|CallError(it)| it.code == "NOT_FOUND") => {
                 Ok(None)
             }
@@ -122,10 +143,10 @@ impl ServerArgs {
 
     /// Calls a method that notifies its caller, and prints the data of the notifications of a topic, one per line, until
     /// one says that it has ended.
-    pub(super) fn follow(&self, method: &str, payload: &Value, topic: &str) -> anyhow::Result<ExitCode> {
+    pub(super) fn follow(&self, request: MethodRequest<Value>, topic: &str) -> anyhow::Result<ExitCode> {
         block_on(async {
             let mut peer = Client::connect(&self.url, &self.options(SILENCE).await?).await?;
-            peer.request(method, payload).await?;
+            peer.call(request).await?;
             loop {
                 let Received::Notification { topic: of, data, .. } = peer.receive().await? else { continue };
                 if of == topic {
@@ -138,19 +159,20 @@ impl ServerArgs {
         })
     }
 
-    /// Like [`ServerArgs::call`], but without credentials, as a login needs none.
-    pub(super) fn call_anonymously(&self, method: &str, payload: &Value) -> anyhow::Result<Value> {
-        block_on(self.request(&self.anonymous_options(ANSWER_TIMEOUT), method, payload))
-    }
-
-    async fn request(&self, options: &ClientOptions, method: &str, payload: &Value) -> anyhow::Result<Value> {
-        let mut peer = Client::connect(&self.url, options).await?;
-        let answer = peer.request(method, payload).await;
-        let _ = tokio::time::timeout(Duration::from_secs(1), peer.close()).await;
-        match answer {
-            Err(ClientError::Failed(failure)) => Err(CallError(failure).into()),
-            answer => Ok(answer?),
-        }
+    fn call_once(&self, request: MethodRequest<Value>, anonymously: bool) -> anyhow::Result<Value> {
+        block_on(async {
+            let options = match anonymously {
+                true => self.anonymous_options(ANSWER_TIMEOUT),
+                false => self.options(ANSWER_TIMEOUT).await?,
+            };
+            let mut peer = Client::connect(&self.url, &options).await?;
+            let answer = peer.call(request).await;
+            let _ = tokio::time::timeout(Duration::from_secs(1), peer.close()).await;
+            match answer {
+                Err(ClientError::Failed(failure)) => Err(CallError(failure).into()),
+                answer => Ok(answer?),
+            }
+        })
     }
 }
 
@@ -172,6 +194,8 @@ impl fmt::Display for CallError {
 fn block_on<T>(work: impl Future<Output = anyhow::Result<T>>) -> anyhow::Result<T> {
     tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(work)
 }
+
+const UNREADABLE: &str = "the answer cannot be read; is the server of another version?";
 
 /// The longest wait for an answer. Hashing a password alone takes a noticeable time.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);

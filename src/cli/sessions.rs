@@ -3,9 +3,14 @@
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
-use serde_json::{Value as Json, json};
+use serde_json::Value as Json;
 
 use super::server::ServerArgs;
+use super::typed::print_json_lines;
+use crate::api::{
+    self, SessionEntry, SessionsDisconnectParams, SessionsFramesParams, SessionsGetParams,
+    SessionsListParams, SessionsNotifyParams,
+};
 
 /// Shows the sessions of a running server, and disconnects them. Needs the permission admin:sessions.
 #[derive(Args, Debug)]
@@ -63,56 +68,49 @@ enum Command {
     },
 }
 
-pub(super) fn run(args: &SessionsArgs) -> anyhow::Result<ExitCode> {
-    if let Command::Frames { session } = &args.command {
-        return args.server.follow("sessions:frames", &json!({ "session": session }), "sessions:frame");
-    }
-    let call = |method: &str, payload: Json| args.server.call(method, &payload);
-    match &args.command {
+pub(super) fn run(SessionsArgs { command, server }: SessionsArgs) -> anyhow::Result<ExitCode> {
+    match command {
         Command::List { user, address, topic, json } => {
-            let mut cursor = Json::Null;
+            let mut params =
+                SessionsListParams { user, address, topic, limit: Some(1_000), ..Default::default() };
             loop {
-                let wanted = json!({
-                    "user": user, "address": address, "topic": topic, "cursor": cursor, "limit": 1_000,
-                });
-                let page = call("sessions:list", wanted)?;
-                page["sessions"].as_array().into_iter().flatten().try_for_each(|it| print(it, *json))?;
-                cursor = page["cursor"].clone();
-                if cursor.is_null() {
+                let page = server.call(api::SESSIONS_LIST.with(&params))?;
+                if json {
+                    print_json_lines(&page.sessions)?
+                } else {
+                    print(&page.sessions)?
+                }
+                params.cursor = page.cursor;
+                if params.cursor.is_none() {
                     break;
                 }
             }
         }
         Command::Get { session } => {
-            let found = call("sessions:get", json!({ "session": session }))?;
-            out!("{}", serde_json::to_string_pretty(&found)?);
+            return server.print(api::SESSIONS_GET.with(&SessionsGetParams { session }));
         }
         Command::Disconnect { session, end } => {
-            call("sessions:disconnect", json!({ "session": session, "end": end }))?;
-            out!("{}", if *end { "the session has ended" } else { "disconnected" });
+            server
+                .call(api::SESSIONS_DISCONNECT.with(&SessionsDisconnectParams { session, end }).untyped())?;
+            out!("{}", if end { "the session has ended" } else { "disconnected" });
         }
-        Command::Frames { .. } => {}
+        Command::Frames { session } => {
+            let request = api::SESSIONS_FRAMES.with(&SessionsFramesParams { session });
+            return server.follow(request.untyped(), "sessions:frame");
+        }
         Command::Notify { session, topic, data } => {
-            call("sessions:notify", json!({ "session": session, "topic": topic, "data": data }))?;
+            server
+                .call(api::SESSIONS_NOTIFY.with(&SessionsNotifyParams { session, topic, data }).untyped())?;
         }
     }
     Ok(ExitCode::SUCCESS)
 }
 
-fn print(session: &Json, as_json: bool) -> anyhow::Result<()> {
-    if as_json {
-        out!("{session}");
-        return Ok(());
+fn print(sessions: &[SessionEntry]) -> anyhow::Result<()> {
+    for SessionEntry { id, username, connected, topics, address, .. } in sessions {
+        let [username, address] = [username, address].map(|text| text.as_deref().unwrap_or("-"));
+        let state = if *connected { "connected" } else { "away" };
+        out!("{id}  {username:16}  {state:9}  {topics:>4} topics  {address}");
     }
-    let text = |name: &str| session[name].as_str().unwrap_or("-").to_owned();
-    let state = if session["connected"] == true { "connected" } else { "away" };
-    out!(
-        "{}  {:16}  {:9}  {:>4} topics  {}",
-        text("id"),
-        text("username"),
-        state,
-        session["topics"],
-        text("address")
-    );
     Ok(())
 }

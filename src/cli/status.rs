@@ -4,9 +4,10 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::Args;
-use serde_json::json;
 
 use super::server::ServerArgs;
+use super::typed::{TypedCalls, parse, print_json, print_json_lines};
+use crate::api::{self, LogsListParams, MetricsHistoryParams};
 use client::Client;
 
 /// Prints whether a running server is well and what it holds, as JSON. Needs the permission admin:metrics.
@@ -46,33 +47,30 @@ const LINES_MAX: usize = 1_000;
 
 pub(super) fn run(args: &StatusArgs) -> anyhow::Result<ExitCode> {
     if let Some(period) = &args.history {
-        let history = args.server.call("metrics:history", &json!({ "period": period }))?;
-        for point in history["samples"].as_array().into_iter().flatten() {
-            out!("{point}");
-        }
+        let params = MetricsHistoryParams { period: parse(period)? };
+        print_json_lines(&args.server.call(api::METRICS_HISTORY.with(&params))?.samples)?;
         return Ok(ExitCode::SUCCESS);
     }
-    let status = args.server.call("system:status", &json!({}))?;
-    out!("{}", serde_json::to_string_pretty(&status)?);
-    Ok(if status["writable"] == true { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    let status = args.server.call(api::SYSTEM_STATUS.without_params())?;
+    print_json(&status)?;
+    Ok(if status.writable { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
 pub(super) fn logs(args: &LogsArgs) -> anyhow::Result<ExitCode> {
     actix_rt::System::new().block_on(async {
         let mut peer = Client::connect(&args.server.url, &args.server.options(TIMEOUT).await?).await?;
-        let (mut after, mut limit) = (0, args.lines);
+        let mut params =
+            LogsListParams { after: 0, contains: args.contains.clone(), limit: Some(args.lines) };
         loop {
-            let wanted = json!({ "after": after, "contains": args.contains, "limit": limit });
-            let found = peer.request("logs:list", &wanted).await?;
-            for line in found["lines"].as_array().into_iter().flatten() {
-                out!("{}", line["text"].as_str().unwrap_or_default().trim_end());
-                after = line["number"].as_u64().unwrap_or(after);
+            for line in peer.call(api::LOGS_LIST.with(&params)).await?.lines {
+                out!("{}", line.text.trim_end());
+                params.after = line.number;
             }
             if !args.follow {
                 return Ok(ExitCode::SUCCESS);
             }
             // All that is new.
-            limit = LINES_MAX;
+            params.limit = Some(LINES_MAX);
             tokio::time::sleep(INTERVAL).await;
         }
     })

@@ -6,9 +6,10 @@ use std::time::Duration;
 
 use anyhow::Context;
 use clap::{Args, Subcommand};
-use serde_json::{Value, json};
 
 use super::offline_store;
+use super::typed::{TypedCalls, print_json, time};
+use crate::api::{self, TokenKeys};
 use accounts::KeyRing;
 use client::{Client, ClientOptions, Credential};
 
@@ -69,43 +70,35 @@ pub(super) fn run(args: TokenArgs) -> anyhow::Result<ExitCode> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let keys = runtime.block_on(keys(target, rotate))?;
     if json {
-        out!("{}", serde_json::to_string_pretty(&json!({ "keys": keys }))?);
+        print_json(&keys)?;
         return Ok(ExitCode::SUCCESS);
     }
-    for key in keys.as_array().into_iter().flatten() {
-        let of = |name: &str| key[name].as_u64().map(time).unwrap_or_default();
-        let state = match key["endsAt"].is_null() {
-            true => "signing".to_owned(),
-            false => format!("valid until {}", of("endsAt")),
-        };
-        out!("{}  created {}  {state}", key["kid"].as_str().unwrap_or_default(), of("createdAt"));
+    for key in keys.keys {
+        let state =
+            key.ends_at.map_or_else(|| "signing".to_owned(), |end| format!("valid until {}", time(end)));
+        out!("{}  created {}  {state}", key.kid, time(key.created_at));
     }
     Ok(ExitCode::SUCCESS)
 }
 
-/// Formats a time for people.
-fn time(ms: u64) -> String {
-    jiff::Timestamp::from_millisecond(ms as i64).map_or_else(|_| ms.to_string(), |time| time.to_string())
-}
-
 /// Rotates the key if requested and returns the keys.
-async fn keys(target: Target, rotate: bool) -> anyhow::Result<Value> {
+async fn keys(target: Target, rotate: bool) -> anyhow::Result<TokenKeys> {
     if let Some(url) = &target.url {
         let credential = target.credential.clone().map(Credential);
         let options =
             ClientOptions { timeout: Duration::from_secs(10), credential, ..ClientOptions::default() };
         let mut peer = Client::connect(url, &options).await?;
         if rotate {
-            peer.request("token:rotate", &Value::Null).await?;
+            peer.call(api::TOKEN_ROTATE.without_params().untyped()).await?;
         }
-        return Ok(peer.request("token:keys", &Value::Null).await?["keys"].take());
+        return Ok(peer.call(api::TOKEN_KEYS.without_params()).await?);
     }
     let (config, store) = offline_store::open(target.config, target.data_dir)?;
     let ring = KeyRing::open(&store, &config.tokens).await?;
     if rotate {
         ring.rotate().await?;
     }
-    let keys = serde_json::to_value(ring.about())?;
+    let keys = TokenKeys { keys: ring.about() };
     store.close().await.context("the store was not closed cleanly")?;
     Ok(keys)
 }

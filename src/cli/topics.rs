@@ -9,6 +9,8 @@ use clap::Args;
 use serde_json::{Value, json};
 
 use super::server::{SILENCE, ServerArgs};
+use super::typed::{TypedCalls, print_json_lines};
+use crate::api::{self, TopicListParams, TopicPublishParams, TopicSubscribe, TopicSubscribeParams};
 use base::DurationOption;
 use client::{Client, ClientError, Received};
 use hub::Tags;
@@ -73,23 +75,16 @@ pub(super) struct TopicsArgs {
 
 pub(super) fn run_list(args: &TopicsArgs) -> anyhow::Result<ExitCode> {
     let Some(namespace) = &args.namespace else {
-        let all = args.server.call("topic:namespaces", &json!({}))?;
-        for one in all["namespaces"].as_array().into_iter().flatten() {
-            out!("{one}");
-        }
+        print_json_lines(&args.server.call(api::TOPIC_NAMESPACES.without_params())?.namespaces)?;
         return Ok(ExitCode::SUCCESS);
     };
-    let mut after = Value::from("");
+    let (namespace, prefix) = (namespace.clone(), args.prefix.clone());
+    let mut params = TopicListParams { namespace, prefix, after: String::new(), limit: Some(LISTED_MAX) };
     loop {
-        let ask =
-            json!({ "namespace": namespace, "prefix": args.prefix, "after": after, "limit": LISTED_MAX });
-        let page = args.server.call("topic:list", &ask)?;
-        let topics = page["topics"].as_array().map(Vec::as_slice).unwrap_or_default();
-        for topic in topics {
-            out!("{topic}");
-        }
+        let topics = args.server.call(api::TOPIC_LIST.with(&params))?.topics;
+        print_json_lines(&topics)?;
         match topics.last() {
-            Some(last) if topics.len() == LISTED_MAX => after = last["topic"].clone(),
+            Some(last) if topics.len() == LISTED_MAX => params.after.clone_from(&last.topic),
             _ => return Ok(ExitCode::SUCCESS),
         }
     }
@@ -134,22 +129,21 @@ enum Ended {
 }
 
 async fn listen(peer: &mut Client, args: &mut SubArgs) -> anyhow::Result<Ended> {
-    let mut params = json!({ "topic": args.topic, "filter": filter(&args.tags) });
-    if let Some(since) = &args.since {
-        params["since"] = since.as_str().into();
-    }
-    let answer = match peer.request("topic:subscribe", &params).await {
-        Ok(answer) => answer,
-        Err(error @ ClientError::Failed(_)) => return Err(error.into()),
+    let (topic, since, filter) = (Some(args.topic.clone()), args.since.clone(), Some(filter(&args.tags)));
+    let params = TopicSubscribeParams { topic, since, filter, ..Default::default() };
+    let answer = match peer.call(api::TOPIC_SUBSCRIBE.with(&params)).await {
+        Ok(TopicSubscribe::One(answer)) => answer,
+        Ok(TopicSubscribe::Several(_)) => bail!("the server has answered with several subscriptions"),
+        Err(error @ (ClientError::Failed(_) | ClientError::Payload(_))) => return Err(error.into()),
         Err(_) => return Ok(Ended::Lost),
     };
-    if answer["recovered"] == false {
-        err!("publications were missed: {}", answer["reason"].as_str().unwrap_or("unknown"));
+    if answer.recovered == Some(false) {
+        err!("publications were missed: {}", answer.reason.as_deref().unwrap_or("unknown"));
     }
     // A pattern has no position to resume from.
     let single = !args.topic.contains('*');
     if single {
-        args.since = answer["position"].as_str().map(str::to_owned);
+        args.since = Some(answer.position);
     }
     while args.count != Some(0) {
         let (topic, data, published) = match peer.receive().await {
@@ -200,9 +194,11 @@ async fn publish(args: &PubArgs, data: Option<Value>) -> anyhow::Result<ExitCode
     let limit = if data.is_some() { args.timeout.get() } else { SILENCE };
     let mut peer = Client::connect(&args.server.url, &args.server.options(limit).await?).await?;
     let tags: Tags = args.tags.iter().cloned().collect();
-    let one = |data: &Value| json!({ "topic": args.topic, "data": data, "tags": tags });
+    let one = |data| {
+        api::TOPIC_PUBLISH.with(&TopicPublishParams::new(args.topic.clone(), data, tags.clone())).untyped()
+    };
     if let Some(data) = data {
-        out!("{}", peer.request("topic:publish", &one(&data)).await?);
+        out!("{}", peer.call(one(data)).await?);
         return Ok(ExitCode::SUCCESS);
     }
     let (sender, mut lines) = tokio::sync::mpsc::channel(1);
@@ -222,7 +218,7 @@ async fn publish(args: &PubArgs, data: Option<Value>) -> anyhow::Result<ExitCode
         let Some(line) = line else { break };
         let line = line.context("standard input cannot be read")?;
         if !line.trim().is_empty() {
-            out!("{}", peer.request("topic:publish", &one(&read(&line)?)).await?);
+            out!("{}", peer.call(one(read(&line)?)).await?);
         }
     }
     Ok(ExitCode::SUCCESS)

@@ -48,7 +48,7 @@ impl Config {
         let defaults: Map<String, Json> = leaves(&serde_json::to_value(Self::default()).unwrap_or_default());
         let values = leaves(&self.redacted()).into_iter();
         let described = values.map(|(key, value)| OptionDescription {
-            about: about(&key),
+            about: about(&key).into(),
             source: sources.get(&key).cloned().unwrap_or_else(|| "default".to_owned()),
             default: defaults.get(&key).cloned(),
             live: is_live(&key),

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use actix_web::{HttpMessage, HttpRequest};
 use parking_lot::Mutex;
+use serde::de::DeserializeOwned;
 use serde_json::Value as Json;
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
@@ -13,9 +14,10 @@ use tokio_util::sync::CancellationToken;
 use super::http_peer::HttpPeer;
 use super::state::GatewayState;
 use super::{authentication, observe};
+use crate::api::MethodRequest;
 use base::StarlingId;
 use identity::Principal;
-use protocol::{ErrorCode, Payload, RequestId};
+use protocol::{ErrorCode, Payload, Raw, RequestId};
 use session::DrainPhase;
 use session::dispatch::{
     Call, CallRejected, Extensions, MethodError, MethodResult, Peer, RateLimitStatus, SessionData, Starling,
@@ -50,8 +52,20 @@ pub(super) struct MethodCaller<'a> {
 /// The result of a method, and the state of the rate limit.
 #[derive(Debug)]
 pub(super) struct CallOutcome {
-    pub(super) result: Result<Json, MethodError>,
+    result: Result<Option<Payload>, MethodError>,
     pub(super) left: Option<RateLimitStatus>,
+}
+
+impl CallOutcome {
+    /// Decodes the answer. One without data is null.
+    pub(super) fn read<A: DeserializeOwned>(self) -> Result<A, MethodError> {
+        let answer = self.result?;
+        let answer = answer.as_ref().map_or(Raw::json("null"), Payload::as_raw);
+        answer.read().map_err(|error| {
+            tracing::error!(%error, "the answer of a method cannot be read");
+            ErrorCode::InternalError.into()
+        })
+    }
 }
 
 /// Receives the notifications of a running method: topic and data.
@@ -179,7 +193,12 @@ impl<'a> MethodCaller<'a> {
         }
     }
 
-    async fn dispatch(&self, starling: Starling, method: &str, payload: &Json) -> Result<Json, MethodError> {
+    async fn dispatch(
+        &self,
+        starling: Starling,
+        method: &str,
+        payload: &Json,
+    ) -> Result<Option<Payload>, MethodError> {
         let shared = &self.gateway.shared;
         // null stands for no payload, as over a WebSocket.
         let payload = Some(payload).filter(|payload| !payload.is_null()).map(Payload::json);
@@ -202,11 +221,7 @@ impl<'a> MethodCaller<'a> {
             // Such as a change of the password, which ends the login of its caller and returns a new one.
             error = self.access_revoked(method), if !method.starts_with("auth:") => return Err(error),
         };
-        let Some(payload) = reply.into_payload() else { return Ok(Json::Null) };
-        payload.read().map_err(|error| {
-            tracing::error!(%error, method, "the result of a method is not valid JSON");
-            ErrorCode::InternalError.into()
-        })
+        Ok(reply.into_payload())
     }
 }
 
@@ -222,11 +237,13 @@ pub(super) fn check(gateway: &GatewayState, request: &HttpRequest, method: &str)
 ///
 /// # Errors
 /// If the caller is refused, or the method fails.
-pub(super) async fn call(
+pub(super) async fn call<A: DeserializeOwned>(
     gateway: &GatewayState,
-    request: &HttpRequest,
-    method: &str,
-    payload: &Json,
-) -> Result<Json, MethodError> {
-    MethodCaller::of(gateway, request, Transport::Demo)?.call(method, payload, None).await.result
+    http: &HttpRequest,
+    request: MethodRequest<A>,
+) -> Result<A, MethodError> {
+    MethodCaller::of(gateway, http, Transport::Demo)?
+        .call(request.method, &request.payload, None)
+        .await
+        .read()
 }

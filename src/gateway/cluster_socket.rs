@@ -15,6 +15,7 @@ use super::handshake_rejection::HandshakeRejection;
 use super::health::iso_time;
 use super::other_protocol::{self, send_json};
 use super::state::GatewayState;
+use crate::api;
 use base::Clock;
 use session::{Caller, ConnectionHandler, Feed, FeedItem, Link, MethodFailure, SocketMessages};
 
@@ -30,8 +31,11 @@ const SUBSCRIPTIONS: [(&str, bool); 7] = [
 ];
 
 /// Reports that are sent with each status, and their methods.
-const REPORTS: [(&str, &str); 3] =
-    [("latency", "cluster:latency"), ("uptime", "cluster:uptime"), ("custom_metrics", "metrics:definitions")];
+const REPORTS: [(&str, &str); 3] = [
+    ("latency", api::CLUSTER_LATENCY.name),
+    ("uptime", api::CLUSTER_UPTIME.name),
+    ("custom_metrics", api::METRICS_DEFINITIONS.name),
+];
 
 /// The close code for a client that may not have the events.
 const POLICY_VIOLATION: u16 = 1008;
@@ -78,7 +82,7 @@ impl Dashboard {
             Feed::Topic { topic: "cluster:events".to_owned(), since: None, filter: None, presence: false };
         // The subscription first, so that no change falls between it and the status.
         let mut events = pin!(self.caller.follow(feed));
-        self.send("status", self.caller.call("cluster:status", None).await?).await;
+        self.send("status", self.caller.call(api::CLUSTER_STATUS.name, None).await?).await;
         loop {
             tokio::select! {
                 message = messages.next() => match message {

@@ -15,6 +15,7 @@ use super::handshake_rejection::HandshakeRejection;
 use super::other_protocol::{self, send_json};
 use super::rest::to_snake_case;
 use super::state::GatewayState;
+use crate::api;
 use session::{Caller, ConnectionHandler, Feed, FeedItem, Link, SocketMessages};
 
 const STREAM: &str = "/stream";
@@ -26,7 +27,7 @@ const CHANNELS: [&str; 3] = ["leaderboard", "hypotheses", "validations"];
 /// Whether a WebSocket is one of these.
 pub(super) fn serves(gateway: &GatewayState, request: &RequestHead) -> bool {
     [STREAM, LEADERBOARD].contains(&request.uri.path())
-        && gateway.shared.registry.get("research:leaderboard").is_some()
+        && gateway.shared.registry.get(api::RESEARCH_LEADERBOARD.name).is_some()
 }
 
 /// Decides about the handshake.
@@ -97,7 +98,7 @@ async fn answer(caller: &Caller, link: &Link, text: &str, followed: &mut Vec<Str
 
 /// The whole leaderboard, for a client that begins.
 async fn send_leaderboard(caller: &Caller, link: &Link) {
-    if let Ok(board) = caller.call("research:leaderboard", None).await {
+    if let Ok(board) = caller.call(api::RESEARCH_LEADERBOARD.name, None).await {
         send_json(link, &json!({ "type": "leaderboard_update", "data": to_snake_case(board) })).await;
     }
 }
@@ -173,7 +174,7 @@ async fn pass_on(caller: &Caller, link: &Link, event: &Json, closed: &mut Closed
     let is_whole = data["domain"].is_string();
     let hypothesis = async || match is_whole {
         true => Some(data.clone()),
-        false => caller.call("research:hypothesis", Some(json!({ "id": data["id"] }))).await.ok(),
+        false => caller.call(api::RESEARCH_HYPOTHESIS.name, Some(json!({ "id": data["id"] }))).await.ok(),
     };
     let message = match event["type"].as_str() {
         Some("leaderboard.updated") => return send_leaderboard(caller, link).await,

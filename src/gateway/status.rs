@@ -5,15 +5,22 @@ use serde_json::{Value, json};
 
 use super::caller::call;
 use super::state::GatewayState;
+use crate::api::{self, UniverseBenchmarkParams};
 use universes::UniverseMetrics;
 
 /// The health of the universes, and the results of the last benchmark if everybody may see them.
 pub(super) async fn helios(gateway: &GatewayState, request: &HttpRequest) -> Value {
-    const BENCHMARK: &str = "universe:benchmark";
-    let open = gateway.shared.registry.get(BENCHMARK).is_some_and(|it| it.options().permission.is_none());
+    let open = gateway
+        .shared
+        .registry
+        .get(api::UNIVERSE_BENCHMARK.name)
+        .is_some_and(|it| it.options().permission.is_none());
     let mut measured = Value::Null;
     if open {
-        measured = call(gateway, request, BENCHMARK, &json!({ "run": false })).await.unwrap_or_default();
+        measured =
+            call(gateway, request, api::UNIVERSE_BENCHMARK.with(&UniverseBenchmarkParams { run: false }))
+                .await
+                .unwrap_or_default();
     }
     let health = health(gateway);
     json!({

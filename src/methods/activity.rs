@@ -6,10 +6,8 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use prometheus::core::Collector;
-use schemars::JsonSchema;
-use serde::Deserialize;
 
-use crate::api::overview::{ActivityHistory, ActivitySample};
+use crate::api::{ActivityHistory, ActivityPeriod, ActivitySample};
 use base::Clock;
 use hub::TopicMetrics;
 use store::AtlasMetrics;
@@ -18,28 +16,13 @@ use telemetry::{Metrics, TimeBuckets};
 /// The time between two samples of the finest resolution.
 const STEP: Duration = Duration::from_secs(5);
 
-/// The period of a history.
-#[derive(Clone, Copy, Default, PartialEq, Eq, Debug, Deserialize, JsonSchema)]
-pub(super) enum Period {
-    /// Five minutes, in steps of 5 seconds.
-    #[default]
-    #[serde(rename = "5m")]
-    Minutes,
-    /// An hour, in steps of 30 seconds.
-    #[serde(rename = "1h")]
-    Hour,
-    /// A day, in steps of 10 minutes.
-    #[serde(rename = "24h")]
-    Day,
-}
-
 /// The samples of all periods. Clones share them.
 #[derive(Clone, Debug)]
 pub(super) struct ActivitySamples(Arc<Mutex<[Samples; 3]>>);
 
 #[derive(Debug)]
 struct Samples {
-    period: Period,
+    period: ActivityPeriod,
     /// Its step, as a multiple of [`STEP`].
     every: u64,
     kept_max: usize,
@@ -73,8 +56,11 @@ impl ActivitySamples {
             kept: VecDeque::new(),
             before: before.clone(),
         };
-        let all =
-            [samples(Period::Minutes, 1, 60), samples(Period::Hour, 6, 120), samples(Period::Day, 120, 144)];
+        let all = [
+            samples(ActivityPeriod::Minutes, 1, 60),
+            samples(ActivityPeriod::Hour, 6, 120),
+            samples(ActivityPeriod::Day, 120, 144),
+        ];
         let activity = Self(Arc::new(Mutex::new(all)));
         actix_rt::spawn(activity.clone().run(Arc::downgrade(metrics), clock.clone()));
         activity
@@ -91,7 +77,7 @@ impl ActivitySamples {
         }
     }
 
-    pub(super) fn history(&self, period: Period) -> ActivityHistory {
+    pub(super) fn history(&self, period: ActivityPeriod) -> ActivityHistory {
         let all = self.0.lock();
         let samples = all.iter().find(|samples| samples.period == period).unwrap_or(&all[0]);
         let step = STEP.as_millis() as u64 * samples.every;
@@ -168,7 +154,9 @@ mod tests {
         for at in 1..=200 {
             activity.0.lock().iter_mut().for_each(|samples| samples.add(&now, &metrics, at));
         }
-        for (period, seconds) in [(Period::Minutes, 300), (Period::Hour, 3_600), (Period::Day, 86_400)] {
+        for (period, seconds) in
+            [(ActivityPeriod::Minutes, 300), (ActivityPeriod::Hour, 3_600), (ActivityPeriod::Day, 86_400)]
+        {
             let ActivityHistory { step, samples } = activity.history(period);
             assert_eq!(step * samples.len() as u64, seconds * 1_000, "{period:?}");
             assert_eq!(samples.last().unwrap().at, 200);

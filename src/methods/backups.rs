@@ -5,14 +5,14 @@ use std::time::Duration;
 
 use accounts::{Accounts, AuditEntry};
 use backup::{BackupError, BackupOptions, BackupSource, Backups, made_at};
-use schemars::JsonSchema;
-use serde::Deserialize;
 use tokio::sync::Mutex;
 
 use super::accounts::audit;
-use super::namespace::{MethodNamespace, NoParams};
-use super::page::{PageFilter, PageParams};
-use crate::api::backups::{BackupEntry, BackupList, BackupMade, BackupVerified};
+use super::namespace::MethodNamespace;
+use super::page::PageFilter;
+use crate::api::{
+    self, BackupEntry, BackupList, BackupMade, BackupVerified, BackupsVerifyParams, NoParams, PageParams,
+};
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError, MethodOptions, RegistryBuilder};
 use store::Store;
@@ -45,12 +45,17 @@ pub(super) fn add(
     };
     let mut space = MethodNamespace { to, deps: &deps, everyone: false };
     let text = "Lists the backups in the place of backup.to, newest first, in pages.";
-    space.method("backups:list", PERMISSION, MethodOptions::described(text).read_only(), list);
+    space.method(api::BACKUPS_LIST, PERMISSION, MethodOptions::described(text).read_only(), list);
     let text = "Makes a backup now, besides those on schedule.";
-    space.method("backups:create", PERMISSION, MethodOptions::described(text).with_timeout(TIMEOUT), create);
+    space.method(
+        api::BACKUPS_CREATE,
+        PERMISSION,
+        MethodOptions::described(text).with_timeout(TIMEOUT),
+        create,
+    );
     let text = "Verifies every byte of a backup.";
     let options = MethodOptions::described(text).idempotent().with_timeout(TIMEOUT);
-    space.method("backups:verify", PERMISSION, options, verify);
+    space.method(api::BACKUPS_VERIFY, PERMISSION, options, verify);
 }
 
 /// Works on a thread that may block.
@@ -95,15 +100,11 @@ async fn create(ctx: Context, deps: BackupDeps, _: Option<NoParams>) -> Result<B
     Ok(BackupMade { name: made.name, problem: made.problem.map(|problem| problem.to_string()) })
 }
 
-/// Parameters of `backups:verify`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct Verify {
-    /// The name of the backup, as `backups:list` returns it.
-    name: String,
-}
-
-async fn verify(_: Context, deps: BackupDeps, params: Verify) -> Result<BackupVerified, MethodError> {
+async fn verify(
+    _: Context,
+    deps: BackupDeps,
+    params: BackupsVerifyParams,
+) -> Result<BackupVerified, MethodError> {
     if made_at(&params.name).is_none() {
         // A name of ours leads to no other directory.
         return Err(MethodError::invalid(["/name: is not the name of a backup"]));

@@ -2,12 +2,11 @@
 
 use ::cluster::{AdminError, AdminRequest, Administrator};
 use accounts::{Accounts, AuditEntry};
-use schemars::JsonSchema;
-use serde::Deserialize;
 use serde_json::Value as Json;
 
 use super::accounts::audit;
 use super::namespace::MethodNamespace;
+use crate::api::{self, AboutNode, AnyNode, ClusterAddNodeParams, ClusterResetParams, OneNode};
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError, MethodOptions, RegistryBuilder};
 
@@ -19,54 +18,6 @@ struct ClusterDeps {
     /// Absent on a server that is not part of a cluster.
     administrator: Option<Administrator>,
     accounts: Option<Accounts>,
-}
-
-/// Parameters of methods about one node.
-#[derive(Default, Deserialize, JsonSchema)]
-#[serde(default, deny_unknown_fields)]
-struct AboutNode {
-    /// The name of the node; the leader if absent.
-    node: Option<String>,
-    /// The most events to list.
-    events: Option<usize>,
-    /// The most runs of the process to list.
-    sessions: Option<usize>,
-}
-
-/// Parameters of `cluster:reset`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct Reset {
-    /// The name of the node; the leader if absent.
-    node: Option<String>,
-    /// The statistics to reset: "latency", "uptime" or "snapshots".
-    statistics: String,
-}
-
-/// Parameters of `cluster:addNode`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct AddNode {
-    /// Its name, if it must be that one.
-    node: Option<String>,
-    /// Its address and port for other nodes.
-    address: String,
-}
-
-/// Parameters of methods that change one node.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct OneNode {
-    /// Its name or id.
-    node: String,
-}
-
-/// Parameters of methods that choose a node by themselves.
-#[derive(Default, Deserialize, JsonSchema)]
-#[serde(default, deny_unknown_fields)]
-struct AnyNode {
-    /// The name of the node: for a transfer, the node with the most entries if absent; otherwise the leader.
-    node: Option<String>,
 }
 
 const EVENTS: usize = 100;
@@ -90,35 +41,35 @@ pub(super) fn add(
         });
     };
     read(
-        "cluster:status",
+        api::CLUSTER_STATUS,
         "Returns the nodes of the cluster, the leader, and the replication progress of each node.",
         |_| AdminRequest::Status,
     );
-    read("cluster:latency", "Returns the round-trip latency from a node to the others.", |_| {
+    read(api::CLUSTER_LATENCY, "Returns the round-trip latency from a node to the others.", |_| {
         AdminRequest::Latency
     });
-    read("cluster:uptime", "Returns the uptime of a node and its time in each role.", |params| {
+    read(api::CLUSTER_UPTIME, "Returns the uptime of a node and its time in each role.", |params| {
         AdminRequest::Uptime {
             events: params.events.unwrap_or(EVENTS),
             sessions: params.sessions.unwrap_or(SESSIONS),
         }
     });
-    read("cluster:snapshots", "Returns the snapshots of a node.", |params| AdminRequest::Snapshots {
+    read(api::CLUSTER_SNAPSHOTS, "Returns the snapshots of a node.", |params| AdminRequest::Snapshots {
         events: params.events.unwrap_or(EVENTS),
     });
     let about = |text: &str| MethodOptions::described(text).idempotent();
     let text = "Takes a snapshot on a node, which shortens its log.";
-    space.method("cluster:snapshot", PERMISSION, about(text), snapshot);
+    space.method(api::CLUSTER_SNAPSHOT, PERMISSION, about(text), snapshot);
     let text = "Resets statistics of a node.";
-    space.method("cluster:reset", PERMISSION, about(text), reset);
+    space.method(api::CLUSTER_RESET, PERMISSION, about(text), reset);
     let text = "Adds a running, empty node as a learner. It becomes a voter once it has the data.";
-    space.method("cluster:addNode", PERMISSION, about(text), add_node);
+    space.method(api::CLUSTER_ADD_NODE, PERMISSION, about(text), add_node);
     let text = "Lets a learner vote.";
-    space.method("cluster:promoteNode", PERMISSION, about(text), promote_node);
+    space.method(api::CLUSTER_PROMOTE_NODE, PERMISSION, about(text), promote_node);
     let text = "Removes a node. Stop it first, or it may join again.";
-    space.method("cluster:removeNode", PERMISSION, about(text), remove_node);
+    space.method(api::CLUSTER_REMOVE_NODE, PERMISSION, about(text), remove_node);
     let text = "Transfers leadership to another node. All clients reconnect.";
-    space.method("cluster:transfer", PERMISSION, MethodOptions::described(text), transfer);
+    space.method(api::CLUSTER_TRANSFER, PERMISSION, MethodOptions::described(text), transfer);
 }
 
 async fn snapshot(_: Context, deps: ClusterDeps, params: Option<AnyNode>) -> Result<Json, MethodError> {
@@ -126,14 +77,18 @@ async fn snapshot(_: Context, deps: ClusterDeps, params: Option<AnyNode>) -> Res
     deps.run(node.as_deref(), AdminRequest::Snapshot).await
 }
 
-async fn reset(ctx: Context, deps: ClusterDeps, params: Reset) -> Result<Json, MethodError> {
-    let Reset { node, statistics } = params;
+async fn reset(ctx: Context, deps: ClusterDeps, params: ClusterResetParams) -> Result<Json, MethodError> {
+    let ClusterResetParams { node, statistics } = params;
     deps.note(&ctx, "cluster.reset", &statistics).await?;
     deps.run(node.as_deref(), AdminRequest::Reset { statistics }).await
 }
 
-async fn add_node(ctx: Context, deps: ClusterDeps, params: AddNode) -> Result<Json, MethodError> {
-    let AddNode { node, address } = params;
+async fn add_node(
+    ctx: Context,
+    deps: ClusterDeps,
+    params: ClusterAddNodeParams,
+) -> Result<Json, MethodError> {
+    let ClusterAddNodeParams { node, address } = params;
     deps.note(&ctx, "cluster.add", &address).await?;
     deps.run(None, AdminRequest::Add { node, address }).await
 }

@@ -7,7 +7,7 @@ use ::cluster::{AdminRequest, Administrator};
 use serde_json::{Value as Json, json};
 
 use super::cluster::PERMISSION;
-use super::namespace::IgnoredParams;
+use crate::api::IgnoredParams;
 use base::{Clock, DurationOption};
 use hub::{Access, Hub, NamespaceOptions, PublishRequest, TopicOptions};
 use protocol::Payload;

@@ -4,16 +4,15 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use accounts::{Accounts, AuditEntry};
-use schemars::JsonSchema;
-use serde::Deserialize;
 use serde_json::{Map, Value as Json, json};
 use thiserror::Error;
 
 use super::accounts::audit;
 use super::errors;
-use super::namespace::{MethodNamespace, NoParams};
-use crate::api::config::{
-    ConfigApplied, ConfigDiff, ConfigHistory, ConfigOptions, ConfigPurged, ConfigVersion, OptionChange,
+use super::namespace::MethodNamespace;
+use crate::api::{
+    self, ConfigApplied, ConfigChange, ConfigCompareParams, ConfigDiff, ConfigHistory, ConfigOptions,
+    ConfigPurgeParams, ConfigPurged, ConfigRollbackParams, ConfigVersion, NoParams, OptionChange,
     OptionDescription,
 };
 use session::dispatch::{BoxFuture, Context, MethodError, MethodOptions, RegistryBuilder};
@@ -92,64 +91,27 @@ struct ConfigDeps {
     accounts: Option<Accounts>,
 }
 
-/// Parameters of `config:diff` and `config:apply`. Without any, the server reads its file and environment again.
-#[derive(Default, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct Change {
-    /// A whole configuration file (TOML), instead of that of the server.
-    file: Option<String>,
-    /// Single options, by key such as "telemetry.log_level".
-    values: Option<Map<String, Json>>,
-}
-
-/// Parameters of `config:rollback`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct Rollback {
-    /// The number of the version.
-    version: u64,
-}
-
-/// Parameters of `config:compare`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct Compare {
-    /// The number of a version.
-    from: u64,
-    /// The number of another one; by default the newest.
-    to: Option<u64>,
-}
-
-/// Parameters of `config:purge`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct Purge {
-    /// How many versions stay: the newest ones, at least one.
-    #[schemars(range(min = 1))]
-    keep: usize,
-}
-
 pub(super) fn add(to: &mut RegistryBuilder, running: Arc<dyn ConfigControl>, accounts: Option<&Accounts>) {
     let deps = ConfigDeps { running, accounts: accounts.cloned() };
     let mut space = MethodNamespace { to, deps: &deps, everyone: false };
     let about = |text: &str| MethodOptions::described(text).idempotent();
     let text = "Returns the configuration of the server, without secrets.";
-    space.method("config:get", PERMISSION, about(text).read_only(), get);
+    space.method(api::CONFIG_GET, PERMISSION, about(text).read_only(), get);
     let text =
         "Describes all options of the server: what each is for, its value, and whether it may change now.";
-    space.method("config:options", PERMISSION, about(text).read_only(), options);
+    space.method(api::CONFIG_OPTIONS, PERMISSION, about(text).read_only(), options);
     let text = "Returns what a new configuration would change, and which options need a restart.";
-    space.method("config:diff", PERMISSION, about(text).read_only(), diff);
+    space.method(api::CONFIG_DIFF, PERMISSION, about(text).read_only(), diff);
     let text = "Changes the configuration while the server runs: completely, or not at all if an option needs a restart. After a restart, the file and the environment count again.";
-    space.method("config:apply", PERMISSION, about(text), apply);
+    space.method(api::CONFIG_APPLY, PERMISSION, about(text), apply);
     let text = "Lists the versions of the running configuration, newest first.";
-    space.method("config:history", PERMISSION, about(text).read_only(), history);
+    space.method(api::CONFIG_HISTORY, PERMISSION, about(text).read_only(), history);
     let text = "Returns what differs between the live options of two versions.";
-    space.method("config:compare", PERMISSION, about(text).read_only(), compare);
+    space.method(api::CONFIG_COMPARE, PERMISSION, about(text).read_only(), compare);
     let text = "Deletes old versions of the configuration. The running one stays.";
-    space.method("config:purge", PERMISSION, about(text), purge);
+    space.method(api::CONFIG_PURGE, PERMISSION, about(text), purge);
     let text = "Returns to the live options of an earlier version.";
-    space.method("config:rollback", PERMISSION, about(text), rollback);
+    space.method(api::CONFIG_ROLLBACK, PERMISSION, about(text), rollback);
 }
 
 async fn get(_: Context, deps: ConfigDeps, _: Option<NoParams>) -> Result<Json, MethodError> {
@@ -160,17 +122,25 @@ async fn options(_: Context, deps: ConfigDeps, _: Option<NoParams>) -> Result<Co
     Ok(ConfigOptions { options: deps.running.options() })
 }
 
-async fn diff(_: Context, deps: ConfigDeps, params: Option<Change>) -> Result<ConfigDiff, MethodError> {
+async fn diff(_: Context, deps: ConfigDeps, params: Option<ConfigChange>) -> Result<ConfigDiff, MethodError> {
     let new = params.unwrap_or_default().into_new()?;
     let changes = deps.running.diff(&new).map_err(|error| errors::config(&error))?;
     Ok(ConfigDiff { changes })
 }
 
-async fn apply(ctx: Context, deps: ConfigDeps, params: Option<Change>) -> Result<ConfigApplied, MethodError> {
+async fn apply(
+    ctx: Context,
+    deps: ConfigDeps,
+    params: Option<ConfigChange>,
+) -> Result<ConfigApplied, MethodError> {
     deps.change(&ctx, params.unwrap_or_default().into_new()?, "apply").await
 }
 
-async fn rollback(ctx: Context, deps: ConfigDeps, params: Rollback) -> Result<ConfigApplied, MethodError> {
+async fn rollback(
+    ctx: Context,
+    deps: ConfigDeps,
+    params: ConfigRollbackParams,
+) -> Result<ConfigApplied, MethodError> {
     deps.change(&ctx, NewConfig::Version(params.version), "rollback").await
 }
 
@@ -180,7 +150,11 @@ async fn history(_: Context, deps: ConfigDeps, _: Option<NoParams>) -> Result<Co
     Ok(ConfigHistory { versions })
 }
 
-async fn compare(_: Context, deps: ConfigDeps, params: Compare) -> Result<ConfigDiff, MethodError> {
+async fn compare(
+    _: Context,
+    deps: ConfigDeps,
+    params: ConfigCompareParams,
+) -> Result<ConfigDiff, MethodError> {
     let versions = deps.running.versions();
     let of = |wanted: Option<u64>| {
         let mut newest_first = versions.iter().rev();
@@ -199,7 +173,11 @@ async fn compare(_: Context, deps: ConfigDeps, params: Compare) -> Result<Config
     Ok(ConfigDiff { changes: changes.filter(|change| change.before != change.after).collect() })
 }
 
-async fn purge(ctx: Context, deps: ConfigDeps, params: Purge) -> Result<ConfigPurged, MethodError> {
+async fn purge(
+    ctx: Context,
+    deps: ConfigDeps,
+    params: ConfigPurgeParams,
+) -> Result<ConfigPurged, MethodError> {
     if params.keep == 0 {
         return Err(MethodError::invalid(["/keep: must be at least 1"]));
     }
@@ -210,7 +188,7 @@ async fn purge(ctx: Context, deps: ConfigDeps, params: Purge) -> Result<ConfigPu
     Ok(ConfigPurged { deleted: deleted.map_err(|error| errors::config(&error))? })
 }
 
-impl Change {
+impl ConfigChange {
     fn into_new(self) -> Result<NewConfig, MethodError> {
         match (self.file, self.values) {
             (None, None) => Ok(NewConfig::Reload),

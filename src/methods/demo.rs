@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
-use crate::api::sessions::{DemoScheduled, DemoSent, DemoSteps};
+use crate::api::{DemoScheduled, DemoSent, DemoSteps};
 use hub::{Access, NamespaceOptions, TopicOptions};
 use protocol::Payload;
 use session::dispatch::{Context, MethodError, MethodOptions, RegistryBuilder, Reply, Starling, TopicEvent};

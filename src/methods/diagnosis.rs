@@ -4,11 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use prometheus::IntGauge;
-use schemars::JsonSchema;
-use serde::Deserialize;
 
-use super::namespace::{MethodNamespace, NoParams};
-use crate::api::sessions::{MetricsPage, ProcessorProfile, ServerMemory};
+use super::namespace::MethodNamespace;
+use crate::api::{self, MetricsPage, NoParams, ProcessorProfile, ServerMemory, SystemProfileParams};
 use hub::TopicMetrics;
 use protocol::ErrorCode;
 use session::SessionMetrics;
@@ -22,30 +20,16 @@ const PERMISSION: &str = "admin:metrics";
 /// The longest profile in seconds.
 const PROFILE_MAX: u64 = 20;
 
-/// Parameters of `system:profile`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(default, deny_unknown_fields)]
-struct Profile {
-    /// How long to watch, in seconds: 1 to 20.
-    seconds: u64,
-}
-
-impl Default for Profile {
-    fn default() -> Self {
-        Self { seconds: 10 }
-    }
-}
-
 pub(super) fn add(to: &mut RegistryBuilder, metrics: &Arc<Metrics>) {
     let mut space = MethodNamespace { to, deps: metrics, everyone: false };
     let about = |text: &str| MethodOptions::described(text).read_only();
     let text = "Returns the metrics of the server in the Prometheus text format.";
-    space.method("system:metrics", PERMISSION, about(text), page);
+    space.method(api::SYSTEM_METRICS, PERMISSION, about(text), page);
     let text = "Returns what occupies the memory of the server, in bytes.";
-    space.method("system:memory", PERMISSION, about(text), memory);
+    space.method(api::SYSTEM_MEMORY, PERMISSION, about(text), memory);
     let text = "Records a CPU profile and returns its collapsed stacks, for a flame graph.";
     let options = MethodOptions { timeout: Some(Duration::from_secs(PROFILE_MAX * 2)), ..about(text) };
-    space.method("system:profile", PERMISSION, options, profile);
+    space.method(api::SYSTEM_PROFILE, PERMISSION, options, profile);
 }
 
 async fn page(_: Context, metrics: Arc<Metrics>, _: Option<NoParams>) -> Result<MetricsPage, MethodError> {
@@ -69,9 +53,9 @@ async fn memory(_: Context, metrics: Arc<Metrics>, _: Option<NoParams>) -> Resul
 async fn profile(
     _: Context,
     _: Arc<Metrics>,
-    params: Option<Profile>,
+    params: Option<SystemProfileParams>,
 ) -> Result<ProcessorProfile, MethodError> {
-    let Profile { seconds } = params.unwrap_or_default();
+    let SystemProfileParams { seconds } = params.unwrap_or_default();
     if !(1..=PROFILE_MAX).contains(&seconds) {
         return Err(MethodError::invalid([format!("/seconds: must be from 1 to {PROFILE_MAX}")]));
     }

@@ -1,28 +1,17 @@
 //! `limits:*`: reads and resets the token buckets of rate limits, for administrators.
 
-use schemars::JsonSchema;
-use serde::Deserialize;
 use serde_json::json;
 
 use super::accounts::audit;
-use crate::api::accounts::LimitReset;
+use super::namespace::Register;
+use crate::api::{self, LimitBucket, LimitReset};
 use accounts::{Accounts, AuditEntry};
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError, MethodOptions, RateLimitKey, RateLimiter, RegistryBuilder};
 
 const PERMISSION: &str = "admin:limits";
 
-/// Parameters of `limits:get` and `limits:reset`: a token bucket.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct Bucket {
-    /// The name of the rate limit policy.
-    policy: String,
-    /// The client that the bucket belongs to: "user:ID", "name:NAME", "address:ADDRESS" or "all".
-    client: String,
-}
-
-impl Bucket {
+impl LimitBucket {
     fn client(&self) -> Result<RateLimitKey, MethodError> {
         self.client.parse().map_err(|error| MethodError::invalid([format!("/client: {error}")]))
     }
@@ -31,11 +20,11 @@ impl Bucket {
 pub(super) fn add(to: &mut RegistryBuilder, limits: &RateLimiter, accounts: Option<&Accounts>) {
     let options = |about: &str| MethodOptions {
         permission: Some(PERMISSION.into()),
-        ..MethodOptions::described(about).idempotent().with_schema_of::<Bucket>()
+        ..MethodOptions::described(about).idempotent().with_schema_of::<LimitBucket>()
     };
     let mine = limits.clone();
     let about = "Returns the token bucket of a client for a rate limit policy.";
-    to.built_in("limits:get", options(about).read_only(), move |_: Context, params: Bucket| {
+    to.handle(api::LIMITS_GET, options(about).read_only(), move |_: Context, params: LimitBucket| {
         let state = params
             .client()
             .and_then(|client| mine.state(&params.policy, &client).ok_or_else(|| no_policy(&params.policy)));
@@ -43,7 +32,7 @@ pub(super) fn add(to: &mut RegistryBuilder, limits: &RateLimiter, accounts: Opti
     });
     let about = "Refills the token bucket of a client for a rate limit policy.";
     let (mine, accounts) = (limits.clone(), accounts.cloned());
-    to.built_in("limits:reset", options(about), move |ctx: Context, params: Bucket| {
+    to.handle(api::LIMITS_RESET, options(about), move |ctx: Context, params: LimitBucket| {
         let (mine, accounts) = (mine.clone(), accounts.clone());
         async move {
             let client = params.client()?;

@@ -2,19 +2,18 @@
 //! which Prometheus reads with those of the server. Their definitions outlive a restart, their values do
 //! not.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use accounts::{Accounts, AuditEntry};
-use schemars::JsonSchema;
-use serde::Deserialize;
 use serde_json::json;
 
 use super::accounts::audit;
 use super::errors;
-use super::namespace::{MethodNamespace, NoParams};
-use crate::api::sessions::MetricDefinitions;
-use crate::api::{DONE, Done};
+use super::namespace::MethodNamespace;
+use crate::api::{
+    self, DONE, Done, MetricDefinitions, MetricsRecordParams, MetricsRemoveParams, MetricsResetParams,
+    NoParams,
+};
 use session::dispatch::{Context, MethodError, MethodOptions, RegistryBuilder};
 use store::{Command, Store, Value};
 use telemetry::{CustomMetric, CustomMetricError, Metrics};
@@ -32,40 +31,6 @@ struct MetricDeps {
     accounts: Option<Accounts>,
 }
 
-/// Parameters of `metrics:record`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct Record {
-    /// The name of the metric.
-    name: String,
-    /// The value of each of its labels.
-    #[serde(default)]
-    labels: BTreeMap<String, String>,
-    /// What to add to a counter, to set a gauge to, or to observe in a histogram.
-    #[serde(default = "one", alias = "delta")]
-    value: f64,
-}
-
-fn one() -> f64 {
-    1.0
-}
-
-/// Parameters of `metrics:remove`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct OneMetric {
-    /// The name of the metric.
-    name: String,
-}
-
-/// Parameters of `metrics:reset`.
-#[derive(Default, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct Reset {
-    /// The name of the metric; all custom ones if absent.
-    name: Option<String>,
-}
-
 pub(super) fn add(
     to: &mut RegistryBuilder,
     metrics: &Arc<Metrics>,
@@ -77,13 +42,13 @@ pub(super) fn add(
     let mut space = MethodNamespace { to, deps: &deps, everyone: false };
     let about = |text: &str| MethodOptions::described(text).idempotent();
     let text = "Lists the custom metrics.";
-    space.method("metrics:definitions", PERMISSION, about(text).read_only(), definitions);
-    space.method("metrics:define", PERMISSION, about("Defines a custom metric."), define);
-    space.method("metrics:remove", PERMISSION, about("Removes a custom metric."), remove);
+    space.method(api::METRICS_DEFINITIONS, PERMISSION, about(text).read_only(), definitions);
+    space.method(api::METRICS_DEFINE, PERMISSION, about("Defines a custom metric."), define);
+    space.method(api::METRICS_REMOVE, PERMISSION, about("Removes a custom metric."), remove);
     let text = "Forgets the values of one custom metric, or of all.";
-    space.method("metrics:reset", PERMISSION, about(text), reset);
+    space.method(api::METRICS_RESET, PERMISSION, about(text), reset);
     let text = "Records a value of a custom metric: adds to a counter, sets a gauge, or observes a value of a histogram.";
-    space.method("metrics:record", "metrics:record", MethodOptions::described(text), record);
+    space.method(api::METRICS_RECORD, "metrics:record", MethodOptions::described(text), record);
 }
 
 async fn definitions(
@@ -104,7 +69,11 @@ async fn define(ctx: Context, deps: MetricDeps, metric: CustomMetric) -> Result<
     deps.write(Command::set(key.into_bytes(), stored)).await
 }
 
-async fn remove(ctx: Context, deps: MetricDeps, OneMetric { name }: OneMetric) -> Result<Done, MethodError> {
+async fn remove(
+    ctx: Context,
+    deps: MetricDeps,
+    MetricsRemoveParams { name }: MetricsRemoveParams,
+) -> Result<Done, MethodError> {
     let custom = deps.metrics.custom();
     if !custom.list().iter().any(|metric| metric.name == name) {
         return Err(errors::custom_metric(&CustomMetricError::Unknown(name)));
@@ -116,14 +85,18 @@ async fn remove(ctx: Context, deps: MetricDeps, OneMetric { name }: OneMetric) -
     Ok(DONE)
 }
 
-async fn reset(_: Context, deps: MetricDeps, params: Option<Reset>) -> Result<Done, MethodError> {
+async fn reset(
+    _: Context,
+    deps: MetricDeps,
+    params: Option<MetricsResetParams>,
+) -> Result<Done, MethodError> {
     let name = params.unwrap_or_default().name;
     deps.metrics.custom().reset(name.as_deref()).map_err(|error| errors::custom_metric(&error))?;
     Ok(DONE)
 }
 
-async fn record(_: Context, deps: MetricDeps, params: Record) -> Result<Done, MethodError> {
-    let Record { name, labels, value } = params;
+async fn record(_: Context, deps: MetricDeps, params: MetricsRecordParams) -> Result<Done, MethodError> {
+    let MetricsRecordParams { name, labels, value } = params;
     let custom = deps.metrics.custom();
     let mut recorded = custom.record(&name, &labels, value);
     if matches!(recorded, Err(CustomMetricError::Unknown(_))) {

@@ -34,7 +34,7 @@ mod token;
 mod topics;
 mod universes;
 
-pub use crate::api::config::{ConfigVersion, OptionChange, OptionDescription};
+pub use crate::api::{ConfigVersion, OptionChange, OptionDescription};
 pub use cluster_events::{add_cluster_topics, publish_cluster_events};
 pub use config::{ChangedBy, ConfigControl, ConfigError, NewConfig, config_entry};
 pub use http_hooks::{HookOptions, add_http_hooks};

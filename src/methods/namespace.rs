@@ -5,16 +5,31 @@ use std::future::Future;
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 
+use crate::api::Signature;
 use session::dispatch::{Context, IntoReply, MethodError, MethodOptions, RegistryBuilder};
 
-/// No parameters: an empty object or null.
-#[derive(serde::Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct NoParams {}
+/// Registers the handlers of built-in methods.
+pub(super) trait Register {
+    /// Registers a handler, which must take and return what the signature says.
+    fn handle<P, R, F, Fut>(&mut self, signature: Signature<P, R>, options: MethodOptions, handler: F)
+    where
+        P: DeserializeOwned + Send + 'static,
+        R: IntoReply + JsonSchema + 'static,
+        F: Fn(Context, P) -> Fut + Send + Sync + 'static,
+        Fut: Future<Output = Result<R, MethodError>> + Send + 'static;
+}
 
-/// No parameters. Clients of older servers send some, which are ignored.
-#[derive(serde::Deserialize, JsonSchema)]
-pub(super) struct IgnoredParams {}
+impl Register for RegistryBuilder {
+    fn handle<P, R, F, Fut>(&mut self, signature: Signature<P, R>, options: MethodOptions, handler: F)
+    where
+        P: DeserializeOwned + Send + 'static,
+        R: IntoReply + JsonSchema + 'static,
+        F: Fn(Context, P) -> Fut + Send + Sync + 'static,
+        Fut: Future<Output = Result<R, MethodError>> + Send + 'static,
+    {
+        self.built_in(signature.name, options, handler);
+    }
+}
 
 /// Registers methods that receive a clone of the same dependencies with each call.
 pub(super) struct MethodNamespace<'a, D> {
@@ -27,7 +42,7 @@ pub(super) struct MethodNamespace<'a, D> {
 impl<D: Clone + Send + Sync + 'static> MethodNamespace<'_, D> {
     pub(super) fn method<P, R, F, Fut>(
         &mut self,
-        name: &str,
+        signature: Signature<P, R>,
         permission: &str,
         options: MethodOptions,
         run: F,
@@ -43,7 +58,7 @@ impl<D: Clone + Send + Sync + 'static> MethodNamespace<'_, D> {
             false => options.permission = Some(permission.to_owned()),
         }
         let deps = self.deps.clone();
-        self.to.built_in(name, options, move |ctx: Context, params: P| run(ctx, deps.clone(), params));
+        self.to.handle(signature, options, move |ctx: Context, params: P| run(ctx, deps.clone(), params));
     }
 }
 

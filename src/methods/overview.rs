@@ -2,12 +2,11 @@
 
 use std::sync::Arc;
 
-use schemars::JsonSchema;
-use serde::Deserialize;
-
-use super::activity::{ActivitySamples, Period, errors_by_code};
-use super::namespace::{MethodNamespace, NoParams};
-use crate::api::overview::{ActivityHistory, LogLine, LogLines, ServerStatus};
+use super::activity::{ActivitySamples, errors_by_code};
+use super::namespace::MethodNamespace;
+use crate::api::{
+    self, ActivityHistory, LogLine, LogLines, LogsListParams, MetricsHistoryParams, NoParams, ServerStatus,
+};
 use backup::BackupOptions;
 use prometheus::IntGauge;
 use session::SessionMetrics;
@@ -29,26 +28,6 @@ struct OverviewDeps {
     backups: bool,
 }
 
-/// Parameters of `metrics:history`.
-#[derive(Default, Deserialize, JsonSchema)]
-#[serde(default, deny_unknown_fields)]
-struct History {
-    /// How far back.
-    period: Period,
-}
-
-/// Parameters of `logs:list`.
-#[derive(Default, Deserialize, JsonSchema)]
-#[serde(default, deny_unknown_fields)]
-struct Lines {
-    /// Only lines after the one with this number.
-    after: u64,
-    /// Only lines that contain this text.
-    contains: String,
-    /// The maximum number of lines, at most 1000; 200 if absent. The newest are returned.
-    limit: Option<usize>,
-}
-
 pub(super) fn add(to: &mut RegistryBuilder, metrics: &Arc<Metrics>, store: &Store, backups: &BackupOptions) {
     let deps = OverviewDeps {
         metrics: Arc::clone(metrics),
@@ -59,11 +38,11 @@ pub(super) fn add(to: &mut RegistryBuilder, metrics: &Arc<Metrics>, store: &Stor
     let mut space = MethodNamespace { to, deps: &deps, everyone: false };
     let about = |text: &str| MethodOptions::described(text).read_only();
     let text = "Returns whether the server is well, and what it holds.";
-    space.method("system:status", "admin:metrics", about(text), status);
+    space.method(api::SYSTEM_STATUS, "admin:metrics", about(text), status);
     let text = "Returns the activity of the last minutes, hour or day, for charts.";
-    space.method("metrics:history", "admin:metrics", about(text), history);
+    space.method(api::METRICS_HISTORY, "admin:metrics", about(text), history);
     let text = "Returns the latest lines of the log of this process.";
-    space.method("logs:list", "admin:logs", about(text), lines);
+    space.method(api::LOGS_LIST, "admin:logs", about(text), lines);
 }
 
 async fn status(_: Context, deps: OverviewDeps, _: Option<NoParams>) -> Result<ServerStatus, MethodError> {
@@ -75,7 +54,7 @@ async fn status(_: Context, deps: OverviewDeps, _: Option<NoParams>) -> Result<S
         Health::Full(reason) | Health::Broken(reason) => Some(reason.to_string()),
     };
     Ok(ServerStatus {
-        version: env!("CARGO_PKG_VERSION"),
+        version: env!("CARGO_PKG_VERSION").to_owned(),
         uptime: metrics.uptime().as_secs_f64(),
         writable: problem.is_none(),
         problem,
@@ -99,13 +78,13 @@ async fn status(_: Context, deps: OverviewDeps, _: Option<NoParams>) -> Result<S
 async fn history(
     _: Context,
     deps: OverviewDeps,
-    params: Option<History>,
+    params: Option<MetricsHistoryParams>,
 ) -> Result<ActivityHistory, MethodError> {
     Ok(deps.activity.history(params.unwrap_or_default().period))
 }
 
-async fn lines(_: Context, _: OverviewDeps, params: Option<Lines>) -> Result<LogLines, MethodError> {
-    let Lines { after, contains, limit } = params.unwrap_or_default();
+async fn lines(_: Context, _: OverviewDeps, params: Option<LogsListParams>) -> Result<LogLines, MethodError> {
+    let LogsListParams { after, contains, limit } = params.unwrap_or_default();
     let found = recent_log_lines(after, limit.unwrap_or(LINES).clamp(1, LINES_MAX), &contains);
     let lines = found.into_iter().map(|line| LogLine { number: line.number, text: line.text });
     Ok(LogLines { lines: lines.collect() })

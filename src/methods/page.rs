@@ -1,23 +1,10 @@
 //! Pagination by offset, for lists of things that have a name.
 
-use schemars::JsonSchema;
-use serde::Deserialize;
+use crate::api::PageParams;
 
 /// The default and the maximum number of items in a page.
 const LIMIT: usize = 100;
 const LIMIT_MAX: usize = 1_000;
-
-/// Which part of a list is wanted.
-#[derive(Default, Deserialize, JsonSchema)]
-#[serde(default, deny_unknown_fields)]
-pub(super) struct PageParams {
-    /// Only the items whose name contains this text.
-    pub(super) search: String,
-    /// How many items to skip.
-    pub(super) offset: usize,
-    /// The maximum number of items: 100 by default, at most 1000.
-    pub(super) limit: Option<usize>,
-}
 
 /// Picks the items of a page from a whole list, and counts those of all pages.
 pub(super) struct PageFilter {

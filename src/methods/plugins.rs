@@ -2,14 +2,15 @@
 
 use ::plugins::{PluginChangeError, PluginStatus, Plugins};
 use accounts::{Accounts, AuditEntry};
-use schemars::JsonSchema;
-use serde::Deserialize;
 use serde_json::{Map, Value as Json, json};
 
 use super::accounts::audit;
 use super::errors;
-use super::namespace::{MethodNamespace, NoParams};
-use crate::api::plugins::{PluginEntries, PluginList};
+use super::namespace::MethodNamespace;
+use crate::api::{
+    self, NoParams, PluginEntries, PluginList, PluginsGetParams, PluginsRecordedParams, PluginsSetEachParams,
+    PluginsSetParams,
+};
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError, MethodOptions, RegistryBuilder};
 
@@ -26,48 +27,37 @@ pub(super) fn add(to: &mut RegistryBuilder, plugins: &Plugins, accounts: Option<
     let mut space = MethodNamespace { to, deps: &deps, everyone: false };
     let about = MethodOptions::described;
     let text = "Lists the plugins with their permissions, settings and state.";
-    space.method("plugins:list", PERMISSION, about(text).read_only(), list);
-    space.method("plugins:get", PERMISSION, about("Returns a plugin and whether it works.").read_only(), get);
+    space.method(api::PLUGINS_LIST, PERMISSION, about(text).read_only(), list);
+    space.method(
+        api::PLUGINS_GET,
+        PERMISSION,
+        about("Returns a plugin and whether it works.").read_only(),
+        get,
+    );
     let text = "Changes several plugins as plugins:set does: all of them, or none if a change is invalid.";
-    space.method("plugins:setEach", PERMISSION, about(text).idempotent(), set_each);
+    space.method(api::PLUGINS_SET_EACH, PERMISSION, about(text).idempotent(), set_each);
     let text = "Enables or disables a plugin, or changes its settings. Enabling grants its permissions.";
-    space.method("plugins:set", PERMISSION, about(text).idempotent(), set);
+    space.method(api::PLUGINS_SET, PERMISSION, about(text).idempotent(), set);
     let text = "Reads the directory of plugins again, without a restart.";
-    space.method("plugins:reload", PERMISSION, about(text).idempotent(), reload);
+    space.method(api::PLUGINS_RELOAD, PERMISSION, about(text).idempotent(), reload);
     let text = "Returns what a plugin has recorded, such as the last commands (audit).";
-    space.method("plugins:recorded", PERMISSION, about(text).read_only(), recorded);
+    space.method(api::PLUGINS_RECORDED, PERMISSION, about(text).read_only(), recorded);
 }
 
 async fn list(_: Context, deps: PluginDeps, _: Option<NoParams>) -> Result<PluginList, MethodError> {
     Ok(PluginList { plugins: deps.plugins.list() })
 }
 
-/// Parameters of `plugins:get`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct OnePlugin {
-    /// The name of the plugin.
-    name: String,
-}
-
-async fn get(_: Context, deps: PluginDeps, params: OnePlugin) -> Result<PluginStatus, MethodError> {
+async fn get(_: Context, deps: PluginDeps, params: PluginsGetParams) -> Result<PluginStatus, MethodError> {
     let found = deps.plugins.list().into_iter().find(|plugin| plugin.name == params.name);
     found.ok_or_else(|| refused(&PluginChangeError::NotFound(params.name)))
 }
 
-/// Parameters of `plugins:setEach`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
-struct SetPlugins {
-    /// The changes, at most 100.
-    #[schemars(length(max = 100))]
-    changes: Vec<SetPlugin>,
-    /// Only checks them.
-    #[serde(default)]
-    dry_run: bool,
-}
-
-async fn set_each(ctx: Context, deps: PluginDeps, params: SetPlugins) -> Result<PluginList, MethodError> {
+async fn set_each(
+    ctx: Context,
+    deps: PluginDeps,
+    params: PluginsSetEachParams,
+) -> Result<PluginList, MethodError> {
     for (at, change) in params.changes.iter().enumerate() {
         if params.changes[..at].iter().any(|before| before.name == change.name) {
             // Each is checked alone: together they could be invalid.
@@ -86,24 +76,7 @@ async fn set_each(ctx: Context, deps: PluginDeps, params: SetPlugins) -> Result<
     Ok(PluginList { plugins: deps.plugins.list() })
 }
 
-/// Parameters of `plugins:set`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
-struct SetPlugin {
-    /// The name of the plugin.
-    name: String,
-    /// Whether it is enabled; by default as before.
-    #[serde(default)]
-    enabled: Option<bool>,
-    /// Settings that change. Null gives one its default again.
-    #[serde(default)]
-    settings: Map<String, Json>,
-    /// Whether settings that are not given get their defaults again.
-    #[serde(default)]
-    replace_settings: bool,
-}
-
-impl SetPlugin {
+impl PluginsSetParams {
     /// The settings that change: null for those that get their defaults again.
     fn settings(&self, deps: &PluginDeps) -> Map<String, Json> {
         let mut settings = self.settings.clone();
@@ -118,9 +91,9 @@ impl SetPlugin {
     }
 }
 
-async fn set(ctx: Context, deps: PluginDeps, params: SetPlugin) -> Result<PluginStatus, MethodError> {
+async fn set(ctx: Context, deps: PluginDeps, params: PluginsSetParams) -> Result<PluginStatus, MethodError> {
     let settings = params.settings(&deps);
-    let SetPlugin { name, enabled, .. } = params;
+    let PluginsSetParams { name, enabled, .. } = params;
     let after = json!({ "enabled": enabled, "settings": settings });
     deps.plugins.check(&name, &settings).map_err(|error| refused(&error))?;
     // Recorded first, so that nothing happens without an entry in the audit log.
@@ -134,18 +107,11 @@ async fn reload(ctx: Context, deps: PluginDeps, _: Option<NoParams>) -> Result<P
     Ok(PluginList { plugins: deps.plugins.reload().await })
 }
 
-/// Parameters of `plugins:recorded`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct Recorded {
-    /// The name of the plugin.
-    name: String,
-    /// How many of the last entries to return, at most 1000; by default 100.
-    #[serde(default)]
-    limit: Option<usize>,
-}
-
-async fn recorded(_: Context, deps: PluginDeps, params: Recorded) -> Result<PluginEntries, MethodError> {
+async fn recorded(
+    _: Context,
+    deps: PluginDeps,
+    params: PluginsRecordedParams,
+) -> Result<PluginEntries, MethodError> {
     let mut entries = deps.plugins.recorded(&params.name).map_err(|error| refused(&error))?;
     let excess = entries.len().saturating_sub(params.limit.unwrap_or(100).clamp(1, 1_000));
     entries.drain(..excess);

@@ -1,15 +1,13 @@
 //! `sessions:frames`: shows an administrator what a client and the server say to each other.
 
 use accounts::{Accounts, AuditEntry};
-use schemars::JsonSchema;
-use serde::Deserialize;
 use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
 use super::accounts::audit;
+use super::namespace::Register;
 use super::sessions_admin::named;
-use crate::api::Ended;
-use crate::api::sessions::SessionFrames;
+use crate::api::{self, Ended, NoParams, SessionFrames, SessionsFramesParams};
 use protocol::{ErrorCode, msgpack};
 use session::WatchedFrame;
 use session::dispatch::{Context, MethodError, MethodOptions, Peer, RegistryBuilder, Starling};
@@ -19,14 +17,6 @@ const PERMISSION: &str = "admin:frames";
 
 /// The topic of the notifications.
 const FRAME: &str = "sessions:frame";
-
-/// Parameters of `sessions:frames`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct Watch {
-    /// The id of the session.
-    session: String,
-}
 
 /// What a session watches: one other session at a time.
 #[derive(Default)]
@@ -39,23 +29,19 @@ pub(super) fn add(to: &mut RegistryBuilder, accounts: Option<&Accounts>) {
     };
     let text = "Notifies the caller of each frame of another session's connection, until that ends. Frames with secrets are left out.";
     let accounts = accounts.cloned();
-    to.built_in(
-        "sessions:frames",
-        options(text).with_schema_of::<Watch>(),
-        move |ctx: Context, params: Watch| {
+    to.handle(
+        api::SESSIONS_FRAMES,
+        options(text).with_schema_of::<SessionsFramesParams>(),
+        move |ctx: Context, params: SessionsFramesParams| {
             let accounts = accounts.clone();
             async move { watch(&ctx, accounts.as_ref(), params).await }
         },
     );
     let text = "Ends the notifications of sessions:frames.";
-    to.built_in(
-        "sessions:endFrames",
-        options(text).idempotent(),
-        |ctx: Context, _: Option<super::namespace::NoParams>| {
-            let ended = replace(ctx.starling(), None);
-            async move { Ok::<_, MethodError>(Ended { ended }) }
-        },
-    );
+    to.handle(api::SESSIONS_END_FRAMES, options(text).idempotent(), |ctx: Context, _: Option<NoParams>| {
+        let ended = replace(ctx.starling(), None);
+        async move { Ok::<_, MethodError>(Ended { ended }) }
+    });
 }
 
 /// Ends what the caller watches. Returns whether there was anything.
@@ -70,7 +56,7 @@ fn replace(watcher: &Starling, by: Option<CancellationToken>) -> bool {
 async fn watch(
     ctx: &Context,
     accounts: Option<&Accounts>,
-    params: Watch,
+    params: SessionsFramesParams,
 ) -> Result<SessionFrames, MethodError> {
     let session = named(ctx, &params.session)?;
     if session.id() == ctx.starling().id() {

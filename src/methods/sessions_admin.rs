@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
-use schemars::JsonSchema;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::accounts::audit;
-use crate::api::DONE;
-use crate::api::sessions::{SessionCall, SessionDetails, SessionDisconnected, SessionEntry, SessionList};
+use super::namespace::Register;
+use crate::api::{
+    self, DONE, SessionCall, SessionDetails, SessionDisconnected, SessionEntry, SessionList,
+    SessionsDisconnectParams, SessionsGetParams, SessionsListParams, SessionsNotifyParams,
+};
 use accounts::{Accounts, AuditEntry};
 use base::StarlingId;
 use protocol::{CloseCode, ErrorCode, TopicPattern};
@@ -21,57 +22,6 @@ use session::dispatch::{
 const LIMIT: usize = 100;
 const LIMIT_MAX: usize = 1_000;
 
-/// Parameters of `sessions:list`.
-#[derive(Default, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct List {
-    /// The cursor from the previous page.
-    cursor: Option<String>,
-    /// The maximum number of sessions to return, at most 1000.
-    limit: Option<usize>,
-    /// Only sessions of the user with this name.
-    user: Option<String>,
-    /// Only sessions from this address, or from addresses that begin with this text.
-    address: Option<String>,
-    /// Only sessions that are subscribed to this topic, or to a pattern that fits it.
-    topic: Option<String>,
-    /// Only sessions with, or without, a connection.
-    connected: Option<bool>,
-}
-
-/// Parameters of `sessions:get`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct One {
-    /// The id of the session.
-    session: String,
-}
-
-/// Parameters of `sessions:notify`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct Notify {
-    /// The id of the session.
-    session: String,
-    /// The topic of the notification, such as "server:notice".
-    topic: String,
-    /// What it says.
-    #[serde(default)]
-    data: Value,
-}
-
-/// Parameters of `sessions:disconnect`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct Disconnect {
-    /// The id of the session.
-    session: String,
-    /// Whether to end the session. Otherwise only its connection is closed, and the client can
-    /// resume it.
-    #[serde(default)]
-    end: bool,
-}
-
 pub(super) fn add(to: &mut RegistryBuilder, accounts: Option<&Accounts>) {
     let accounts = accounts.cloned();
     let options = |about: &str, permission: &str| MethodOptions {
@@ -79,23 +29,24 @@ pub(super) fn add(to: &mut RegistryBuilder, accounts: Option<&Accounts>) {
         ..MethodOptions::described(about)
     };
     let about = options("Lists sessions, connected or not, ordered by id.", "admin:sessions").read_only();
-    to.built_in(
-        "sessions:list",
-        about.with_schema_of::<Option<List>>(),
-        move |ctx: Context, params: Option<List>| {
+    to.handle(
+        api::SESSIONS_LIST,
+        about.with_schema_of::<Option<SessionsListParams>>(),
+        move |ctx: Context, params: Option<SessionsListParams>| {
             let listed = list(&ctx, params.unwrap_or_default());
             async move { listed }
         },
     );
     let about = options("Returns a session with its subscriptions and what waits for it.", "admin:sessions");
-    let about = about.read_only().with_schema_of::<One>();
-    to.built_in("sessions:get", about, move |ctx: Context, params: One| {
+    let about = about.read_only().with_schema_of::<SessionsGetParams>();
+    to.handle(api::SESSIONS_GET, about, move |ctx: Context, params: SessionsGetParams| {
         let found = named(&ctx, &params.session).map(|session| details(&session));
         async move { found }
     });
-    let about = options("Sends a notification to one session.", "admin:sessions").with_schema_of::<Notify>();
+    let about = options("Sends a notification to one session.", "admin:sessions")
+        .with_schema_of::<SessionsNotifyParams>();
     let noted = accounts.clone();
-    to.built_in("sessions:notify", about, move |ctx: Context, params: Notify| {
+    to.handle(api::SESSIONS_NOTIFY, about, move |ctx: Context, params: SessionsNotifyParams| {
         let accounts = noted.clone();
         async move {
             let session = named(&ctx, &params.session)?;
@@ -107,8 +58,8 @@ pub(super) fn add(to: &mut RegistryBuilder, accounts: Option<&Accounts>) {
     });
     let about =
         options("Closes the connection of a session, or ends the session for good.", "admin:sessions");
-    let about = about.with_schema_of::<Disconnect>();
-    to.built_in("sessions:disconnect", about, move |ctx: Context, params: Disconnect| {
+    let about = about.with_schema_of::<SessionsDisconnectParams>();
+    to.handle(api::SESSIONS_DISCONNECT, about, move |ctx: Context, params: SessionsDisconnectParams| {
         let audited = accounts.clone();
         async move {
             let entry = AuditEntry::done("session.disconnect", format!("session:{}", params.session));
@@ -122,7 +73,7 @@ pub(super) fn add(to: &mut RegistryBuilder, accounts: Option<&Accounts>) {
     });
 }
 
-fn list(ctx: &Context, params: List) -> Result<SessionList, MethodError> {
+fn list(ctx: &Context, params: SessionsListParams) -> Result<SessionList, MethodError> {
     let after = params.cursor.as_deref().map(str::parse::<StarlingId>).transpose();
     let after = after.map_err(|_| MethodError::invalid(["/cursor: is not a cursor of an earlier answer"]))?;
     let limit = params.limit.unwrap_or(LIMIT).clamp(1, LIMIT_MAX);

@@ -1,10 +1,11 @@
 //! `token:*`: the signing keys of state tokens, for administrators.
 
 use super::accounts::audit;
-use crate::api::accounts::{TokenKeys, TokenRotated};
+use super::namespace::Register;
+use crate::api::{self, AnyParams, TokenKeys, TokenRotated};
 use accounts::{Accounts, AuditEntry, KeyRing};
 use protocol::ErrorCode;
-use session::dispatch::{Context, MethodError, MethodOptions, NoParams, RegistryBuilder};
+use session::dispatch::{Context, MethodError, MethodOptions, RegistryBuilder};
 
 const PERMISSION: &str = "token:keys";
 
@@ -15,13 +16,13 @@ pub(super) fn add(to: &mut RegistryBuilder, ring: &KeyRing, accounts: Option<&Ac
     };
     let keys = ring.clone();
     let about = "Lists the signing keys of state tokens, the current one first. Secrets are not included.";
-    to.built_in("token:keys", options(about).read_only(), move |_: Context, _: NoParams| {
+    to.handle(api::TOKEN_KEYS, options(about).read_only(), move |_: Context, _: AnyParams| {
         let answer = TokenKeys { keys: keys.about() };
         async move { Ok::<_, MethodError>(answer) }
     });
     let (keys, accounts) = (ring.clone(), accounts.cloned());
     let about = "Rotates the signing key of state tokens. Existing tokens stay valid until they expire.";
-    to.built_in("token:rotate", options(about), move |ctx: Context, _: NoParams| {
+    to.handle(api::TOKEN_ROTATE, options(about), move |ctx: Context, _: AnyParams| {
         let (keys, accounts) = (keys.clone(), accounts.clone());
         async move {
             match keys.rotate().await {

@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 
 use parking_lot::MutexGuard;
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::Hub;
 use super::filter::Tags;
@@ -20,13 +20,12 @@ use base::StarlingId;
 use protocol::Payload;
 
 /// Counters of one topic.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, JsonSchema)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "TopicCounts")]
 pub struct TopicStats {
     /// Current subscribers, including those of matching patterns.
     pub subscribers: usize,
     /// The current position.
-    #[serde(serialize_with = "as_text")]
     #[schemars(with = "String")]
     pub position: Position,
     /// Publications in the history.
@@ -60,7 +59,7 @@ pub struct TopicTotals {
 }
 
 /// A topic in a list.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, JsonSchema)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "ListedTopic")]
 pub struct TopicListEntry {
     /// The name.
@@ -83,10 +82,6 @@ pub struct HistoryEntry {
     pub from: Option<Sender>,
     /// The time of publication, in milliseconds since the Unix epoch.
     pub at_ms: u64,
-}
-
-fn as_text<S: serde::Serializer>(position: &Position, serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.collect_str(position)
 }
 
 impl Hub {

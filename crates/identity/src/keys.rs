@@ -27,7 +27,7 @@ pub struct TokenKey {
 }
 
 /// The description of a key, without its secret.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, JsonSchema)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(rename = "TokenKey")]
 pub struct TokenKeySummary {

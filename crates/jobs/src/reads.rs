@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::error::QueueError;
 use super::ids::{JobId, JobType};
@@ -37,7 +37,7 @@ pub struct JobPage {
 }
 
 /// The number of jobs in each state.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, JsonSchema)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, JsonSchema)]
 pub struct JobCounts {
     /// Jobs that may be leased now.
     pub ready: usize,

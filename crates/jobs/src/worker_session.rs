@@ -1,7 +1,7 @@
 //! Worker sessions: a worker registers and gets leases pushed, or polls for jobs (long polling).
 
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use tokio::sync::{mpsc, oneshot};
 
 use super::JobQueue;
@@ -23,7 +23,7 @@ pub struct WorkerSession {
 }
 
 /// The status of a registered worker.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, JsonSchema)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "JobWorkerStatus")]
 pub struct WorkerStatus {
     /// Its name.

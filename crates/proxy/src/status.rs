@@ -1,14 +1,14 @@
 //! The state of a proxy, for operators.
 
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::endpoint::BackendEndpoint;
 use crate::health::{Availability, CircuitState};
 use crate::table::RoutingTable;
 
 /// The state of all backends and routes.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct ProxyStatus {
     /// The backends, by id.
     pub backends: Vec<BackendStatus>,
@@ -17,7 +17,7 @@ pub struct ProxyStatus {
 }
 
 /// The state of a backend.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct BackendStatus {
     /// Its id.
     pub id: String,
@@ -60,7 +60,7 @@ pub struct BackendStatus {
 }
 
 /// Whether a backend gets requests.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum BackendState {
     /// It gets requests.
@@ -78,7 +78,7 @@ pub enum BackendState {
 }
 
 /// A route and its place in the order.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct RouteStatus {
     /// Its id.
     pub id: String,

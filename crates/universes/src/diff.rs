@@ -1,7 +1,7 @@
 //! Compares two states.
 
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 use super::Universes;
@@ -48,7 +48,7 @@ pub struct Diff {
 }
 
 /// The number of differences.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, JsonSchema)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct DiffStats {
     /// Paths that exist only in the second state.

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 use super::Universes;
@@ -21,7 +21,7 @@ use store::Entry;
 use trie::{ContentId, Tree};
 
 /// A file of a universe.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, JsonSchema)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "UniverseFile")]
 pub struct FileEntry {
     /// Its path.

@@ -4,13 +4,13 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
-use serde_json::{Value, json};
 
 use super::super::offline_store;
 use super::super::server::ServerArgs;
 use super::super::terminal::word;
-use super::{print, time};
-use accounts::verify_audit;
+use super::super::typed::{print_json, print_json_lines, time};
+use crate::api::{self, AuditListParams};
+use accounts::{AuditRecord, verify_audit};
 
 /// Lists and verifies the audit log: who has changed what.
 #[derive(Args, Debug)]
@@ -57,43 +57,36 @@ enum Command {
 }
 
 pub(in crate::cli) fn run(args: AuditArgs) -> anyhow::Result<ExitCode> {
-    match args.command {
+    let verified = match args.command {
         Command::List { limit, action, user, target, json } => {
-            let params = json!({ "limit": limit, "action": action, "user": user, "target": target });
-            list(&args.server.call("audit:list", &params)?, json)
+            let params = AuditListParams { limit: Some(limit), action, user, target, ..Default::default() };
+            let records = args.server.call(api::AUDIT_LIST.with(&params))?.records;
+            if json {
+                print_json_lines(&records)?
+            } else {
+                list(&records)?
+            }
+            return Ok(ExitCode::SUCCESS);
         }
         Command::Verify { data_dir: None, config: None } => {
-            verified(&args.server.call("audit:verify", &json!({}))?)
+            args.server.call(api::AUDIT_VERIFY.without_params())?
         }
         Command::Verify { data_dir, config } => {
             let (_, store) = offline_store::open(config, data_dir)?;
-            verified(&match verify_audit(&store.view(), &store.archive()) {
-                Ok(log) => json!({ "intact": true, "log": log }),
-                Err(error) => json!({ "intact": false, "problem": error.to_string() }),
-            })
+            verify_audit(&store.view(), &store.archive()).into()
         }
-    }
+    };
+    print_json(&verified)?;
+    Ok(if verified.intact { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-fn verified(answer: &Value) -> anyhow::Result<ExitCode> {
-    print(answer)?;
-    Ok(if answer["intact"] == true { ExitCode::SUCCESS } else { ExitCode::FAILURE })
-}
-
-fn list(listed: &Value, json: bool) -> anyhow::Result<ExitCode> {
-    for record in listed["records"].as_array().into_iter().flatten() {
-        if json {
-            out!("{record}");
-            continue;
-        }
-        let caller = &record["caller"];
-        let who = caller["name"].as_str().or_else(|| caller["face"].as_str()).unwrap_or_default();
-        let done = if record["done"] == true { "" } else { "  failed" };
+fn list(records: &[AuditRecord]) -> anyhow::Result<()> {
+    for AuditRecord { number, at, caller, action, target, done, .. } in records {
         // The names in failed logins are arbitrary text.
-        let text = |name: &str| word(record[name].as_str().unwrap_or_default());
-        let who = word(who);
-        let at = time(&record["at"]);
-        out!("{:>6}  {at}  {who:16}  {:24}  {}{done}", record["number"], text("action"), text("target"));
+        let [who, action, target] =
+            [caller.name.as_deref().unwrap_or(&caller.face), action, target].map(word);
+        let done = if *done { "" } else { "  failed" };
+        out!("{number:>6}  {}  {who:16}  {action:24}  {target}{done}", time(*at));
     }
-    Ok(ExitCode::SUCCESS)
+    Ok(())
 }

@@ -5,11 +5,12 @@ use std::process::ExitCode;
 
 use anyhow::{Context, bail, ensure};
 use clap::{Args, Subcommand};
-use serde_json::{Value, json};
 
 use super::super::login_file;
 use super::super::server::{ServerArgs, is_unauthorized};
-use super::{joined, password, print};
+use super::super::typed::print_json;
+use super::password;
+use crate::api::{self, AuthExplainParams, Credentials, Explanation, Tokens};
 
 /// Registers accounts, logs in and out, and explains permissions.
 ///
@@ -65,49 +66,45 @@ enum Command {
 }
 
 pub(in crate::cli) fn run(args: &AuthArgs) -> anyhow::Result<ExitCode> {
-    let call = |method: &str, payload: Value| args.server.call(method, &payload);
+    let credentials =
+        |name: &String| anyhow::Ok(Credentials { username: name.clone(), password: password("Password")? });
     match &args.command {
-        Command::Register { name } => {
-            let credentials = json!({ "username": name, "password": password("Password")? });
-            print(&call("auth:register", credentials)?)
-        }
+        Command::Register { name } => args.server.print(api::AUTH_REGISTER.with(&credentials(name)?)),
         Command::Login { name, print_token, json, save } => {
-            let credentials = json!({ "username": name, "password": password("Password")? });
-            let answer = args.server.call_anonymously("auth:login", &credentials)?;
-            if *json {
-                return print(&answer);
+            let tokens = args.server.call_anonymously(api::AUTH_LOGIN.with(&credentials(name)?))?;
+            match (json, print_token) {
+                (true, _) => print_json(&tokens)?,
+                (_, true) => out!("{}", tokens.access_token),
+                _ => return save_login(&args.server, save.as_deref(), &tokens),
             }
-            if *print_token {
-                out!("{}", answer["accessToken"].as_str().unwrap_or_default());
-                return Ok(ExitCode::SUCCESS);
-            }
-            save_login(&args.server, save.as_deref(), &answer)
+            Ok(ExitCode::SUCCESS)
         }
         Command::Logout => logout(&args.server),
-        Command::Whoami => print(&call("auth:me", json!({}))?),
+        Command::Whoami => args.server.print(api::AUTH_ME.without_params()),
         Command::Explain { user, method, json } => {
-            let explained = call("auth:explain", json!({ "user": user, "method": method }))?;
+            let params = AuthExplainParams { user: Some(user.clone()), method: method.clone() };
+            let explained = args.server.call(api::AUTH_EXPLAIN.with(&params))?;
             if *json {
-                print(&explained)?;
+                print_json(&explained)?
             } else {
-                explain(&explained)?;
+                explain(&explained)?
             }
-            Ok(if explained["allowed"] == true { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+            Ok(if explained.why.allowed { ExitCode::SUCCESS } else { ExitCode::FAILURE })
         }
     }
 }
 
 /// Saves a login to the given file, or to the one that all commands for the server use.
-fn save_login(server: &ServerArgs, file: Option<&Path>, answer: &Value) -> anyhow::Result<ExitCode> {
-    let name = answer["username"].as_str().unwrap_or_default();
+fn save_login(server: &ServerArgs, file: Option<&Path>, tokens: &Tokens) -> anyhow::Result<ExitCode> {
+    let name = &tokens.username;
     if let Some(file) = file {
-        login_file::save(file, answer)?;
+        login_file::save(file, tokens)?;
         out!("Logged in as {name}. To use this login: --login {0}, or HELIOS_LOGIN={0}", file.display());
         return Ok(ExitCode::SUCCESS);
     }
     let file = login_file::default_path(&server.url);
     let file = file.context("there is no home directory to save the login in: use --save FILE")?;
-    login_file::save(&file, answer)?;
+    login_file::save(&file, tokens)?;
     out!("Logged in as {name} at {}.", server.url);
     Ok(ExitCode::SUCCESS)
 }
@@ -115,7 +112,7 @@ fn save_login(server: &ServerArgs, file: Option<&Path>, answer: &Value) -> anyho
 /// Revokes the login and deletes its file. The file is deleted even if the server does not answer.
 fn logout(server: &ServerArgs) -> anyhow::Result<ExitCode> {
     let Some(file) = server.login_file() else { bail!("not logged in at {}", server.url) };
-    let revoked = server.call("auth:logout", &json!({}));
+    let revoked = server.call(api::AUTH_LOGOUT.without_params().untyped());
     std::fs::remove_file(&file).with_context(|| format!("{} cannot be deleted", file.display()))?;
     if let Err(error) = revoked {
         // A login that the server rejects needs no revocation.
@@ -125,15 +122,13 @@ fn logout(server: &ServerArgs) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-fn explain(explained: &Value) -> anyhow::Result<()> {
-    let text = |name: &str| explained[name].as_str().unwrap_or("none").to_owned();
-    let may = if explained["allowed"] == true { "may" } else { "may not" };
-    out!("{} {may} call {}: {}", text("user"), text("method"), text("reason"));
-    out!("  permission  {}", text("permission"));
-    out!("  roles       {}", joined(&explained["roles"]));
-    for by in explained["grantedBy"].as_array().into_iter().flatten() {
-        let (role, grant) = (by["role"].as_str(), by["grant"].as_str());
-        out!("  granted by  {} ({})", role.unwrap_or_default(), grant.unwrap_or_default());
+fn explain(Explanation { user, method, why }: &Explanation) -> anyhow::Result<()> {
+    let may = if why.allowed { "may" } else { "may not" };
+    out!("{user} {may} call {method}: {}", why.reason);
+    out!("  permission  {}", why.permission.as_deref().unwrap_or("none"));
+    out!("  roles       {}", why.roles.join(", "));
+    for by in &why.granted_by {
+        out!("  granted by  {} ({})", by.role, by.grant);
     }
     Ok(())
 }

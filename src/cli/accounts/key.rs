@@ -3,10 +3,9 @@
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
-use serde_json::{Value, json};
 
 use super::super::server::ServerArgs;
-use super::print;
+use crate::api::{self, AuthCreateKeyParams, AuthRevokeKeyParams};
 use base::DurationOption;
 
 /// Manages your API keys. Needs a login or an access token: an API key cannot manage keys.
@@ -42,14 +41,13 @@ enum Command {
     },
 }
 
-pub(in crate::cli) fn run(args: &KeyArgs) -> anyhow::Result<ExitCode> {
-    let call = |method: &str, payload: Value| args.server.call(method, &payload);
-    print(&match &args.command {
-        Command::List => call("auth:keys", json!({}))?,
+pub(in crate::cli) fn run(KeyArgs { command, server }: KeyArgs) -> anyhow::Result<ExitCode> {
+    match command {
+        Command::List => server.print(api::AUTH_KEYS.without_params()),
         Command::Create { name, scopes, ttl } => {
             let ttl_ms = ttl.map(DurationOption::as_ms);
-            call("auth:createKey", json!({ "name": name, "scopes": scopes, "ttlMs": ttl_ms }))?
+            server.print(api::AUTH_CREATE_KEY.with(&AuthCreateKeyParams { name, scopes, ttl_ms }))
         }
-        Command::Revoke { id } => call("auth:revokeKey", json!({ "id": id }))?,
-    })
+        Command::Revoke { id } => server.print(api::AUTH_REVOKE_KEY.with(&AuthRevokeKeyParams { id })),
+    }
 }

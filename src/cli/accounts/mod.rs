@@ -15,10 +15,8 @@ pub(super) use role::{RoleArgs, run as role};
 pub(super) use user::{UserArgs, run as user};
 
 use std::io::{IsTerminal, stdin};
-use std::process::ExitCode;
 
 use anyhow::Context;
-use serde_json::Value;
 
 /// Reads a password: typed without echo at a terminal, otherwise a line of standard input.
 fn password(prompt: &str) -> anyhow::Result<String> {
@@ -28,22 +26,4 @@ fn password(prompt: &str) -> anyhow::Result<String> {
     let mut line = String::new();
     stdin().read_line(&mut line).context("cannot read the password from standard input")?;
     Ok(line.trim_end_matches(['\r', '\n']).to_owned())
-}
-
-/// Prints an answer as JSON.
-fn print(answer: &Value) -> anyhow::Result<ExitCode> {
-    out!("{}", serde_json::to_string_pretty(answer)?);
-    Ok(ExitCode::SUCCESS)
-}
-
-/// Formats a time for people.
-fn time(ms: &Value) -> String {
-    let ms = ms.as_i64().unwrap_or_default();
-    jiff::Timestamp::from_millisecond(ms).map_or_else(|_| ms.to_string(), |time| time.to_string())
-}
-
-/// Joins a list of strings with commas.
-fn joined(list: &Value) -> String {
-    let texts = list.as_array().into_iter().flatten().filter_map(Value::as_str);
-    texts.collect::<Vec<_>>().join(", ")
 }

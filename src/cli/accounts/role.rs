@@ -3,10 +3,10 @@
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
-use serde_json::{Value, json};
 
 use super::super::server::ServerArgs;
-use super::{joined, print};
+use crate::api::{self, OneRole, RolesSetParams, UserAndRole};
+use accounts::Role;
 
 /// Manages the roles of a running server. Needs the permission admin:roles; assigning roles needs
 /// admin:users.
@@ -42,44 +42,36 @@ enum Command {
         name: String,
     },
     /// Assigns a role to a user.
-    Assign(UserAndRole),
+    Assign(Assignment),
     /// Removes a role from a user.
-    Unassign(UserAndRole),
+    Unassign(Assignment),
 }
 
 #[derive(Args, Debug)]
-struct UserAndRole {
+struct Assignment {
     /// The user, by name or id.
     user: String,
     /// The name of the role.
     role: String,
 }
 
-pub(in crate::cli) fn run(args: &RoleArgs) -> anyhow::Result<ExitCode> {
-    let call = |method: &str, payload: Value| args.server.call(method, &payload);
-    let both = |both: &UserAndRole| json!({ "user": both.user, "role": both.role });
-    print(&match &args.command {
-        Command::List { json } => {
-            let listed = call("roles:list", json!({}))?;
-            if !json {
-                return list(&listed);
+pub(in crate::cli) fn run(RoleArgs { command, server }: RoleArgs) -> anyhow::Result<ExitCode> {
+    let both = |Assignment { user, role }| UserAndRole { user, role };
+    match command {
+        Command::List { json: true } => server.print(api::ROLES_LIST.without_params()),
+        Command::List { json: false } => {
+            for Role { name, permissions, description } in
+                server.call(api::ROLES_LIST.without_params())?.roles
+            {
+                out!("{name:16}  {}  {description}", permissions.join(", "));
             }
-            listed
+            Ok(ExitCode::SUCCESS)
         }
         Command::Set { name, permissions, description } => {
-            let role = json!({ "name": name, "permissions": permissions, "description": description });
-            call("roles:set", role)?
+            server.print(api::ROLES_SET.with(&RolesSetParams { name, permissions, description }))
         }
-        Command::Delete { name } => call("roles:delete", json!({ "name": name }))?,
-        Command::Assign(params) => call("users:assignRole", both(params))?,
-        Command::Unassign(params) => call("users:unassignRole", both(params))?,
-    })
-}
-
-fn list(listed: &Value) -> anyhow::Result<ExitCode> {
-    for role in listed["roles"].as_array().into_iter().flatten() {
-        let text = |name: &str| role[name].as_str().unwrap_or_default();
-        out!("{:16}  {}  {}", text("name"), joined(&role["permissions"]), text("description"));
+        Command::Delete { name } => server.print(api::ROLES_DELETE.with(&OneRole { name })),
+        Command::Assign(args) => server.print(api::USERS_ASSIGN_ROLE.with(&both(args))),
+        Command::Unassign(args) => server.print(api::USERS_UNASSIGN_ROLE.with(&both(args))),
     }
-    Ok(ExitCode::SUCCESS)
 }

@@ -3,10 +3,12 @@
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::super::server::ServerArgs;
-use super::{joined, password, print, time};
+use super::super::typed::time;
+use super::password;
+use crate::api::{self, OneUser, UsersCreateParams, UsersListParams, UsersSetPasswordParams};
 
 /// Manages the accounts of a running server. Needs the permission admin:users.
 #[derive(Args, Debug)]
@@ -26,7 +28,7 @@ enum Command {
         json: bool,
     },
     /// Prints a user as JSON.
-    Show(OneUser),
+    Show(UserName),
     /// Creates an account. The password is prompted for, or read from standard input.
     Create {
         /// The username.
@@ -37,60 +39,59 @@ enum Command {
         roles: Vec<String>,
     },
     /// Sets a new password and ends all logins of the user.
-    Password(OneUser),
+    Password(UserName),
     /// Disables an account: ends all logins of the user and refuses new ones.
-    Disable(OneUser),
+    Disable(UserName),
     /// Enables a disabled account: the user can log in again.
-    Enable(OneUser),
+    Enable(UserName),
     /// Ends all logins of a user.
-    Logout(OneUser),
+    Logout(UserName),
     /// Deletes an account and its API keys.
-    Delete(OneUser),
+    Delete(UserName),
 }
 
 #[derive(Args, Debug)]
-struct OneUser {
+struct UserName {
     /// The user, by name or id.
     user: String,
 }
 
-pub(in crate::cli) fn run(args: &UserArgs) -> anyhow::Result<ExitCode> {
-    let call = |method: &str, payload: Value| args.server.call(method, &payload);
-    let one = |user: &OneUser| json!({ "user": user.user });
-    print(&match &args.command {
-        Command::List { json } => return list(&args.server, *json),
-        Command::Show(user) => call("users:get", one(user))?,
+pub(in crate::cli) fn run(UserArgs { command, server }: UserArgs) -> anyhow::Result<ExitCode> {
+    let one = |UserName { user }| OneUser { user };
+    match command {
+        Command::List { json } => list(&server, json),
+        Command::Show(user) => server.print(api::USERS_GET.with(&one(user))),
         Command::Create { name, roles } => {
             let roles = Some(roles).filter(|roles| !roles.is_empty());
-            let params = json!({ "username": name, "password": password("Password")?, "roles": roles });
-            call("users:create", params)?
+            let params = UsersCreateParams { username: name, password: password("Password")?, roles };
+            server.print(api::USERS_CREATE.with(&params))
         }
-        Command::Password(user) => {
-            call("users:setPassword", json!({ "user": user.user, "password": password("New password")? }))?
+        Command::Password(UserName { user }) => {
+            let params = UsersSetPasswordParams { user, password: password("New password")? };
+            server.print(api::USERS_SET_PASSWORD.with(&params))
         }
-        Command::Disable(user) => call("users:disable", one(user))?,
-        Command::Enable(user) => call("users:enable", one(user))?,
-        Command::Logout(user) => call("users:logout", one(user))?,
-        Command::Delete(user) => call("users:delete", one(user))?,
-    })
+        Command::Disable(user) => server.print(api::USERS_DISABLE.with(&one(user))),
+        Command::Enable(user) => server.print(api::USERS_ENABLE.with(&one(user))),
+        Command::Logout(user) => server.print(api::USERS_LOGOUT.with(&one(user))),
+        Command::Delete(user) => server.print(api::USERS_DELETE.with(&one(user))),
+    }
 }
 
 fn list(server: &ServerArgs, json: bool) -> anyhow::Result<ExitCode> {
-    let mut cursor = Value::Null;
+    let mut params = UsersListParams { limit: Some(1_000), ..Default::default() };
     loop {
-        let page = server.call("users:list", &json!({ "cursor": cursor, "limit": 1_000 }))?;
-        for user in page["users"].as_array().into_iter().flatten() {
+        let page = server.call(api::USERS_LIST.with(&params))?;
+        for user in &page.users {
             if json {
-                out!("{user}");
+                out!("{}", json!(user));
                 continue;
             }
-            let state = if user["disabled"] == true { "  disabled" } else { "" };
-            let text = |name: &str| user[name].as_str().unwrap_or_default();
-            let (roles, made) = (joined(&user["roles"]), time(&user["createdAt"]));
-            out!("{}  {:24}  {roles:24}  {made}{state}", text("id"), text("username"));
+            let state = if user.disabled { "  disabled" } else { "" };
+            let (roles, made) = (user.roles.join(", "), time(user.created_at));
+            out!("{}  {:24}  {roles:24}  {made}{state}", user.id, user.username);
         }
-        cursor = page["cursor"].clone();
-        if cursor.is_null() {
+        params.cursor = page.cursor;
+        if params.cursor.is_none() {
             return Ok(ExitCode::SUCCESS);
         }
     }

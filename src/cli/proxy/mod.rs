@@ -12,6 +12,7 @@ use toml::Value;
 use self::records::{BackendCommand, RouteCommand};
 use super::serve;
 use super::server::ServerArgs;
+use crate::api::{self, ProxyTryParams};
 use crate::app::RunningServer;
 use crate::config::{Config, ConfigFlag, ConfigSources, environment_variables};
 
@@ -105,20 +106,19 @@ pub(super) fn run(args: ProxyArgs) -> anyhow::Result<ExitCode> {
     match args.command {
         None => start(args.run),
         Some(Command::Status(StatusArgs { json, server })) => {
-            let status = server.call("proxy:status", &json!({}))?;
-            if json { print(&status) } else { records::show_status(&status) }
+            let request = api::PROXY_STATUS.without_params();
+            if json { server.print(request) } else { records::show_status(&server.call(request)?) }
         }
         Some(Command::Backends { command, server }) => records::backends(command, &server),
         Some(Command::Routes { command, server }) => records::routes(command, &server),
         Some(Command::Try { host, path, server }) => {
-            print(&server.call("proxy:try", &json!({ "host": host, "path": path }))?)
+            server.print(api::PROXY_TRY.with(&ProxyTryParams { host, path, method: "GET".to_owned() }))
         }
         Some(Command::Apply { file, server }) => {
             let text = std::fs::read_to_string(&file)?;
             let config: Json = toml::from_str(&text)?;
-            let applied = server.call("proxy:setConfig", &json!({ "config": config }))?;
-            let count = |kind: &str| applied[kind].as_object().map_or(0, serde_json::Map::len);
-            out!("{} backends and {} routes are in use.", count("backends"), count("routes"));
+            let applied = server.call(api::PROXY_SET_CONFIG.with_json(json!({ "config": config })))?;
+            out!("{} backends and {} routes are in use.", applied.backends.len(), applied.routes.len());
             Ok(ExitCode::SUCCESS)
         }
     }
@@ -158,9 +158,4 @@ fn announce(server: &RunningServer) {
     err!("  Admin       {admin}/admin/proxy/status  {admin}/docs");
     err!("  WebSocket   {}  (for helios proxy status --url ...)", server.ws_url());
     err!("  Health      {admin}/health  {admin}/ready  {admin}/metrics");
-}
-
-fn print(answer: &Json) -> anyhow::Result<ExitCode> {
-    out!("{}", serde_json::to_string_pretty(answer)?);
-    Ok(ExitCode::SUCCESS)
 }

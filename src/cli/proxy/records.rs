@@ -1,12 +1,15 @@
 //! `helios proxy status`, `backends` and `routes`.
 
+use std::collections::BTreeMap;
 use std::process::ExitCode;
 
 use clap::{Subcommand, ValueEnum};
 use serde_json::{Map, Value as Json, json};
 
 use super::super::server::ServerArgs;
-use super::print;
+use super::super::typed::{print_json, wire_name};
+use crate::api::{self, OneProxyRecord, ProxyDrainBackendParams, RouteRecord, Signature};
+use proxy::{BackendStatus, ProxyStatus};
 
 #[derive(Subcommand, Debug)]
 pub(super) enum BackendCommand {
@@ -93,14 +96,18 @@ pub(super) enum AlgorithmName {
 }
 
 pub(super) fn backends(command: Option<BackendCommand>, server: &ServerArgs) -> anyhow::Result<ExitCode> {
-    let call = |method: &str, payload: Json| server.call(method, &payload);
     match command.unwrap_or(BackendCommand::List { json: false }) {
         BackendCommand::List { json } => {
-            let status = server.list("proxy:backends", "backends")?;
-            if json { print(&status["backends"]) } else { show_backends(&status) }
+            let status = server.list(api::PROXY_BACKENDS, |page| (&mut page.backends, page.total))?;
+            if json {
+                print_json(&status.backends)?
+            } else {
+                show_backends(&status.backends)?
+            }
+            Ok(ExitCode::SUCCESS)
         }
         BackendCommand::Set { id, address, weight, zone, health, http2 } => {
-            let mut backend = existing(server, "proxy:getBackend", &id)?;
+            let mut backend = existing(server, api::PROXY_GET_BACKEND, &id)?;
             let health = health.map(|path| {
                 let mut health = backend.get("health").cloned().unwrap_or_else(|| json!({}));
                 health["path"] = path.into();
@@ -110,40 +117,48 @@ pub(super) fn backends(command: Option<BackendCommand>, server: &ServerArgs) -> 
                 "address": address, "weight": weight, "zone": zone, "health": health, "http2": http2,
             });
             change(&mut backend, &changes);
-            print(&call("proxy:setBackend", json!({ "id": id, "backend": backend }))?)
+            server.print(api::PROXY_SET_BACKEND.with_json(json!({ "id": id, "backend": backend })))
         }
         BackendCommand::Drain { id, undo } => {
-            print(&call("proxy:drainBackend", json!({ "id": id, "draining": !undo }))?)
+            server.print(api::PROXY_DRAIN_BACKEND.with(&ProxyDrainBackendParams { id, draining: !undo }))
         }
-        BackendCommand::Delete { id } => print(&call("proxy:deleteBackend", json!({ "id": id }))?),
+        BackendCommand::Delete { id } => server.print(api::PROXY_DELETE_BACKEND.with(&OneProxyRecord { id })),
     }
 }
 
 pub(super) fn routes(command: Option<RouteCommand>, server: &ServerArgs) -> anyhow::Result<ExitCode> {
-    let call = |method: &str, payload: Json| server.call(method, &payload);
     match command.unwrap_or(RouteCommand::List { json: false }) {
         RouteCommand::List { json } => {
-            let listed = server.list("proxy:routes", "routes")?;
-            let routes = listed["routes"].as_array().map_or(&[][..], Vec::as_slice);
-            let by_id = routes.iter().map(|route| (text(&route["id"]), settings(route)));
-            if json { print(&by_id.collect()) } else { show_routes(routes) }
+            let routes = server.list(api::PROXY_ROUTES, |page| (&mut page.routes, page.total))?.routes;
+            let by_id: BTreeMap<_, _> = routes.iter().map(|record| (&record.id, &record.route)).collect();
+            if json {
+                print_json(&by_id)?
+            } else {
+                show_routes(&routes)?
+            }
+            Ok(ExitCode::SUCCESS)
         }
         RouteCommand::Set { id, to, host, path, algorithm } => {
-            let mut route = existing(server, "proxy:getRoute", &id)?;
+            let mut route = existing(server, api::PROXY_GET_ROUTE, &id)?;
             let algorithm = algorithm.and_then(|it| Some(it.to_possible_value()?.get_name().to_owned()));
             let changes = json!({
                 "backend_pool": to, "host_match": host, "path_match": path, "algorithm": algorithm,
             });
             change(&mut route, &changes);
-            print(&call("proxy:setRoute", json!({ "id": id, "route": route }))?)
+            server.print(api::PROXY_SET_ROUTE.with_json(json!({ "id": id, "route": route })))
         }
-        RouteCommand::Delete { id } => print(&call("proxy:deleteRoute", json!({ "id": id }))?),
+        RouteCommand::Delete { id } => server.print(api::PROXY_DELETE_ROUTE.with(&OneProxyRecord { id })),
     }
 }
 
 /// The settings that a record has now; none if it is new.
-fn existing(server: &ServerArgs, method: &str, id: &str) -> anyhow::Result<Map<String, Json>> {
-    Ok(server.find(method, &json!({ "id": id }))?.as_ref().map(settings).unwrap_or_default())
+fn existing<A>(
+    server: &ServerArgs,
+    method: Signature<OneProxyRecord, A>,
+    id: &str,
+) -> anyhow::Result<Map<String, Json>> {
+    let request = method.with(&OneProxyRecord { id: id.to_owned() });
+    Ok(server.find(request.untyped())?.as_ref().map(settings).unwrap_or_default())
 }
 
 /// A record without its id.
@@ -158,15 +173,15 @@ fn change(record: &mut Map<String, Json>, changes: &Json) {
     record.extend(given.map(|(name, value)| (name.clone(), value.clone())));
 }
 
-pub(super) fn show_status(status: &Json) -> anyhow::Result<ExitCode> {
-    show_backends(status)?;
-    for route in status["routes"].as_array().into_iter().flatten() {
-        out!("route {}  ->  {}", text(&route["id"]), joined(&route["available"]));
+pub(super) fn show_status(status: &ProxyStatus) -> anyhow::Result<ExitCode> {
+    show_backends(&status.backends)?;
+    for route in &status.routes {
+        out!("route {}  ->  {}", route.id, route.available.join(", "));
     }
     Ok(ExitCode::SUCCESS)
 }
 
-fn show_backends(status: &Json) -> anyhow::Result<ExitCode> {
+fn show_backends(backends: &[BackendStatus]) -> anyhow::Result<()> {
     out!(
         "{:16} {:24} {:9} {:>7} {:>9} {:>9}  last check",
         "backend",
@@ -176,46 +191,35 @@ fn show_backends(status: &Json) -> anyhow::Result<ExitCode> {
         "p50 ms",
         "p99 ms"
     );
-    for backend in status["backends"].as_array().into_iter().flatten() {
-        let millis = |name: &str| backend[name].as_f64().unwrap_or_default();
+    for backend in backends {
         out!(
             "{:16} {:24} {:9} {:>7} {:>9.2} {:>9.2}  {}",
-            text(&backend["id"]),
-            text(&backend["address"]),
-            text(&backend["state"]),
-            backend["active_connections"],
-            millis("latency_p50_ms"),
-            millis("latency_p99_ms"),
-            match (&backend["last_checked"], &backend["last_failure"]) {
-                (Json::Null, _) => "none yet",
-                (_, Json::Null) => "passed",
-                (_, failure) => text(failure),
+            backend.id,
+            backend.address,
+            wire_name(backend.state),
+            backend.active_connections,
+            backend.latency_p50_ms,
+            backend.latency_p99_ms,
+            match (backend.last_checked, &backend.last_failure) {
+                (None, _) => "none yet",
+                (_, None) => "passed",
+                (_, Some(failure)) => failure,
             }
         );
     }
-    Ok(ExitCode::SUCCESS)
+    Ok(())
 }
 
-fn show_routes(routes: &[Json]) -> anyhow::Result<ExitCode> {
+fn show_routes(routes: &[RouteRecord]) -> anyhow::Result<()> {
     out!("{:16} {:24} {:24} {:16} backends", "route", "host", "path", "algorithm");
-    for record in routes {
-        let any = |name: &str| Some(text(&record[name])).filter(|value| !value.is_empty()).unwrap_or("any");
+    for RouteRecord { id, route } in routes {
+        let [host, path] =
+            [&route.host_match, &route.path_match].map(|it| if it.is_empty() { "any" } else { it });
         out!(
-            "{:16} {:24} {:24} {:16} {}",
-            text(&record["id"]),
-            any("host_match"),
-            any("path_match"),
-            text(&record["algorithm"]),
-            joined(&record["backend_pool"])
+            "{id:16} {host:24} {path:24} {:16} {}",
+            wire_name(route.algorithm),
+            route.backend_pool.join(", ")
         );
     }
-    Ok(ExitCode::SUCCESS)
-}
-
-fn text(value: &Json) -> &str {
-    value.as_str().unwrap_or_default()
-}
-
-fn joined(list: &Json) -> String {
-    list.as_array().into_iter().flatten().map(text).collect::<Vec<_>>().join(", ")
+    Ok(())
 }

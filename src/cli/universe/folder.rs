@@ -8,9 +8,13 @@ use std::process::ExitCode;
 use anyhow::{Context, bail};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use serde_json::{Value, json};
+use serde_json::json;
 
+use crate::api::{
+    self, UniverseFilesParams, UniverseGetParams, UniverseReadParams, UniverseWriteParams, WriteFile,
+};
 use crate::cli::progress::count;
+use crate::cli::typed::TypedCalls;
 use client::Client;
 
 /// The maximum size of names and encoded contents in one request, in bytes: a request must fit into
@@ -21,7 +25,7 @@ const REQUEST_BYTES: usize = 700 * 1024;
 const PIECE_BYTES: usize = 384 * 1024;
 
 /// The overhead of a file in a request, beside its name and content, in bytes.
-const FILE_BYTES: usize = 64;
+const FILE_BYTES: usize = 96;
 
 /// Replaces the files of a universe by those of a folder. A failure leaves the universe partly
 /// changed, so callers use it on a fork.
@@ -32,7 +36,9 @@ pub(super) async fn import_folder(peer: &mut Client, universe: &str, folder: &Pa
     let mut batch = Batch { universe, files: Vec::new(), bytes: 0 };
     // Deletions come first: a folder may have become a file.
     for name in there.iter().filter(|name| !names.contains(name.as_str())) {
-        batch.add(peer, name.len(), json!({ "path": name, "delete": true })).await?;
+        batch
+            .add(peer, name.len(), WriteFile { path: name.clone(), delete: true, ..Default::default() })
+            .await?;
     }
     for (done, (name, path)) in found.iter().enumerate() {
         count(done, found.len());
@@ -42,7 +48,12 @@ pub(super) async fn import_folder(peer: &mut Client, universe: &str, folder: &Pa
         for (index, piece) in pieces.enumerate() {
             let base64 = STANDARD.encode(piece);
             let bytes = name.len() + base64.len();
-            let file = json!({ "path": name, "base64": base64, "append": index > 0 });
+            let file = WriteFile {
+                path: name.clone(),
+                base64: Some(base64),
+                append: index > 0,
+                ..Default::default()
+            };
             batch.add(peer, bytes, file).await?;
         }
     }
@@ -53,12 +64,12 @@ pub(super) async fn import_folder(peer: &mut Client, universe: &str, folder: &Pa
 /// Files that are sent together in one request.
 struct Batch<'a> {
     universe: &'a str,
-    files: Vec<Value>,
+    files: Vec<WriteFile>,
     bytes: usize,
 }
 
 impl Batch<'_> {
-    async fn add(&mut self, peer: &mut Client, bytes: usize, file: Value) -> anyhow::Result<()> {
+    async fn add(&mut self, peer: &mut Client, bytes: usize, file: WriteFile) -> anyhow::Result<()> {
         if self.bytes + bytes > REQUEST_BYTES {
             self.send(peer).await?;
         }
@@ -68,12 +79,15 @@ impl Batch<'_> {
     }
 
     async fn send(&mut self, peer: &mut Client) -> anyhow::Result<()> {
-        let Some(last) = self.files.last().and_then(|file| file["path"].as_str()).map(str::to_owned) else {
+        let Some(last) = self.files.last().map(|file| file.path.clone()) else {
             return Ok(());
         };
         self.bytes = 0;
-        let params = json!({ "universe": self.universe, "files": std::mem::take(&mut self.files) });
-        let sent = peer.request("universe:write", &params).await;
+        let params = UniverseWriteParams {
+            universe: self.universe.to_owned(),
+            files: std::mem::take(&mut self.files),
+        };
+        let sent = peer.call(api::UNIVERSE_WRITE.with(&params).untyped()).await;
         sent.map(drop).with_context(|| format!("cannot write the files up to {last}"))
     }
 }
@@ -108,29 +122,29 @@ fn regular_files(folder: &Path) -> anyhow::Result<Vec<(String, PathBuf)>> {
 
 /// Lists the paths of all files of a universe.
 async fn listed(peer: &mut Client, universe: &str, at: Option<&str>) -> anyhow::Result<Vec<String>> {
-    let (mut all, mut after) = (Vec::new(), json!(""));
+    let (universe, at) = (universe.to_owned(), at.map(str::to_owned));
+    let (mut all, mut params) =
+        (Vec::new(), UniverseFilesParams { universe, at, limit: Some(1_000), ..Default::default() });
     loop {
-        let params = json!({ "universe": universe, "after": after, "limit": 1_000, "at": at });
-        let mut page = peer.request("universe:files", &params).await?;
-        let files = page["files"].as_array().into_iter().flatten();
-        all.extend(files.filter_map(|file| file["path"].as_str().map(str::to_owned)));
-        after = page["after"].take();
-        if after.is_null() {
-            return Ok(all);
-        }
+        let page = peer.call(api::UNIVERSE_FILES.with(&params)).await?;
+        all.extend(page.files.into_iter().map(|file| file.path));
+        let Some(after) = page.after else { return Ok(all) };
+        params.after = after;
     }
 }
 
 /// Writes the files of a universe into a folder.
 pub(super) async fn export_folder(
     peer: &mut Client,
-    universe: &str,
-    at: Option<&str>,
+    universe: String,
+    at: Option<String>,
     out: &Path,
 ) -> anyhow::Result<ExitCode> {
     // This request comes first because it is the most likely to fail. Without `at`, changes that
     // happen between the requests can mix states.
-    let found = peer.request("universe:get", &json!({ "universe": universe, "at": at })).await?;
+    let params = UniverseGetParams { universe, at, ..Default::default() };
+    let state = peer.call(api::UNIVERSE_GET.with(&params)).await?.state.unwrap_or_default();
+    let (universe, at) = (&params.universe, params.at.as_deref());
     let names = listed(peer, universe, at).await?;
     let (mut files, mut bytes) = (0, 0);
     for name in &names {
@@ -138,8 +152,8 @@ pub(super) async fn export_folder(
         write(out, name, &content)?;
         (files, bytes) = (files + 1, bytes + content.len());
     }
-    if found["state"] != json!({}) && !names.iter().any(|name| name == "state.json") {
-        write(out, "state.json", format!("{:#}\n", found["state"]).as_bytes())?;
+    if state != json!({}) && !names.iter().any(|name| name == "state.json") {
+        write(out, "state.json", format!("{state:#}\n").as_bytes())?;
         files += 1;
     }
     out!("{}", json!({ "materialized": universe, "out": out, "files": files, "bytes": bytes }));
@@ -148,18 +162,16 @@ pub(super) async fn export_folder(
 
 /// Reads the content of a file, piece by piece.
 async fn read(peer: &mut Client, universe: &str, at: Option<&str>, name: &str) -> anyhow::Result<Vec<u8>> {
-    let (mut content, mut offset) = (Vec::new(), json!(0));
+    let (universe, path, at) = (universe.to_owned(), name.to_owned(), at.map(str::to_owned));
+    let (mut content, mut params) = (Vec::new(), UniverseReadParams { universe, path, at, offset: 0 });
     loop {
-        let params = json!({ "universe": universe, "path": name, "at": at, "offset": offset });
-        let mut found = peer.request("universe:read", &params).await?;
-        match found["base64"].as_str() {
+        let part = peer.call(api::UNIVERSE_READ.with(&params)).await?;
+        match part.base64 {
             Some(base64) => content.extend(STANDARD.decode(base64)?),
-            None => content.extend_from_slice(found["text"].as_str().unwrap_or_default().as_bytes()),
+            None => content.extend(part.text.unwrap_or_default().into_bytes()),
         }
-        offset = found["next"].take();
-        if offset.is_null() {
-            return Ok(content);
-        }
+        let Some(next) = part.next else { return Ok(content) };
+        params.offset = next.try_into()?;
     }
 }
 

@@ -8,11 +8,20 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use clap::{Args, ValueEnum};
+use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 
 use self::args::UniverseCommand;
 use super::server::ServerArgs;
+use super::typed::{TypedCalls, parse, print_json_lines, read};
+use crate::api::{
+    self, MethodRequest, UniverseCommitParams, UniverseCommitted, UniverseCreateParams, UniverseDeleteParams,
+    UniverseDiffParams, UniverseForkParams, UniverseGcParams, UniverseGetParams, UniverseListParams,
+    UniverseLogParams, UniverseMergeParams, UniverseRestoreParams, UniverseTagParams, UniverseUpdateParams,
+    UniversesMade,
+};
 use client::Client;
+use universes::DiffStats;
 
 /// Creates, changes, compares and merges universes of a running server, with the methods
 /// `universe:*`.
@@ -27,8 +36,8 @@ pub(super) struct UniverseArgs {
     server: ServerArgs,
 }
 
-fn word(value: impl ValueEnum) -> Option<String> {
-    value.to_possible_value().map(|value| value.get_name().to_owned())
+fn choice<T: DeserializeOwned>(value: impl ValueEnum) -> anyhow::Result<T> {
+    parse(value.to_possible_value().unwrap_or_default().get_name())
 }
 
 /// The exit code for errors: 1 already means differences (diff) or conflicts (merge).
@@ -60,65 +69,68 @@ fn connected(args: UniverseArgs) -> anyhow::Result<ExitCode> {
 }
 
 async fn work(command: UniverseCommand, peer: &mut Client) -> anyhow::Result<ExitCode> {
-    let (method, payload) = match command {
+    let request = match command {
         UniverseCommand::Create { state, name, count } => {
             let state = object("the state", state.as_deref())?;
-            let params = json!({ "state": state, "name": name, "count": count });
-            return create(peer, "universe:create", params).await;
+            let params = UniverseCreateParams { state, name, count: Some(count), ..Default::default() };
+            return create(peer, api::UNIVERSE_CREATE.with(&params)).await;
         }
         UniverseCommand::Fork { universe, at, changes, name, count } => {
-            let changes = object("the changes", changes.as_deref())?;
+            let (from, changes) = (Some(universe), object("the changes", changes.as_deref())?);
             let params =
-                json!({ "from": universe, "at": at, "changes": changes, "name": name, "count": count });
-            return create(peer, "universe:fork", params).await;
+                UniverseForkParams { from, at, changes, name, count: Some(count), ..Default::default() };
+            return create(peer, api::UNIVERSE_FORK.with(&params)).await;
         }
         UniverseCommand::List => return list(peer).await,
         UniverseCommand::Get { universe, pointer, at } => {
-            let params = json!({ "universe": universe, "pointer": pointer, "at": at });
-            out!("{}", peer.request("universe:get", &params).await?["state"]);
+            let params = UniverseGetParams { universe, pointer, at, without_state: false };
+            out!("{}", peer.call(api::UNIVERSE_GET.with(&params)).await?.state.unwrap_or_default());
             return Ok(ExitCode::SUCCESS);
         }
         UniverseCommand::Update { universe, updates, replace } => {
             let updates = object("the updates", Some(&updates))?;
-            ("universe:update", json!({ "universe": universe, "updates": updates, "merge": !replace }))
+            api::UNIVERSE_UPDATE.with(&UniverseUpdateParams { universe, updates, merge: !replace }).untyped()
         }
         UniverseCommand::Commit { universe, message, work, tag } => {
             if let Some(folder) = work {
                 import_folder(peer, &universe, &folder).await?;
             }
-            return commit(peer, &universe, &message, tag).await;
+            return commit(peer, UniverseCommitParams { universe, message, ..Default::default() }, tag).await;
         }
-        UniverseCommand::Log { universe, limit } => return log(peer, &universe, limit).await,
+        UniverseCommand::Log { universe, limit } => return log(peer, universe, limit).await,
         UniverseCommand::Diff { from, to, values } => {
-            let params = json!({ "from": from, "to": to, "values": values });
-            let diff = peer.request("universe:diff", &params).await?;
+            let diff = peer
+                .call(
+                    api::UNIVERSE_DIFF.with(&UniverseDiffParams { from, to, values, limit: None }).untyped(),
+                )
+                .await?;
             out!("{diff}");
-            let equal = ["added", "changed", "deleted"].iter().all(|name| diff["stats"][name] == 0);
-            return Ok(if equal { ExitCode::SUCCESS } else { ExitCode::FAILURE });
+            let DiffStats { added, changed, deleted, .. } = read(&diff["stats"])?;
+            return Ok(if added + changed + deleted == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE });
         }
         UniverseCommand::Merge { target, sources, strategy, on_conflict, message } => {
-            let mut params = json!({ "target": target, "sources": sources, "strategy": word(strategy) });
-            if let Some(side) = on_conflict {
-                params["onConflict"] = word(side).into();
-            }
-            if let Some(message) = message {
-                params["message"] = message.into();
-            }
-            return merge(peer, params).await;
+            let (strategy, on_conflict) = (Some(choice(strategy)?), on_conflict.map(choice).transpose()?);
+            return merge(
+                peer,
+                UniverseMergeParams { target, sources, strategy, on_conflict, message, ..Default::default() },
+            )
+            .await;
         }
         UniverseCommand::Restore { universe, to } => {
-            ("universe:restore", json!({ "universe": universe, "to": to }))
+            api::UNIVERSE_RESTORE.with(&UniverseRestoreParams { universe, to }).untyped()
         }
         UniverseCommand::Materialize { universe, at, out } => {
-            return folder::export_folder(peer, &universe, at.as_deref(), &out).await;
+            return folder::export_folder(peer, universe, at, &out).await;
         }
-        UniverseCommand::Delete { universe } => ("universe:delete", json!({ "universe": universe })),
+        UniverseCommand::Delete { universe } => {
+            api::UNIVERSE_DELETE.with(&UniverseDeleteParams { universe }).untyped()
+        }
         UniverseCommand::Gc { commits, younger_than } => {
-            ("universe:gc", json!({ "commits": commits, "youngerThan": younger_than }))
+            api::UNIVERSE_GC.with(&UniverseGcParams { commits, younger_than }).untyped()
         }
-        UniverseCommand::Stats => ("universe:stats", Value::Null),
+        UniverseCommand::Stats => api::UNIVERSE_STATS.without_params().untyped(),
     };
-    out!("{}", peer.request(method, &payload).await?);
+    out!("{}", peer.call(request).await?);
     Ok(ExitCode::SUCCESS)
 }
 
@@ -127,40 +139,34 @@ fn object(what: &str, text: Option<&str>) -> anyhow::Result<Map<String, Value>> 
     Ok(read.with_context(|| format!("{what} is not a JSON object"))?.unwrap_or_default())
 }
 
-async fn create(peer: &mut Client, method: &str, params: Value) -> anyhow::Result<ExitCode> {
-    let made = peer.request(method, &params).await?;
-    for universe in made["universes"].as_array().into_iter().flatten() {
-        out!("{}", universe["id"].as_str().unwrap_or_default());
+async fn create(peer: &mut Client, request: MethodRequest<UniversesMade>) -> anyhow::Result<ExitCode> {
+    for universe in peer.call(request).await?.universes {
+        out!("{}", universe.id);
     }
     Ok(ExitCode::SUCCESS)
 }
 
 async fn list(peer: &mut Client) -> anyhow::Result<ExitCode> {
-    let mut cursor = Value::Null;
+    let mut params = UniverseListParams { cursor: None, limit: Some(1_000) };
     loop {
-        let mut page = peer.request("universe:list", &json!({ "limit": 1_000, "cursor": cursor })).await?;
-        for universe in page["universes"].as_array().into_iter().flatten() {
-            out!("{universe}");
-        }
-        cursor = page["cursor"].take();
-        if cursor.is_null() {
+        let page = peer.call(api::UNIVERSE_LIST.with(&params)).await?;
+        print_json_lines(&page.universes)?;
+        params.cursor = page.cursor;
+        if params.cursor.is_none() {
             return Ok(ExitCode::SUCCESS);
         }
     }
 }
 
 /// Prints the last `left` commits, page by page.
-async fn log(peer: &mut Client, universe: &str, mut left: usize) -> anyhow::Result<ExitCode> {
-    let mut from = Value::Null;
+async fn log(peer: &mut Client, universe: String, mut left: usize) -> anyhow::Result<ExitCode> {
+    let mut params = UniverseLogParams { universe: Some(universe), ..Default::default() };
     while left > 0 {
-        let params = json!({ "universe": universe, "from": from, "limit": left.min(10_000) });
-        let mut page = peer.request("universe:log", &params).await?;
-        for commit in page["commits"].as_array().into_iter().flatten() {
-            out!("{commit}");
-            left = left.saturating_sub(1);
-        }
-        from = page["next"].take();
-        if from.is_null() {
+        params.limit = Some(left.min(10_000));
+        let page = peer.call(api::UNIVERSE_LOG.with(&params)).await?;
+        print_json_lines(&page.commits)?;
+        (left, params.from) = (left.saturating_sub(page.commits.len()), page.next);
+        if params.from.is_none() {
             break;
         }
     }
@@ -170,46 +176,40 @@ async fn log(peer: &mut Client, universe: &str, mut left: usize) -> anyhow::Resu
 /// Replaces the files of a universe by those of a folder. Works on a temporary fork, so that a
 /// failure leaves the universe unchanged.
 async fn import_folder(peer: &mut Client, universe: &str, work: &std::path::Path) -> anyhow::Result<()> {
-    let made = peer.request("universe:fork", &json!({ "from": universe })).await?;
-    let fork = made["universes"][0]["id"].as_str().unwrap_or_default().to_owned();
+    let params = UniverseForkParams { from: Some(universe.to_owned()), ..Default::default() };
+    let made = peer.call(api::UNIVERSE_FORK.with(&params)).await?;
+    let fork = made.universes.first().context("the server has made no fork")?.id.to_string();
     let taken = async {
         folder::import_folder(peer, &fork, work).await?;
-        let committed = peer
-            .request("universe:commit", &json!({ "universe": fork, "message": "import of a folder" }))
-            .await?;
-        peer.request("universe:restore", &json!({ "universe": universe, "to": committed["snapshotId"] }))
-            .await?;
+        let message = "import of a folder".to_owned();
+        let params = UniverseCommitParams { universe: fork.clone(), message, ..Default::default() };
+        let to = peer.call(api::UNIVERSE_COMMIT.with(&params)).await?.snapshot_id;
+        let params = UniverseRestoreParams { universe: universe.to_owned(), to };
+        peer.call(api::UNIVERSE_RESTORE.with(&params).untyped()).await?;
         anyhow::Ok(())
     }
     .await;
-    peer.request("universe:delete", &json!({ "universe": fork })).await?;
+    peer.call(api::UNIVERSE_DELETE.with(&UniverseDeleteParams { universe: fork }).untyped()).await?;
     taken
 }
 
 async fn commit(
     peer: &mut Client,
-    universe: &str,
-    message: &str,
+    params: UniverseCommitParams,
     tag: Option<String>,
 ) -> anyhow::Result<ExitCode> {
-    let committed =
-        peer.request("universe:commit", &json!({ "universe": universe, "message": message })).await?;
+    let UniverseCommitted { snapshot_id, commit_id, insight } =
+        peer.call(api::UNIVERSE_COMMIT.with(&params)).await?;
     if let Some(name) = tag {
-        peer.request("universe:tag", &json!({ "name": name, "at": committed["commitId"] })).await?;
+        let params = UniverseTagParams { name, at: Some(commit_id.clone()), ..Default::default() };
+        peer.call(api::UNIVERSE_TAG.with(&params).untyped()).await?;
     }
-    out!(
-        "{}",
-        json!({
-            "snapshot_id": committed["snapshotId"],
-            "commit_id": committed["commitId"],
-            "insight": committed["insight"],
-        })
-    );
+    out!("{}", json!({ "snapshot_id": snapshot_id, "commit_id": commit_id, "insight": insight }));
     Ok(ExitCode::SUCCESS)
 }
 
-async fn merge(peer: &mut Client, params: Value) -> anyhow::Result<ExitCode> {
-    match peer.request("universe:merge", &params).await {
+async fn merge(peer: &mut Client, params: UniverseMergeParams) -> anyhow::Result<ExitCode> {
+    match peer.call(api::UNIVERSE_MERGE.with(&params).untyped()).await {
         Ok(merged) => {
             out!("{merged}");
             Ok(ExitCode::SUCCESS)

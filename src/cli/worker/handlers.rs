@@ -8,6 +8,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::shell::{read_truncated, shell};
+use crate::api::{self, KvOperation, KvSetParams, TopicPublishParams};
 use base::Clock;
 use store::tools::create_backup;
 use universes::check_backup;
@@ -27,7 +28,7 @@ pub(super) struct Handlers {
 pub(super) struct HandlerOutput {
     pub(super) result: Value,
     /// Operations of `kv:commit` that are applied with the acknowledgement.
-    pub(super) effects: Vec<Value>,
+    pub(super) effects: Vec<KvOperation>,
     /// A method of the server to call; its response is the result.
     pub(super) call: Option<(&'static str, Value)>,
 }
@@ -122,20 +123,20 @@ impl Handlers {
             }
             "kv.set" => {
                 let Set { key, value, ttl_ms } = read(payload)?;
-                let mut set = json!({ "op": "set", "key": key, "value": value });
-                if let Some(ttl_ms) = ttl_ms {
-                    set["ttlMs"] = ttl_ms.into();
-                }
-                Ok(HandlerOutput { result: json!({ "key": key }), effects: vec![set], call: None })
+                let result = json!({ "key": key });
+                let set = KvOperation::Set(KvSetParams { key, value, ttl_ms, ..Default::default() });
+                Ok(HandlerOutput { result, effects: vec![set], call: None })
             }
             "topic.publish" => {
                 let Publish { topic, data } = read(payload)?;
-                let publish = json!({ "op": "publish", "topic": topic, "data": data });
-                Ok(HandlerOutput { result: json!({ "topic": topic }), effects: vec![publish], call: None })
+                let result = json!({ "topic": topic });
+                let publish = KvOperation::Publish(TopicPublishParams::new(topic, data, Default::default()));
+                Ok(HandlerOutput { result, effects: vec![publish], call: None })
             }
-            "benchmark.run" => {
-                Ok(HandlerOutput { call: Some(("universe:benchmark", payload)), ..HandlerOutput::default() })
-            }
+            "benchmark.run" => Ok(HandlerOutput {
+                call: Some((api::UNIVERSE_BENCHMARK.name, payload)),
+                ..HandlerOutput::default()
+            }),
             "http.post" => self.post((id, trace), read(payload)?, false).await.and_then(of),
             "webhook.deliver" => self.post((id, trace), read(payload)?, true).await.and_then(of),
             "backup.create" => self.back_up(id).await.and_then(of),

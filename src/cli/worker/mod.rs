@@ -86,6 +86,7 @@ pub(super) fn run(args: WorkerArgs) -> anyhow::Result<ExitCode> {
         format!("worker-{}-{chance:08x}", std::process::id())
     });
     err!("working as {name} on {}", types.join(", "));
+    let types = types.iter().map(|kind| kind.parse()).collect::<Result<_, _>>()?;
     let socket_worker = SocketWorker::new(name, types, args.concurrency, handlers, args.server);
     let (every, grace): (Duration, Duration) = (args.poll_interval.get(), args.grace.get());
     runtime.block_on(socket_worker.work(every, grace))?;

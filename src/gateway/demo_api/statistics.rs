@@ -7,6 +7,7 @@ use actix_web::{HttpRequest, HttpResponse};
 use serde_json::{Map, Value, json};
 
 use super::answer::{ApiError, success};
+use crate::api::{self, UniverseBenchmarkParams, UniverseStatistics};
 use crate::gateway::caller::call;
 use crate::gateway::health::iso_time;
 use crate::gateway::process::{cpu_time_us, memory};
@@ -19,9 +20,11 @@ type ApiResult = Result<HttpResponse, ApiError>;
 /// `GET /api/metrics`.
 pub(super) async fn metrics(gateway: Data<GatewayState>, request: HttpRequest) -> ApiResult {
     let began = Instant::now();
-    let stats = call(&gateway, &request, "universe:stats", &json!({})).await?;
+    let stats = call(&gateway, &request, api::UNIVERSE_STATS.without_params()).await?;
     // Results of the last benchmark run; this request starts none.
-    let measured = call(&gateway, &request, "universe:benchmark", &json!({ "run": false })).await?;
+    let measured =
+        call(&gateway, &request, api::UNIVERSE_BENCHMARK.with(&UniverseBenchmarkParams { run: false }))
+            .await?;
     let mut data = counters(&gateway, &stats);
     let more = json!({
         "helios": helios(&gateway, &stats, &measured),
@@ -49,34 +52,34 @@ pub(super) async fn metrics(gateway: Data<GatewayState>, request: HttpRequest) -
 
 /// `GET /api/stats`: the counters alone.
 pub(super) async fn stats(gateway: Data<GatewayState>, request: HttpRequest) -> ApiResult {
-    let stats = call(&gateway, &request, "universe:stats", &json!({})).await?;
+    let stats = call(&gateway, &request, api::UNIVERSE_STATS.without_params()).await?;
     Ok(success(counters(&gateway, &stats), Map::new()))
 }
 
-fn counters(gateway: &GatewayState, stats: &Value) -> Value {
+fn counters(gateway: &GatewayState, stats: &UniverseStatistics) -> Value {
     let metrics = &gateway.shared.metrics;
     let (requests, seconds) = metrics.request_totals();
     json!({
         "totalRequests": requests,
         "activeConnections": metrics.connections.get(),
-        "universesCreated": stats["created"],
-        "totalOperations": stats["operations"],
+        "universesCreated": stats.created,
+        "totalOperations": stats.operations,
         "averageResponseTime": if requests == 0 { Value::Null } else { json!(seconds * 1_000.0 / requests as f64) },
         "systemHealth": status::health(gateway),
     })
 }
 
-fn helios(gateway: &GatewayState, stats: &Value, measured: &Value) -> Value {
+fn helios(gateway: &GatewayState, stats: &UniverseStatistics, measured: &Value) -> Value {
     let commit = &measured["vstPerformance"];
     json!({
-        "totalUniverses": stats["created"],
-        "activeUniverses": stats["universes"],
-        "totalOperations": stats["operations"],
+        "totalUniverses": stats.created,
+        "activeUniverses": stats.universes,
+        "totalOperations": stats.operations,
         "totalMemoryUsed": memory()["rss"],
-        "averageOperationTime": stats["meanOperationMs"],
+        "averageOperationTime": stats.mean_operation_ms,
         "vstCommitLatency": commit["recent"],
-        "cacheHitRate": stats["cache"]["hitRate"],
-        "snapshotCount": stats["commits"],
+        "cacheHitRate": stats.cache.hit_rate,
+        "snapshotCount": stats.commits,
         "performance": {
             "uptime": gateway.shared.metrics.uptime().as_secs_f64(),
             "memoryUsage": memory(),
@@ -87,28 +90,28 @@ fn helios(gateway: &GatewayState, stats: &Value, measured: &Value) -> Value {
                 "samples": commit["samples"],
             },
             "cacheEfficiency": {
-                "hitRate": stats["cache"]["hitRate"],
-                "efficiency": stats["cache"]["hitRate"],
+                "hitRate": stats.cache.hit_rate,
+                "efficiency": stats.cache.hit_rate,
                 "recommendations": cache_advice(stats),
             },
             "parallelizationGains": measured["parallelizationGains"],
         },
         "universes": {
-            "active": stats["universes"],
-            "total": stats["created"],
-            "distribution": stats["distribution"],
+            "active": stats.universes,
+            "total": stats.created,
+            "distribution": stats.distribution,
         },
         "system": {
             "version": env!("CARGO_PKG_VERSION"),
             "isRunning": true,
-            "configuredLimits": { "maxUniverses": stats["universesMax"] },
+            "configuredLimits": { "maxUniverses": stats.universes_max },
         },
     })
 }
 
-fn cache_advice(stats: &Value) -> Vec<&'static str> {
-    let evicts = stats["cache"]["evictions"].as_u64().unwrap_or(0) > 0;
-    let misses = stats["cache"]["hitRate"].as_f64().is_some_and(|rate| rate < 0.5);
+fn cache_advice(stats: &UniverseStatistics) -> Vec<&'static str> {
+    let evicts = stats.cache.evictions > 0;
+    let misses = stats.cache.hit_rate.is_some_and(|rate| rate < 0.5);
     if evicts && misses {
         vec!["raise universes.cache_bytes: history is often read from disk"]
     } else {
@@ -129,32 +132,32 @@ fn performance(measured: &Value) -> Value {
     })
 }
 
-fn universes(gateway: &GatewayState, stats: &Value) -> Value {
+fn universes(gateway: &GatewayState, stats: &UniverseStatistics) -> Value {
     json!({
-        "totalCreated": stats["created"],
-        "totalDestroyed": stats["deleted"],
-        "operationsCompleted": stats["operations"],
-        "batchOperationsCompleted": stats["batchOperations"],
-        "averageCreationTime": stats["meanCreationMs"],
-        "averageOperationTime": stats["meanOperationMs"],
-        "peakConcurrentUniverses": stats["peak"],
+        "totalCreated": stats.created,
+        "totalDestroyed": stats.deleted,
+        "operationsCompleted": stats.operations,
+        "batchOperationsCompleted": stats.batch_operations,
+        "averageCreationTime": stats.mean_creation_ms,
+        "averageOperationTime": stats.mean_operation_ms,
+        "peakConcurrentUniverses": stats.peak,
         "current": {
-            "activeUniverses": stats["universes"],
+            "activeUniverses": stats.universes,
             "memoryUsage": { "used": memory()["rss"], "total": memory()["total"] },
-            "operationQueueSize": stats["waiting"],
+            "operationQueueSize": stats.waiting,
             "processingStatus": status::health(gateway),
         },
         "efficiency": {
-            "averageCreationTime": stats["meanCreationMs"],
-            "operationsPerSecond": stats["operationsPerSecond"],
-            "memoryPerUniverse": stats["bytesPerUniverse"],
-            "cacheHitRate": stats["cache"]["hitRate"],
+            "averageCreationTime": stats.mean_creation_ms,
+            "operationsPerSecond": stats.operations_per_second,
+            "memoryPerUniverse": stats.bytes_per_universe,
+            "cacheHitRate": stats.cache.hit_rate,
         },
-        "distribution": stats["distribution"],
+        "distribution": stats.distribution,
     })
 }
 
 /// `GET /api/benchmarks`: runs the benchmarks, or returns recent results.
 pub(super) async fn benchmarks(gateway: Data<GatewayState>, request: HttpRequest) -> ApiResult {
-    Ok(success(call(&gateway, &request, "universe:benchmark", &json!({})).await?, Map::new()))
+    Ok(success(call(&gateway, &request, api::UNIVERSE_BENCHMARK.without_params()).await?, Map::new()))
 }

@@ -10,6 +10,9 @@ use uuid::Uuid;
 
 use super::answer::{ApiError, success};
 use super::{object, read_json};
+use crate::api::{
+    self, UniverseBatchParams, UniverseDeleteParams, UniverseGetParams, UniverseListParams, UniverseLogParams,
+};
 use crate::gateway::caller::{call, check};
 use crate::gateway::state::GatewayState;
 use base::format_ms;
@@ -20,7 +23,7 @@ type ApiResult = Result<HttpResponse, ApiError>;
 /// `POST /api/universes/create`. Without a `config`, the body itself is the configuration.
 pub(super) async fn create(gateway: Data<GatewayState>, request: HttpRequest, body: Payload) -> ApiResult {
     let began = Instant::now();
-    check(&gateway, &request, "universe:create")?;
+    check(&gateway, &request, api::UNIVERSE_CREATE.name)?;
     let mut body = object(&request, body).await?;
     let count = body.remove("count").filter(|count| !count.is_null()).unwrap_or_else(|| 1.into());
     let count = whole(&count).ok_or_else(|| wrong("/count: must be a whole number from 1 to 1000"))?;
@@ -37,24 +40,22 @@ pub(super) async fn create(gateway: Data<GatewayState>, request: HttpRequest, bo
     metadata.insert("batchId".to_owned(), Uuid::new_v4().to_string().into());
     let state = config.remove("initialState").filter(|state| !state.is_null()).unwrap_or_else(|| json!({}));
     let mut params = json!({ "count": count, "metadata": metadata });
-    let method = match config.remove("parentId").filter(|parent| !parent.is_null()) {
-        Some(parent) => {
-            params["universe"] = parent;
-            params["changes"] = state;
-            "universe:fork"
-        }
-        None => {
-            params["state"] = state;
-            "universe:create"
-        }
-    };
     for name in ["type", "name"] {
         if let Some(value) = config.remove(name).filter(|value| !value.is_null()) {
             params[name] = value;
         }
     }
-    let mut made = call(&gateway, &request, method, &params).await?;
-    let made = match made["universes"].take() {
+    let create = match config.remove("parentId").filter(|parent| !parent.is_null()) {
+        Some(parent) => {
+            (params["universe"], params["changes"]) = (parent, state);
+            api::UNIVERSE_FORK.with_json(params)
+        }
+        None => {
+            params["state"] = state;
+            api::UNIVERSE_CREATE.with_json(params)
+        }
+    };
+    let made = match call(&gateway, &request, create.untyped()).await?["universes"].take() {
         Value::Array(made) => made,
         _ => Vec::new(),
     };
@@ -92,8 +93,9 @@ pub(super) struct PageQuery {
 pub(super) async fn list(gateway: Data<GatewayState>, request: HttpRequest) -> ApiResult {
     let page = Query::<PageQuery>::from_query(request.query_string());
     let page = page.map_err(|error| wrong(&format!("the query is invalid: {error}")))?;
-    let params = json!({ "cursor": page.cursor, "limit": page.limit });
-    Ok(success(call(&gateway, &request, "universe:list", &params).await?, Map::new()))
+    let PageQuery { cursor, limit } = page.into_inner();
+    let list = api::UNIVERSE_LIST.with(&UniverseListParams { cursor, limit });
+    Ok(success(call(&gateway, &request, list.untyped()).await?, Map::new()))
 }
 
 /// Maximum number of snapshots listed with a universe.
@@ -101,25 +103,24 @@ const SNAPSHOTS_MAX: usize = 100;
 
 /// `GET /api/universes/:id`.
 pub(super) async fn get(gateway: Data<GatewayState>, request: HttpRequest, id: Path<String>) -> ApiResult {
-    let id = id.into_inner();
-    let mut found = call(&gateway, &request, "universe:get", &json!({ "universe": id })).await?;
-    let log = json!({ "universe": id, "limit": SNAPSHOTS_MAX });
-    let mut log = call(&gateway, &request, "universe:log", &log).await?;
-    let commits = log["commits"].take();
+    let universe = id.into_inner();
+    let get = UniverseGetParams { universe: universe.clone(), ..Default::default() };
+    let mut found = call(&gateway, &request, api::UNIVERSE_GET.with(&get).untyped()).await?;
+    let log = UniverseLogParams { universe: Some(universe), from: None, limit: Some(SNAPSHOTS_MAX) };
+    let commits = call(&gateway, &request, api::UNIVERSE_LOG.with(&log)).await?.commits;
     // Only snapshots of this universe: those before a fork belong to its parent.
-    let own = commits.as_array().into_iter().flatten();
-    let own = own.take_while(|commit| commit["commitId"] != found["metadata"]["originId"]);
+    let own = commits.iter().take_while(|commit| commit.commit_id != found["metadata"]["originId"]);
     let snapshots: Vec<_> = own
-        .filter(|commit| commit["automatic"] == false)
+        .filter(|commit| !commit.automatic)
         .map(|commit| {
             json!({
-                "id": commit["snapshotId"],
-                "createdAt": commit["createdAt"],
-                "stateSize": commit["stateSize"],
-                "commitId": commit["commitId"],
-                "alias": commit["alias"],
-                "name": commit["name"],
-                "message": commit["message"],
+                "id": commit.snapshot_id,
+                "createdAt": commit.created_at,
+                "stateSize": commit.state_size,
+                "commitId": commit.commit_id,
+                "alias": commit.alias,
+                "name": commit.name,
+                "message": commit.message,
             })
         })
         .collect();
@@ -129,8 +130,8 @@ pub(super) async fn get(gateway: Data<GatewayState>, request: HttpRequest, id: P
 
 /// `DELETE /api/universes/:id`: deletes a universe and its descendants.
 pub(super) async fn delete(gateway: Data<GatewayState>, request: HttpRequest, id: Path<String>) -> ApiResult {
-    let params = json!({ "universe": id.into_inner() });
-    let gone = call(&gateway, &request, "universe:delete", &params).await?;
+    let params = UniverseDeleteParams { universe: id.into_inner() };
+    let gone = call(&gateway, &request, api::UNIVERSE_DELETE.with(&params).untyped()).await?;
     let beside = Map::from_iter([("removedCount".to_owned(), gone["removedCount"].clone())]);
     Ok(success(gone, beside))
 }
@@ -143,7 +144,7 @@ pub(super) async fn operate(
     body: Payload,
 ) -> ApiResult {
     let began = Instant::now();
-    check(&gateway, &request, "universe:operate")?;
+    check(&gateway, &request, api::UNIVERSE_OPERATE.name)?;
     let mut body = object(&request, body).await?;
     let operation = body.remove("operation").unwrap_or_default();
     if !operation.is_string() {
@@ -151,7 +152,7 @@ pub(super) async fn operate(
     }
     let params = body.remove("params").filter(|params| !params.is_null()).unwrap_or_else(|| json!({}));
     let params = json!({ "universe": id.into_inner(), "operation": operation, "params": params });
-    let data = call(&gateway, &request, "universe:operate", &params).await?;
+    let data = call(&gateway, &request, api::UNIVERSE_OPERATE.with_json(params)).await?;
     let took = began.elapsed();
     let performance = json!({ "executionTime": format_ms(took), "executionTimeUs": took.as_micros() as u64 });
     Ok(success(data, Map::from_iter([("performance".to_owned(), performance)])))
@@ -159,7 +160,7 @@ pub(super) async fn operate(
 
 /// `POST /api/universes/batch`: an array of operations, or an object with one.
 pub(super) async fn batch(gateway: Data<GatewayState>, request: HttpRequest, body: Payload) -> ApiResult {
-    check(&gateway, &request, "universe:batch")?;
+    check(&gateway, &request, api::UNIVERSE_BATCH.name)?;
     let mut operations = match read_json(&request, body).await? {
         Some(Value::Array(operations)) => operations,
         Some(Value::Object(mut body)) => match body.remove("operations") {
@@ -173,6 +174,6 @@ pub(super) async fn batch(gateway: Data<GatewayState>, request: HttpRequest, bod
             operation.entry("universe").or_insert(id);
         }
     }
-    let params = json!({ "operations": operations });
-    Ok(success(call(&gateway, &request, "universe:batch", &params).await?, Map::new()))
+    let params = UniverseBatchParams { operations };
+    Ok(success(call(&gateway, &request, api::UNIVERSE_BATCH.with(&params)).await?, Map::new()))
 }

@@ -1,18 +1,16 @@
 //! `/admin/*` except accounts: sessions, topics, metrics, rate limits.
 
-use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::http::header::CONTENT_TYPE;
 use actix_web::web::{self, Path, ServiceConfig};
 use serde::Deserialize;
-use serde_json::{Value as Json, json};
+use serde_json::Value as Json;
 
-use super::answer::{RestError, bare, no_store};
+use super::answer::{RestResult, no_store};
 use super::request::RestRequest;
 use super::shapes::ErrorAnswer;
 use super::{at, body, get_or_head};
-
-type RestResult = Result<HttpResponse, RestError>;
+use crate::api::{self, LimitBucket, SessionsDisconnectParams, SessionsListParams, TopicListParams};
 
 pub(super) fn routes(to: &mut ServiceConfig) {
     let bucket = [get_or_head().to(bucket), web::delete().to(reset)];
@@ -43,7 +41,8 @@ struct SessionsQuery {
 )]
 pub(super) async fn sessions(rest: RestRequest) -> RestResult {
     let SessionsQuery { cursor, limit, user } = body::query(&rest.request)?;
-    call_method(&rest, "sessions:list", &json!({ "cursor": cursor, "limit": limit, "user": user })).await
+    rest.forward(api::SESSIONS_LIST.with(&SessionsListParams { cursor, limit, user, ..Default::default() }))
+        .await
 }
 
 #[derive(Deserialize)]
@@ -63,8 +62,11 @@ struct DisconnectQuery {
 )]
 pub(super) async fn disconnect(rest: RestRequest, id: Path<String>) -> RestResult {
     let DisconnectQuery { end } = body::query(&rest.request)?;
-    let params = json!({ "session": id.into_inner(), "end": end.unwrap_or_default() });
-    call_method(&rest, "sessions:disconnect", &params).await
+    rest.forward(
+        api::SESSIONS_DISCONNECT
+            .with(&SessionsDisconnectParams { session: id.into_inner(), end: end.unwrap_or_default() }),
+    )
+    .await
 }
 
 #[derive(Deserialize)]
@@ -87,15 +89,9 @@ struct TopicsQuery {
 )]
 pub(super) async fn topics(rest: RestRequest) -> RestResult {
     let TopicsQuery { namespace, after, limit } = body::query(&rest.request)?;
-    let Some(namespace) = namespace else { return call_method(&rest, "topic:stats", &json!({})).await };
-    let mut params = json!({ "namespace": namespace });
-    if let Some(after) = after {
-        params["after"] = after.into();
-    }
-    if let Some(limit) = limit {
-        params["limit"] = limit.into();
-    }
-    call_method(&rest, "topic:list", &params).await
+    let Some(namespace) = namespace else { return rest.forward(api::TOPIC_STATS.without_params()).await };
+    let (prefix, after) = (String::new(), after.unwrap_or_default());
+    rest.forward(api::TOPIC_LIST.with(&TopicListParams { namespace, prefix, after, limit })).await
 }
 
 /// Returns the metrics of the server in the Prometheus text format.
@@ -121,7 +117,7 @@ pub(super) async fn metrics(rest: RestRequest) -> RestResult {
 )]
 pub(super) async fn bucket(rest: RestRequest, both: Path<(String, String)>) -> RestResult {
     let (policy, client) = both.into_inner();
-    call_method(&rest, "limits:get", &json!({ "policy": policy, "client": client })).await
+    rest.forward(api::LIMITS_GET.with(&LimitBucket { policy, client })).await
 }
 
 /// Resets a client's rate limit under a policy.
@@ -135,9 +131,5 @@ pub(super) async fn bucket(rest: RestRequest, both: Path<(String, String)>) -> R
 )]
 pub(super) async fn reset(rest: RestRequest, both: Path<(String, String)>) -> RestResult {
     let (policy, client) = both.into_inner();
-    call_method(&rest, "limits:reset", &json!({ "policy": policy, "client": client })).await
-}
-
-async fn call_method(rest: &RestRequest, method: &str, payload: &Json) -> RestResult {
-    Ok(bare(StatusCode::OK, &rest.call(method, payload).await?))
+    rest.forward(api::LIMITS_RESET.with(&LimitBucket { policy, client })).await
 }

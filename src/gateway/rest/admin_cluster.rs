@@ -1,18 +1,16 @@
 //! `/admin/cluster/*`: the nodes of a cluster. The query parameter `node` names the one that is asked; without
 //! it, it is the leader.
 
-use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::{self, Path, Payload, ServiceConfig};
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
-use super::answer::{RestError, bare};
+use super::answer::{RestError, RestResult, bare};
 use super::request::RestRequest;
 use super::shapes::ErrorAnswer;
 use super::{at, body, get_or_head};
-
-type RestResult = Result<HttpResponse, RestError>;
+use crate::api::{self, AboutNode, AnyNode, ClusterResetParams, Signature};
 
 pub(super) fn routes(to: &mut ServiceConfig) {
     let peers = [get_or_head().to(peers), web::post().to(add_peer), web::delete().to(remove_peer)];
@@ -28,19 +26,17 @@ pub(super) fn routes(to: &mut ServiceConfig) {
 }
 
 /// The node that is asked, and how much is listed.
-#[derive(Default, Deserialize, Serialize)]
-#[serde(default, deny_unknown_fields)]
-struct Asked {
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct NodeQuery {
     node: Option<String>,
-    #[serde(rename(deserialize = "max_events"), skip_serializing_if = "Option::is_none")]
-    events: Option<usize>,
-    #[serde(rename(deserialize = "max_sessions"), skip_serializing_if = "Option::is_none")]
-    sessions: Option<usize>,
+    max_events: Option<usize>,
+    max_sessions: Option<usize>,
 }
 
-async fn about(rest: &RestRequest, method: &str) -> Result<Json, RestError> {
-    let asked: Asked = body::query(&rest.request)?;
-    rest.call(method, &json!(asked)).await
+async fn about(rest: &RestRequest, method: Signature<Option<AboutNode>, Json>) -> Result<Json, RestError> {
+    let NodeQuery { node, max_events: events, max_sessions: sessions } = body::query(&rest.request)?;
+    rest.call(method.with(&AboutNode { node, events, sessions })).await
 }
 
 /// Returns the nodes of the cluster, the leader, and the replication progress of each node.
@@ -50,7 +46,7 @@ async fn about(rest: &RestRequest, method: &str) -> Result<Json, RestError> {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn status(rest: RestRequest) -> RestResult {
-    Ok(bare(StatusCode::OK, &about(&rest, "cluster:status").await?))
+    Ok(bare(StatusCode::OK, &about(&rest, api::CLUSTER_STATUS).await?))
 }
 
 /// Lists the nodes.
@@ -59,7 +55,7 @@ pub(super) async fn status(rest: RestRequest) -> RestResult {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn peers(rest: RestRequest) -> RestResult {
-    let status = about(&rest, "cluster:status").await?;
+    let status = about(&rest, api::CLUSTER_STATUS).await?;
     Ok(bare(StatusCode::OK, &json!({ "peers": status["peers"] })))
 }
 
@@ -70,10 +66,10 @@ pub(super) async fn peers(rest: RestRequest) -> RestResult {
     responses((status = 201, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn add_peer(rest: RestRequest, payload: Payload) -> RestResult {
-    rest.check("cluster:addNode")?;
+    rest.check(api::CLUSTER_ADD_NODE.name)?;
     let peer = body::json(&rest.request, payload).await?;
     let peer = json!({ "node": peer["id"], "address": peer["address"] });
-    let added = rest.call("cluster:addNode", &peer).await?;
+    let added = rest.call(api::CLUSTER_ADD_NODE.with_json(peer)).await?;
     Ok(bare(StatusCode::CREATED, &added))
 }
 
@@ -84,9 +80,9 @@ pub(super) async fn add_peer(rest: RestRequest, payload: Payload) -> RestResult 
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn remove_peer(rest: RestRequest, payload: Payload) -> RestResult {
-    rest.check("cluster:removeNode")?;
+    rest.check(api::CLUSTER_REMOVE_NODE.name)?;
     let peer = body::json(&rest.request, payload).await?;
-    Ok(bare(StatusCode::OK, &rest.call("cluster:removeNode", &json!({ "node": peer["id"] })).await?))
+    rest.forward(api::CLUSTER_REMOVE_NODE.with_json(json!({ "node": peer["id"] }))).await
 }
 
 /// Returns the round-trip latency from a node to the others, in milliseconds.
@@ -96,7 +92,7 @@ pub(super) async fn remove_peer(rest: RestRequest, payload: Payload) -> RestResu
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn latency(rest: RestRequest) -> RestResult {
-    Ok(bare(StatusCode::OK, &about(&rest, "cluster:latency").await?))
+    Ok(bare(StatusCode::OK, &about(&rest, api::CLUSTER_LATENCY).await?))
 }
 
 /// Returns the uptime of a node and its time in each role.
@@ -106,7 +102,7 @@ pub(super) async fn latency(rest: RestRequest) -> RestResult {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn uptime(rest: RestRequest) -> RestResult {
-    let mut uptime = about(&rest, "cluster:uptime").await?;
+    let mut uptime = about(&rest, api::CLUSTER_UPTIME).await?;
     without_history(&mut uptime);
     Ok(bare(StatusCode::OK, &uptime))
 }
@@ -122,7 +118,7 @@ pub(super) async fn uptime(rest: RestRequest) -> RestResult {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn uptime_history(rest: RestRequest) -> RestResult {
-    let uptime = about(&rest, "cluster:uptime").await?;
+    let uptime = about(&rest, api::CLUSTER_UPTIME).await?;
     Ok(bare(StatusCode::OK, &json!({ "events": uptime["events"], "sessions": uptime["sessions"] })))
 }
 
@@ -133,7 +129,7 @@ pub(super) async fn uptime_history(rest: RestRequest) -> RestResult {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn snapshot(rest: RestRequest) -> RestResult {
-    let mut snapshots = about(&rest, "cluster:snapshots").await?;
+    let mut snapshots = about(&rest, api::CLUSTER_SNAPSHOTS).await?;
     without_history(&mut snapshots);
     Ok(bare(StatusCode::OK, &snapshots))
 }
@@ -148,7 +144,7 @@ pub(super) async fn snapshot(rest: RestRequest) -> RestResult {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn snapshot_history(rest: RestRequest) -> RestResult {
-    let snapshots = about(&rest, "cluster:snapshots").await?;
+    let snapshots = about(&rest, api::CLUSTER_SNAPSHOTS).await?;
     Ok(bare(StatusCode::OK, &json!({ "events": snapshots["history"] })))
 }
 
@@ -159,12 +155,9 @@ pub(super) async fn snapshot_history(rest: RestRequest) -> RestResult {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn reset(rest: RestRequest, statistics: Path<String>) -> RestResult {
-    let Asked { node, .. } = body::query(&rest.request)?;
-    let statistics = if *statistics == "snapshot" { "snapshots" } else { &**statistics };
-    Ok(bare(
-        StatusCode::OK,
-        &rest.call("cluster:reset", &json!({ "node": node, "statistics": statistics })).await?,
-    ))
+    let NodeQuery { node, .. } = body::query(&rest.request)?;
+    let statistics = if *statistics == "snapshot" { "snapshots" } else { &**statistics }.to_owned();
+    rest.forward(api::CLUSTER_RESET.with(&ClusterResetParams { node, statistics })).await
 }
 
 /// Transfers leadership to the named node, or to the one with the most entries.
@@ -174,8 +167,8 @@ pub(super) async fn reset(rest: RestRequest, statistics: Path<String>) -> RestRe
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn transfer(rest: RestRequest) -> RestResult {
-    let Asked { node, .. } = body::query(&rest.request)?;
-    Ok(bare(StatusCode::OK, &rest.call("cluster:transfer", &json!({ "node": node })).await?))
+    let NodeQuery { node, .. } = body::query(&rest.request)?;
+    rest.forward(api::CLUSTER_TRANSFER.with(&AnyNode { node })).await
 }
 
 fn without_history(report: &mut Json) {

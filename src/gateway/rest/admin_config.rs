@@ -1,16 +1,14 @@
 //! `/admin/config`: the configuration of the running server.
 
-use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::{self, Payload, ServiceConfig};
-use serde_json::{Value as Json, json};
+use serde_json::Value as Json;
 
-use super::answer::{RestError, bare};
+use super::answer::{RestResult, bare};
 use super::request::RestRequest;
 use super::shapes::ErrorAnswer;
 use super::{at, body, get_or_head};
-
-type RestResult = Result<HttpResponse, RestError>;
+use crate::api;
 
 pub(super) fn routes(to: &mut ServiceConfig) {
     to.service(at("/config", "GET, POST", [get_or_head().to(config), web::post().to(apply)]))
@@ -25,7 +23,7 @@ pub(super) fn routes(to: &mut ServiceConfig) {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn config(rest: RestRequest) -> RestResult {
-    Ok(bare(StatusCode::OK, &rest.call("config:get", &json!({})).await?))
+    rest.forward(api::CONFIG_GET.without_params()).await
 }
 
 /// Changes the configuration: `{"values": {"telemetry.log_level": "debug"}}`, `{"file": "…"}` with a whole
@@ -36,7 +34,7 @@ pub(super) async fn config(rest: RestRequest) -> RestResult {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn apply(rest: RestRequest, payload: Payload) -> RestResult {
-    call(&rest, "config:apply", payload).await
+    call(&rest, api::CONFIG_APPLY.name, payload).await
 }
 
 /// Returns what a new configuration would change, and which options need a restart.
@@ -46,7 +44,7 @@ pub(super) async fn apply(rest: RestRequest, payload: Payload) -> RestResult {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn diff(rest: RestRequest, payload: Payload) -> RestResult {
-    call(&rest, "config:diff", payload).await
+    call(&rest, api::CONFIG_DIFF.name, payload).await
 }
 
 /// Lists the versions of the running configuration, newest first.
@@ -55,7 +53,7 @@ pub(super) async fn diff(rest: RestRequest, payload: Payload) -> RestResult {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn history(rest: RestRequest) -> RestResult {
-    Ok(bare(StatusCode::OK, &rest.call("config:history", &json!({})).await?))
+    rest.forward(api::CONFIG_HISTORY.without_params()).await
 }
 
 /// Returns to an earlier version: `{"version": 3}`.
@@ -65,11 +63,11 @@ pub(super) async fn history(rest: RestRequest) -> RestResult {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn rollback(rest: RestRequest, payload: Payload) -> RestResult {
-    call(&rest, "config:rollback", payload).await
+    call(&rest, api::CONFIG_ROLLBACK.name, payload).await
 }
 
 async fn call(rest: &RestRequest, method: &str, payload: Payload) -> RestResult {
     rest.check(method)?;
     let payload = body::json(&rest.request, payload).await?;
-    Ok(bare(StatusCode::OK, &rest.call(method, &payload).await?))
+    Ok(bare(StatusCode::OK, &rest.call_by_name(method, &payload, None).await?))
 }

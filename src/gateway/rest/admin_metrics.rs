@@ -1,16 +1,14 @@
 //! `/admin/cluster/metrics`: the custom metrics of the application.
 
-use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::{self, Payload, ServiceConfig};
-use serde_json::{Value as Json, json};
+use serde_json::Value as Json;
 
-use super::answer::{RestError, bare};
+use super::answer::{RestResult, bare};
 use super::request::RestRequest;
 use super::shapes::ErrorAnswer;
 use super::{at, body, get_or_head};
-
-type RestResult = Result<HttpResponse, RestError>;
+use crate::api;
 
 pub(super) fn routes(to: &mut ServiceConfig) {
     let metrics =
@@ -28,7 +26,7 @@ pub(super) fn routes(to: &mut ServiceConfig) {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn list(rest: RestRequest) -> RestResult {
-    Ok(bare(StatusCode::OK, &rest.call("metrics:definitions", &json!({})).await?))
+    rest.forward(api::METRICS_DEFINITIONS.without_params()).await
 }
 
 /// Defines a custom metric: `{"name", "type": "counter" | "gauge" | "histogram", "help", "labels"?, "buckets"?}`.
@@ -38,7 +36,7 @@ pub(super) async fn list(rest: RestRequest) -> RestResult {
     responses((status = 201, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn define(rest: RestRequest, payload: Payload) -> RestResult {
-    call(&rest, "metrics:define", payload, StatusCode::CREATED).await
+    call(&rest, api::METRICS_DEFINE.name, payload, StatusCode::CREATED).await
 }
 
 /// Records a value: `{"name", "labels"?, "value"?}`. Adds to a counter, sets a gauge, or observes a value of a histogram.
@@ -48,7 +46,7 @@ pub(super) async fn define(rest: RestRequest, payload: Payload) -> RestResult {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn record(rest: RestRequest, payload: Payload) -> RestResult {
-    call(&rest, "metrics:record", payload, StatusCode::OK).await
+    call(&rest, api::METRICS_RECORD.name, payload, StatusCode::OK).await
 }
 
 /// Removes a custom metric: `{"name"}`.
@@ -58,7 +56,7 @@ pub(super) async fn record(rest: RestRequest, payload: Payload) -> RestResult {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn remove(rest: RestRequest, payload: Payload) -> RestResult {
-    call(&rest, "metrics:remove", payload, StatusCode::OK).await
+    call(&rest, api::METRICS_REMOVE.name, payload, StatusCode::OK).await
 }
 
 /// Forgets the values of one custom metric, `{"name"}`, or of all.
@@ -68,11 +66,11 @@ pub(super) async fn remove(rest: RestRequest, payload: Payload) -> RestResult {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn reset(rest: RestRequest, payload: Payload) -> RestResult {
-    call(&rest, "metrics:reset", payload, StatusCode::OK).await
+    call(&rest, api::METRICS_RESET.name, payload, StatusCode::OK).await
 }
 
 async fn call(rest: &RestRequest, method: &str, payload: Payload, status: StatusCode) -> RestResult {
     rest.check(method)?;
     let payload = body::json(&rest.request, payload).await?;
-    Ok(bare(status, &rest.call(method, &payload).await?))
+    Ok(bare(status, &rest.call_by_name(method, &payload, None).await?))
 }

@@ -1,19 +1,17 @@
 //! `/admin/proxy/*`: backends and routes of the reverse proxy.
 
-use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::{self, Path, Payload, ServiceConfig};
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
-use super::answer::{RestError, bare};
+use super::answer::{RestError, RestResult, bare};
 use super::request::RestRequest;
 use super::shapes::ErrorAnswer;
 use super::{at, body, get_or_head};
+use crate::api::{self, OneProxyRecord, ProxyDrainBackendParams, RouteRecord};
 use protocol::ErrorCode;
 use session::dispatch::MethodError;
-
-type RestResult = Result<HttpResponse, RestError>;
 
 pub(super) fn routes(to: &mut ServiceConfig) {
     let config = [get_or_head().to(config), web::put().to(set_config)];
@@ -38,7 +36,7 @@ pub(super) fn routes(to: &mut ServiceConfig) {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn status(rest: RestRequest) -> RestResult {
-    call(&rest, "proxy:status", &json!({})).await
+    rest.forward(api::PROXY_STATUS.without_params()).await
 }
 
 /// Returns the backends and routes.
@@ -47,7 +45,7 @@ pub(super) async fn status(rest: RestRequest) -> RestResult {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn config(rest: RestRequest) -> RestResult {
-    call(&rest, "proxy:config", &json!({})).await
+    rest.forward(api::PROXY_CONFIG.without_params()).await
 }
 
 /// Replaces all backends and routes at once.
@@ -57,9 +55,9 @@ pub(super) async fn config(rest: RestRequest) -> RestResult {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn set_config(rest: RestRequest, payload: Payload) -> RestResult {
-    rest.check("proxy:setConfig")?;
+    rest.check(api::PROXY_SET_CONFIG.name)?;
     let config = body::json(&rest.request, payload).await?;
-    call(&rest, "proxy:setConfig", &json!({ "config": config })).await
+    rest.forward(api::PROXY_SET_CONFIG.with_json(json!({ "config": config }))).await
 }
 
 /// Lists the backends with their state.
@@ -68,8 +66,8 @@ pub(super) async fn set_config(rest: RestRequest, payload: Payload) -> RestResul
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn backends(rest: RestRequest) -> RestResult {
-    let status = rest.call("proxy:status", &json!({})).await?;
-    Ok(bare(StatusCode::OK, &json!({ "backends": status["backends"] })))
+    let status = rest.call(api::PROXY_STATUS.without_params()).await?;
+    Ok(bare(StatusCode::OK, &json!({ "backends": status.backends })))
 }
 
 /// Returns a backend: its settings and its state.
@@ -80,11 +78,10 @@ pub(super) async fn backends(rest: RestRequest) -> RestResult {
 )]
 pub(super) async fn backend(rest: RestRequest, id: Path<String>) -> RestResult {
     let mut record = record(&rest, "backends", &id).await?;
-    let status = rest.call("proxy:status", &json!({})).await?;
-    let states = status["backends"].as_array().into_iter().flatten();
-    let state = states.clone().find(|state| state["id"] == **id).and_then(Json::as_object);
-    if let (Some(record), Some(state)) = (record.as_object_mut(), state) {
-        record.extend(state.clone());
+    let status = rest.call(api::PROXY_STATUS.without_params()).await?;
+    let state = status.backends.iter().find(|state| state.id == *id);
+    if let (Some(record), Json::Object(state)) = (record.as_object_mut(), json!(state)) {
+        record.extend(state);
     }
     Ok(bare(StatusCode::OK, &record))
 }
@@ -96,9 +93,9 @@ pub(super) async fn backend(rest: RestRequest, id: Path<String>) -> RestResult {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn add_backend(rest: RestRequest, payload: Payload) -> RestResult {
-    rest.check("proxy:setBackend")?;
+    rest.check(api::PROXY_SET_BACKEND.name)?;
     let (id, backend) = new_record(&rest, "backends", payload).await?;
-    call(&rest, "proxy:setBackend", &json!({ "id": id, "backend": backend })).await
+    rest.forward(api::PROXY_SET_BACKEND.with_json(json!({ "id": id, "backend": backend }))).await
 }
 
 /// Creates a backend, or replaces its settings.
@@ -108,9 +105,9 @@ pub(super) async fn add_backend(rest: RestRequest, payload: Payload) -> RestResu
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn set_backend(rest: RestRequest, id: Path<String>, payload: Payload) -> RestResult {
-    rest.check("proxy:setBackend")?;
+    rest.check(api::PROXY_SET_BACKEND.name)?;
     let backend = body::json(&rest.request, payload).await?;
-    call(&rest, "proxy:setBackend", &json!({ "id": id.into_inner(), "backend": backend })).await
+    rest.forward(api::PROXY_SET_BACKEND.with_json(json!({ "id": id.into_inner(), "backend": backend }))).await
 }
 
 /// Deletes a backend that no route uses.
@@ -120,7 +117,7 @@ pub(super) async fn set_backend(rest: RestRequest, id: Path<String>, payload: Pa
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn delete_backend(rest: RestRequest, id: Path<String>) -> RestResult {
-    call(&rest, "proxy:deleteBackend", &json!({ "id": id.into_inner() })).await
+    rest.forward(api::PROXY_DELETE_BACKEND.with(&OneProxyRecord { id: id.into_inner() })).await
 }
 
 /// Drains a backend: it finishes its requests and gets no new ones.
@@ -130,7 +127,10 @@ pub(super) async fn delete_backend(rest: RestRequest, id: Path<String>) -> RestR
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn drain(rest: RestRequest, id: Path<String>) -> RestResult {
-    call(&rest, "proxy:drainBackend", &json!({ "id": id.into_inner() })).await
+    rest.forward(
+        api::PROXY_DRAIN_BACKEND.with(&ProxyDrainBackendParams { id: id.into_inner(), draining: true }),
+    )
+    .await
 }
 
 /// Lists the routes.
@@ -139,9 +139,8 @@ pub(super) async fn drain(rest: RestRequest, id: Path<String>) -> RestResult {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn all_routes(rest: RestRequest) -> RestResult {
-    let config = rest.call("proxy:config", &json!({})).await?;
-    let routes = config["routes"].as_object().into_iter().flatten();
-    let routes: Vec<Json> = routes.map(|(id, route)| with_id(id, route)).collect();
+    let config = rest.call(api::PROXY_CONFIG.without_params()).await?;
+    let routes: Vec<_> = config.routes.into_iter().map(|(id, route)| RouteRecord { id, route }).collect();
     Ok(bare(StatusCode::OK, &json!({ "routes": routes })))
 }
 
@@ -162,9 +161,9 @@ pub(super) async fn route(rest: RestRequest, id: Path<String>) -> RestResult {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn add_route(rest: RestRequest, payload: Payload) -> RestResult {
-    rest.check("proxy:setRoute")?;
+    rest.check(api::PROXY_SET_ROUTE.name)?;
     let (id, route) = new_record(&rest, "routes", payload).await?;
-    call(&rest, "proxy:setRoute", &json!({ "id": id, "route": route })).await
+    rest.forward(api::PROXY_SET_ROUTE.with_json(json!({ "id": id, "route": route }))).await
 }
 
 /// Creates a route, or replaces its settings.
@@ -174,9 +173,9 @@ pub(super) async fn add_route(rest: RestRequest, payload: Payload) -> RestResult
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn set_route(rest: RestRequest, id: Path<String>, payload: Payload) -> RestResult {
-    rest.check("proxy:setRoute")?;
+    rest.check(api::PROXY_SET_ROUTE.name)?;
     let route = body::json(&rest.request, payload).await?;
-    call(&rest, "proxy:setRoute", &json!({ "id": id.into_inner(), "route": route })).await
+    rest.forward(api::PROXY_SET_ROUTE.with_json(json!({ "id": id.into_inner(), "route": route }))).await
 }
 
 /// Deletes a route.
@@ -186,14 +185,18 @@ pub(super) async fn set_route(rest: RestRequest, id: Path<String>, payload: Payl
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn delete_route(rest: RestRequest, id: Path<String>) -> RestResult {
-    call(&rest, "proxy:deleteRoute", &json!({ "id": id.into_inner() })).await
+    rest.forward(api::PROXY_DELETE_ROUTE.with(&OneProxyRecord { id: id.into_inner() })).await
 }
 
 /// A record with its id.
 async fn record(rest: &RestRequest, kind: &str, id: &str) -> Result<Json, RestError> {
-    let config = rest.call("proxy:config", &json!({})).await?;
+    let config = rest.call(api::PROXY_CONFIG.without_params().untyped()).await?;
     match config[kind].get(id) {
-        Some(record) => Ok(with_id(id, record)),
+        Some(record) => {
+            let mut record = record.clone();
+            record["id"] = id.into();
+            Ok(record)
+        }
         None => {
             let text = format!("There is no {} \"{id}\"", kind.trim_end_matches('s'));
             Err(RestError::of(&MethodError::of(ErrorCode::NotFound, text), false))
@@ -210,19 +213,9 @@ async fn new_record(rest: &RestRequest, kind: &str, payload: Payload) -> Result<
         settings: serde_json::Map<String, Json>,
     }
     let NewRecord { id, settings } = body::read(&rest.request, payload).await?;
-    if rest.call("proxy:config", &json!({})).await?[kind].get(&id).is_some() {
+    if rest.call(api::PROXY_CONFIG.without_params().untyped()).await?[kind].get(&id).is_some() {
         let text = format!("There is a {} \"{id}\" already: replace it by PUT", kind.trim_end_matches('s'));
         return Err(RestError::of(&MethodError::of(ErrorCode::Conflict, text), false));
     }
     Ok((id, settings.into()))
-}
-
-fn with_id(id: &str, record: &Json) -> Json {
-    let mut all = record.clone();
-    all["id"] = id.into();
-    all
-}
-
-async fn call(rest: &RestRequest, method: &str, payload: &Json) -> RestResult {
-    Ok(bare(StatusCode::OK, &rest.call(method, payload).await?))
 }

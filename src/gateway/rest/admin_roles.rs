@@ -1,18 +1,15 @@
 //! `/admin/roles` and `/admin/audit`: roles and their permissions, and the audit log.
 
-use actix_web::HttpResponse;
-use actix_web::http::StatusCode;
 use actix_web::web::{self, Path, Payload, ServiceConfig};
 use serde::Deserialize;
-use serde_json::{Value as Json, json};
+use serde_json::Value as Json;
 use utoipa::ToSchema;
 
-use super::answer::{RestError, bare};
+use super::answer::RestResult;
 use super::request::RestRequest;
 use super::shapes::ErrorAnswer;
 use super::{at, body, get_or_head};
-
-type RestResult = Result<HttpResponse, RestError>;
+use crate::api::{self, AuditListParams, OneRole, RolesSetParams};
 
 pub(super) fn routes(config: &mut ServiceConfig) {
     let role = [get_or_head().to(role), web::put().to(set_role), web::delete().to(delete_role)];
@@ -29,7 +26,7 @@ pub(super) fn routes(config: &mut ServiceConfig) {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn roles(rest: RestRequest) -> RestResult {
-    call_method(&rest, "roles:list", &json!({})).await
+    rest.forward(api::ROLES_LIST.without_params()).await
 }
 
 /// Returns a role.
@@ -39,7 +36,7 @@ pub(super) async fn roles(rest: RestRequest) -> RestResult {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn role(rest: RestRequest, name: Path<String>) -> RestResult {
-    call_method(&rest, "roles:get", &json!({ "name": name.into_inner() })).await
+    rest.forward(api::ROLES_GET.with(&OneRole { name: name.into_inner() })).await
 }
 
 /// The permissions of a role.
@@ -59,11 +56,11 @@ pub(super) struct RoleBody {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn set_role(rest: RestRequest, name: Path<String>, payload: Payload) -> RestResult {
-    rest.check("roles:set")?;
+    rest.check(api::ROLES_SET.name)?;
     let RoleBody { permissions, description } = body::read(&rest.request, payload).await?;
     let description = description.unwrap_or_default();
-    let params = json!({ "name": name.into_inner(), "permissions": permissions, "description": description });
-    call_method(&rest, "roles:set", &params).await
+    rest.forward(api::ROLES_SET.with(&RolesSetParams { name: name.into_inner(), permissions, description }))
+        .await
 }
 
 /// Deletes a role, and removes it from all users.
@@ -73,17 +70,7 @@ pub(super) async fn set_role(rest: RestRequest, name: Path<String>, payload: Pay
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn delete_role(rest: RestRequest, name: Path<String>) -> RestResult {
-    call_method(&rest, "roles:delete", &json!({ "name": name.into_inner() })).await
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct AuditQuery {
-    before: Option<u64>,
-    limit: Option<usize>,
-    action: Option<String>,
-    user: Option<String>,
-    target: Option<String>,
+    rest.forward(api::ROLES_DELETE.with(&OneRole { name: name.into_inner() })).await
 }
 
 /// Lists records of the audit log, the newest first.
@@ -95,14 +82,14 @@ struct AuditQuery {
         ("action" = Option<String>, Query, description = "The action, or a prefix of it"),
         ("user" = Option<String>, Query, description = "The name of the user who did it"),
         ("target" = Option<String>, Query, description = "The target of the action, or a prefix of it"),
+        ("since" = Option<String>, Query, description = "Only from this time on (RFC 3339)"),
+        ("until" = Option<String>, Query, description = "Only before this time"),
     ),
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn audit(rest: RestRequest) -> RestResult {
-    let AuditQuery { before, limit, action, user, target } = body::query(&rest.request)?;
-    let params =
-        json!({ "before": before, "limit": limit, "action": action, "user": user, "target": target });
-    call_method(&rest, "audit:list", &params).await
+    let params: AuditListParams = body::query(&rest.request)?;
+    rest.forward(api::AUDIT_LIST.with(&params)).await
 }
 
 /// Verifies that the audit log has not been tampered with.
@@ -111,9 +98,5 @@ pub(super) async fn audit(rest: RestRequest) -> RestResult {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn verify(rest: RestRequest) -> RestResult {
-    call_method(&rest, "audit:verify", &json!({})).await
-}
-
-async fn call_method(rest: &RestRequest, method: &str, payload: &Json) -> RestResult {
-    Ok(bare(StatusCode::OK, &rest.call(method, payload).await?))
+    rest.forward(api::AUDIT_VERIFY.without_params()).await
 }

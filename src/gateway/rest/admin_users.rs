@@ -1,18 +1,19 @@
 //! `/admin/users`: accounts, for administrators.
 
-use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::{self, Path, Payload, ServiceConfig};
 use serde::Deserialize;
-use serde_json::{Value as Json, json};
+use serde_json::Value as Json;
 use utoipa::ToSchema;
 
-use super::answer::{RestError, bare};
+use super::answer::{RestResult, bare};
 use super::request::RestRequest;
 use super::shapes::{Done, ErrorAnswer};
 use super::{at, body, get_or_head};
-
-type RestResult = Result<HttpResponse, RestError>;
+use crate::api::{
+    self, AuthExplainParams, OneUser, UserAndRole, UsersCreateParams, UsersListParams, UsersRevokeKeyParams,
+    UsersUpdateParams,
+};
 
 pub(super) fn routes(config: &mut ServiceConfig) {
     let user = [get_or_head().to(user), web::patch().to(edit_user), web::delete().to(delete_user)];
@@ -27,14 +28,6 @@ pub(super) fn routes(config: &mut ServiceConfig) {
         .service(at("/users/{user}/keys/{id}", "DELETE", [web::delete().to(revoke_key)]));
 }
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct UsersQuery {
-    cursor: Option<String>,
-    limit: Option<usize>,
-    search: Option<String>,
-}
-
 /// Lists users, ordered by id.
 #[utoipa::path(
     get, path = "/admin/users", tag = "admin", security(("bearer" = []), ("key" = [])),
@@ -46,9 +39,8 @@ struct UsersQuery {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn users(rest: RestRequest) -> RestResult {
-    let UsersQuery { cursor, limit, search } = body::query(&rest.request)?;
-    let search = search.unwrap_or_default();
-    call_method(&rest, "users:list", &json!({ "cursor": cursor, "limit": limit, "search": search })).await
+    let params: UsersListParams = body::query(&rest.request)?;
+    rest.forward(api::USERS_LIST.with(&params)).await
 }
 
 /// An account to create.
@@ -70,10 +62,10 @@ pub(super) struct NewUser {
     responses((status = 201, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn create_user(rest: RestRequest, payload: Payload) -> RestResult {
-    rest.check("users:create")?;
+    rest.check(api::USERS_CREATE.name)?;
     let NewUser { username, password, roles } = body::read(&rest.request, payload).await?;
-    let params = json!({ "username": username, "password": password, "roles": roles });
-    Ok(bare(StatusCode::CREATED, &rest.call("users:create", &params).await?))
+    let request = api::USERS_CREATE.with(&UsersCreateParams { username, password, roles });
+    Ok(bare(StatusCode::CREATED, &rest.call(request).await?))
 }
 
 /// Returns a user, by id or name.
@@ -83,7 +75,7 @@ pub(super) async fn create_user(rest: RestRequest, payload: Payload) -> RestResu
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn user(rest: RestRequest, user: Path<String>) -> RestResult {
-    call_method(&rest, "users:get", &one(user)).await
+    rest.forward(api::USERS_GET.with(&one(user))).await
 }
 
 /// Changes to a user.
@@ -104,13 +96,13 @@ pub(super) struct EditUser {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn edit_user(rest: RestRequest, user: Path<String>, payload: Payload) -> RestResult {
-    rest.check("users:update")?;
+    rest.check(api::USERS_UPDATE.name)?;
     let EditUser { disabled, password } = body::read(&rest.request, payload).await?;
     if disabled.is_none() && password.is_none() {
-        return call_method(&rest, "users:get", &one(user)).await;
+        return rest.forward(api::USERS_GET.with(&one(user))).await;
     }
-    let params = json!({ "user": user.into_inner(), "disabled": disabled, "password": password });
-    call_method(&rest, "users:update", &params).await
+    rest.forward(api::USERS_UPDATE.with(&UsersUpdateParams { user: user.into_inner(), disabled, password }))
+        .await
 }
 
 /// Deletes an account with its API keys.
@@ -120,7 +112,7 @@ pub(super) async fn edit_user(rest: RestRequest, user: Path<String>, payload: Pa
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn delete_user(rest: RestRequest, user: Path<String>) -> RestResult {
-    call_method(&rest, "users:delete", &one(user)).await
+    rest.forward(api::USERS_DELETE.with(&one(user))).await
 }
 
 /// Ends all logins of a user.
@@ -130,7 +122,7 @@ pub(super) async fn delete_user(rest: RestRequest, user: Path<String>) -> RestRe
     responses((status = 200, body = Done), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn logout_user(rest: RestRequest, user: Path<String>) -> RestResult {
-    call_method(&rest, "users:logout", &one(user)).await
+    rest.forward(api::USERS_LOGOUT.with(&one(user))).await
 }
 
 #[derive(Deserialize)]
@@ -150,7 +142,7 @@ struct ExplainQuery {
 )]
 pub(super) async fn explain(rest: RestRequest, user: Path<String>) -> RestResult {
     let ExplainQuery { method } = body::query(&rest.request)?;
-    call_method(&rest, "auth:explain", &json!({ "user": user.into_inner(), "method": method })).await
+    rest.forward(api::AUTH_EXPLAIN.with(&AuthExplainParams { user: Some(user.into_inner()), method })).await
 }
 
 /// A role to assign to a user.
@@ -167,9 +159,9 @@ pub(super) struct RoleName {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn assign(rest: RestRequest, user: Path<String>, payload: Payload) -> RestResult {
-    rest.check("users:assignRole")?;
+    rest.check(api::USERS_ASSIGN_ROLE.name)?;
     let RoleName { role } = body::read(&rest.request, payload).await?;
-    call_method(&rest, "users:assignRole", &json!({ "user": user.into_inner(), "role": role })).await
+    rest.forward(api::USERS_ASSIGN_ROLE.with(&UserAndRole { user: user.into_inner(), role })).await
 }
 
 /// Removes a role from a user.
@@ -183,7 +175,7 @@ pub(super) async fn assign(rest: RestRequest, user: Path<String>, payload: Paylo
 )]
 pub(super) async fn unassign(rest: RestRequest, both: Path<(String, String)>) -> RestResult {
     let (user, role) = both.into_inner();
-    call_method(&rest, "users:unassignRole", &json!({ "user": user, "role": role })).await
+    rest.forward(api::USERS_UNASSIGN_ROLE.with(&UserAndRole { user, role })).await
 }
 
 /// Lists the API keys of a user.
@@ -193,7 +185,7 @@ pub(super) async fn unassign(rest: RestRequest, both: Path<(String, String)>) ->
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn keys(rest: RestRequest, user: Path<String>) -> RestResult {
-    call_method(&rest, "users:keys", &one(user)).await
+    rest.forward(api::USERS_KEYS.with(&one(user))).await
 }
 
 /// Revokes an API key of a user.
@@ -207,13 +199,9 @@ pub(super) async fn keys(rest: RestRequest, user: Path<String>) -> RestResult {
 )]
 pub(super) async fn revoke_key(rest: RestRequest, both: Path<(String, String)>) -> RestResult {
     let (user, id) = both.into_inner();
-    call_method(&rest, "users:revokeKey", &json!({ "user": user, "id": id })).await
+    rest.forward(api::USERS_REVOKE_KEY.with(&UsersRevokeKeyParams { user, id })).await
 }
 
-fn one(user: Path<String>) -> Json {
-    json!({ "user": user.into_inner() })
-}
-
-async fn call_method(rest: &RestRequest, method: &str, payload: &Json) -> RestResult {
-    Ok(bare(StatusCode::OK, &rest.call(method, payload).await?))
+fn one(user: Path<String>) -> OneUser {
+    OneUser { user: user.into_inner() }
 }

@@ -5,6 +5,7 @@ use std::fmt;
 use actix_web::http::StatusCode;
 use actix_web::http::header::{CACHE_CONTROL, RETRY_AFTER, WWW_AUTHENTICATE};
 use actix_web::{HttpRequest, HttpResponse, HttpResponseBuilder, ResponseError};
+use serde::Serialize;
 use serde_json::{Map, Value as Json, json};
 
 use crate::gateway::health::iso_time;
@@ -12,6 +13,9 @@ use crate::gateway::observe::request_id_of;
 use crate::gateway::state::GatewayState;
 use protocol::ErrorCode;
 use session::dispatch::{MethodError, RateLimitStatus};
+
+/// What the handler of a route returns.
+pub(super) type RestResult = Result<HttpResponse, RestError>;
 
 /// An error response.
 #[derive(Debug)]
@@ -134,7 +138,7 @@ impl ResponseError for RestError {
 }
 
 /// A response with a bare object.
-pub(super) fn bare(status: StatusCode, data: &Json) -> HttpResponse {
+pub(super) fn bare(status: StatusCode, data: &impl Serialize) -> HttpResponse {
     no_store(status).json(data)
 }
 

@@ -3,14 +3,15 @@
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::{self, Path, Payload, ServiceConfig};
-use serde_json::{Value as Json, json};
+use serde_json::Value as Json;
 
-use super::answer::{RestError, bare};
+use super::answer::{RestResult, bare};
 use super::request::RestRequest;
 use super::shapes::{Credentials, Done, ErrorAnswer, LoggedIn, Me, NewKey, Passwords, Refresh, Registered};
 use super::{at, body, get_or_head};
-
-type RestResult = Result<HttpResponse, RestError>;
+use crate::api::{
+    self, AuthChangePasswordParams, AuthCreateKeyParams, AuthRefreshParams, AuthRevokeKeyParams, Tokens,
+};
 
 pub(super) fn routes(config: &mut ServiceConfig) {
     config
@@ -32,10 +33,9 @@ pub(super) fn routes(config: &mut ServiceConfig) {
 )]
 pub(super) async fn register(rest: RestRequest, payload: Payload) -> RestResult {
     let Credentials { username, password } = body::read_short(&rest.request, payload).await?;
-    let made = rest
-        .call_anonymously("auth:register", &json!({ "username": username, "password": password }))
-        .await?;
-    Ok(bare(StatusCode::CREATED, &json!({ "user_id": made["userId"], "username": made["username"] })))
+    let request = api::AUTH_REGISTER.with(&api::Credentials { username, password });
+    let api::Registered { user_id, username } = rest.call_anonymously(request).await?;
+    Ok(bare(StatusCode::CREATED, &Registered { user_id, username }))
 }
 
 /// Logs in with user name and password.
@@ -45,9 +45,8 @@ pub(super) async fn register(rest: RestRequest, payload: Payload) -> RestResult 
 )]
 pub(super) async fn login(rest: RestRequest, payload: Payload) -> RestResult {
     let Credentials { username, password } = body::read_short(&rest.request, payload).await?;
-    let tokens =
-        rest.call_anonymously("auth:login", &json!({ "username": username, "password": password })).await?;
-    Ok(logged_in(tokens))
+    let request = api::AUTH_LOGIN.with(&api::Credentials { username, password });
+    Ok(logged_in(rest.call_anonymously(request).await?))
 }
 
 /// Exchanges a refresh token for new tokens. It works once; using it again ends the login.
@@ -57,7 +56,7 @@ pub(super) async fn login(rest: RestRequest, payload: Payload) -> RestResult {
 )]
 pub(super) async fn refresh(rest: RestRequest, payload: Payload) -> RestResult {
     let Refresh { refresh_token } = body::read_short(&rest.request, payload).await?;
-    Ok(logged_in(rest.call_anonymously("auth:refresh", &json!({ "refreshToken": refresh_token })).await?))
+    Ok(logged_in(rest.call_anonymously(api::AUTH_REFRESH.with(&AuthRefreshParams { refresh_token })).await?))
 }
 
 /// Logs out: ends this login.
@@ -66,7 +65,7 @@ pub(super) async fn refresh(rest: RestRequest, payload: Payload) -> RestResult {
     responses((status = 200, body = Done), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn logout(rest: RestRequest) -> RestResult {
-    Ok(bare(StatusCode::OK, &rest.call("auth:logout", &json!({})).await?))
+    rest.forward(api::AUTH_LOGOUT.without_params()).await
 }
 
 /// Ends all logins of the caller.
@@ -75,7 +74,7 @@ pub(super) async fn logout(rest: RestRequest) -> RestResult {
     responses((status = 200, body = Done), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn logout_all(rest: RestRequest) -> RestResult {
-    Ok(bare(StatusCode::OK, &rest.call("auth:logoutAll", &json!({})).await?))
+    rest.forward(api::AUTH_LOGOUT_ALL.without_params()).await
 }
 
 /// Returns the caller and its permissions.
@@ -84,16 +83,9 @@ pub(super) async fn logout_all(rest: RestRequest) -> RestResult {
     responses((status = 200, body = Me), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn me(rest: RestRequest) -> RestResult {
-    let mut me = rest.call("auth:me", &json!({})).await?;
-    let mut take = |name: &str| me[name].take();
-    let response = Me {
-        user_id: take("userId"),
-        username: take("username"),
-        roles: take("roles"),
-        permissions: take("permissions"),
-        scopes: take("scopes"),
-    };
-    Ok(bare(StatusCode::OK, &json!(response)))
+    let api::Me { user_id, username, roles, permissions, scopes, .. } =
+        rest.call(api::AUTH_ME.without_params()).await?;
+    Ok(bare(StatusCode::OK, &Me { user_id, username, roles, permissions, scopes }))
 }
 
 /// Changes the password of the caller, and ends all other logins.
@@ -103,8 +95,8 @@ pub(super) async fn me(rest: RestRequest) -> RestResult {
 )]
 pub(super) async fn password(rest: RestRequest, payload: Payload) -> RestResult {
     let Passwords { current_password, new_password } = body::read_short(&rest.request, payload).await?;
-    let params = json!({ "currentPassword": current_password, "newPassword": new_password });
-    Ok(logged_in(rest.call("auth:changePassword", &params).await?))
+    let params = AuthChangePasswordParams { current_password, new_password };
+    Ok(logged_in(rest.call(api::AUTH_CHANGE_PASSWORD.with(&params)).await?))
 }
 
 /// Lists the API keys of the caller.
@@ -113,7 +105,7 @@ pub(super) async fn password(rest: RestRequest, payload: Payload) -> RestResult 
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn keys(rest: RestRequest) -> RestResult {
-    Ok(bare(StatusCode::OK, &rest.call("auth:keys", &json!({})).await?))
+    rest.forward(api::AUTH_KEYS.without_params()).await
 }
 
 /// Creates an API key. The key is only shown in this response.
@@ -123,11 +115,9 @@ pub(super) async fn keys(rest: RestRequest) -> RestResult {
 )]
 pub(super) async fn create_key(rest: RestRequest, payload: Payload) -> RestResult {
     let NewKey { name, scopes, ttl } = body::read_short(&rest.request, payload).await?;
-    let mut params = json!({ "name": name, "scopes": scopes });
-    if let Some(seconds) = ttl {
-        params["ttlMs"] = seconds.saturating_mul(1_000).into();
-    }
-    Ok(bare(StatusCode::CREATED, &rest.call("auth:createKey", &params).await?))
+    let params =
+        AuthCreateKeyParams { name, scopes, ttl_ms: ttl.map(|seconds| seconds.saturating_mul(1_000)) };
+    Ok(bare(StatusCode::CREATED, &rest.call(api::AUTH_CREATE_KEY.with(&params).untyped()).await?))
 }
 
 /// Revokes an API key.
@@ -136,20 +126,31 @@ pub(super) async fn create_key(rest: RestRequest, payload: Payload) -> RestResul
     security(("bearer" = [])), responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn revoke_key(rest: RestRequest, id: Path<String>) -> RestResult {
-    Ok(bare(StatusCode::OK, &rest.call("auth:revokeKey", &json!({ "id": id.into_inner() })).await?))
+    rest.forward(api::AUTH_REVOKE_KEY.with(&AuthRevokeKeyParams { id: id.into_inner() })).await
 }
 
-fn logged_in(mut tokens: Json) -> HttpResponse {
-    let mut take = |name: &str| tokens[name].take();
-    let response = LoggedIn {
-        token: take("accessToken"),
-        token_type: "Bearer",
-        expires_in: take("expiresIn"),
-        refresh_token: take("refreshToken"),
-        refresh_expires_in: take("refreshExpiresIn"),
-        user_id: take("userId"),
-        username: take("username"),
-        roles: take("roles"),
-    };
-    bare(StatusCode::OK, &json!(response))
+fn logged_in(tokens: Tokens) -> HttpResponse {
+    let Tokens {
+        user_id,
+        username,
+        roles,
+        access_token: token,
+        expires_in,
+        refresh_token,
+        refresh_expires_in,
+    } = tokens;
+    let token_type = "Bearer";
+    bare(
+        StatusCode::OK,
+        &LoggedIn {
+            token,
+            token_type,
+            expires_in,
+            refresh_token,
+            refresh_expires_in,
+            user_id,
+            username,
+            roles,
+        },
+    )
 }

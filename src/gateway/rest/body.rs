@@ -92,6 +92,20 @@ pub(super) fn query<T: DeserializeOwned>(request: &HttpRequest) -> Result<T, Res
     read.map_err(|error| invalid(format!("the query is invalid: {}", placed(&error))))
 }
 
+/// Parses a text of a request as the type that its method takes, such as an id. `field` names it in the error.
+pub(super) fn parse<T: DeserializeOwned>(field: &str, text: String) -> Result<T, RestError> {
+    let invalid = |error| RestError::of(&MethodError::invalid([format!("/{field}: {error}")]), false);
+    serde_json::from_value(text.into()).map_err(invalid)
+}
+
+/// Like [`parse`], for a text that may be missing.
+pub(super) fn parse_if_any<T: DeserializeOwned>(
+    field: &str,
+    text: Option<String>,
+) -> Result<Option<T>, RestError> {
+    text.map(|text| parse(field, text)).transpose()
+}
+
 /// An error with the path of the invalid field.
 fn placed<E: fmt::Display>(error: &serde_path_to_error::Error<E>) -> String {
     let text = masked(&error.inner().to_string());

@@ -2,13 +2,16 @@
 //! them.
 
 use actix_web::web::{self, Path, Payload, ServiceConfig};
-use serde_json::{Value as Json, json};
+use serde_json::Value as Json;
 
-use super::answer::RestError;
+use super::answer::{RestError, RestResult};
 use super::job_shapes::{Ack, ErrorAnswer, Extend, Lease, Nack, Percent, Token};
-use super::jobs::{RestResult, call_method, without_nulls};
+use super::jobs::{forward, job_id};
 use super::request::RestRequest;
 use super::{at, body};
+use crate::api::{
+    self, HeldLease, JobsAckParams, JobsExtendParams, JobsLeaseParams, JobsNackParams, JobsProgressParams,
+};
 
 pub(super) fn routes(config: &mut ServiceConfig) {
     config
@@ -26,13 +29,15 @@ pub(super) fn routes(config: &mut ServiceConfig) {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn lease(rest: RestRequest, payload: Payload) -> RestResult {
-    rest.check("jobs:lease")?;
+    rest.check(api::JOBS_LEASE.name)?;
     let Lease { worker_id, types, max, wait } = body::read(&rest.request, payload).await?;
     let wait_ms = wait.map(|seconds| (seconds.clamp(0.0, 3_600.0) * 1_000.0) as u64);
     let _long_poll = if wait_ms.is_some_and(|ms| ms > 0) { rest.begin_long_poll()? } else { None };
-    let params = json!({ "worker": worker_id, "types": types, "max": max, "waitMs": wait_ms });
+    let types =
+        types.into_iter().flatten().map(|kind| body::parse("types", kind)).collect::<Result<_, _>>()?;
+    let params = JobsLeaseParams { worker: worker_id, types, max, wait_ms: wait_ms.unwrap_or_default() };
     tokio::select! {
-        answer = call_method(&rest, "jobs:lease", without_nulls(params)) => answer,
+        answer = forward(&rest, api::JOBS_LEASE.with(&params)) => answer,
         // The jobs that it would have received go to other workers.
         () = rest.disconnected() => Err(RestError::plain(408, "CANCELLED", "the client has disconnected")),
     }
@@ -45,11 +50,13 @@ pub(super) async fn lease(rest: RestRequest, payload: Payload) -> RestResult {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn ack(rest: RestRequest, id: Path<String>, payload: Payload) -> RestResult {
-    rest.check("jobs:ack")?;
+    let id = job_id(&rest, api::JOBS_ACK.name, id)?;
     let Ack { lease_token, result, effects } = body::read(&rest.request, payload).await?;
-    let params =
-        json!({ "id": id.into_inner(), "leaseToken": lease_token, "result": result, "effects": effects });
-    call_method(&rest, "jobs:ack", without_nulls(params)).await
+    let lease_token = body::parse("lease_token", lease_token)?;
+    let mut request = api::JOBS_ACK.with(&JobsAckParams { id, lease_token, result, effects: Vec::new() });
+    // As they were written: the method validates them.
+    request.payload["effects"] = effects.unwrap_or_default().into();
+    forward(&rest, request).await
 }
 
 /// Reports a failed attempt at a job.
@@ -59,13 +66,13 @@ pub(super) async fn ack(rest: RestRequest, id: Path<String>, payload: Payload) -
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn nack(rest: RestRequest, id: Path<String>, payload: Payload) -> RestResult {
-    rest.check("jobs:nack")?;
+    let id = job_id(&rest, api::JOBS_NACK.name, id)?;
     let Nack { lease_token, reason, permanent, delay } = body::read(&rest.request, payload).await?;
     let delay_ms = delay.map(|seconds| seconds.saturating_mul(1_000));
-    let params = json!({
-        "id": id.into_inner(), "leaseToken": lease_token, "reason": reason, "permanent": permanent, "delayMs": delay_ms,
-    });
-    call_method(&rest, "jobs:nack", without_nulls(params)).await
+    let lease_token = body::parse("lease_token", lease_token)?;
+    let params =
+        JobsNackParams { id, lease_token, reason, permanent: permanent.unwrap_or_default(), delay_ms };
+    forward(&rest, api::JOBS_NACK.with(&params)).await
 }
 
 /// Returns a job to the queue. This does not count as an attempt.
@@ -75,9 +82,10 @@ pub(super) async fn nack(rest: RestRequest, id: Path<String>, payload: Payload) 
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn release(rest: RestRequest, id: Path<String>, payload: Payload) -> RestResult {
-    rest.check("jobs:release")?;
+    let id = job_id(&rest, api::JOBS_RELEASE.name, id)?;
     let Token { lease_token } = body::read(&rest.request, payload).await?;
-    call_method(&rest, "jobs:release", json!({ "id": id.into_inner(), "leaseToken": lease_token })).await
+    let lease_token = body::parse("lease_token", lease_token)?;
+    forward(&rest, api::JOBS_RELEASE.with(&HeldLease { id, lease_token })).await
 }
 
 /// Extends the lease of a job.
@@ -87,10 +95,10 @@ pub(super) async fn release(rest: RestRequest, id: Path<String>, payload: Payloa
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn extend(rest: RestRequest, id: Path<String>, payload: Payload) -> RestResult {
-    rest.check("jobs:extend")?;
+    let id = job_id(&rest, api::JOBS_EXTEND.name, id)?;
     let Extend { lease_token, seconds } = body::read(&rest.request, payload).await?;
-    let params = json!({ "id": id.into_inner(), "leaseToken": lease_token, "seconds": seconds });
-    call_method(&rest, "jobs:extend", without_nulls(params)).await
+    let lease_token = body::parse("lease_token", lease_token)?;
+    forward(&rest, api::JOBS_EXTEND.with(&JobsExtendParams { id, lease_token, seconds })).await
 }
 
 /// Reports the progress of a job.
@@ -100,10 +108,9 @@ pub(super) async fn extend(rest: RestRequest, id: Path<String>, payload: Payload
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn progress(rest: RestRequest, id: Path<String>, payload: Payload) -> RestResult {
-    rest.check("jobs:progress")?;
+    let id = job_id(&rest, api::JOBS_PROGRESS.name, id)?;
     let Percent { lease_token, progress, message, data } = body::read(&rest.request, payload).await?;
-    let params = json!({
-        "id": id.into_inner(), "leaseToken": lease_token, "progress": progress, "message": message, "data": data,
-    });
-    call_method(&rest, "jobs:progress", without_nulls(params)).await
+    let lease_token = body::parse("lease_token", lease_token)?;
+    let params = JobsProgressParams { id, lease_token, progress, message, data };
+    forward(&rest, api::JOBS_PROGRESS.with(&params)).await
 }

@@ -47,10 +47,10 @@ pub(super) struct Enqueue {
 /// The enqueued job.
 #[derive(Serialize, ToSchema)]
 pub(super) struct MadeJob {
-    job_id: String,
-    status: String,
+    pub(super) job_id: String,
+    pub(super) status: &'static str,
     /// Whether the job existed already.
-    duplicate: bool,
+    pub(super) duplicate: bool,
 }
 
 /// A worker's request for jobs.
@@ -129,17 +129,17 @@ pub(super) struct Cancel {
 }
 
 /// Selects finished jobs; by default, the whole dead-letter queue.
-#[derive(Default, Deserialize, Serialize, ToSchema)]
+#[derive(Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Which {
     /// DLQ, FAILED, CANCELLED or, to be purged, DONE.
-    status: Option<String>,
+    pub(super) status: Option<String>,
     /// Only jobs of this type.
-    r#type: Option<String>,
+    pub(super) r#type: Option<String>,
     /// Only jobs that finished before this time, in milliseconds since the Unix epoch.
-    before: Option<u64>,
+    pub(super) before: Option<u64>,
     /// Maximum number of jobs.
-    limit: Option<usize>,
+    pub(super) limit: Option<usize>,
 }
 
 /// A cron schedule, which enqueues jobs.

@@ -1,19 +1,21 @@
 //! `/api/v1/jobs`: the job queue for clients without a WebSocket, with the field names of existing
 //! servers.
 
-use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::{self, Path, Payload, ServiceConfig};
 use serde::Deserialize;
-use serde_json::{Map, Value as Json, json};
+use serde_json::Value as Json;
 
-use super::answer::{RestError, bare};
+use super::answer::{RestError, RestResult, bare};
 use super::job_shapes::{Cancel, Enqueue, ErrorAnswer, MadeJob, Schedule, Which};
 use super::request::RestRequest;
 use super::snake_case::to_snake_case;
 use super::{at, body, get_or_head, job_leases as work};
-
-pub(super) type RestResult = Result<HttpResponse, RestError>;
+use crate::api::{
+    self, FinishedJobsParams, JobEnqueued, JobsCancelParams, JobsEnqueueParams, JobsListParams,
+    JobsScheduleParams, JobsSchedulesParams, JobsUnscheduleParams, MethodRequest, OneJob, Signature,
+};
+use jobs::{JobId, Status};
 
 pub(super) fn routes(config: &mut ServiceConfig) {
     let schedule = [web::put().to(set_schedule), web::delete().to(remove_schedule)];
@@ -34,38 +36,35 @@ pub(super) fn routes(config: &mut ServiceConfig) {
 /// The method that answers a route, if its answer is that of the method in snake case.
 pub(super) fn method_of(verb: &str, path: &str) -> Option<&'static str> {
     Some(match (verb, path.strip_prefix("/api/v1/jobs")?) {
-        ("get", "" | "/dlq") => "jobs:list",
-        ("get", "/stats") => "jobs:stats",
-        ("get", "/schedules") => "jobs:schedules",
-        ("put", "/schedules/{name}") => "jobs:schedule",
-        ("delete", "/schedules/{name}") => "jobs:unschedule",
-        ("get", "/{id}") => "jobs:get",
-        ("post", "/dlq/replay") => "jobs:replay",
-        ("post", "/dlq/purge") => "jobs:purge",
-        ("post", "/lease") => "jobs:lease",
-        ("post", "/{id}/cancel") => "jobs:cancel",
-        ("post", "/{id}/retry") => "jobs:retry",
-        ("post", "/{id}/ack") => "jobs:ack",
-        ("post", "/{id}/nack") => "jobs:nack",
-        ("post", "/{id}/release") => "jobs:release",
-        ("post", "/{id}/extend") => "jobs:extend",
-        ("post", "/{id}/progress") => "jobs:progress",
+        ("get", "" | "/dlq") => api::JOBS_LIST.name,
+        ("get", "/stats") => api::JOBS_STATS.name,
+        ("get", "/schedules") => api::JOBS_SCHEDULES.name,
+        ("put", "/schedules/{name}") => api::JOBS_SCHEDULE.name,
+        ("delete", "/schedules/{name}") => api::JOBS_UNSCHEDULE.name,
+        ("get", "/{id}") => api::JOBS_GET.name,
+        ("post", "/dlq/replay") => api::JOBS_REPLAY.name,
+        ("post", "/dlq/purge") => api::JOBS_PURGE.name,
+        ("post", "/lease") => api::JOBS_LEASE.name,
+        ("post", "/{id}/cancel") => api::JOBS_CANCEL.name,
+        ("post", "/{id}/retry") => api::JOBS_RETRY.name,
+        ("post", "/{id}/ack") => api::JOBS_ACK.name,
+        ("post", "/{id}/nack") => api::JOBS_NACK.name,
+        ("post", "/{id}/release") => api::JOBS_RELEASE.name,
+        ("post", "/{id}/extend") => api::JOBS_EXTEND.name,
+        ("post", "/{id}/progress") => api::JOBS_PROGRESS.name,
         _ => return None,
     })
 }
 
-/// Removes members that are null.
-pub(super) fn without_nulls(params: Json) -> Json {
-    match params {
-        Json::Object(members) => {
-            members.into_iter().filter(|(_, value)| !value.is_null()).collect::<Map<_, _>>().into()
-        }
-        other => other,
-    }
+/// Calls a method, and responds with its answer in snake case.
+pub(super) async fn forward<A>(rest: &RestRequest, request: MethodRequest<A>) -> RestResult {
+    Ok(bare(StatusCode::OK, &to_snake_case(rest.call(request.untyped()).await?)))
 }
 
-pub(super) async fn call_method(rest: &RestRequest, method: &str, params: Json) -> RestResult {
-    Ok(bare(StatusCode::OK, &to_snake_case(rest.call(method, &params).await?)))
+/// The id in the path of a request to a method, once the caller is known to be allowed to call it.
+pub(super) fn job_id(rest: &RestRequest, method: &str, id: Path<String>) -> Result<JobId, RestError> {
+    rest.check(method)?;
+    body::parse("id", id.into_inner())
 }
 
 /// Enqueues a job. If another job has its `dedup_id`, returns that one (200) or fails (409).
@@ -77,30 +76,29 @@ pub(super) async fn call_method(rest: &RestRequest, method: &str, params: Json) 
     )
 )]
 pub(super) async fn enqueue(rest: RestRequest, payload: Payload) -> RestResult {
-    rest.check("jobs:enqueue")?;
-    let params: Enqueue = body::read(&rest.request, payload).await?;
-    let named = params.r#type.clone().or_else(|| params.payload["task"].as_str().map(str::to_owned));
-    let mut payload = without_nulls(json!({
-        "type": named.unwrap_or_else(|| "default".to_owned()),
-        "priority": params.priority,
-        "delayMs": params.delay.map(|seconds| seconds.saturating_mul(1_000)),
-        "runAt": params.run_at,
-        "maxAttempts": params.max_attempts,
-        "visibilityTimeout": params.visibility_timeout,
-        "timeout": params.timeout,
-        "dedupId": params.dedup_id,
-        "dedupLifetimeMs": params.dedup_ttl.map(|seconds| seconds.saturating_mul(1_000)),
-        "dedupReject": params.dedup_reject,
-        "dedupRelease": params.dedup_release,
-        "backoffMs": params.backoff_ms,
-        "backoffMaxMs": params.backoff_max_ms,
-        "retention": params.retention,
-    }));
-    payload["payload"] = params.payload;
-    let mut made = rest.call("jobs:enqueue", &payload).await?;
-    let status = if made["duplicate"] == true { StatusCode::OK } else { StatusCode::CREATED };
-    let response = json!({ "job_id": made["id"].take(), "status": made["status"].take(), "duplicate": made["duplicate"].take() });
-    Ok(bare(status, &response))
+    rest.check(api::JOBS_ENQUEUE.name)?;
+    let job: Enqueue = body::read(&rest.request, payload).await?;
+    let named = job.r#type.or_else(|| job.payload["task"].as_str().map(str::to_owned));
+    let params = JobsEnqueueParams {
+        r#type: body::parse("type", named.unwrap_or_else(|| "default".to_owned()))?,
+        payload: job.payload,
+        priority: job.priority.unwrap_or_default(),
+        delay_ms: job.delay.map(|seconds| seconds.saturating_mul(1_000)),
+        run_at: job.run_at,
+        max_attempts: job.max_attempts,
+        visibility_timeout: job.visibility_timeout,
+        timeout: job.timeout,
+        dedup_id: job.dedup_id,
+        dedup_lifetime_ms: job.dedup_ttl.map(|seconds| seconds.saturating_mul(1_000)),
+        dedup_reject: job.dedup_reject.unwrap_or_default(),
+        dedup_release: job.dedup_release.unwrap_or_default(),
+        backoff_ms: job.backoff_ms,
+        backoff_max_ms: job.backoff_max_ms,
+        retention: job.retention,
+    };
+    let JobEnqueued { id, status, duplicate } = rest.call(api::JOBS_ENQUEUE.with(&params)).await?;
+    let made = MadeJob { job_id: id.to_string(), status: status.as_str(), duplicate };
+    Ok(bare(if duplicate { StatusCode::OK } else { StatusCode::CREATED }, &made))
 }
 
 #[derive(Deserialize)]
@@ -112,11 +110,18 @@ struct ListQuery {
     limit: Option<usize>,
 }
 
-impl ListQuery {
-    fn params(self) -> Json {
-        let Self { status, r#type, cursor, limit } = self;
-        without_nulls(json!({ "status": status, "type": r#type, "cursor": cursor, "limit": limit }))
-    }
+/// Lists the jobs that the query asks for. A given `status` replaces that of the query.
+async fn list_with(rest: &RestRequest, status: Option<Status>) -> RestResult {
+    rest.check(api::JOBS_LIST.name)?;
+    let query: ListQuery = body::query(&rest.request)?;
+    let params = JobsListParams {
+        status: status.or(body::parse_if_any("status", query.status)?),
+        r#type: body::parse_if_any("type", query.r#type)?,
+        search: None,
+        cursor: query.cursor,
+        limit: query.limit,
+    };
+    forward(rest, api::JOBS_LIST.with(&params)).await
 }
 
 /// Lists jobs, without their payloads and results.
@@ -131,8 +136,7 @@ impl ListQuery {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn list(rest: RestRequest) -> RestResult {
-    let query: ListQuery = body::query(&rest.request)?;
-    call_method(&rest, "jobs:list", query.params()).await
+    list_with(&rest, None).await
 }
 
 /// Lists the dead-letter queue: jobs that have used up their attempts, without their payloads.
@@ -146,9 +150,7 @@ pub(super) async fn list(rest: RestRequest) -> RestResult {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn dead(rest: RestRequest) -> RestResult {
-    let mut query: ListQuery = body::query(&rest.request)?;
-    query.status = Some("DLQ".to_owned());
-    call_method(&rest, "jobs:list", query.params()).await
+    list_with(&rest, Some(Status::Dlq)).await
 }
 
 /// Returns a job and its progress.
@@ -158,7 +160,8 @@ pub(super) async fn dead(rest: RestRequest) -> RestResult {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn job(rest: RestRequest, id: Path<String>) -> RestResult {
-    call_method(&rest, "jobs:get", json!({ "id": id.into_inner() })).await
+    let id = job_id(&rest, api::JOBS_GET.name, id)?;
+    forward(&rest, api::JOBS_GET.with(&OneJob { id })).await
 }
 
 /// Returns the number of jobs, by type and in total, and the workers.
@@ -167,8 +170,7 @@ pub(super) async fn job(rest: RestRequest, id: Path<String>) -> RestResult {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn stats(rest: RestRequest) -> RestResult {
-    let response = rest.call("jobs:stats", &json!({})).await?;
-    Ok(bare(StatusCode::OK, &to_snake_case(response)))
+    forward(&rest, api::JOBS_STATS.without_params()).await
 }
 
 /// Cancels a job.
@@ -178,9 +180,9 @@ pub(super) async fn stats(rest: RestRequest) -> RestResult {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn cancel(rest: RestRequest, id: Path<String>, payload: Payload) -> RestResult {
-    rest.check("jobs:cancel")?;
+    let id = job_id(&rest, api::JOBS_CANCEL.name, id)?;
     let Cancel { reason } = body::read_if_any(&rest.request, payload).await?;
-    call_method(&rest, "jobs:cancel", without_nulls(json!({ "id": id.into_inner(), "reason": reason }))).await
+    forward(&rest, api::JOBS_CANCEL.with(&JobsCancelParams { id, reason })).await
 }
 
 /// Retries a job that has failed or was cancelled.
@@ -190,13 +192,19 @@ pub(super) async fn cancel(rest: RestRequest, id: Path<String>, payload: Payload
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn retry(rest: RestRequest, id: Path<String>) -> RestResult {
-    call_method(&rest, "jobs:retry", json!({ "id": id.into_inner() })).await
+    let id = job_id(&rest, api::JOBS_RETRY.name, id)?;
+    forward(&rest, api::JOBS_RETRY.with(&OneJob { id })).await
 }
 
-async fn which(rest: &RestRequest, method: &str, payload: Payload) -> RestResult {
-    rest.check(method)?;
-    let which: Which = body::read_if_any(&rest.request, payload).await?;
-    call_method(rest, method, without_nulls(json!(which))).await
+async fn which<A>(
+    rest: &RestRequest,
+    method: Signature<FinishedJobsParams, A>,
+    payload: Payload,
+) -> RestResult {
+    rest.check(method.name)?;
+    let Which { status, r#type, before, limit } = body::read_if_any(&rest.request, payload).await?;
+    let (status, r#type) = (body::parse_if_any("status", status)?, body::parse_if_any("type", r#type)?);
+    forward(rest, method.with(&FinishedJobsParams { status, r#type, before, limit })).await
 }
 
 /// Retries all jobs in the dead-letter queue, or those with another status.
@@ -206,7 +214,7 @@ async fn which(rest: &RestRequest, method: &str, payload: Payload) -> RestResult
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn replay(rest: RestRequest, payload: Payload) -> RestResult {
-    which(&rest, "jobs:replay", payload).await
+    which(&rest, api::JOBS_REPLAY, payload).await
 }
 
 /// Purges all jobs from the dead-letter queue, or those with another status.
@@ -216,7 +224,7 @@ pub(super) async fn replay(rest: RestRequest, payload: Payload) -> RestResult {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn purge(rest: RestRequest, payload: Payload) -> RestResult {
-    which(&rest, "jobs:purge", payload).await
+    which(&rest, api::JOBS_PURGE, payload).await
 }
 
 #[derive(Deserialize)]
@@ -237,7 +245,7 @@ struct SchedulesQuery {
 )]
 pub(super) async fn schedules(rest: RestRequest) -> RestResult {
     let SchedulesQuery { cursor, limit } = body::query(&rest.request)?;
-    call_method(&rest, "jobs:schedules", json!({ "cursor": cursor, "limit": limit })).await
+    forward(&rest, api::JOBS_SCHEDULES.with(&JobsSchedulesParams { name: None, cursor, limit })).await
 }
 
 /// Creates or replaces a schedule.
@@ -247,14 +255,20 @@ pub(super) async fn schedules(rest: RestRequest) -> RestResult {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn set_schedule(rest: RestRequest, name: Path<String>, payload: Payload) -> RestResult {
-    rest.check("jobs:schedule")?;
-    let params: Schedule = body::read(&rest.request, payload).await?;
-    let mut named = without_nulls(json!({
-        "name": name.into_inner(), "cron": params.cron, "timezone": params.timezone, "type": params.r#type,
-        "priority": params.priority, "maxAttempts": params.max_attempts, "missed": params.missed, "paused": params.paused,
-    }));
-    named["payload"] = params.payload;
-    call_method(&rest, "jobs:schedule", named).await
+    rest.check(api::JOBS_SCHEDULE.name)?;
+    let schedule: Schedule = body::read(&rest.request, payload).await?;
+    let params = JobsScheduleParams {
+        name: name.into_inner(),
+        cron: schedule.cron,
+        timezone: schedule.timezone,
+        r#type: body::parse("type", schedule.r#type)?,
+        payload: schedule.payload,
+        priority: schedule.priority.unwrap_or_default(),
+        max_attempts: schedule.max_attempts,
+        missed: body::parse_if_any("missed", schedule.missed)?.unwrap_or_default(),
+        paused: schedule.paused.unwrap_or_default(),
+    };
+    forward(&rest, api::JOBS_SCHEDULE.with(&params)).await
 }
 
 /// Deletes a schedule. Its jobs remain.
@@ -264,5 +278,5 @@ pub(super) async fn set_schedule(rest: RestRequest, name: Path<String>, payload:
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn remove_schedule(rest: RestRequest, name: Path<String>) -> RestResult {
-    call_method(&rest, "jobs:unschedule", json!({ "name": name.into_inner() })).await
+    forward(&rest, api::JOBS_UNSCHEDULE.with(&JobsUnscheduleParams { name: name.into_inner() })).await
 }

@@ -1,21 +1,20 @@
 //! `/api/v1/kv/*`: the key-value store.
 
-use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::http::header::{ETAG, HeaderName, IF_MATCH, IF_NONE_MATCH};
 use actix_web::web::{self, Path, Payload, ServiceConfig};
 use serde::Deserialize;
-use serde_json::{Value as Json, json};
 
-use super::answer::{RestError, bare, no_store};
+use super::answer::{RestError, RestResult, bare, no_store};
 use super::request::RestRequest;
 use super::shapes::{Deleted, ErrorAnswer, KeyAndValue, Keys, SetValue};
 use super::{at, body, get_or_head};
+use crate::api::{
+    self, Encoding, KvDeleteParams, KvDeleted, KvEntry, KvPage, KvScanParams, KvSetParams, KvWritten, OneKey,
+};
 use crate::gateway::validators;
 use protocol::ErrorCode;
 use session::dispatch::MethodError;
-
-type RestResult = Result<HttpResponse, RestError>;
 
 pub(super) fn routes(config: &mut ServiceConfig) {
     let one = [get_or_head().to(get), web::put().to(set), web::post().to(post), web::delete().to(delete)];
@@ -48,21 +47,10 @@ struct ListQuery {
 )]
 pub(super) async fn list(rest: RestRequest) -> RestResult {
     let ListQuery { prefix, cursor, limit, keys_only } = body::query(&rest.request)?;
-    let mut params = json!({ "keysOnly": keys_only.unwrap_or_default() });
-    for (name, value) in [("prefix", prefix.map(Json::from)), ("cursor", cursor.map(Json::from))] {
-        if let Some(value) = value {
-            params[name] = value;
-        }
-    }
-    if let Some(limit) = limit {
-        params["limit"] = limit.into();
-    }
-    let mut page = rest.call("kv:scan", &params).await?;
-    let entries = match page["entries"].take() {
-        Json::Array(entries) => entries.into_iter().map(entry).collect(),
-        _ => Vec::new(),
-    };
-    Ok(bare(StatusCode::OK, &json!(Keys { keys: entries, cursor: page["cursor"].take() })))
+    let (prefix, keys_only) = (prefix.unwrap_or_default(), keys_only.unwrap_or_default());
+    let params = KvScanParams { prefix, cursor, limit, keys_only, universe: None };
+    let KvPage { entries, cursor, .. } = rest.call(api::KV_SCAN.with(&params)).await?;
+    Ok(bare(StatusCode::OK, &Keys { keys: entries.into_iter().map(entry).collect(), cursor }))
 }
 
 /// Returns the value of a key.
@@ -79,11 +67,8 @@ pub(super) async fn list(rest: RestRequest) -> RestResult {
 )]
 pub(super) async fn get(rest: RestRequest, key: Path<String>) -> RestResult {
     let key = checked_key(&rest, key)?;
-    let found = rest.call("kv:get", &json!({ "key": key })).await?;
-    if found.is_null() {
-        return Err(RestError::plain(404, "NOT_FOUND", "There is no such key"));
-    }
-    let found = entry(found);
+    let found = rest.call(api::KV_GET.with(&OneKey { key, universe: None })).await?;
+    let found = entry(found.ok_or_else(|| RestError::plain(404, "NOT_FOUND", "There is no such key"))?);
     let tag = format!("\"{}\"", found.version);
     if validators::etag_matches(&rest.request, &tag) {
         return Ok(no_store(StatusCode::NOT_MODIFIED).insert_header((ETAG, tag)).finish());
@@ -103,25 +88,21 @@ pub(super) async fn get(rest: RestRequest, key: Path<String>) -> RestResult {
 )]
 pub(super) async fn set(rest: RestRequest, key: Path<String>, payload: Payload) -> RestResult {
     let key = checked_key(&rest, key)?;
-    rest.check("kv:set")?;
+    rest.check(api::KV_SET.name)?;
     let precondition = Precondition::of(&rest)?;
     let SetValue { value, ttl } = body::read(&rest.request, payload).await?;
-    let encoding = if value.is_string() { "utf8" } else { "json" };
-    let mut params = json!({ "key": key, "value": value, "encoding": encoding });
-    if let Some(seconds) = ttl {
-        params["ttlMs"] = ttl_ms(&rest, seconds)?.into();
-    }
-    let mut written = change(&rest, "kv:set", params, precondition).await?;
-    let tag = format!("\"{}\"", written["version"]);
-    let response = KeyAndValue {
-        key,
-        ttl,
-        key_base64: None,
-        value: Some(value),
-        value_omitted: None,
-        encoding: None,
-        version: written["version"].take(),
+    let encoding = if value.is_string() { Encoding::Utf8 } else { Encoding::Json };
+    let ttl_ms = ttl.map(|seconds| ttl_ms(&rest, seconds)).transpose()?;
+    let mut params = KvSetParams { key, value, encoding, ttl_ms, ..Default::default() };
+    let write = async |if_version| {
+        params.if_version = if_version;
+        let KvWritten { done, version } = rest.call(api::KV_SET.with(&params)).await?;
+        Ok((done, version))
     };
+    let (_, version) = change(&rest, precondition, write).await?;
+    let (key, value, tag) = (params.key, Some(params.value), format!("\"{version}\""));
+    let response =
+        KeyAndValue { key, ttl, key_base64: None, value, value_omitted: None, encoding: None, version };
     Ok(no_store(StatusCode::OK).insert_header((ETAG, tag)).json(response))
 }
 
@@ -146,9 +127,14 @@ pub(super) async fn post(rest: RestRequest, key: Path<String>, payload: Payload)
 )]
 pub(super) async fn delete(rest: RestRequest, key: Path<String>) -> RestResult {
     let precondition = Precondition::of(&rest)?;
-    let mut gone =
-        change(&rest, "kv:delete", json!({ "key": checked_key(&rest, key)? }), precondition).await?;
-    Ok(bare(StatusCode::OK, &json!(Deleted { deleted: gone["deleted"].take() })))
+    let key = checked_key(&rest, key)?;
+    let delete = async |if_version| {
+        let params = KvDeleteParams { key: key.clone(), if_version, universe: None };
+        let KvDeleted { deleted, version } = rest.call(api::KV_DELETE.with(&params)).await?;
+        Ok((deleted, version))
+    };
+    let (deleted, _) = change(&rest, precondition, delete).await?;
+    Ok(bare(StatusCode::OK, &Deleted { deleted }))
 }
 
 fn checked_key(rest: &RestRequest, key: Path<String>) -> Result<String, RestError> {
@@ -221,23 +207,20 @@ impl Precondition {
 /// How often a change is retried if others change the key at the same time.
 const CAS_ATTEMPTS_MAX: usize = 8;
 
-/// Changes a key by compare-and-swap, if the headers allow its version. A refused change returns
-/// the current version.
+/// Changes a key by compare-and-swap, if the headers allow its version. `attempt` gets the version
+/// that the key must have, and returns whether it was changed and the version that it has now.
 async fn change(
     rest: &RestRequest,
-    method: &str,
-    mut params: Json,
     precondition: Option<Precondition>,
-) -> Result<Json, RestError> {
-    let Some(precondition) = precondition else { return rest.call(method, &params).await };
+    mut attempt: impl AsyncFnMut(Option<u64>) -> Result<(bool, u64), RestError>,
+) -> Result<(bool, u64), RestError> {
+    let Some(precondition) = precondition else { return attempt(None).await };
     let mut version = precondition.first();
     for _ in 0..CAS_ATTEMPTS_MAX {
-        params["ifVersion"] = version.into();
-        let changed = rest.call(method, &params).await?;
-        let is = changed["version"].as_u64().unwrap_or_default();
+        let (changed, is) = attempt(Some(version)).await?;
         // The version matches and nothing was done: the key to delete does not exist, as required.
-        if changed["done"] == true || changed["deleted"] == true || is == version {
-            return Ok(changed);
+        if changed || is == version {
+            return Ok((changed, is));
         }
         if !precondition.fits(is) {
             let text = match is {
@@ -251,17 +234,15 @@ async fn change(
     Err(rest.failure(&ErrorCode::Conflict.into(), false))
 }
 
-fn entry(mut entry: Json) -> KeyAndValue {
-    let ttl = entry["ttlMs"].as_u64().map(|ms| ms.div_ceil(1_000));
-    let key = entry["key"].as_str().unwrap_or_default().to_owned();
-    let mut there = |name: &str| entry.get_mut(name).map(Json::take);
+fn entry(entry: KvEntry) -> KeyAndValue {
+    let KvEntry { key, key_base64, value, encoding, value_omitted, version, ttl_ms } = entry;
     KeyAndValue {
         key,
-        ttl,
-        key_base64: there("keyBase64"),
-        value: there("value"),
-        value_omitted: there("valueOmitted"),
-        encoding: there("encoding"),
-        version: there("version").unwrap_or_default(),
+        ttl: ttl_ms.map(|ms| ms.div_ceil(1_000)),
+        key_base64,
+        value,
+        value_omitted,
+        encoding,
+        version,
     }
 }

@@ -113,7 +113,7 @@ async fn answer(
 ) -> Result<HttpResponse, RestError> {
     rest.check(route.method)?;
     let (params, renamed) = params(route, &rest, payload).await?;
-    let answer = rest.call(route.method, &params).await;
+    let answer = rest.call_by_name(route.method, &params, None).await;
     // Errors name what the client has sent.
     let answer = answer.map_err(|error| {
         error.with_fields(|ours| {

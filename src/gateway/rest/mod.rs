@@ -52,13 +52,14 @@ pub(super) use self::request::{begin_long_poll, disconnected};
 pub(super) use self::snake_case::to_snake_case;
 pub(super) use self::stream::QUIET;
 use super::state::GatewayState;
+use crate::api;
 
 /// Adds the routes.
 pub(super) fn routes(config: &mut ServiceConfig, gateway: &GatewayState) {
     let accounts = gateway.shared.accounts.is_some();
-    let has_proxy = gateway.shared.registry.get("proxy:status").is_some();
-    let has_jobs = gateway.shared.registry.get("jobs:enqueue").is_some();
-    let has_research = gateway.shared.registry.get("research:domains").is_some();
+    let has_proxy = gateway.shared.registry.get(api::PROXY_STATUS.name).is_some();
+    let has_jobs = gateway.shared.registry.get(api::JOBS_ENQUEUE.name).is_some();
+    let has_research = gateway.shared.registry.get(api::RESEARCH_DOMAINS.name).is_some();
     let api = |config: &mut ServiceConfig| {
         if accounts {
             auth::routes(config);

@@ -14,6 +14,7 @@ use super::described_routes::DescribedRoutes;
 use super::request::RestRequest;
 use super::snake_case::schema_to_snake_case;
 use super::{at, get_or_head, jobs, method_route, plugins, research};
+use crate::api;
 use crate::gateway::validators;
 use session::dispatch::{Method, Registry};
 
@@ -75,16 +76,16 @@ fn described(registry: &Registry) -> Json {
             method_route::describe(routes, registry, paths, &mut schemas);
         }
         let gone = [
-            ("/api/v1/auth/", "auth:login"),
-            ("/admin/users", "users:list"),
-            ("/admin/roles", "roles:list"),
-            ("/admin/audit", "audit:list"),
-            ("/admin/proxy", "proxy:status"),
-            ("/api/v1/kv", "kv:get"),
-            ("/api/v1/publish", "topic:publish"),
-            ("/api/v1/jobs", "jobs:enqueue"),
-            ("/api/v1/research", "research:domains"),
-            ("/api/v1/audit", "audit:list"),
+            ("/api/v1/auth/", api::AUTH_LOGIN.name),
+            ("/admin/users", api::USERS_LIST.name),
+            ("/admin/roles", api::ROLES_LIST.name),
+            ("/admin/audit", api::AUDIT_LIST.name),
+            ("/admin/proxy", api::PROXY_STATUS.name),
+            ("/api/v1/kv", api::KV_GET.name),
+            ("/api/v1/publish", api::TOPIC_PUBLISH.name),
+            ("/api/v1/jobs", api::JOBS_ENQUEUE.name),
+            ("/api/v1/research", api::RESEARCH_DOMAINS.name),
+            ("/api/v1/audit", api::AUDIT_LIST.name),
         ];
         paths.retain(|path, _| gone.iter().all(|(prefix, method)| !path.starts_with(prefix) || has(method)));
         for (path, operations) in &mut *paths {

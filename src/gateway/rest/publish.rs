@@ -2,12 +2,12 @@
 
 use actix_web::HttpResponse;
 use actix_web::web::{self, Payload, ServiceConfig};
-use serde_json::json;
 
 use super::answer::{RestError, envelope};
 use super::request::RestRequest;
 use super::shapes::{Envelope, ErrorAnswer, Publication};
 use super::{at, body};
+use crate::api::{self, TopicPublishParams};
 
 pub(super) fn routes(config: &mut ServiceConfig) {
     config.service(at("/publish", "POST", [web::post().to(publish)]));
@@ -21,14 +21,11 @@ pub(super) fn routes(config: &mut ServiceConfig) {
     responses((status = 200, body = Envelope), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn publish(rest: RestRequest, payload: Payload) -> Result<HttpResponse, RestError> {
-    rest.check("topic:publish")?;
+    rest.check(api::TOPIC_PUBLISH.name)?;
     // Limited like a WebSocket message: the permission depends on the topic, which is in the body.
     let longest = rest.gateway.shared.options.get().message_bytes_max.0;
     let Publication { topic, data, tags } = body::read_up_to(&rest.request, payload, longest).await?;
-    let mut params = json!({ "topic": topic, "data": data });
-    if let Some(tags) = tags {
-        params["tags"] = json!(tags);
-    }
-    let published = rest.call("topic:publish", &params).await?;
+    let params = TopicPublishParams::new(topic, data, tags.unwrap_or_default());
+    let published = rest.call(api::TOPIC_PUBLISH.with(&params).untyped()).await?;
     Ok(envelope(&rest.request, published))
 }

@@ -4,11 +4,14 @@ use std::future::{Ready, ready};
 use std::sync::Arc;
 
 use actix_web::dev::Payload;
+use actix_web::http::StatusCode;
 use actix_web::web::Data;
 use actix_web::{FromRequest, HttpMessage, HttpRequest};
+use serde::de::DeserializeOwned;
 use serde_json::Value as Json;
 
-use super::answer::RestError;
+use super::answer::{RestError, RestResult, bare};
+use crate::api::MethodRequest;
 use crate::gateway::caller::{CallOutcome, MethodCaller, ProgressSender};
 use crate::gateway::http_connections::{ActiveRequest, HttpConnection};
 use crate::gateway::observe::LongPoll;
@@ -56,28 +59,37 @@ pub(in crate::gateway) async fn disconnected(request: &HttpRequest) {
 
 impl RestRequest {
     /// Calls a method.
-    pub(super) async fn call(&self, method: &str, payload: &Json) -> Result<Json, RestError> {
-        self.call_with_progress(method, payload, None).await
+    pub(super) async fn call<A: DeserializeOwned>(&self, request: MethodRequest<A>) -> Result<A, RestError> {
+        self.call_as(self.caller()?, request).await
+    }
+
+    /// Calls a method, and responds with its answer as a bare object.
+    pub(super) async fn forward<A>(&self, request: MethodRequest<A>) -> RestResult {
+        Ok(bare(StatusCode::OK, &self.call(request.untyped()).await?))
     }
 
     /// Calls a method once more for a request that goes on. Its rate limits were checked at its beginning,
     /// its credentials are checked again.
-    pub(super) async fn call_again(&self, method: &str, payload: &Json) -> Result<Json, RestError> {
-        let caller = self.caller()?.without_limits();
-        let anonymous = caller.principal().name().is_none();
-        self.answered(caller.call(method, payload, None).await, anonymous)
+    pub(super) async fn call_again<A: DeserializeOwned>(
+        &self,
+        request: MethodRequest<A>,
+    ) -> Result<A, RestError> {
+        self.call_as(self.caller()?.without_limits(), request).await
     }
 
     /// Calls a public method without the credentials of the request: an expired token must not
     /// prevent a client from getting a new one.
-    pub(super) async fn call_anonymously(&self, method: &str, payload: &Json) -> Result<Json, RestError> {
+    pub(super) async fn call_anonymously<A: DeserializeOwned>(
+        &self,
+        request: MethodRequest<A>,
+    ) -> Result<A, RestError> {
         let caller = MethodCaller::anonymous(&self.gateway, &self.request, Transport::Rest);
         let caller = caller.map_err(|error| self.failure(&error, false))?;
-        self.answered(caller.call(method, payload, None).await, false)
+        self.answered(caller.call(request.method, &request.payload, None).await, false)
     }
 
-    /// Calls a method, and forwards the notifications that it sends while it runs.
-    pub(super) async fn call_with_progress(
+    /// Calls any method by its name. `progress` gets the notifications that it sends while it runs.
+    pub(super) async fn call_by_name(
         &self,
         method: &str,
         payload: &Json,
@@ -101,12 +113,20 @@ impl RestRequest {
         disconnected(&self.request).await;
     }
 
-    fn answered(&self, answered: CallOutcome, anonymous: bool) -> Result<Json, RestError> {
-        let CallOutcome { result, left } = answered;
-        if let Some(left) = left {
+    async fn call_as<A: DeserializeOwned>(
+        &self,
+        caller: MethodCaller<'_>,
+        request: MethodRequest<A>,
+    ) -> Result<A, RestError> {
+        let anonymous = caller.principal().name().is_none();
+        self.answered(caller.call(request.method, &request.payload, None).await, anonymous)
+    }
+
+    fn answered<A: DeserializeOwned>(&self, outcome: CallOutcome, anonymous: bool) -> Result<A, RestError> {
+        if let Some(left) = outcome.left {
             self.request.extensions_mut().insert(left);
         }
-        result.map_err(|error| self.failure(&error, anonymous))
+        outcome.read().map_err(|error| self.failure(&error, anonymous))
     }
 
     /// Checks that the caller may call a method, before the body is read.

@@ -1,7 +1,7 @@
 //! The research workspace over HTTP, with the paths and names of existing clients. Each route is a method
 //! of `research:*`; only exports and the audit log have handlers of their own.
 
-use actix_web::HttpResponse;
+use actix_web::HttpResponseBuilder;
 use actix_web::body::SizedStream;
 use actix_web::http::StatusCode;
 use actix_web::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE, RETRY_AFTER};
@@ -12,95 +12,96 @@ use futures_util::stream;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
-use super::answer::{RestError, envelope, meta, no_store};
+use super::answer::{RestError, RestResult, envelope, meta, no_store};
 use super::method_route::{self, MethodRoute, route};
 use super::request::RestRequest;
 use super::shapes::{Envelope, ErrorAnswer};
 use super::snake_case::{to_camel_case, to_snake_case};
 use super::{at, body, get_or_head, study_stream};
+use crate::api::{self, AuditListParams, ResearchExportPartParams, ResearchExportStatusParams};
 use crate::gateway::health::iso_time;
+use accounts::AuditRecord;
+use research::ExportStatus;
 
 /// The routes. Those of one path stand next to each other, and fixed paths before those with braces.
 pub(super) const ROUTES: &[MethodRoute] = &[
-    route("get", "/domains", "research:domains").list("domains"),
-    route("get", "/domains/{domain}", "research:domain"),
-    route("get", "/domains/{domain}/stats", "research:statistics"),
-    route("get", "/algorithms", "research:algorithms").list("algorithms"),
-    route("get", "/algorithms/search/{query}", "research:algorithms").list("algorithms"),
-    route("get", "/algorithms/{id}", "research:algorithm").cached(),
-    route("get", "/leaderboard", "research:leaderboard").cached(),
-    route("get", "/leaderboard/{domain}", "research:leaderboard").cached(),
-    route("get", "/hypotheses", "research:hypotheses").list("hypotheses"),
-    route("post", "/hypotheses", "research:createHypothesis").status(201),
-    route("post", "/hypotheses/validate", "research:examine").status(201),
-    route("post", "/hypotheses/generate", "research:generate").list("proposals"),
-    route("get", "/hypotheses/questions", "research:questions").list("categories"),
-    route("get", "/hypotheses/{id}", "research:hypothesis"),
-    route("delete", "/hypotheses/{id}", "research:deleteHypothesis"),
-    route("post", "/hypotheses/{id}/opinion", "research:opinion"),
-    route("post", "/hypotheses/{id}/validate", "research:validate").ignoring(&[
+    route("get", "/domains", api::RESEARCH_DOMAINS.name).list("domains"),
+    route("get", "/domains/{domain}", api::RESEARCH_DOMAIN.name),
+    route("get", "/domains/{domain}/stats", api::RESEARCH_STATISTICS.name),
+    route("get", "/algorithms", api::RESEARCH_ALGORITHMS.name).list("algorithms"),
+    route("get", "/algorithms/search/{query}", api::RESEARCH_ALGORITHMS.name).list("algorithms"),
+    route("get", "/algorithms/{id}", api::RESEARCH_ALGORITHM.name).cached(),
+    route("get", "/leaderboard", api::RESEARCH_LEADERBOARD.name).cached(),
+    route("get", "/leaderboard/{domain}", api::RESEARCH_LEADERBOARD.name).cached(),
+    route("get", "/hypotheses", api::RESEARCH_HYPOTHESES.name).list("hypotheses"),
+    route("post", "/hypotheses", api::RESEARCH_CREATE_HYPOTHESIS.name).status(201),
+    route("post", "/hypotheses/validate", api::RESEARCH_EXAMINE.name).status(201),
+    route("post", "/hypotheses/generate", api::RESEARCH_GENERATE.name).list("proposals"),
+    route("get", "/hypotheses/questions", api::RESEARCH_QUESTIONS.name).list("categories"),
+    route("get", "/hypotheses/{id}", api::RESEARCH_HYPOTHESIS.name),
+    route("delete", "/hypotheses/{id}", api::RESEARCH_DELETE_HYPOTHESIS.name),
+    route("post", "/hypotheses/{id}/opinion", api::RESEARCH_OPINION.name),
+    route("post", "/hypotheses/{id}/validate", api::RESEARCH_VALIDATE.name).ignoring(&[
         "hypothesis_text",
         "hypothesis",
         "domain",
     ]),
-    route("get", "/failures", "research:failures").list("failures"),
-    route("post", "/failures", "research:recordFailure").status(201),
-    route("post", "/failures/similar", "research:similarFailures"),
-    route("delete", "/failures/{id}", "research:deleteFailure"),
-    route("get", "/instances", "research:instances").list("instances"),
-    route("post", "/instances", "research:addInstance").status(201),
-    route("delete", "/instances/{name}", "research:removeInstance"),
-    route("get", "/runs", "research:runs").list("runs"),
-    route("post", "/runs", "research:run").status(202),
-    route("get", "/runs/{id}", "research:getRun"),
-    route("post", "/benchmarks/{domain}", "research:benchmark").status(202),
-    route("get", "/research", "research:studies").list("studies"),
-    route("post", "/research", "research:startStudy").status(202),
-    route("get", "/research/{id}", "research:study"),
-    route("delete", "/research/{id}", "research:deleteStudy"),
-    route("post", "/research/{id}/cancel", "research:cancelStudy"),
-    route("get", "/projects", "research:projects").list("projects"),
-    route("post", "/projects", "research:createProject").status(201),
-    route("get", "/projects/{id}", "research:project"),
-    route("patch", "/projects/{id}", "research:updateProject"),
-    route("delete", "/projects/{id}", "research:deleteProject"),
-    route("post", "/projects/{id}/collaborators", "research:setMember"),
-    route("delete", "/projects/{id}/collaborators/{user_id}", "research:removeMember"),
-    route("post", "/projects/{id}/invitations", "research:invite").status(201),
-    route("get", "/users/me/invitations", "research:invitations").list("invitations"),
-    route("post", "/users/me/invitations/{project}", "research:answerInvitation"),
-    route("post", "/projects/{id}/share", "research:share"),
-    route("get", "/projects/{id}/comments", "research:comments").list("comments"),
-    route("post", "/projects/{id}/comments", "research:comment").status(201),
-    route("get", "/projects/{id}/activity", "research:activity").list("activity"),
-    route("patch", "/comments/{id}", "research:editComment"),
-    route("delete", "/comments/{id}", "research:deleteComment"),
-    route("put", "/comments/{id}/reactions/{emoji}", "research:react"),
-    route("delete", "/comments/{id}/reactions/{emoji}", "research:react").with("remove"),
-    route("get", "/users/me/profile", "research:profile"),
-    route("patch", "/users/me/profile", "research:updateProfile"),
-    route("get", "/users/me/recommendations", "research:recommendations").list("algorithms"),
-    route("get", "/users/me/notifications", "research:notifications").list("notifications"),
-    route("delete", "/users/me/notifications/{id}", "research:dismiss"),
-    route("get", "/users/{user_id}", "research:profile"),
-    route("get", "/export/status", "research:exportFormats"),
-    route("post", "/exports", "research:startExport").status(202),
-    route("get", "/exports/{id}/status", "research:exportStatus"),
-    route("get", "/webhooks", "research:webhooks").list("webhooks"),
-    route("post", "/webhooks", "research:createWebhook").status(201),
-    route("patch", "/webhooks/{id}", "research:updateWebhook"),
-    route("delete", "/webhooks/{id}", "research:deleteWebhook"),
-    route("post", "/webhooks/{id}/test", "research:redeliver").status(202),
-    route("get", "/webhooks/{id}/deliveries", "research:deliveries").list("deliveries"),
-    route("post", "/webhooks/{id}/deliveries/{delivery}", "research:redeliver").status(202),
-    route("get", "/analytics/trends", "research:trends"),
-    route("get", "/analytics/monthly", "research:monthly"),
-    route("get", "/analytics/compare", "research:compare"),
-    route("get", "/analytics/domains/{domain}", "research:statistics"),
-    route("get", "/analytics/select/{domain}", "research:select").list("algorithms"),
+    route("get", "/failures", api::RESEARCH_FAILURES.name).list("failures"),
+    route("post", "/failures", api::RESEARCH_RECORD_FAILURE.name).status(201),
+    route("post", "/failures/similar", api::RESEARCH_SIMILAR_FAILURES.name),
+    route("delete", "/failures/{id}", api::RESEARCH_DELETE_FAILURE.name),
+    route("get", "/instances", api::RESEARCH_INSTANCES.name).list("instances"),
+    route("post", "/instances", api::RESEARCH_ADD_INSTANCE.name).status(201),
+    route("delete", "/instances/{name}", api::RESEARCH_REMOVE_INSTANCE.name),
+    route("get", "/runs", api::RESEARCH_RUNS.name).list("runs"),
+    route("post", "/runs", api::RESEARCH_RUN.name).status(202),
+    route("get", "/runs/{id}", api::RESEARCH_GET_RUN.name),
+    route("post", "/benchmarks/{domain}", api::RESEARCH_BENCHMARK.name).status(202),
+    route("get", "/research", api::RESEARCH_STUDIES.name).list("studies"),
+    route("post", "/research", api::RESEARCH_START_STUDY.name).status(202),
+    route("get", "/research/{id}", api::RESEARCH_STUDY.name),
+    route("delete", "/research/{id}", api::RESEARCH_DELETE_STUDY.name),
+    route("post", "/research/{id}/cancel", api::RESEARCH_CANCEL_STUDY.name),
+    route("get", "/projects", api::RESEARCH_PROJECTS.name).list("projects"),
+    route("post", "/projects", api::RESEARCH_CREATE_PROJECT.name).status(201),
+    route("get", "/projects/{id}", api::RESEARCH_PROJECT.name),
+    route("patch", "/projects/{id}", api::RESEARCH_UPDATE_PROJECT.name),
+    route("delete", "/projects/{id}", api::RESEARCH_DELETE_PROJECT.name),
+    route("post", "/projects/{id}/collaborators", api::RESEARCH_SET_MEMBER.name),
+    route("delete", "/projects/{id}/collaborators/{user_id}", api::RESEARCH_REMOVE_MEMBER.name),
+    route("post", "/projects/{id}/invitations", api::RESEARCH_INVITE.name).status(201),
+    route("get", "/users/me/invitations", api::RESEARCH_INVITATIONS.name).list("invitations"),
+    route("post", "/users/me/invitations/{project}", api::RESEARCH_ANSWER_INVITATION.name),
+    route("post", "/projects/{id}/share", api::RESEARCH_SHARE.name),
+    route("get", "/projects/{id}/comments", api::RESEARCH_COMMENTS.name).list("comments"),
+    route("post", "/projects/{id}/comments", api::RESEARCH_COMMENT.name).status(201),
+    route("get", "/projects/{id}/activity", api::RESEARCH_ACTIVITY.name).list("activity"),
+    route("patch", "/comments/{id}", api::RESEARCH_EDIT_COMMENT.name),
+    route("delete", "/comments/{id}", api::RESEARCH_DELETE_COMMENT.name),
+    route("put", "/comments/{id}/reactions/{emoji}", api::RESEARCH_REACT.name),
+    route("delete", "/comments/{id}/reactions/{emoji}", api::RESEARCH_REACT.name).with("remove"),
+    route("get", "/users/me/profile", api::RESEARCH_PROFILE.name),
+    route("patch", "/users/me/profile", api::RESEARCH_UPDATE_PROFILE.name),
+    route("get", "/users/me/recommendations", api::RESEARCH_RECOMMENDATIONS.name).list("algorithms"),
+    route("get", "/users/me/notifications", api::RESEARCH_NOTIFICATIONS.name).list("notifications"),
+    route("delete", "/users/me/notifications/{id}", api::RESEARCH_DISMISS.name),
+    route("get", "/users/{user_id}", api::RESEARCH_PROFILE.name),
+    route("get", "/export/status", api::RESEARCH_EXPORT_FORMATS.name),
+    route("post", "/exports", api::RESEARCH_START_EXPORT.name).status(202),
+    route("get", "/exports/{id}/status", api::RESEARCH_EXPORT_STATUS.name),
+    route("get", "/webhooks", api::RESEARCH_WEBHOOKS.name).list("webhooks"),
+    route("post", "/webhooks", api::RESEARCH_CREATE_WEBHOOK.name).status(201),
+    route("patch", "/webhooks/{id}", api::RESEARCH_UPDATE_WEBHOOK.name),
+    route("delete", "/webhooks/{id}", api::RESEARCH_DELETE_WEBHOOK.name),
+    route("post", "/webhooks/{id}/test", api::RESEARCH_REDELIVER.name).status(202),
+    route("get", "/webhooks/{id}/deliveries", api::RESEARCH_DELIVERIES.name).list("deliveries"),
+    route("post", "/webhooks/{id}/deliveries/{delivery}", api::RESEARCH_REDELIVER.name).status(202),
+    route("get", "/analytics/trends", api::RESEARCH_TRENDS.name),
+    route("get", "/analytics/monthly", api::RESEARCH_MONTHLY.name),
+    route("get", "/analytics/compare", api::RESEARCH_COMPARE.name),
+    route("get", "/analytics/domains/{domain}", api::RESEARCH_STATISTICS.name),
+    route("get", "/analytics/select/{domain}", api::RESEARCH_SELECT.name).list("algorithms"),
 ];
-
-type RestResult = Result<HttpResponse, RestError>;
 
 pub(super) fn routes(config: &mut ServiceConfig) {
     config
@@ -124,7 +125,7 @@ pub(super) fn routes(config: &mut ServiceConfig) {
     responses((status = 200, content_type = "*/*", body = Json, description = "The file"), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn export(rest: RestRequest, kind: Path<String>, payload: web::Payload) -> RestResult {
-    rest.check("research:export")?;
+    rest.check(api::RESEARCH_EXPORT.name)?;
     let mut params = match body::json(&rest.request, payload).await? {
         Json::Null => json!({}),
         params => to_camel_case(params),
@@ -139,13 +140,18 @@ pub(super) async fn export(rest: RestRequest, kind: Path<String>, payload: web::
         }
         params.insert("kind".to_owned(), kind.into_inner().into());
     }
-    let file = rest.call("research:export", &params).await?;
-    let text = |name: &str| file[name].as_str().unwrap_or_default().to_owned();
-    let bytes = STANDARD.decode(text("base64")).unwrap_or_default();
-    let mut answer = no_store(StatusCode::OK);
-    answer.insert_header((CONTENT_TYPE, text("mediaType")));
-    answer.insert_header((CONTENT_DISPOSITION, format!("attachment; filename=\"{}\"", text("name"))));
+    let file = rest.call(api::RESEARCH_EXPORT.with_json(params)).await?;
+    let (bytes, mut answer) =
+        (STANDARD.decode(file.base64).unwrap_or_default(), download(&file.name, &file.media_type));
     Ok(answer.body(bytes))
+}
+
+/// The head of a response that a browser saves as a file.
+fn download(name: &str, media_type: &str) -> HttpResponseBuilder {
+    let mut answer = no_store(StatusCode::OK);
+    answer.insert_header((CONTENT_TYPE, media_type));
+    answer.insert_header((CONTENT_DISPOSITION, format!("attachment; filename=\"{name}\"")));
+    answer
 }
 
 #[derive(Deserialize)]
@@ -170,37 +176,38 @@ struct ExportQuery {
 )]
 pub(super) async fn stored_export(rest: RestRequest, id: Path<String>) -> RestResult {
     let ExportQuery { key } = body::query(&rest.request)?;
-    let id = id.into_inner();
-    let file = rest.call("research:exportStatus", &json!({ "id": id, "key": key })).await?;
-    let text = |name: &str| file[name].as_str().unwrap_or_default();
-    match text("status") {
-        "completed" => {}
-        "failed" => return Err(RestError::plain(409, "CONFLICT", text("error"))),
-        _ => {
+    let id = body::parse("id", id.into_inner())?;
+    let export = rest
+        .call(api::RESEARCH_EXPORT_STATUS.with(&ResearchExportStatusParams { id, key: key.clone() }))
+        .await?;
+    let file = match export.file.status {
+        ExportStatus::Completed => export.file,
+        ExportStatus::Failed => {
+            return Err(RestError::plain(409, "CONFLICT", export.file.error.unwrap_or_default()));
+        }
+        ExportStatus::Pending => {
             let mut answer = no_store(StatusCode::ACCEPTED);
             answer.insert_header((RETRY_AFTER, "1"));
-            let data = to_snake_case(file);
+            let data = to_snake_case(json!(export));
             return Ok(answer.json(json!({ "status": "success", "data": data, "meta": meta(&rest.request) })));
         }
-    }
-    let mut answer = no_store(StatusCode::OK);
-    answer.insert_header((CONTENT_TYPE, text("mediaType")));
-    answer.insert_header((CONTENT_DISPOSITION, format!("attachment; filename=\"{}\"", text("name"))));
-    let (parts, bytes) = (file["parts"].as_u64().unwrap_or(0), file["bytes"].as_u64().unwrap_or(0));
+    };
+    let mut answer = download(&file.name.unwrap_or_default(), &file.media_type.unwrap_or_default());
+    let parts = file.parts;
     // One part at a time is in memory, however slowly it is read.
     let content = stream::try_unfold((rest, 0), move |(rest, part)| {
-        let params = json!({ "id": id, "key": key, "part": part });
+        let request =
+            api::RESEARCH_EXPORT_PART.with(&ResearchExportPartParams { id, key: key.clone(), part });
         async move {
             if part == parts {
                 return Ok::<_, std::io::Error>(None);
             }
-            let found = rest.call_again("research:exportPart", &params).await;
-            let found = found.map_err(|error| std::io::Error::other(error.to_string()))?;
-            let bytes = STANDARD.decode(found["base64"].as_str().unwrap_or_default()).unwrap_or_default();
-            Ok(Some((Bytes::from(bytes), (rest, part + 1))))
+            let found =
+                rest.call_again(request).await.map_err(|error| std::io::Error::other(error.to_string()))?;
+            Ok(Some((Bytes::from(STANDARD.decode(found.base64).unwrap_or_default()), (rest, part + 1))))
         }
     });
-    Ok(answer.body(SizedStream::new(bytes, content)))
+    Ok(answer.body(SizedStream::new(file.bytes as u64, content)))
 }
 
 #[derive(Deserialize)]
@@ -233,25 +240,22 @@ pub(super) async fn audit(rest: RestRequest) -> RestResult {
     let AuditQuery { user_id, action, resource_type, since, until, before, limit } =
         body::query(&rest.request)?;
     let target = resource_type.map(|kind| format!("{kind}:"));
-    let params = json!({ "user": user_id, "action": action, "target": target, "since": since, "until": until, "before": before, "limit": limit });
-    let found = rest.call("audit:list", &params).await?;
-    let record = |record: &Json| {
-        let (kind, id) = record["target"].as_str().and_then(|it| it.split_once(':')).unwrap_or_default();
-        let caller = &record["caller"];
-        let action = record["action"].as_str().unwrap_or_default();
+    let params = AuditListParams { user: user_id, action, target, since, until, before, limit };
+    let record = |AuditRecord { number, at, caller, action, target, before, after, previous, .. }| {
+        let (kind, id) = target.split_once(':').unwrap_or_default();
         json!({
-            "id": record["number"],
-            "user_id": if caller["user"].is_null() { &caller["name"] } else { &caller["user"] },
-            "user_name": caller["name"],
+            "id": number,
+            "user_id": caller.user.map(|user| user.to_string()).or_else(|| caller.name.clone()),
+            "user_name": caller.name,
             "action": action.rsplit('.').next(),
             "resource_type": kind,
             "resource_id": id,
-            "changes": { "before": record["before"], "after": record["after"] },
-            "timestamp": iso_time(record["at"].as_u64().unwrap_or_default()),
-            "ip_address": caller["address"],
-            "prev_hash": record["previous"],
+            "changes": { "before": before, "after": after },
+            "timestamp": iso_time(at),
+            "ip_address": caller.address,
+            "prev_hash": previous,
         })
     };
-    let records: Json = found["records"].as_array().into_iter().flatten().map(record).collect();
-    Ok(envelope(&rest.request, records))
+    let found = rest.call(api::AUDIT_LIST.with(&params)).await?;
+    Ok(envelope(&rest.request, found.records.into_iter().map(record).collect()))
 }

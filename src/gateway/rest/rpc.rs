@@ -8,6 +8,7 @@ use actix_web::web::{self, Path, Payload, ServiceConfig};
 use super::answer::{RestError, envelope};
 use super::request::RestRequest;
 use super::{at, body, stream};
+use crate::api;
 use crate::gateway::validators;
 
 pub(super) fn routes(config: &mut ServiceConfig) {
@@ -27,8 +28,8 @@ pub(super) async fn call(
     if wants(stream::EVENTS) > 0.0 && wants(stream::EVENTS) >= wants("application/json") {
         return stream::answer(rest, method, payload).await;
     }
-    let waits = method == "jobs:lease" && payload["waitMs"].as_u64().is_some_and(|ms| ms > 0);
+    let waits = method == api::JOBS_LEASE.name && payload["waitMs"].as_u64().is_some_and(|ms| ms > 0);
     let _long_poll = if waits { rest.begin_long_poll()? } else { None };
-    let answer = rest.call(&method, &payload).await?;
+    let answer = rest.call_by_name(&method, &payload, None).await?;
     Ok(envelope(&rest.request, answer))
 }

@@ -1,8 +1,11 @@
-//! Request and response bodies, as described by the OpenAPI document.
+//! Request and response bodies, with the names and units of existing servers, as described by the
+//! OpenAPI document.
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use utoipa::ToSchema;
+
+use crate::api::Encoding;
 
 /// An error response, the same for all routes.
 #[derive(Serialize, ToSchema)]
@@ -73,33 +76,26 @@ pub(super) struct Credentials {
 /// The new account.
 #[derive(Serialize, ToSchema)]
 pub(super) struct Registered {
-    pub(super) user_id: Json,
-    pub(super) username: Json,
+    pub(super) user_id: String,
+    pub(super) username: String,
 }
 
 /// The tokens of a new login.
 #[derive(Serialize, ToSchema)]
 pub(super) struct LoggedIn {
     /// The access token: `Authorization: Bearer <token>`.
-    #[schema(value_type = String)]
-    pub(super) token: Json,
+    pub(super) token: String,
     /// Always "Bearer".
     pub(super) token_type: &'static str,
     /// Lifetime of the access token in seconds.
-    #[schema(value_type = u64)]
-    pub(super) expires_in: Json,
+    pub(super) expires_in: u64,
     /// Refresh token, which can be exchanged once for new tokens.
-    #[schema(value_type = String)]
-    pub(super) refresh_token: Json,
+    pub(super) refresh_token: String,
     /// Lifetime of the refresh token in seconds.
-    #[schema(value_type = u64)]
-    pub(super) refresh_expires_in: Json,
-    #[schema(value_type = String)]
-    pub(super) user_id: Json,
-    #[schema(value_type = String)]
-    pub(super) username: Json,
-    #[schema(value_type = Vec<String>)]
-    pub(super) roles: Json,
+    pub(super) refresh_expires_in: u64,
+    pub(super) user_id: String,
+    pub(super) username: String,
+    pub(super) roles: Vec<String>,
 }
 
 /// A refresh token.
@@ -123,18 +119,13 @@ pub(super) struct Passwords {
 /// The caller.
 #[derive(Serialize, ToSchema)]
 pub(super) struct Me {
-    #[schema(value_type = String)]
-    pub(super) user_id: Json,
-    #[schema(value_type = String)]
-    pub(super) username: Json,
-    #[schema(value_type = Vec<String>)]
-    pub(super) roles: Json,
+    pub(super) user_id: String,
+    pub(super) username: String,
+    pub(super) roles: Vec<String>,
     /// Permissions, such as "kv:get", "kv:*".
-    #[schema(value_type = Vec<String>)]
-    pub(super) permissions: Json,
+    pub(super) permissions: Vec<String>,
     /// The scopes of the API key, which restrict the permissions; null without a key.
-    #[schema(value_type = Option<Vec<String>>)]
-    pub(super) scopes: Json,
+    pub(super) scopes: Option<Vec<String>>,
 }
 
 /// An API key to create.
@@ -174,8 +165,7 @@ pub(super) struct KeyAndValue {
     pub(super) key: String,
     /// The key in base64, if it is binary.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>)]
-    pub(super) key_base64: Option<Json>,
+    pub(super) key_base64: Option<String>,
     /// The value: JSON or text, or base64 if `encoding` says so. Missing if only keys were
     /// requested.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -183,17 +173,15 @@ pub(super) struct KeyAndValue {
     pub(super) value: Option<Json>,
     /// Whether the value was omitted because it is too long for a page; request it by its key.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<bool>)]
-    pub(super) value_omitted: Option<Json>,
+    pub(super) value_omitted: Option<bool>,
     /// Seconds until the key expires; null if it does not.
     pub(super) ttl: Option<u64>,
     /// The version of the key, as in ETag.
-    #[schema(value_type = u64)]
-    pub(super) version: Json,
+    pub(super) version: u64,
     /// json, utf8 or base64.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
-    pub(super) encoding: Option<Json>,
+    pub(super) encoding: Option<Encoding>,
 }
 
 /// A page of keys.
@@ -201,15 +189,13 @@ pub(super) struct KeyAndValue {
 pub(super) struct Keys {
     pub(super) keys: Vec<KeyAndValue>,
     /// The cursor of the next page; null on the last one.
-    #[schema(value_type = Option<String>)]
-    pub(super) cursor: Json,
+    pub(super) cursor: Option<String>,
 }
 
 /// The result of deleting a key.
 #[derive(Serialize, ToSchema)]
 pub(super) struct Deleted {
-    #[schema(value_type = bool)]
-    pub(super) deleted: Json,
+    pub(super) deleted: bool,
 }
 
 /// A message to publish.

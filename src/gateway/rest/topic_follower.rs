@@ -5,14 +5,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde::Serialize;
+use serde_json::Value as Json;
 use serde_json::value::RawValue;
-use serde_json::{Value as Json, json};
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep};
 
 use super::answer::RestError;
 use super::request::RestRequest;
 use super::stream::QUIET;
+use crate::api::{self, TopicHistoryParams, TopicStatsParams};
 use crate::gateway::http_connections::ActiveRequest;
 use hub::{
     DeliveryError, Frame, HistoryEntry, Listener, Position, Sender, StartedSubscription, SubscribeRequest,
@@ -97,8 +98,8 @@ impl TopicFollower {
         let invalid = |problem| RestError::plain(400, "VALIDATION_ERROR", format!("since: {problem}"));
         let since = since.map(str::parse::<Position>).transpose().map_err(invalid)?;
         // Checks the topic and the permission, and says where the topic is now.
-        let now = rest.call("topic:history", &json!({ "topic": topic, "limit": 1 })).await?;
-        let now = now["position"].as_str().and_then(|now| now.parse().ok());
+        let newest = TopicHistoryParams { topic: topic.clone(), since: None, limit: Some(1) };
+        let now = rest.call(api::TOPIC_HISTORY.with(&newest)).await?.position.parse().ok();
         let position = since.or(now).ok_or_else(|| RestError::of(&ErrorCode::InternalError.into(), false))?;
         let long_poll = rest.begin_long_poll()?;
         let published = Arc::new(Published(Notify::new()));
@@ -193,7 +194,8 @@ impl TopicFollower {
     /// Checks again that the caller may read the topic: the login may have ended.
     async fn check(&mut self) -> Result<(), RestError> {
         self.checked = Instant::now();
-        self.rest.call_again("topic:stats", &json!({ "topic": self.topic })).await.map(drop)
+        let params = TopicStatsParams { topic: Some(self.topic.clone()) };
+        self.rest.call_again(api::TOPIC_STATS.with(&params).untyped()).await.map(drop)
     }
 }
 

@@ -1,45 +1,48 @@
 //! `users:*`: manages accounts, for administrators.
 
-use schemars::JsonSchema;
-use serde::Deserialize;
-
 use super::keys::key_id;
 use super::{AccountDeps, AccountMethods, caller_of};
-use crate::api::accounts::{ApiKeys, Revoked, UserRoles, Users};
-use crate::api::{DONE, Deleted, Done};
+use crate::api::{
+    self, ApiKeys, DONE, Deleted, Done, OneUser, Revoked, UserAndRole, UserRoles, Users, UsersCreateParams,
+    UsersListParams, UsersRevokeKeyParams, UsersRevokeTokenParams, UsersSetPasswordParams, UsersUpdateParams,
+};
 use accounts::{ApiKey, NewUser, UserSummary};
 use session::dispatch::{Context, MethodError, MethodOptions};
 
 pub(super) fn add(to: &mut AccountMethods<'_>) {
     let about = MethodOptions::described;
     to.permission = Some("admin:users");
-    to.method("users:list", about("Lists users, ordered by id.").read_only(), list);
-    to.method("users:get", about("Returns a user.").read_only(), get);
-    to.method("users:create", about("Creates an account."), create);
-    to.method("users:delete", about("Deletes an account and its API keys."), delete);
+    to.method(api::USERS_LIST, about("Lists users, ordered by id.").read_only(), list);
+    to.method(api::USERS_GET, about("Returns a user.").read_only(), get);
+    to.method(api::USERS_CREATE, about("Creates an account."), create);
+    to.method(api::USERS_DELETE, about("Deletes an account and its API keys."), delete);
     to.method(
-        "users:disable",
+        api::USERS_DISABLE,
         about("Disables an account: ends all logins of the user and refuses new ones.").idempotent(),
         disable,
     );
     to.method(
-        "users:enable",
+        api::USERS_ENABLE,
         about("Enables a disabled account: the user can log in again.").idempotent(),
         enable,
     );
     to.method(
-        "users:setPassword",
+        api::USERS_SET_PASSWORD,
         about("Sets the password of a user and ends all its logins."),
         set_password,
     );
     let text = "Sets the password of a user, disables or enables the account, or both at once.";
-    to.method("users:update", about(text), update);
-    to.method("users:logout", about("Ends all logins of a user."), logout);
-    to.method("users:revokeToken", about("Revokes an access token of a user.").idempotent(), revoke_token);
-    to.method("users:keys", about("Lists the API keys of a user.").read_only(), keys);
-    to.method("users:revokeKey", about("Revokes an API key of a user."), revoke_api_key);
-    to.method("users:assignRole", about("Assigns a role to a user.").idempotent(), assign_role);
-    to.method("users:unassignRole", about("Removes a role from a user.").idempotent(), unassign_role);
+    to.method(api::USERS_UPDATE, about(text), update);
+    to.method(api::USERS_LOGOUT, about("Ends all logins of a user."), logout);
+    to.method(
+        api::USERS_REVOKE_TOKEN,
+        about("Revokes an access token of a user.").idempotent(),
+        revoke_token,
+    );
+    to.method(api::USERS_KEYS, about("Lists the API keys of a user.").read_only(), keys);
+    to.method(api::USERS_REVOKE_KEY, about("Revokes an API key of a user."), revoke_api_key);
+    to.method(api::USERS_ASSIGN_ROLE, about("Assigns a role to a user.").idempotent(), assign_role);
+    to.method(api::USERS_UNASSIGN_ROLE, about("Removes a role from a user.").idempotent(), unassign_role);
     to.permission = None;
 }
 
@@ -47,20 +50,7 @@ pub(super) fn add(to: &mut AccountMethods<'_>) {
 pub(super) const LIMIT: usize = 100;
 pub(super) const LIMIT_MAX: usize = 1_000;
 
-/// Parameters of `users:list`.
-#[derive(Default, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct List {
-    /// The cursor from the previous page.
-    cursor: Option<String>,
-    /// The maximum number of users to return, at most 1000.
-    limit: Option<usize>,
-    /// Only users with this text in their name.
-    #[serde(default)]
-    search: String,
-}
-
-async fn list(_: Context, deps: AccountDeps, params: Option<List>) -> Result<Users, MethodError> {
+async fn list(_: Context, deps: AccountDeps, params: Option<UsersListParams>) -> Result<Users, MethodError> {
     let params = params.unwrap_or_default();
     let after = params.cursor.as_deref().map(str::parse).transpose();
     let after = after.map_err(|_| MethodError::invalid(["/cursor: is not a cursor of an earlier answer"]))?;
@@ -71,31 +61,15 @@ async fn list(_: Context, deps: AccountDeps, params: Option<List>) -> Result<Use
     Ok(Users { users, cursor })
 }
 
-/// Parameters of methods about one user.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct OneUser {
-    /// The user, by id or name.
-    user: String,
-}
-
 async fn get(_: Context, deps: AccountDeps, params: OneUser) -> Result<UserSummary, MethodError> {
     deps.about(&deps.user(&params.user)?)
 }
 
-/// Parameters of `users:create`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct Create {
-    /// The username: 3 to 64 letters, digits, ".", "_" and "-".
-    username: String,
-    /// The password: 8 to 72 bytes.
-    password: String,
-    /// The roles; without them, the user gets the default role for registrations.
-    roles: Option<Vec<String>>,
-}
-
-async fn create(ctx: Context, deps: AccountDeps, params: Create) -> Result<UserSummary, MethodError> {
+async fn create(
+    ctx: Context,
+    deps: AccountDeps,
+    params: UsersCreateParams,
+) -> Result<UserSummary, MethodError> {
     let default = || Some(deps.accounts.options().default_role.clone()).filter(|role| !role.is_empty());
     let roles = params.roles.unwrap_or_else(|| default().into_iter().collect());
     deps.check_can_grant_roles(&ctx, &roles)?;
@@ -123,42 +97,24 @@ async fn enable(ctx: Context, deps: AccountDeps, params: OneUser) -> Result<User
     deps.about(&deps.accounts.set_disabled(&caller_of(&ctx), user.id, false).await?)
 }
 
-/// Parameters of `users:setPassword`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct SetPassword {
-    /// The user, by id or name.
-    user: String,
-    /// The password: 8 to 72 bytes.
-    password: String,
-}
-
 async fn set_password(
     ctx: Context,
     deps: AccountDeps,
-    params: SetPassword,
+    params: UsersSetPasswordParams,
 ) -> Result<UserSummary, MethodError> {
     let user = deps.user(&params.user)?;
     deps.check_can_manage(&ctx, &user)?;
     deps.about(&deps.accounts.set_password(&caller_of(&ctx), user.id, &params.password).await?)
 }
 
-/// Parameters of `users:update`. Omitted fields are not changed.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct Update {
-    /// The user, by id or name.
-    user: String,
-    /// Whether the account is disabled.
-    disabled: Option<bool>,
-    /// A new password: 8 to 72 bytes. Ends all logins of the user.
-    password: Option<String>,
-}
-
-async fn update(ctx: Context, deps: AccountDeps, params: Update) -> Result<UserSummary, MethodError> {
+async fn update(
+    ctx: Context,
+    deps: AccountDeps,
+    params: UsersUpdateParams,
+) -> Result<UserSummary, MethodError> {
     let user = deps.user(&params.user)?;
     deps.check_can_manage(&ctx, &user)?;
-    let Update { disabled, password, .. } = params;
+    let UsersUpdateParams { disabled, password, .. } = params;
     let changed = deps.accounts.update_user(&caller_of(&ctx), user.id, disabled, password.as_deref()).await?;
     deps.about(&changed)
 }
@@ -170,17 +126,11 @@ async fn logout(ctx: Context, deps: AccountDeps, params: OneUser) -> Result<Done
     Ok(DONE)
 }
 
-/// Parameters of `users:revokeToken`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct RevokeToken {
-    /// The user, by id or name.
-    user: String,
-    /// The `jti` of the access token.
-    jti: String,
-}
-
-async fn revoke_token(ctx: Context, deps: AccountDeps, params: RevokeToken) -> Result<Done, MethodError> {
+async fn revoke_token(
+    ctx: Context,
+    deps: AccountDeps,
+    params: UsersRevokeTokenParams,
+) -> Result<Done, MethodError> {
     let jti = params.jti.parse().map_err(|_| MethodError::invalid(["/jti: is not the id of a token"]))?;
     let user = deps.user(&params.user)?;
     deps.check_can_manage(&ctx, &user)?;
@@ -193,31 +143,15 @@ async fn keys(_: Context, deps: AccountDeps, params: OneUser) -> Result<ApiKeys,
     Ok(ApiKeys { keys: keys.iter().map(ApiKey::about).collect() })
 }
 
-/// Parameters of `users:revokeKey`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct RevokeKey {
-    /// The user, by id or name.
-    user: String,
-    /// The id of the key.
-    id: String,
-}
-
-async fn revoke_api_key(ctx: Context, deps: AccountDeps, params: RevokeKey) -> Result<Revoked, MethodError> {
+async fn revoke_api_key(
+    ctx: Context,
+    deps: AccountDeps,
+    params: UsersRevokeKeyParams,
+) -> Result<Revoked, MethodError> {
     let user = deps.user(&params.user)?;
     deps.check_can_manage(&ctx, &user)?;
     deps.accounts.revoke_api_key(&caller_of(&ctx), user.id, key_id(&params.id)?).await?;
     Ok(Revoked { revoked: true })
-}
-
-/// Parameters of `users:assignRole` and `users:unassignRole`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct UserAndRole {
-    /// The user, by id or name.
-    user: String,
-    /// The name of the role.
-    role: String,
 }
 
 async fn assign_role(ctx: Context, deps: AccountDeps, params: UserAndRole) -> Result<UserRoles, MethodError> {

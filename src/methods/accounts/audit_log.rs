@@ -1,11 +1,8 @@
 //! `audit:*`: the audit log, which records who has changed what.
 
-use schemars::JsonSchema;
-use serde::Deserialize;
-
 use super::admin::{LIMIT, LIMIT_MAX};
-use super::{AccountDeps, AccountMethods, NoParams};
-use crate::api::accounts::{AuditRecords, AuditVerified};
+use super::{AccountDeps, AccountMethods};
+use crate::api::{self, AuditListParams, AuditRecords, AuditVerified, NoParams};
 use accounts::AuditRecord;
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError, MethodOptions};
@@ -13,9 +10,9 @@ use session::dispatch::{Context, MethodError, MethodOptions};
 pub(super) fn add(to: &mut AccountMethods<'_>) {
     let about = MethodOptions::described;
     to.permission = Some("admin:audit");
-    to.method("audit:list", about("Lists records of the audit log, the newest first.").read_only(), list);
+    to.method(api::AUDIT_LIST, about("Lists records of the audit log, the newest first.").read_only(), list);
     to.method(
-        "audit:verify",
+        api::AUDIT_VERIFY,
         about(
             "Verifies the hash chain of the audit log, which shows whether records were changed or removed.",
         )
@@ -25,26 +22,6 @@ pub(super) fn add(to: &mut AccountMethods<'_>) {
     to.permission = None;
 }
 
-/// Parameters of `audit:list`.
-#[derive(Default, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct List {
-    /// The value of `before` from the previous page: only records before this number.
-    before: Option<u64>,
-    /// The maximum number of records to return, at most 1000.
-    limit: Option<usize>,
-    /// Only this action, such as "auth.login", actions that begin with this text, or all that end with it, such as "create".
-    action: Option<String>,
-    /// Only actions of the user with this name or id.
-    user: Option<String>,
-    /// Only actions on this target, such as "user:ann", or on targets that begin with this text.
-    target: Option<String>,
-    /// Only records from this time on, such as "2026-12-24T00:00:00Z".
-    since: Option<String>,
-    /// Only records before this time.
-    until: Option<String>,
-}
-
 /// Reads a time as milliseconds since the Unix epoch.
 fn time(name: &str, text: Option<&str>) -> Result<Option<u64>, MethodError> {
     let time = text.map(str::parse::<jiff::Timestamp>).transpose();
@@ -52,8 +29,12 @@ fn time(name: &str, text: Option<&str>) -> Result<Option<u64>, MethodError> {
     Ok(time.map(|time| u64::try_from(time.as_millisecond()).unwrap_or(0)))
 }
 
-async fn list(_: Context, deps: AccountDeps, params: Option<List>) -> Result<AuditRecords, MethodError> {
-    let List { before, limit, action, user, target, since, until } = params.unwrap_or_default();
+async fn list(
+    _: Context,
+    deps: AccountDeps,
+    params: Option<AuditListParams>,
+) -> Result<AuditRecords, MethodError> {
+    let AuditListParams { before, limit, action, user, target, since, until } = params.unwrap_or_default();
     let (since, until) = (time("since", since.as_deref())?, time("until", until.as_deref())?);
     let fits = move |record: &AuditRecord| {
         let is_within =
@@ -81,8 +62,5 @@ fn is_action(action: &str, wanted: &str) -> bool {
 async fn verify(_: Context, deps: AccountDeps, _: Option<NoParams>) -> Result<AuditVerified, MethodError> {
     let audit = deps.accounts.audit().clone();
     let verified = actix_rt::task::spawn_blocking(move || audit.verify()).await;
-    Ok(match verified.map_err(|_| MethodError::from(ErrorCode::InternalError))? {
-        Ok(log) => AuditVerified { intact: true, log: Some(log), problem: None },
-        Err(error) => AuditVerified { intact: false, log: None, problem: Some(error.to_string()) },
-    })
+    Ok(verified.map_err(|_| MethodError::from(ErrorCode::InternalError))?.into())
 }

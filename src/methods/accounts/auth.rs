@@ -2,12 +2,11 @@
 
 use std::sync::Arc;
 
-use schemars::JsonSchema;
-use serde::Deserialize;
-
-use super::{AccountDeps, AccountMethods, NoParams, account_of, caller_of, login_of, permissions_of};
-use crate::api::accounts::{Explanation, Me, Registered, Tokens};
-use crate::api::{DONE, Done};
+use super::{AccountDeps, AccountMethods, account_of, caller_of, login_of, permissions_of};
+use crate::api::{
+    self, AuthAuthenticateParams, AuthChangePasswordParams, AuthExplainParams, AuthRefreshParams,
+    AuthSetupParams, Credentials, DONE, Done, Explanation, Me, NoParams, Registered, Tokens,
+};
 use accounts::LoginResult;
 use identity::{AccountError, Principal};
 use protocol::ErrorCode;
@@ -16,46 +15,36 @@ use session::dispatch::{Context, MethodError, MethodOptions, Starling, Transport
 pub(super) fn add(to: &mut AccountMethods<'_>) {
     let about = |text: &str| MethodOptions::described(text);
     let secret = |text: &str| about(text).with_secret_answer();
-    to.method("auth:register", about("Creates an account."), register);
+    to.method(api::AUTH_REGISTER, about("Creates an account."), register);
     let text =
         "Creates the first administrator, with the code that the server prints when it starts without one.";
-    to.method("auth:setup", about(text), setup);
+    to.method(api::AUTH_SETUP, about(text), setup);
     to.method(
-        "auth:login",
+        api::AUTH_LOGIN,
         secret("Logs in and returns tokens. Over a WebSocket, the session then belongs to the account."),
         login,
     );
     to.method(
-        "auth:refresh",
+        api::AUTH_REFRESH,
         secret("Exchanges a refresh token for new tokens. Each refresh token can be used once."),
         refresh,
     );
     let text = "Authenticates the session with an access token or an API key.";
-    to.method("auth:authenticate", about(text).idempotent().with_session(), authenticate);
+    to.method(api::AUTH_AUTHENTICATE, about(text).idempotent().with_session(), authenticate);
     to.method(
-        "auth:me",
+        api::AUTH_ME,
         about("Returns the account of the caller, with its roles and permissions.").read_only(),
         me,
     );
-    to.method("auth:logout", about("Logs out: ends the current login."), logout);
-    to.method("auth:logoutAll", about("Ends all logins of the caller."), logout_all);
+    to.method(api::AUTH_LOGOUT, about("Logs out: ends the current login."), logout);
+    to.method(api::AUTH_LOGOUT_ALL, about("Ends all logins of the caller."), logout_all);
     let text = "Changes the password of the caller and ends all its other logins.";
-    to.method("auth:changePassword", secret(text), change_password);
+    to.method(api::AUTH_CHANGE_PASSWORD, secret(text), change_password);
     to.method(
-        "auth:explain",
+        api::AUTH_EXPLAIN,
         about("Explains why a user may or may not call a method.").read_only(),
         explain,
     );
-}
-
-/// Parameters of `auth:register` and `auth:login`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct Credentials {
-    /// The username: 3 to 64 letters, digits, ".", "_" and "-". Case-insensitive.
-    username: String,
-    /// The password: 8 to 72 bytes.
-    password: String,
 }
 
 async fn register(ctx: Context, deps: AccountDeps, params: Credentials) -> Result<Registered, MethodError> {
@@ -64,20 +53,8 @@ async fn register(ctx: Context, deps: AccountDeps, params: Credentials) -> Resul
     Ok(Registered { user_id: user.id.to_string(), username: user.username })
 }
 
-/// Parameters of `auth:setup`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct Setup {
-    /// The code that the server has printed. It works once.
-    code: String,
-    /// The username: 3 to 64 letters, digits, ".", "_" and "-".
-    username: String,
-    /// The password: 8 to 72 bytes.
-    password: String,
-}
-
-async fn setup(ctx: Context, deps: AccountDeps, params: Setup) -> Result<Done, MethodError> {
-    let Setup { code, username, password } = &params;
+async fn setup(ctx: Context, deps: AccountDeps, params: AuthSetupParams) -> Result<Done, MethodError> {
+    let AuthSetupParams { code, username, password } = &params;
     deps.accounts.set_up(&caller_of(&ctx), code, username, password).await?;
     Ok(DONE)
 }
@@ -94,32 +71,18 @@ async fn login(ctx: Context, deps: AccountDeps, params: Credentials) -> Result<T
     Ok(tokens(logged_in))
 }
 
-/// Parameters of `auth:refresh`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
-struct Refresh {
-    /// The refresh token of the last login or refresh.
-    refresh_token: String,
-}
-
-async fn refresh(ctx: Context, deps: AccountDeps, params: Refresh) -> Result<Tokens, MethodError> {
+async fn refresh(ctx: Context, deps: AccountDeps, params: AuthRefreshParams) -> Result<Tokens, MethodError> {
     let mine = has_session(&ctx).then(|| owner(&ctx).user()).flatten();
     let logged_in = deps.accounts.refresh(&caller_of(&ctx), &params.refresh_token, mine).await?;
     bind_session(&ctx, &logged_in.principal)?;
     Ok(tokens(logged_in))
 }
 
-/// Parameters of `auth:authenticate`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
-struct Authenticate {
-    /// An access token.
-    access_token: Option<String>,
-    /// An API key.
-    api_key: Option<String>,
-}
-
-async fn authenticate(ctx: Context, deps: AccountDeps, params: Authenticate) -> Result<Me, MethodError> {
+async fn authenticate(
+    ctx: Context,
+    deps: AccountDeps,
+    params: AuthAuthenticateParams,
+) -> Result<Me, MethodError> {
     let principal = match (&params.access_token, &params.api_key) {
         (Some(token), None) => deps.accounts.authenticate_token(token)?,
         (None, Some(key)) => deps.accounts.authenticate_api_key(key)?,
@@ -147,23 +110,13 @@ async fn logout_all(ctx: Context, deps: AccountDeps, _: Option<NoParams>) -> Res
     finish_logout(&ctx, &before, done)
 }
 
-/// Parameters of `auth:changePassword`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
-struct ChangePassword {
-    /// The current password.
-    current_password: String,
-    /// The new password: 8 to 72 bytes, and not the username.
-    new_password: String,
-}
-
 async fn change_password(
     ctx: Context,
     deps: AccountDeps,
-    params: ChangePassword,
+    params: AuthChangePasswordParams,
 ) -> Result<Tokens, MethodError> {
     let account = login_of(&ctx)?;
-    let ChangePassword { current_password, new_password } = &params;
+    let AuthChangePasswordParams { current_password, new_password } = &params;
     let both = (current_password.as_str(), new_password.as_str());
     let (starling, before) = (ctx.starling().clone(), owner(&ctx));
     let adopt = {
@@ -198,17 +151,11 @@ fn rebind_session(starling: &Starling, before: &Principal, principal: &Principal
     }
 }
 
-/// Parameters of `auth:explain`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct Explain {
-    /// The name of the method.
-    method: String,
-    /// The user, by id or name; the caller by default. Other users need the permission admin:users.
-    user: Option<String>,
-}
-
-async fn explain(ctx: Context, deps: AccountDeps, params: Explain) -> Result<Explanation, MethodError> {
+async fn explain(
+    ctx: Context,
+    deps: AccountDeps,
+    params: AuthExplainParams,
+) -> Result<Explanation, MethodError> {
     let mine = ctx.principal().user();
     let user = match &params.user {
         None => deps.accounts.user(account_of(&ctx)?.user)?,

@@ -11,7 +11,8 @@ use std::future::Future;
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 
-use super::namespace::NoParams;
+use super::namespace::Register;
+use crate::api::Signature;
 use accounts::{Accounts, AuditCaller, AuditEntry, User, UserSummary};
 use identity::{Account, Proof};
 use protocol::ErrorCode;
@@ -31,7 +32,7 @@ struct AccountMethods<'a> {
 }
 
 impl AccountMethods<'_> {
-    fn method<P, R, F, Fut>(&mut self, name: &str, options: MethodOptions, run: F)
+    fn method<P, R, F, Fut>(&mut self, signature: Signature<P, R>, options: MethodOptions, run: F)
     where
         P: DeserializeOwned + JsonSchema + Send + 'static,
         R: IntoReply + JsonSchema + 'static,
@@ -41,7 +42,7 @@ impl AccountMethods<'_> {
         let mut options = options.with_schema_of::<P>().with_secret_payload();
         options.permission = self.permission.map(str::to_owned);
         let deps = self.deps.clone();
-        self.to.built_in(name, options, move |ctx: Context, params: P| run(ctx, deps.clone(), params));
+        self.to.handle(signature, options, move |ctx: Context, params: P| run(ctx, deps.clone(), params));
     }
 }
 

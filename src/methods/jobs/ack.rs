@@ -1,79 +1,49 @@
 //! The operations of the holder of a lease: acknowledge the job, report a failure, release it,
 //! renew the lease, report progress.
 
-use schemars::JsonSchema;
-use serde::Deserialize;
-use serde_json::Value as Json;
 use serde_json::value::to_raw_value;
 
 use super::super::namespace::MethodNamespace;
 use super::super::{errors, kv};
 use super::ownership::principal_of;
 use super::{JobDeps, WORK, batch};
-use crate::api::jobs::{JobLeaseUntil, JobSettled, JobTold, JobsSettled};
-use jobs::{AckOutcome, Enqueued, JobId, LeaseToken, PendingTransaction, QueueError};
+use crate::api::{
+    self, HeldLease, JobLeaseUntil, JobSettled, JobTold, JobsAckEachParams, JobsAckParams, JobsExtendParams,
+    JobsLogParams, JobsNackParams, JobsProgressParams, JobsSettled,
+};
+use jobs::{AckOutcome, Enqueued, PendingTransaction, QueueError};
 use plugins::StoreCommand;
 use session::dispatch::{Context, MethodError, MethodOptions};
 
 pub(super) fn add(jobs: &mut MethodNamespace<'_, JobDeps>) {
     let about = MethodOptions::described;
-    jobs.method("jobs:ack", WORK, about("Acknowledges a completed job."), ack);
+    jobs.method(api::JOBS_ACK, WORK, about("Acknowledges a completed job."), ack);
     let text =
         "Acknowledges several completed jobs, each independent of the others. Returns a result for each.";
-    jobs.method("jobs:ackEach", WORK, about(text), ack_each);
-    jobs.method("jobs:nack", WORK, about("Reports a failed attempt at a job."), nack);
-    jobs.method("jobs:release", WORK, about("Releases a job unprocessed, for another worker."), release);
-    jobs.method("jobs:extend", WORK, about("Renews a lease."), extend);
+    jobs.method(api::JOBS_ACK_EACH, WORK, about(text), ack_each);
+    jobs.method(api::JOBS_NACK, WORK, about("Reports a failed attempt at a job."), nack);
+    jobs.method(api::JOBS_RELEASE, WORK, about("Releases a job unprocessed, for another worker."), release);
+    jobs.method(api::JOBS_EXTEND, WORK, about("Renews a lease."), extend);
     let text = "Adds a line to the log of a job, which is kept as long as the job.";
-    jobs.method("jobs:log", WORK, about(text), log);
-    jobs.method("jobs:progress", WORK, about("Reports the progress of a job.").idempotent(), progress);
+    jobs.method(api::JOBS_LOG, WORK, about(text), log);
+    jobs.method(api::JOBS_PROGRESS, WORK, about("Reports the progress of a job.").idempotent(), progress);
 }
 
 pub(super) fn answer<T>(done: Result<T, QueueError>) -> Result<T, MethodError> {
     done.map_err(|error| errors::queue(&error))
 }
 
-/// A lease that a worker holds.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
-pub(super) struct HeldLease {
-    /// The id of the job.
-    pub(super) id: JobId,
-    /// The token that proves the lease.
-    pub(super) lease_token: LeaseToken,
-}
-
-/// Parameters of `jobs:ack`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
-struct Ack {
-    /// The id of the job.
-    id: JobId,
-    /// The token that proves the lease.
-    lease_token: LeaseToken,
-    /// The result of the job: any JSON.
-    result: Option<Json>,
-    /// Operations of `kv:commit` that are applied in the same commit, exactly once, however often
-    /// the request is repeated.
-    #[serde(default)]
-    effects: Vec<kv::Operation>,
-}
-
-/// Parameters of `jobs:ackEach`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct AckEach {
-    /// The completed jobs, at most 1000.
-    acks: Vec<Ack>,
-}
-
-async fn ack(ctx: Context, deps: JobDeps, params: Ack) -> Result<JobSettled, MethodError> {
+async fn ack(ctx: Context, deps: JobDeps, params: JobsAckParams) -> Result<JobSettled, MethodError> {
     let (ack, pending) = params.meant(&ctx, &deps).await?;
     let done = answer(deps.queue.ack(ack).await);
     Ok(with_effects(&ctx, &deps, done, pending).await?.into())
 }
 
-async fn ack_each(ctx: Context, deps: JobDeps, params: AckEach) -> Result<JobsSettled, MethodError> {
+async fn ack_each(
+    ctx: Context,
+    deps: JobDeps,
+    params: JobsAckEachParams,
+) -> Result<JobsSettled, MethodError> {
     batch::check("/acks", params.acks.len())?;
     let (mut acks, mut with) = (Vec::new(), Vec::new());
     for ack in params.acks {
@@ -132,7 +102,7 @@ async fn have_happened(ctx: &Context, deps: &JobDeps, pending: Vec<PendingTransa
     }
 }
 
-impl Ack {
+impl JobsAckParams {
     async fn meant(self, ctx: &Context, deps: &JobDeps) -> Result<(jobs::Ack, Following), MethodError> {
         let Self { id, lease_token: token, result, effects } = self;
         let result = result.as_ref().map(to_raw_value).transpose();
@@ -148,25 +118,8 @@ impl Ack {
     }
 }
 
-/// Parameters of `jobs:nack`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
-struct Nack {
-    /// The id of the job.
-    id: JobId,
-    /// The token that proves the lease.
-    lease_token: LeaseToken,
-    /// The reason, for people.
-    reason: Option<String>,
-    /// Whether a retry is ruled out.
-    #[serde(default)]
-    permanent: bool,
-    /// Milliseconds to wait before the next attempt, instead of the backoff of the job.
-    delay_ms: Option<u64>,
-}
-
-async fn nack(_: Context, deps: JobDeps, params: Nack) -> Result<JobSettled, MethodError> {
-    let Nack { id, lease_token, reason, permanent, delay_ms } = params;
+async fn nack(_: Context, deps: JobDeps, params: JobsNackParams) -> Result<JobSettled, MethodError> {
+    let JobsNackParams { id, lease_token, reason, permanent, delay_ms } = params;
     Ok(answer(deps.queue.nack(id, lease_token, reason, permanent, delay_ms).await)?.into())
 }
 
@@ -174,59 +127,18 @@ async fn release(_: Context, deps: JobDeps, params: HeldLease) -> Result<JobSett
     Ok(answer(deps.queue.release(params.id, params.lease_token).await)?.into())
 }
 
-/// Parameters of `jobs:extend`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
-struct Extend {
-    /// The id of the job.
-    id: JobId,
-    /// The token that proves the lease.
-    lease_token: LeaseToken,
-    /// The lease ends this many seconds from now, at most a day; by default after the visibility
-    /// timeout.
-    seconds: Option<u64>,
-}
-
-async fn extend(_: Context, deps: JobDeps, params: Extend) -> Result<JobLeaseUntil, MethodError> {
+async fn extend(_: Context, deps: JobDeps, params: JobsExtendParams) -> Result<JobLeaseUntil, MethodError> {
     let lease_until = answer(deps.queue.extend(params.id, params.lease_token, params.seconds).await)?;
     Ok(JobLeaseUntil { lease_until })
 }
 
-/// Parameters of `jobs:log`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
-struct LogLine {
-    /// The id of the job.
-    id: JobId,
-    /// The token that proves the lease.
-    lease_token: LeaseToken,
-    /// The line. Of a longer one, the first 1,024 bytes are kept.
-    text: String,
-}
-
-async fn log(_: Context, deps: JobDeps, params: LogLine) -> Result<JobTold, MethodError> {
+async fn log(_: Context, deps: JobDeps, params: JobsLogParams) -> Result<JobTold, MethodError> {
     answer(deps.queue.log(params.id, params.lease_token, params.text).await)?;
     Ok(JobTold { told: true })
 }
 
-/// Parameters of `jobs:progress`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
-struct ProgressParams {
-    /// The id of the job.
-    id: JobId,
-    /// The token that proves the lease.
-    lease_token: LeaseToken,
-    /// The progress in percent, from 0 to 100.
-    progress: f64,
-    /// A text for people.
-    message: Option<String>,
-    /// More data for programs: any JSON.
-    data: Option<Json>,
-}
-
-async fn progress(_: Context, deps: JobDeps, params: ProgressParams) -> Result<JobTold, MethodError> {
-    let ProgressParams { id, lease_token, progress, message, data } = params;
+async fn progress(_: Context, deps: JobDeps, params: JobsProgressParams) -> Result<JobTold, MethodError> {
+    let JobsProgressParams { id, lease_token, progress, message, data } = params;
     answer(deps.queue.progress(id, lease_token, progress, message, data).await)?;
     Ok(JobTold { told: true })
 }

@@ -4,7 +4,7 @@
 use std::future::Future;
 
 use super::super::errors;
-use crate::api::jobs::{EachAnswer, JobFailed, JobFailure};
+use crate::api::{EachAnswer, JobFailed, JobFailure};
 use jobs::QueueError;
 use protocol::ErrorCode;
 use session::dispatch::MethodError;

@@ -6,8 +6,8 @@ use serde_json::json;
 
 use super::work::WorkerNames;
 use super::{JobDeps, WORK};
-use crate::api::job::JobShape;
-use jobs::{JobQueue, Lease, WorkerMessage, WorkerSession};
+use crate::api::{HeldLease, JobShape};
+use jobs::{JobQueue, WorkerMessage, WorkerSession};
 use session::DeliveryError;
 use session::dispatch::{Context, SendError};
 
@@ -34,7 +34,7 @@ pub(super) struct LeaseDelivery {
 #[serde(rename_all = "camelCase")]
 struct Leases<'a> {
     worker_id: &'a str,
-    jobs: Vec<JobShape<'a>>,
+    jobs: &'a [JobShape],
 }
 
 impl LeaseDelivery {
@@ -84,7 +84,7 @@ impl LeaseDelivery {
                 }
                 WorkerMessage::Lease(lease) => {
                     bytes += lease.job.payload.as_ref().map_or(0, |payload| payload.get().len());
-                    leases.push(*lease);
+                    leases.push(JobShape::of_lease(*lease));
                     if !self.together || leases.len() == MESSAGE_LEASES_MAX || bytes > MESSAGE_BYTES_MAX {
                         self.hand_over(std::mem::take(&mut leases), session).await?;
                         bytes = 0;
@@ -96,16 +96,13 @@ impl LeaseDelivery {
         self.hand_over(leases, session).await
     }
 
-    async fn hand_over(&self, leases: Vec<Lease>, session: &WorkerSession) -> Result<(), SendError> {
+    async fn hand_over(&self, leases: Vec<JobShape>, session: &WorkerSession) -> Result<(), SendError> {
         if leases.is_empty() {
             return Ok(());
         }
         let sent = match &*leases {
-            [lease] if !self.together => self.ctx.starling().notify(LEASE, &JobShape::of_lease(lease)),
-            _ => {
-                let jobs = leases.iter().map(JobShape::of_lease).collect();
-                self.ctx.starling().notify(LEASES, &Leases { worker_id: &self.worker, jobs })
-            }
+            [lease] if !self.together => self.ctx.starling().notify(LEASE, lease),
+            jobs => self.ctx.starling().notify(LEASES, &Leases { worker_id: &self.worker, jobs }),
         };
         match (sent, &*leases) {
             (Err(error @ (SendError::Payload(_) | SendError::Encode(_))), [lease]) => {
@@ -135,19 +132,20 @@ impl LeaseDelivery {
     }
 
     /// Releases leases that the worker was not notified of.
-    async fn give_back(&self, leases: Vec<Lease>) {
-        for lease in leases {
-            if let Err(error) = self.deps.queue.release(lease.job.id, lease.token).await {
-                tracing::debug!(%error, job = %lease.job.id, "an undelivered lease could not be released: it ends when it expires");
+    async fn give_back(&self, leases: Vec<JobShape>) {
+        for HeldLease { id, lease_token } in leases.iter().filter_map(JobShape::held_lease) {
+            if let Err(error) = self.deps.queue.release(id, lease_token).await {
+                tracing::debug!(%error, job = %id, "an undelivered lease could not be released: it ends when it expires");
             }
         }
     }
 }
 
 /// Fails a job whose lease is too long for a message: it would never be delivered.
-pub(super) async fn fail(queue: &JobQueue, lease: &Lease, error: &str) {
-    let (id, reason) = (lease.job.id, Some(format!("the job cannot be sent to a worker: {error}")));
-    if let Err(error) = queue.nack(id, lease.token, reason, true, None).await {
+pub(super) async fn fail(queue: &JobQueue, lease: &JobShape, error: &str) {
+    let Some(HeldLease { id, lease_token }) = lease.held_lease() else { return };
+    let reason = Some(format!("the job cannot be sent to a worker: {error}"));
+    if let Err(error) = queue.nack(id, lease_token, reason, true, None).await {
         tracing::error!(%error, job = %id, "a job that cannot be delivered could not be failed");
     }
 }

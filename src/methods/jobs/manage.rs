@@ -1,29 +1,24 @@
 //! Administration: `jobs:cancel`, `jobs:retry`, `jobs:replay` and `jobs:purge`, with an audit entry
 //! for each request.
 
-use schemars::JsonSchema;
-use serde::Deserialize;
 use serde_json::json;
 
 use super::super::errors;
 use super::ownership::accessible_job;
-use super::{CANCEL, JobDeps, OneJob};
-use crate::api::jobs::{JobStatus, JobTypePaused, JobsPurged, JobsReplayed};
+use super::{CANCEL, JobDeps};
+use crate::api::{
+    FinishedJobsParams, JobStatus, JobTypePaused, JobsCancelParams, JobsPauseParams, JobsPurged,
+    JobsReplayed, OneJob,
+};
 use accounts::AuditEntry;
-use jobs::{FinishedJobFilter, Job, JobId, JobType, Status};
+use jobs::{FinishedJobFilter, Job, Status};
 use session::dispatch::{Context, MethodError};
 
-/// Parameters of `jobs:cancel`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Cancel {
-    /// The id of the job.
-    id: JobId,
-    /// The reason, for people.
-    reason: Option<String>,
-}
-
-pub(super) async fn cancel(ctx: Context, deps: JobDeps, params: Cancel) -> Result<JobStatus, MethodError> {
+pub(super) async fn cancel(
+    ctx: Context,
+    deps: JobDeps,
+    params: JobsCancelParams,
+) -> Result<JobStatus, MethodError> {
     let job = accessible_job(&deps, &ctx, params.id, CANCEL).map_err(|error| errors::queue(&error))?;
     deps.trail.record(&ctx, of_job("job.cancel", &job)).await?;
     let status = deps.queue.cancel(params.id, params.reason).await.map_err(|error| errors::queue(&error))?;
@@ -37,23 +32,12 @@ pub(super) async fn retry(ctx: Context, deps: JobDeps, params: OneJob) -> Result
     Ok(JobStatus { status })
 }
 
-/// Parameters of `jobs:pause`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Pause {
-    /// The type of the jobs.
-    r#type: JobType,
-    /// Whether it is paused; false resumes it.
-    #[serde(default = "yes")]
-    paused: bool,
-}
-
-const fn yes() -> bool {
-    true
-}
-
-pub(super) async fn pause(ctx: Context, deps: JobDeps, params: Pause) -> Result<JobTypePaused, MethodError> {
-    let Pause { r#type: kind, paused } = params;
+pub(super) async fn pause(
+    ctx: Context,
+    deps: JobDeps,
+    params: JobsPauseParams,
+) -> Result<JobTypePaused, MethodError> {
+    let JobsPauseParams { r#type: kind, paused } = params;
     let entry = AuditEntry::done("job.pause", format!("type:{kind}"));
     deps.trail.record(&ctx, entry.with_change(None, Some(json!({ "paused": paused })))).await?;
     deps.queue.pause(&kind, paused).await.map_err(|error| errors::queue(&error))?;
@@ -72,20 +56,6 @@ fn of_many(action: &'static str, filter: &FinishedJobFilter, limit: usize) -> Au
     let which =
         json!({ "status": filter.status, "type": filter.kind, "before": filter.before, "limit": limit });
     AuditEntry::done(action, "jobs").with_change(Some(which), None)
-}
-
-/// Parameters of `jobs:replay` and `jobs:purge`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct FinishedJobsParams {
-    /// The status of the jobs; DLQ by default.
-    status: Option<Status>,
-    /// Only jobs of this type.
-    r#type: Option<JobType>,
-    /// Only jobs that finished before this time, in milliseconds since the Unix epoch.
-    before: Option<u64>,
-    /// The highest number of jobs; all by default.
-    limit: Option<usize>,
 }
 
 impl FinishedJobsParams {

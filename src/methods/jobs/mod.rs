@@ -15,17 +15,15 @@ mod work;
 
 use std::sync::Arc;
 
-use schemars::JsonSchema;
-
 pub use self::audit_trail::JobAuditTrail;
-pub(super) use self::enqueue::EnqueueParams;
 pub use self::event_publisher::publish_job_events;
 use super::kv::KeyRules;
-use super::namespace::{MethodNamespace, NoParams};
+use super::namespace::MethodNamespace;
 use super::topics::TopicDeps;
+use crate::api;
 use hub::{Access, NamespaceOptions, TopicOptions};
 use identity::Principal;
-use jobs::{JobId, JobQueue};
+use jobs::JobQueue;
 use plugins::Plugins;
 use session::dispatch::{Context, MethodError, MethodOptions, RegistryBuilder};
 
@@ -63,14 +61,6 @@ impl JobDeps {
     }
 }
 
-/// Parameters of methods for one job.
-#[derive(serde::Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct OneJob {
-    /// The id of the job.
-    id: JobId,
-}
-
 /// Adds the namespace of events of jobs.
 pub(super) fn add_topics(to: &mut TopicOptions) {
     // No history is needed: the state of a job can be queried at any time.
@@ -86,37 +76,37 @@ pub(super) fn add(to: &mut RegistryBuilder, deps: &JobDeps) {
     let about = MethodOptions::described;
     let mut jobs = MethodNamespace { to, deps, everyone: deps.queue.options().everyone };
     let text = "Enqueues a background job, which survives a restart of the server.";
-    jobs.method("jobs:enqueue", CREATE, about(text), enqueue::enqueue);
+    jobs.method(api::JOBS_ENQUEUE, CREATE, about(text), enqueue::enqueue);
     let text = "Enqueues several jobs, each independent of the others. Returns a result for each.";
-    jobs.method("jobs:enqueueEach", CREATE, about(text), enqueue::enqueue_each);
+    jobs.method(api::JOBS_ENQUEUE_EACH, CREATE, about(text), enqueue::enqueue_each);
     let text = "Returns a job with its progress.";
-    jobs.method("jobs:get", VIEW, about(text).read_only().or_own(OWN), queries::get);
+    jobs.method(api::JOBS_GET, VIEW, about(text).read_only().or_own(OWN), queries::get);
     let text = "Lists jobs, by status and type.";
-    jobs.method("jobs:list", VIEW, about(text).read_only().or_own(OWN), queries::list);
+    jobs.method(api::JOBS_LIST, VIEW, about(text).read_only().or_own(OWN), queries::list);
     jobs.method(
-        "jobs:stats",
+        api::JOBS_STATS,
         VIEW,
         about("Counts the jobs by state and type, and lists the registered workers.").read_only(),
         queries::stats,
     );
     let text = "Cancels a job that has not finished.";
-    jobs.method("jobs:cancel", CANCEL, about(text).idempotent().or_own(OWN), manage::cancel);
+    jobs.method(api::JOBS_CANCEL, CANCEL, about(text).idempotent().or_own(OWN), manage::cancel);
     let text = "Retries a failed or cancelled job.";
-    jobs.method("jobs:retry", CANCEL, about(text).idempotent().or_own(OWN), manage::retry);
+    jobs.method(api::JOBS_RETRY, CANCEL, about(text).idempotent().or_own(OWN), manage::retry);
     jobs.method(
-        "jobs:replay",
+        api::JOBS_REPLAY,
         ADMIN,
         about("Retries all jobs of the dead-letter queue, or with another final status."),
         manage::replay,
     );
     let text = "Deletes all jobs of the dead-letter queue, or with another final status.";
-    jobs.method("jobs:purge", ADMIN, about(text).idempotent(), manage::purge);
+    jobs.method(api::JOBS_PURGE, ADMIN, about(text).idempotent(), manage::purge);
     let text = "Pauses a job type: its jobs wait, and those that run go on.";
-    jobs.method("jobs:pause", ADMIN, about(text).idempotent(), manage::pause);
+    jobs.method(api::JOBS_PAUSE, ADMIN, about(text).idempotent(), manage::pause);
     let text = "Creates a schedule, or replaces the one with the same name.";
-    jobs.method("jobs:schedule", ADMIN, about(text).idempotent(), schedules::set);
-    jobs.method("jobs:unschedule", ADMIN, about("Deletes a schedule."), schedules::remove);
-    jobs.method("jobs:schedules", VIEW, about("Lists schedules by name.").read_only(), schedules::list);
+    jobs.method(api::JOBS_SCHEDULE, ADMIN, about(text).idempotent(), schedules::set);
+    jobs.method(api::JOBS_UNSCHEDULE, ADMIN, about("Deletes a schedule."), schedules::remove);
+    jobs.method(api::JOBS_SCHEDULES, VIEW, about("Lists schedules by name.").read_only(), schedules::list);
     work::add(&mut jobs);
     ack::add(&mut jobs);
     let mut options = about("Whether a caller may subscribe to the events of jobs.");

@@ -1,15 +1,12 @@
 //! Queries: `jobs:get`, `jobs:list` and `jobs:stats`.
 
-use schemars::JsonSchema;
-use serde::Deserialize;
-
 use super::super::errors;
 use super::ownership::{accessible_job, owner_filter};
-use super::{JobDeps, NoParams, OneJob, VIEW};
-use crate::api::job::{ANSWER_BYTES_MAX, JobAnswer};
-use crate::api::jobs::{JobList, JobStats};
-use crate::api::json_bytes;
-use jobs::{Job, JobFilter, JobQueue, JobType, QueueError, Status};
+use super::{JobDeps, VIEW};
+use crate::api::{
+    ANSWER_BYTES_MAX, JobList, JobShape, JobStats, JobsListParams, NoParams, OneJob, json_bytes,
+};
+use jobs::{Job, JobFilter, JobQueue, QueueError};
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError};
 
@@ -17,34 +14,22 @@ use session::dispatch::{Context, MethodError};
 const LIMIT: usize = 50;
 const LIMIT_MAX: usize = 500;
 
-pub(super) async fn get(ctx: Context, deps: JobDeps, params: OneJob) -> Result<JobAnswer, MethodError> {
+pub(super) async fn get(ctx: Context, deps: JobDeps, params: OneJob) -> Result<JobShape, MethodError> {
     let mut job = accessible_job(&deps, &ctx, params.id, VIEW).map_err(|error| errors::queue(&error))?;
     let long = [&job.payload, &job.result].map(|text| text.as_ref().map_or(0, |text| text.get().len()));
     if long.iter().sum::<usize>() > ANSWER_BYTES_MAX {
         // Otherwise they might not fit into a message.
         job.log.clear();
     }
-    Ok(JobAnswer { job, progress: deps.queue.progress_of(params.id) })
+    Ok(JobShape::with_progress(job, deps.queue.progress_of(params.id)))
 }
 
-/// Parameters of `jobs:list`.
-#[derive(Default, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct List {
-    /// Only jobs with this status. Without it all jobs are listed, sorted by age.
-    status: Option<Status>,
-    /// Only jobs of this type.
-    r#type: Option<JobType>,
-    /// Only jobs with this text in their id, payload or error.
-    search: Option<String>,
-    /// The cursor of the previous page.
-    cursor: Option<String>,
-    /// The highest number of jobs to return, at most 500.
-    limit: Option<usize>,
-}
-
-pub(super) async fn list(ctx: Context, deps: JobDeps, params: Option<List>) -> Result<JobList, MethodError> {
-    let List { status, r#type: kind, search: text, cursor, limit } = params.unwrap_or_default();
+pub(super) async fn list(
+    ctx: Context,
+    deps: JobDeps,
+    params: Option<JobsListParams>,
+) -> Result<JobList, MethodError> {
+    let JobsListParams { status, r#type: kind, search: text, cursor, limit } = params.unwrap_or_default();
     let filter = JobFilter { status, kind, owner: owner_filter(&deps, &ctx, VIEW), text };
     let limit = limit.unwrap_or(LIMIT).clamp(1, LIMIT_MAX);
     // A search for few among many jobs takes tens of milliseconds.
@@ -70,7 +55,8 @@ fn page(
         // A result may be long; `jobs:get` returns it.
         let mut job = job.clone();
         job.result = None;
-        let shown = JobAnswer { progress: queue.progress_of(job.id), job };
+        let progress = queue.progress_of(job.id);
+        let shown = JobShape::with_progress(job, progress);
         bytes += json_bytes(&shown);
         let fits = bytes <= ANSWER_BYTES_MAX || jobs.is_empty();
         jobs.extend(fits.then_some(shown));

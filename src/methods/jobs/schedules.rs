@@ -1,52 +1,27 @@
 //! Schedules: `jobs:schedule`, `jobs:unschedule` and `jobs:schedules`.
 
-use schemars::JsonSchema;
-use serde::Deserialize;
+use serde_json::json;
 use serde_json::value::to_raw_value;
-use serde_json::{Value as Json, json};
 
 use super::super::errors;
 use super::JobDeps;
 use super::ownership::owner_of;
-use crate::api::job::ANSWER_BYTES_MAX;
-use crate::api::jobs::{JobSchedule, JobScheduleRemoved, JobSchedules};
-use crate::api::json_bytes;
+use crate::api::{
+    ANSWER_BYTES_MAX, JobSchedule, JobScheduleRemoved, JobSchedules, JobsScheduleParams, JobsSchedulesParams,
+    JobsUnscheduleParams, json_bytes,
+};
 use accounts::AuditEntry;
-use jobs::{JobType, MissedRunPolicy, Schedule};
+use jobs::Schedule;
 use session::dispatch::{Context, MethodError};
 
 /// The most schedules of one page.
 const LIMIT_MAX: usize = 500;
 
-/// Parameters of `jobs:schedule`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
-pub(super) struct Set {
-    /// The name of the schedule.
-    name: String,
-    /// The cron expression: minute, hour, day of the month, month, day of the week.
-    cron: String,
-    /// The time zone, such as "Europe/Berlin"; UTC by default.
-    timezone: Option<String>,
-    /// The type of its jobs.
-    r#type: JobType,
-    /// The payload of its jobs: any JSON.
-    #[serde(default)]
-    payload: Json,
-    /// The priority of its jobs, from -100 to 100.
-    #[serde(default)]
-    priority: i8,
-    /// The highest number of attempts of its jobs.
-    max_attempts: Option<u32>,
-    /// What happens to runs that were missed while the server was down.
-    #[serde(default)]
-    missed: MissedRunPolicy,
-    /// Whether the schedule is paused.
-    #[serde(default)]
-    paused: bool,
-}
-
-pub(super) async fn set(ctx: Context, deps: JobDeps, params: Set) -> Result<JobSchedule, MethodError> {
+pub(super) async fn set(
+    ctx: Context,
+    deps: JobDeps,
+    params: JobsScheduleParams,
+) -> Result<JobSchedule, MethodError> {
     let payload = to_raw_value(&params.payload).map_err(|error| MethodError::invalid([error]))?;
     let schedule = Schedule {
         name: params.name,
@@ -75,18 +50,10 @@ pub(super) async fn set(ctx: Context, deps: JobDeps, params: Set) -> Result<JobS
     Ok(set.into())
 }
 
-/// Parameters of `jobs:unschedule`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Remove {
-    /// The name of the schedule.
-    name: String,
-}
-
 pub(super) async fn remove(
     ctx: Context,
     deps: JobDeps,
-    params: Remove,
+    params: JobsUnscheduleParams,
 ) -> Result<JobScheduleRemoved, MethodError> {
     let before = deps.queue.schedule(&params.name).map_err(|error| errors::queue(&error))?;
     let entry = AuditEntry::done("job.unschedule", format!("schedule:{}", params.name));
@@ -95,24 +62,12 @@ pub(super) async fn remove(
     Ok(JobScheduleRemoved { removed: true })
 }
 
-/// Parameters of `jobs:schedules`.
-#[derive(Default, Deserialize, JsonSchema)]
-#[serde(default, deny_unknown_fields)]
-pub(super) struct List {
-    /// Only the one with this name.
-    name: Option<String>,
-    /// The cursor of the previous page.
-    cursor: Option<String>,
-    /// The maximum number of schedules to return, at most 500.
-    limit: Option<usize>,
-}
-
 pub(super) async fn list(
     _: Context,
     deps: JobDeps,
-    params: Option<List>,
+    params: Option<JobsSchedulesParams>,
 ) -> Result<JobSchedules, MethodError> {
-    let List { name, cursor, limit } = params.unwrap_or_default();
+    let JobsSchedulesParams { name, cursor, limit } = params.unwrap_or_default();
     let limit = limit.unwrap_or(LIMIT_MAX).clamp(1, LIMIT_MAX);
     let wanted = |schedule: &Schedule| {
         name.as_ref().is_none_or(|name| schedule.name == *name)

@@ -4,17 +4,16 @@
 use std::collections::HashSet;
 use std::time::Duration;
 
-use schemars::JsonSchema;
-use serde::Deserialize;
 use serde_json::json;
 
 use super::super::namespace::MethodNamespace;
-use super::ack::{HeldLease, answer};
+use super::ack::answer;
 use super::lease_delivery::{LeaseDelivery, fail};
 use super::{JobDeps, WORK};
-use crate::api::job::LeaseAnswer;
-use crate::api::jobs::{JobLeases, JobWorker, JobsRunning};
-use jobs::{JobType, WorkerRegistration};
+use crate::api::{
+    self, JobLeases, JobShape, JobWorker, JobsLeaseParams, JobsRestParams, JobsRunning, JobsWorkParams,
+};
+use jobs::WorkerRegistration;
 use protocol::{ErrorCode, OUTGOING_BYTES_MAX, Payload};
 use session::dispatch::{Context, MethodError, MethodOptions, Transport};
 
@@ -34,39 +33,19 @@ pub(super) fn add(jobs: &mut MethodNamespace<'_, JobDeps>) {
     let about = MethodOptions::described;
     let patience = jobs.deps.queue.options().wait_max.get() + SLACK;
     let text = "Registers a worker: leases are pushed as notifications jobs:lease or jobs:leases, up to its concurrency.";
-    jobs.method("jobs:work", WORK, about(text).with_session(), work);
+    jobs.method(api::JOBS_WORK, WORK, about(text).with_session(), work);
     let text = "Stops leasing to a worker. Its remaining leases are released, unless it is to finish them.";
-    jobs.method("jobs:rest", WORK, about(text).idempotent().with_session(), rest);
+    jobs.method(api::JOBS_REST, WORK, about(text).idempotent().with_session(), rest);
     let text = "Leases jobs, and waits for the first one (long polling).";
-    jobs.method("jobs:lease", WORK, about(text).with_timeout(patience), lease);
-}
-
-/// Parameters of `jobs:work`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct Work {
-    /// The name of the worker. A later worker of the same caller with this name takes over its
-    /// leases.
-    worker: String,
-    /// The types that it accepts; an empty list means all types.
-    #[serde(default)]
-    types: Vec<JobType>,
-    /// How many jobs it runs at the same time, at most 1000.
-    concurrency: usize,
-    /// Leases that it still holds from before.
-    #[serde(default)]
-    held: Vec<HeldLease>,
-    /// Whether several leases may come in one message, as `jobs:leases`.
-    #[serde(default)]
-    together: bool,
+    jobs.method(api::JOBS_LEASE, WORK, about(text).with_timeout(patience), lease);
 }
 
 /// The names of the workers of a session.
 #[derive(Default)]
 pub(super) struct WorkerNames(pub(super) HashSet<String>);
 
-async fn work(ctx: Context, deps: JobDeps, params: Work) -> Result<JobWorker, MethodError> {
-    let Work { worker, types, concurrency, held, together } = params;
+async fn work(ctx: Context, deps: JobDeps, params: JobsWorkParams) -> Result<JobWorker, MethodError> {
+    let JobsWorkParams { worker, types, concurrency, held, together } = params;
     let full = ctx
         .starling()
         .extensions()
@@ -88,19 +67,7 @@ async fn work(ctx: Context, deps: JobDeps, params: Work) -> Result<JobWorker, Me
     Ok(answer)
 }
 
-/// Parameters of `jobs:rest`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct Rest {
-    /// The name of the worker.
-    worker: String,
-    /// Whether it finishes the jobs that it holds. By default they are released, and retried
-    /// elsewhere.
-    #[serde(default)]
-    finish: bool,
-}
-
-async fn rest(ctx: Context, deps: JobDeps, params: Rest) -> Result<JobsRunning, MethodError> {
+async fn rest(ctx: Context, deps: JobDeps, params: JobsRestParams) -> Result<JobsRunning, MethodError> {
     let by = ctx.principal().name().map(str::to_owned);
     if !params.finish {
         ctx.starling().extensions().with(|workers: &mut WorkerNames| workers.0.remove(&params.worker));
@@ -109,24 +76,8 @@ async fn rest(ctx: Context, deps: JobDeps, params: Rest) -> Result<JobsRunning, 
     Ok(JobsRunning { running: left as u64 })
 }
 
-/// Parameters of `jobs:lease`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
-struct Lease {
-    /// The name of the worker.
-    worker: String,
-    /// The types that it accepts; an empty list means all types.
-    #[serde(default)]
-    types: Vec<JobType>,
-    /// The highest number of jobs, at most 100; 1 by default.
-    max: Option<usize>,
-    /// How long to wait for the first job, in milliseconds.
-    #[serde(default)]
-    wait_ms: u64,
-}
-
-async fn lease(ctx: Context, deps: JobDeps, params: Lease) -> Result<JobLeases, MethodError> {
-    let Lease { worker, types, max, wait_ms } = params;
+async fn lease(ctx: Context, deps: JobDeps, params: JobsLeaseParams) -> Result<JobLeases, MethodError> {
+    let JobsLeaseParams { worker, types, max, wait_ms } = params;
     let by = ctx.principal().name().map(str::to_owned);
     let request = WorkerRegistration {
         worker,
@@ -141,9 +92,9 @@ async fn lease(ctx: Context, deps: JobDeps, params: Lease) -> Result<JobLeases, 
         // The caller has disconnected: leases that it would have got are released.
         _ = ctx.cancelled() => Vec::new(),
     };
-    let answer = JobLeases { jobs: leases.into_iter().map(LeaseAnswer).collect() };
-    if let ([LeaseAnswer(lease)], Transport::Socket) = (&*answer.jobs, ctx.starling().transport())
-        && lease.job.payload.as_ref().is_some_and(|payload| payload.get().len() > LONG)
+    let answer = JobLeases { jobs: leases.into_iter().map(JobShape::of_lease).collect() };
+    if let ([lease], Transport::Socket) = (&*answer.jobs, ctx.starling().transport())
+        && lease.payload.as_ref().is_some_and(|payload| payload.get().len() > LONG)
         && let Ok(message) = Payload::write(ctx.starling().dialect().codec, &answer)
         && message.len() + ENVELOPE_BYTES > OUTGOING_BYTES_MAX
     {

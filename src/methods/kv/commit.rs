@@ -1,67 +1,24 @@
 //! `kv:commit`: an atomic commit of several operations, with optimistic concurrency control.
 
-use schemars::JsonSchema;
-use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
 use super::super::errors;
-use super::super::jobs::{self, EnqueueParams};
-use super::super::topics::{PublishOperation, TopicDeps};
+use super::super::jobs;
+use super::super::topics::TopicDeps;
 use super::target::{KvDeps, KvTarget, WRITE};
-use super::write::{Delete, Emit, Expire, Increment, Set, result_of};
+use super::write::result_of;
 use super::{DELETE, KeyAction, WRITE as WRITE_KEYS, guard, stored};
-use crate::api::jobs::JobEnqueued;
-use crate::api::keys::{Encoding, KvCommit, KvCommitted, KvConflict};
+use crate::api::{
+    Encoding, JobEnqueued, KvCheck, KvCommit, KvCommitParams, KvCommitted, KvConflict, KvEmit, KvExpire,
+    KvOperation,
+};
 use ::jobs::{Enqueued, PendingTransaction};
 use identity::Principal;
 use plugins::{Plugins, StoreCommand};
 use session::dispatch::{Context, MethodError};
 use store::{Check, Command, Commit, CommitOutcome, Condition};
 
-/// Parameters of `kv:commit`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct CommitParams {
-    /// Conditions that must all hold (compare-and-swap); otherwise nothing is changed.
-    #[serde(default)]
-    checks: Vec<CheckParams>,
-    /// The operations, executed in order.
-    operations: Vec<Operation>,
-    /// The universe to change; by default, or with "main", the application's own keys.
-    universe: Option<String>,
-}
-
-/// A condition on the version of a key.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct CheckParams {
-    /// The key.
-    key: String,
-    /// The version that the key must have; 0 if it must not exist.
-    version: u64,
-}
-
-/// An operation of a commit.
-#[derive(Deserialize, JsonSchema)]
-#[serde(tag = "op", rename_all = "lowercase")]
-pub(in crate::methods) enum Operation {
-    /// Like `kv:set`.
-    Set(Set),
-    /// Like `kv:delete`.
-    Delete(Delete),
-    /// Like `kv:increment`.
-    Increment(Increment),
-    /// Changes the time to live of a key.
-    Expire(Expire),
-    /// Notifies the watches of a key without storing anything.
-    Emit(Emit),
-    /// Like `topic:publish`. The topic must have a durable history.
-    Publish(PublishOperation),
-    /// Like `jobs:enqueue`.
-    Enqueue(Box<EnqueueParams>),
-}
-
-impl Operation {
+impl KvOperation {
     /// Returns an error if the operation is not allowed in this commit.
     fn misplaced(&self, target: &KvTarget) -> Option<&'static str> {
         let named = match self {
@@ -125,10 +82,10 @@ impl Operation {
             Self::Set(set) => set.command(now_ms).map_err(OperationError::Value)?,
             Self::Delete(delete) => delete.command(),
             Self::Increment(increment) => increment.command(),
-            Self::Expire(Expire { key, ttl_ms }) => {
+            Self::Expire(KvExpire { key, ttl_ms }) => {
                 Command::Expire { key: stored(&key), at: ttl_ms.map(|ms| now_ms.saturating_add(ms)) }
             }
-            Self::Emit(Emit { key, value }) => {
+            Self::Emit(KvEmit { key, value }) => {
                 let data = Encoding::Json.read(&value).map_err(OperationError::Value)?;
                 Command::Emit { channel: stored(&key), data }
             }
@@ -182,13 +139,13 @@ pub(in crate::methods) async fn effects(
     ctx: &Context,
     deps: &jobs::JobDeps,
     owner: Option<&Principal>,
-    operations: Vec<Operation>,
+    operations: Vec<KvOperation>,
 ) -> Result<OperationEffects, MethodError> {
     for operation in &operations {
         operation.check(&ctx.principal(), deps)?;
         if let Some(owner) = owner {
             let told = match operation {
-                Operation::Publish(publish) => publish.check(owner, &deps.topics),
+                KvOperation::Publish(publish) => publish.check(owner, &deps.topics),
                 _ => Ok(()),
             };
             operation.check(owner, deps).and(told).map_err(|error| {
@@ -207,7 +164,7 @@ async fn commands(
     ctx: &Context,
     target: &KvTarget,
     commit_deps: &CommitDeps<'_>,
-    operations: Vec<Operation>,
+    operations: Vec<KvOperation>,
     at: &str,
 ) -> Result<OperationEffects, MethodError> {
     let now_ms = target.now_ms();
@@ -244,13 +201,13 @@ pub(super) async fn commit(
     ctx: Context,
     deps: KvDeps,
     (topics, jobs): (TopicDeps, Option<jobs::JobDeps>),
-    params: CommitParams,
+    params: KvCommitParams,
 ) -> Result<KvCommit, MethodError> {
     let target = deps.get(&ctx, params.universe.as_deref(), WRITE)?;
     for operation in &params.operations {
         let may = match operation {
-            Operation::Delete(_) => deps.may(&ctx.principal(), DELETE),
-            Operation::Enqueue(_) => {
+            KvOperation::Delete(_) => deps.may(&ctx.principal(), DELETE),
+            KvOperation::Enqueue(_) => {
                 jobs.as_ref().is_none_or(|jobs| jobs.may(&ctx.principal(), jobs::CREATE))
             }
             _ => true,
@@ -260,7 +217,7 @@ pub(super) async fn commit(
         }
         if let Some(key) = operation.key() {
             deps.check(&ctx, key, KeyAction::Write)?;
-            if matches!(operation, Operation::Increment(_)) {
+            if matches!(operation, KvOperation::Increment(_)) {
                 deps.check_sum(&ctx, key)?;
             }
         }
@@ -273,10 +230,8 @@ pub(super) async fn commit(
         CommitDeps { topics: &topics, plugins: &deps.plugins, jobs: jobs.as_ref(), owner: None };
     let OperationEffects { commands, pending, shown } =
         commands(&ctx, &target, &commit_deps, params.operations, "/operations").await?;
-    let check = |check: &CheckParams| Check {
-        key: stored(&check.key),
-        condition: Condition::IfVersion(check.version),
-    };
+    let check =
+        |check: &KvCheck| Check { key: stored(&check.key), condition: Condition::IfVersion(check.version) };
     let checks = params.checks.iter().map(check).collect();
     let commit = Commit { checks, commands, keep_going: false };
     let outcome = target.commit(commit).await;

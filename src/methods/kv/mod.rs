@@ -10,7 +10,7 @@ mod values;
 mod watch;
 mod write;
 
-pub(super) use self::commit::{Operation, OperationEffects, effects};
+pub(super) use self::commit::{OperationEffects, effects};
 pub(super) use self::rules::{KeyAction, KeyRules};
 pub use self::rules::{KvAccess, KvNamespaceOptions};
 use self::target::KvDeps;
@@ -20,6 +20,7 @@ use super::options::KvOptions;
 use super::topics::TopicDeps;
 use std::sync::Arc;
 
+use crate::api;
 use plugins::Plugins;
 use session::dispatch::{MethodOptions, RegistryBuilder};
 use store::{Key, Store};
@@ -45,25 +46,25 @@ pub(super) fn add(
     let mut kv = MethodNamespace { to, deps: &deps, everyone };
     let about = MethodOptions::described;
     let watches_max = options.watches_max;
-    kv.method("kv:get", READ, about("Returns the value of a key.").read_only(), read::get);
-    kv.method("kv:ttl", READ, about("Returns the time to live of a key.").read_only(), read::ttl);
-    kv.method("kv:scan", READ, about("Lists the keys with a prefix, in order.").read_only(), read::scan);
+    kv.method(api::KV_GET, READ, about("Returns the value of a key.").read_only(), read::get);
+    kv.method(api::KV_TTL, READ, about("Returns the time to live of a key.").read_only(), read::ttl);
+    kv.method(api::KV_SCAN, READ, about("Lists the keys with a prefix, in order.").read_only(), read::scan);
     let text = "Lists what follows a prefix in the names of keys, up to the next colon: folders and keys.";
-    kv.method("kv:folders", READ, about(text).read_only(), read::folders);
-    kv.method("kv:set", WRITE, about("Sets the value of a key."), write::set);
-    kv.method("kv:delete", DELETE, about("Deletes a key."), write::delete);
-    kv.method("kv:increment", WRITE, about("Adds to an integer value."), write::increment);
+    kv.method(api::KV_FOLDERS, READ, about(text).read_only(), read::folders);
+    kv.method(api::KV_SET, WRITE, about("Sets the value of a key."), write::set);
+    kv.method(api::KV_DELETE, DELETE, about("Deletes a key."), write::delete);
+    kv.method(api::KV_INCREMENT, WRITE, about("Adds to an integer value."), write::increment);
     let publish_deps = (topics.clone(), jobs.cloned());
     let text = "Changes several keys atomically, if all given conditions hold.";
-    kv.method("kv:commit", WRITE, about(text), move |ctx, deps, params| {
+    kv.method(api::KV_COMMIT, WRITE, about(text), move |ctx, deps, params| {
         commit::commit(ctx, deps, publish_deps.clone(), params)
     });
     let text = "Notifies the session of every change below a prefix, without gaps.";
-    kv.method("kv:watch", READ, about(text).idempotent().with_session(), move |ctx, deps, params| {
+    kv.method(api::KV_WATCH, READ, about(text).idempotent().with_session(), move |ctx, deps, params| {
         let watching = watch::watch(&ctx, &deps, &params, watches_max);
         async move { watching }
     });
-    kv.method("kv:unwatch", READ, about("Ends a watch.").idempotent().with_session(), |ctx, _, params| {
+    kv.method(api::KV_UNWATCH, READ, about("Ends a watch.").idempotent().with_session(), |ctx, _, params| {
         let ended = watch::unwatch(&ctx, &params);
         async move { Ok(ended) }
     });

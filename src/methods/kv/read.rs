@@ -2,14 +2,13 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use schemars::JsonSchema;
-use serde::Deserialize;
 
 use super::rules::Folder;
 use super::target::{KvDeps, READ};
 use super::{KeyAction, stored, values};
-use crate::api::json_bytes;
-use crate::api::keys::{KvEntry, KvFolder, KvFolders, KvPage, KvTtl};
+use crate::api::{
+    KvEntry, KvFolder, KvFolders, KvFoldersParams, KvPage, KvScanParams, KvTtl, OneKey, json_bytes,
+};
 use session::dispatch::{Context, MethodError};
 use store::Page;
 
@@ -19,16 +18,6 @@ pub(super) const LIMIT_MAX: usize = 1_000;
 
 /// The maximum size of a page in bytes: it must fit into one message.
 const PAGE_BYTES_MAX: usize = 512 * 1024;
-
-/// Parameters of `kv:get` and `kv:ttl`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct OneKey {
-    /// The key.
-    key: String,
-    /// The universe to read; by default, or with "main", the application's own keys.
-    universe: Option<String>,
-}
 
 /// Returns the entry of a key, or null.
 pub(super) async fn get(ctx: Context, deps: KvDeps, params: OneKey) -> Result<Option<KvEntry>, MethodError> {
@@ -53,24 +42,8 @@ pub(super) async fn ttl(ctx: Context, deps: KvDeps, params: OneKey) -> Result<Kv
     Ok(KvTtl { exists: entry.is_some(), ttl_ms })
 }
 
-/// Parameters of `kv:scan`.
-#[derive(Default, Deserialize, JsonSchema)]
-#[serde(default, deny_unknown_fields, rename_all = "camelCase")]
-pub(super) struct Scan {
-    /// Only keys that begin with this prefix.
-    prefix: String,
-    /// The cursor from the previous page.
-    cursor: Option<String>,
-    /// The maximum number of entries to return, at most 1000.
-    limit: Option<usize>,
-    /// Whether to omit the values.
-    keys_only: bool,
-    /// The universe to read; by default, or with "main", the application's own keys.
-    universe: Option<String>,
-}
-
 /// Returns a page of entries.
-pub(super) async fn scan(ctx: Context, deps: KvDeps, params: Scan) -> Result<KvPage, MethodError> {
+pub(super) async fn scan(ctx: Context, deps: KvDeps, params: KvScanParams) -> Result<KvPage, MethodError> {
     let target = deps.get(&ctx, params.universe.as_deref(), READ)?;
     deps.check_read(&ctx, &target, "SCAN", None).await?;
     let view = target.view().await?;
@@ -82,22 +55,12 @@ pub(super) async fn scan(ctx: Context, deps: KvDeps, params: Scan) -> Result<KvP
     Ok(KvPage { entries, cursor, revision: view.revision() })
 }
 
-/// Parameters of `kv:folders`.
-#[derive(Default, Deserialize, JsonSchema)]
-#[serde(default, deny_unknown_fields)]
-pub(super) struct Folders {
-    /// The folder to look into, such as "user:"; by default all keys.
-    prefix: String,
-    /// The cursor from the previous page.
-    cursor: Option<String>,
-    /// The maximum number of entries to return, at most 1000.
-    limit: Option<usize>,
-    /// The universe to read; by default, or with "main", the application's own keys.
-    universe: Option<String>,
-}
-
 /// Returns the folders and keys directly below a prefix.
-pub(super) async fn folders(ctx: Context, deps: KvDeps, params: Folders) -> Result<KvFolders, MethodError> {
+pub(super) async fn folders(
+    ctx: Context,
+    deps: KvDeps,
+    params: KvFoldersParams,
+) -> Result<KvFolders, MethodError> {
     let target = deps.get(&ctx, params.universe.as_deref(), READ)?;
     deps.check_read(&ctx, &target, "SCAN", None).await?;
     let (view, prefix) = (target.view().await?, stored(&params.prefix));

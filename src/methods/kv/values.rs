@@ -7,7 +7,7 @@ use serde::Serialize;
 use serde_json::Value as Json;
 
 use super::SPACE;
-use crate::api::keys::{Encoding, KvEntry};
+use crate::api::{Encoding, KvEntry};
 use store::{Change, Entry, Value, ValueKind};
 
 impl Encoding {

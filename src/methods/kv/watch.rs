@@ -4,8 +4,6 @@
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
-use schemars::JsonSchema;
-use serde::Deserialize;
 use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
@@ -14,8 +12,7 @@ use super::read::{LIMIT, LIMIT_MAX, fitting};
 use super::target::KvDeps;
 use super::values::KvChange;
 use super::{CHANGES, ENDED, READ, stored};
-use crate::api::Ended;
-use crate::api::keys::KvWatch;
+use crate::api::{Ended, KvUnwatchParams, KvWatch, KvWatchParams};
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError, SendError, Starling};
 use store::{Change, Key, StorePosition, Watch, WatchError, WatchEvent};
@@ -23,28 +20,6 @@ use store::{Change, Key, StorePosition, Watch, WatchError, WatchEvent};
 /// How often a watch without changes reports its position, so that the client can resume from
 /// there.
 const PROGRESS: Duration = Duration::from_secs(10);
-
-/// Parameters of `kv:watch`.
-#[derive(Default, Deserialize, JsonSchema)]
-#[serde(default, deny_unknown_fields)]
-pub(super) struct WatchParams {
-    /// Only keys that begin with this prefix.
-    prefix: String,
-    /// Only this key. Cannot be combined with `prefix`.
-    key: Option<String>,
-    /// Resumes after this position of an earlier watch, instead of returning the current entries.
-    from: Option<String>,
-    /// The maximum number of current entries to return, at most 1000.
-    limit: Option<usize>,
-}
-
-/// Parameters of `kv:unwatch`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct UnwatchParams {
-    /// The number of the watch, as `kv:watch` returned it.
-    watch: u64,
-}
 
 /// The watches of a session.
 #[derive(Default)]
@@ -57,7 +32,7 @@ struct Watches {
 pub(super) fn watch(
     ctx: &Context,
     deps: &KvDeps,
-    params: &WatchParams,
+    params: &KvWatchParams,
     watches_max: usize,
 ) -> Result<KvWatch, MethodError> {
     let from = params.from.as_deref().map(str::parse::<StorePosition>).transpose();
@@ -90,7 +65,7 @@ pub(super) fn watch(
 }
 
 /// Ends a watch.
-pub(super) fn unwatch(ctx: &Context, params: &UnwatchParams) -> Ended {
+pub(super) fn unwatch(ctx: &Context, params: &KvUnwatchParams) -> Ended {
     Ended { ended: unregister_watch(ctx.starling(), params.watch) }
 }
 

@@ -1,30 +1,29 @@
 //! The backends of the reverse proxy.
 
-use ::proxy::Backend;
-use schemars::JsonSchema;
-use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
-use super::{OneRecord, PERMISSION, ProxyDeps, not_found};
-use crate::api::Deleted;
-use crate::api::proxy::{BackendDraining, BackendPage, BackendRecord};
+use super::{PERMISSION, ProxyDeps, not_found};
+use crate::api::{
+    self, BackendDraining, BackendPage, BackendRecord, Deleted, OneProxyRecord, PageParams,
+    ProxyDrainBackendParams, ProxySetBackendParams,
+};
 use crate::methods::namespace::MethodNamespace;
-use crate::methods::page::{PageFilter, PageParams};
+use crate::methods::page::PageFilter;
 use accounts::AuditEntry;
 use session::dispatch::{Context, MethodError, MethodOptions};
 
 pub(super) fn add(to: &mut MethodNamespace<'_, ProxyDeps>) {
     let about = |text: &str| MethodOptions::described(text).idempotent();
     let text = "Lists the backends of the reverse proxy with their state, in pages.";
-    to.method("proxy:backends", PERMISSION, about(text).read_only(), list);
+    to.method(api::PROXY_BACKENDS, PERMISSION, about(text).read_only(), list);
     let text = "Returns the settings of a backend of the reverse proxy.";
-    to.method("proxy:getBackend", PERMISSION, about(text).read_only(), get);
+    to.method(api::PROXY_GET_BACKEND, PERMISSION, about(text).read_only(), get);
     let text = "Creates a backend of the reverse proxy, or replaces it.";
-    to.method("proxy:setBackend", PERMISSION, about(text), set);
+    to.method(api::PROXY_SET_BACKEND, PERMISSION, about(text), set);
     let text = "Deletes a backend of the reverse proxy that no route uses.";
-    to.method("proxy:deleteBackend", PERMISSION, MethodOptions::described(text), delete);
+    to.method(api::PROXY_DELETE_BACKEND, PERMISSION, MethodOptions::described(text), delete);
     let text = "Drains a backend of the reverse proxy: it finishes its requests and gets no new ones.";
-    to.method("proxy:drainBackend", PERMISSION, about(text), drain);
+    to.method(api::PROXY_DRAIN_BACKEND, PERMISSION, about(text), drain);
 }
 
 async fn list(_: Context, deps: ProxyDeps, params: Option<PageParams>) -> Result<BackendPage, MethodError> {
@@ -33,23 +32,21 @@ async fn list(_: Context, deps: ProxyDeps, params: Option<PageParams>) -> Result
     Ok(BackendPage { backends, total: page.total })
 }
 
-async fn get(_: Context, deps: ProxyDeps, OneRecord { id }: OneRecord) -> Result<BackendRecord, MethodError> {
+async fn get(
+    _: Context,
+    deps: ProxyDeps,
+    OneProxyRecord { id }: OneProxyRecord,
+) -> Result<BackendRecord, MethodError> {
     let backend = deps.records.proxy().backend(&id).ok_or_else(|| not_found("backend", &id))?;
     Ok(BackendRecord { id, backend })
 }
 
-/// Parameters of `proxy:setBackend`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct SetBackend {
-    /// Its id: letters, digits, "-", "_" and ".".
-    id: String,
-    /// The backend.
-    backend: Backend,
-}
-
-async fn set(ctx: Context, deps: ProxyDeps, params: SetBackend) -> Result<BackendRecord, MethodError> {
-    let SetBackend { id, backend } = params;
+async fn set(
+    ctx: Context,
+    deps: ProxyDeps,
+    params: ProxySetBackendParams,
+) -> Result<BackendRecord, MethodError> {
+    let ProxySetBackendParams { id, backend } = params;
     let (after, name) = (json!(backend), id.clone());
     let entry = AuditEntry::done("proxy.backend.set", format!("backend:{id}"));
     let about = move |config: &::proxy::ProxyConfig| json!(config.backends.get(&name));
@@ -61,7 +58,7 @@ async fn set(ctx: Context, deps: ProxyDeps, params: SetBackend) -> Result<Backen
     Ok(answer)
 }
 
-async fn delete(ctx: Context, deps: ProxyDeps, params: OneRecord) -> Result<Deleted, MethodError> {
+async fn delete(ctx: Context, deps: ProxyDeps, params: OneProxyRecord) -> Result<Deleted, MethodError> {
     let id = existing(&deps, params.id)?;
     let name = id.clone();
     let entry = AuditEntry::done("proxy.backend.delete", format!("backend:{id}"));
@@ -73,22 +70,11 @@ async fn delete(ctx: Context, deps: ProxyDeps, params: OneRecord) -> Result<Dele
     Ok(Deleted { deleted: true })
 }
 
-/// Parameters of `proxy:drainBackend`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct DrainBackend {
-    /// The id of the backend.
-    id: String,
-    /// Whether it is drained; false gives it requests again.
-    #[serde(default = "yes")]
-    draining: bool,
-}
-
-const fn yes() -> bool {
-    true
-}
-
-async fn drain(ctx: Context, deps: ProxyDeps, params: DrainBackend) -> Result<BackendDraining, MethodError> {
+async fn drain(
+    ctx: Context,
+    deps: ProxyDeps,
+    params: ProxyDrainBackendParams,
+) -> Result<BackendDraining, MethodError> {
     let (id, draining) = (existing(&deps, params.id)?, params.draining);
     let answer = BackendDraining { id: id.clone(), draining };
     let entry = AuditEntry::done("proxy.backend.drain", format!("backend:{id}"));

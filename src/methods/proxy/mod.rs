@@ -8,13 +8,12 @@ mod routes;
 
 use ::proxy::{InvalidConfig, ProxyConfig, ProxyStatus};
 use accounts::{Accounts, AuditEntry};
-use schemars::JsonSchema;
-use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
 pub use self::records::ProxyRecords;
 use super::accounts::audit;
-use super::namespace::{MethodNamespace, NoParams};
+use super::namespace::MethodNamespace;
+use crate::api::{self, NoParams, ProxySetConfigParams};
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError, MethodOptions, RegistryBuilder};
 
@@ -27,34 +26,18 @@ struct ProxyDeps {
     accounts: Option<Accounts>,
 }
 
-/// Parameters of methods for one record.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct OneRecord {
-    /// Its id.
-    id: String,
-}
-
-/// Parameters of `proxy:setConfig`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct SetConfig {
-    /// All backends and routes.
-    config: ProxyConfig,
-}
-
 pub(super) fn add(to: &mut RegistryBuilder, records: &ProxyRecords, accounts: Option<&Accounts>) {
     let deps = ProxyDeps { records: records.clone(), accounts: accounts.cloned() };
     let mut space = MethodNamespace { to, deps: &deps, everyone: false };
     let about = |text: &str| MethodOptions::described(text).idempotent();
     let text = "Returns the state of all backends and routes of the reverse proxy.";
-    space.method("proxy:status", PERMISSION, about(text).read_only(), status);
+    space.method(api::PROXY_STATUS, PERMISSION, about(text).read_only(), status);
     let text = "Returns the configuration of the reverse proxy: its backends and routes.";
-    space.method("proxy:config", PERMISSION, about(text).read_only(), config);
+    space.method(api::PROXY_CONFIG, PERMISSION, about(text).read_only(), config);
     let text = "Replaces all backends and routes of the reverse proxy at once.";
-    space.method("proxy:setConfig", PERMISSION, about(text), set_config);
+    space.method(api::PROXY_SET_CONFIG, PERMISSION, about(text), set_config);
     let text = "Sends a request through the reverse proxy, and returns which route has taken it and what the answer was.";
-    space.method("proxy:try", PERMISSION, MethodOptions::described(text), probe::probe);
+    space.method(api::PROXY_TRY, PERMISSION, MethodOptions::described(text), probe::probe);
     backends::add(&mut space);
     routes::add(&mut space);
 }
@@ -67,7 +50,11 @@ async fn config(_: Context, deps: ProxyDeps, _: Option<NoParams>) -> Result<Prox
     Ok(deps.records.proxy().config())
 }
 
-async fn set_config(ctx: Context, deps: ProxyDeps, params: SetConfig) -> Result<ProxyConfig, MethodError> {
+async fn set_config(
+    ctx: Context,
+    deps: ProxyDeps,
+    params: ProxySetConfigParams,
+) -> Result<ProxyConfig, MethodError> {
     let entry = AuditEntry::done("proxy.config", "proxy");
     let config = params.config;
     let after = json!(config);

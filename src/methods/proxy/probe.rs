@@ -2,11 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-use schemars::JsonSchema;
-use serde::Deserialize;
-
 use super::ProxyDeps;
-use crate::api::proxy::ProxyAnswer;
+use crate::api::{ProxyAnswer, ProxyTryParams};
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError};
 
@@ -14,24 +11,11 @@ use session::dispatch::{Context, MethodError};
 const TIMEOUT: Duration = Duration::from_secs(10);
 const SHOWN_MAX: u64 = 4_096;
 
-/// Parameters of `proxy:try`.
-#[derive(Clone, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Probe {
-    /// The host that the client asks for, such as "www.example.com".
-    host: String,
-    /// The path, such as "/api/users?page=2".
-    path: String,
-    /// GET or HEAD: what changes nothing.
-    #[serde(default = "get")]
-    method: String,
-}
-
-fn get() -> String {
-    "GET".to_owned()
-}
-
-pub(super) async fn probe(_: Context, deps: ProxyDeps, it: Probe) -> Result<ProxyAnswer, MethodError> {
+pub(super) async fn probe(
+    _: Context,
+    deps: ProxyDeps,
+    it: ProxyTryParams,
+) -> Result<ProxyAnswer, MethodError> {
     check(&it)?;
     let proxy = deps.records.proxy();
     let request =
@@ -49,7 +33,7 @@ pub(super) async fn probe(_: Context, deps: ProxyDeps, it: Probe) -> Result<Prox
     Ok(answer)
 }
 
-fn check(it: &Probe) -> Result<(), MethodError> {
+fn check(it: &ProxyTryParams) -> Result<(), MethodError> {
     if !matches!(&*it.method, "GET" | "HEAD") {
         return Err(MethodError::invalid(["/method: must be GET or HEAD"]));
     }
@@ -60,7 +44,7 @@ fn check(it: &Probe) -> Result<(), MethodError> {
     Ok(())
 }
 
-fn send(url: &str, it: &Probe) -> Result<ProxyAnswer, MethodError> {
+fn send(url: &str, it: &ProxyTryParams) -> Result<ProxyAnswer, MethodError> {
     let failed = |error: ureq::Error| MethodError::of(ErrorCode::MethodError, format!("No answer: {error}"));
     let config = ureq::Agent::config_builder().http_status_as_error(false).timeout_global(Some(TIMEOUT));
     let agent: ureq::Agent =
@@ -89,7 +73,7 @@ mod tests {
     #[test]
     fn only_the_proxy_is_asked() {
         let with = |method: &str, path: &str| {
-            check(&Probe { host: "a".into(), path: path.into(), method: method.into() }).is_ok()
+            check(&ProxyTryParams { host: "a".into(), path: path.into(), method: method.into() }).is_ok()
         };
         assert!(with("GET", "/users?x=1") && with("HEAD", "/"));
         assert!(!with("POST", "/") && !with("GET", "x@169.254.169.254") && !with("GET", ""));

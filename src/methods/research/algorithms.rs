@@ -1,38 +1,28 @@
 //! Domains, the catalogue of algorithms and the leaderboard.
 
-use schemars::JsonSchema;
-use serde::Deserialize;
-
 use super::super::errors;
-use super::super::namespace::NoParams;
 use super::{Methods, READ, ResearchDeps, page, reads};
-use crate::api::research::{
-    ResearchAlgorithm, ResearchAlgorithmDetails, ResearchAlgorithms, ResearchDomains,
+use crate::api::{
+    self, AlgorithmOrder, NoParams, OneDomain, ResearchAlgorithm, ResearchAlgorithmDetails,
+    ResearchAlgorithmParams, ResearchAlgorithms, ResearchAlgorithmsParams, ResearchDomains,
+    ResearchLeaderboardParams,
 };
 use research::{
-    AlgorithmType, BoardEntry, Domain, DomainStatistics, DomainSummary, Leaderboard, ResearchError,
-    algorithm_by_id,
+    BoardEntry, Domain, DomainStatistics, DomainSummary, Leaderboard, ResearchError, algorithm_by_id,
 };
 use session::dispatch::{Context, MethodError};
 
 pub(super) fn add(to: &mut Methods<'_>) {
-    to.method("research:domains", READ, reads("Lists the domains of research."), domains);
-    to.method("research:domain", READ, reads("Returns a domain."), domain);
+    to.method(api::RESEARCH_DOMAINS, READ, reads("Lists the domains of research."), domains);
+    to.method(api::RESEARCH_DOMAIN, READ, reads("Returns a domain."), domain);
     let text = "Returns the statistics of the measured algorithms of a domain.";
-    to.method("research:statistics", READ, reads(text), statistics);
+    to.method(api::RESEARCH_STATISTICS, READ, reads(text), statistics);
     let text = "Lists algorithms: measured ones first, then sample rows, which are marked.";
-    to.method("research:algorithms", READ, reads(text), algorithms);
-    to.method("research:algorithm", READ, reads("Returns what is known of an algorithm."), algorithm);
+    to.method(api::RESEARCH_ALGORITHMS, READ, reads(text), algorithms);
+    to.method(api::RESEARCH_ALGORITHM, READ, reads("Returns what is known of an algorithm."), algorithm);
     let text =
         "Returns the leaderboard: algorithms by the median quality of runs that this server has measured.";
-    to.method("research:leaderboard", READ, reads(text), leaderboard);
-}
-
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct OneDomain {
-    /// quantum, materials, optimization, ml, nas, synthesis or graph.
-    domain: String,
+    to.method(api::RESEARCH_LEADERBOARD, READ, reads(text), leaderboard);
 }
 
 impl OneDomain {
@@ -45,17 +35,6 @@ impl OneDomain {
 pub(super) fn named(text: &str) -> Result<Domain, MethodError> {
     text.parse()
         .map_err(|_| errors::research(&ResearchError::NotFound("domain", text.chars().take(64).collect())))
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
-#[serde(rename_all = "lowercase")]
-enum SortBy {
-    #[default]
-    Rank,
-    Quality,
-    Speedup,
-    Tests,
-    Name,
 }
 
 async fn domains(
@@ -78,29 +57,10 @@ async fn statistics(
     Ok(deps.research.analytics.statistics(params.parse()?))
 }
 
-#[derive(Default, Deserialize, JsonSchema)]
-#[serde(default, rename_all = "camelCase", deny_unknown_fields)]
-struct AlgorithmsParams {
-    /// Only those of a domain.
-    domain: Option<String>,
-    /// Only those of a type.
-    r#type: Option<AlgorithmType>,
-    /// Only those with at least this quality, in percent.
-    min_quality: Option<f64>,
-    /// Only those whose name or domain contains this text.
-    query: Option<String>,
-    /// quality, speedup and tests sort from high to low, name from A to Z.
-    sort_by: SortBy,
-    /// How many to skip.
-    offset: usize,
-    /// How many to return, up to 1000; by default 100.
-    limit: Option<usize>,
-}
-
 async fn algorithms(
     _: Context,
     deps: ResearchDeps,
-    params: Option<AlgorithmsParams>,
+    params: Option<ResearchAlgorithmsParams>,
 ) -> Result<ResearchAlgorithms, MethodError> {
     let params = params.unwrap_or_default();
     let domain = params.domain.as_deref().map(str::parse).transpose();
@@ -114,9 +74,9 @@ async fn algorithms(
             && params.min_quality.is_none_or(|least| it.quality.is_some_and(|quality| quality >= least))
             && text.contains(&query)
     });
-    if params.sort_by == SortBy::Name {
+    if params.sort_by == AlgorithmOrder::Name {
         found.sort_by_key(|it| it.name.to_lowercase());
-    } else if params.sort_by != SortBy::Rank {
+    } else if params.sort_by != AlgorithmOrder::Rank {
         let number = |it: &BoardEntry| number_of(it, params.sort_by).unwrap_or(f64::MIN);
         // Numbers that nobody has measured do not compete.
         found.sort_by(|a, b| b.measured.cmp(&a.measured).then(number(b).total_cmp(&number(a))));
@@ -127,13 +87,13 @@ async fn algorithms(
     Ok(ResearchAlgorithms { algorithms, total })
 }
 
-fn number_of(entry: &BoardEntry, by: SortBy) -> Option<f64> {
+fn number_of(entry: &BoardEntry, by: AlgorithmOrder) -> Option<f64> {
     match by {
-        SortBy::Rank => entry.rank.map(|rank| -(rank as f64)),
-        SortBy::Quality => entry.quality,
-        SortBy::Speedup => entry.speedup,
-        SortBy::Tests => Some(entry.tests as f64),
-        SortBy::Name => None,
+        AlgorithmOrder::Rank => entry.rank.map(|rank| -(rank as f64)),
+        AlgorithmOrder::Quality => entry.quality,
+        AlgorithmOrder::Speedup => entry.speedup,
+        AlgorithmOrder::Tests => Some(entry.tests as f64),
+        AlgorithmOrder::Name => None,
     }
 }
 
@@ -153,20 +113,10 @@ impl From<&BoardEntry> for ResearchAlgorithm {
     }
 }
 
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct OneAlgorithm {
-    /// Its id.
-    id: String,
-    /// The domain, for an algorithm that is compared in several.
-    #[serde(default)]
-    domain: Option<String>,
-}
-
 async fn algorithm(
     _: Context,
     deps: ResearchDeps,
-    OneAlgorithm { id, domain }: OneAlgorithm,
+    ResearchAlgorithmParams { id, domain }: ResearchAlgorithmParams,
 ) -> Result<ResearchAlgorithmDetails, MethodError> {
     let board = deps.research.runs.board();
     let found = board
@@ -200,31 +150,10 @@ async fn algorithm(
     })
 }
 
-#[derive(Deserialize, JsonSchema)]
-#[serde(default, rename_all = "camelCase", deny_unknown_fields)]
-struct LeaderboardParams {
-    /// Only a domain.
-    domain: Option<String>,
-    /// rank, quality, speedup or tests.
-    sort_by: SortBy,
-    /// Whether sample rows follow, which were never measured.
-    samples: bool,
-    /// How many to skip.
-    offset: usize,
-    /// How many to return, up to 100; by default 20.
-    limit: Option<usize>,
-}
-
-impl Default for LeaderboardParams {
-    fn default() -> Self {
-        Self { domain: None, sort_by: SortBy::Rank, samples: true, offset: 0, limit: None }
-    }
-}
-
 async fn leaderboard(
     _: Context,
     deps: ResearchDeps,
-    params: Option<LeaderboardParams>,
+    params: Option<ResearchLeaderboardParams>,
 ) -> Result<Leaderboard, MethodError> {
     let params = params.unwrap_or_default();
     let domain = params.domain.as_deref().map(named).transpose()?;

@@ -2,84 +2,34 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use schemars::JsonSchema;
-use serde::Deserialize;
 
 use super::super::errors;
-use super::super::namespace::{MethodNamespace, NoParams};
+use super::super::namespace::MethodNamespace;
 use super::{Methods, READ, ResearchDeps, actor_of, reads, writes};
-use crate::api::research::{ResearchExport, ResearchExportFormats, ResearchExportPart, ResearchStoredExport};
-use protocol::ErrorCode;
-use research::{
-    AlgorithmType, ExportFormat, ExportKind, ExportRequest, Project, ROWS_MAX, RecordId, StoredExport,
-    UnknownDomain,
+use crate::api::{
+    self, ExportParams, NoParams, ResearchExport, ResearchExportFormats, ResearchExportPart,
+    ResearchExportPartParams, ResearchExportStatusParams, ResearchStoredExport, SortOrder,
 };
+use protocol::ErrorCode;
+use research::{ExportRequest, ROWS_MAX, StoredExport, UnknownDomain};
 use session::dispatch::{Context, MethodError, Transport};
 
 pub(super) fn add(to: &mut Methods<'_>) {
     let text = "Exports algorithms, the leaderboard, a report or hypotheses as a file.";
-    to.method("research:export", READ, reads(text), export);
-    to.method("research:exportFormats", READ, reads("Lists the formats of exports."), formats);
+    to.method(api::RESEARCH_EXPORT, READ, reads(text), export);
+    to.method(api::RESEARCH_EXPORT_FORMATS, READ, reads("Lists the formats of exports."), formats);
     let text =
         "Writes a file in the background, for whatever is too large for one answer. Its link lasts a day.";
-    to.method("research:startExport", READ, writes(text), start);
+    to.method(api::RESEARCH_START_EXPORT, READ, writes(text), start);
     // The key of the link is the permission.
     let mut open = MethodNamespace { to: &mut *to.to, deps: to.deps, everyone: true };
     let text = "Returns how far a file is that is written in the background.";
-    open.method("research:exportStatus", READ, reads(text), status);
+    open.method(api::RESEARCH_EXPORT_STATUS, READ, reads(text), status);
     let text = "Returns a part of a file that was written in the background.";
-    open.method("research:exportPart", READ, reads(text), part);
+    open.method(api::RESEARCH_EXPORT_PART, READ, reads(text), part);
 }
 
-#[derive(Default, Deserialize, JsonSchema)]
-#[serde(default, deny_unknown_fields)]
-struct Filters {
-    /// Only a domain.
-    domain: Option<String>,
-    /// Only a type of algorithms.
-    r#type: Option<AlgorithmType>,
-    /// The hypotheses of a project, instead of those that belong to none.
-    project: Option<RecordId<Project>>,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
-#[serde(rename_all = "lowercase")]
-enum SortOrder {
-    Asc,
-    #[default]
-    Desc,
-}
-
-#[derive(Default, Deserialize, JsonSchema)]
-#[serde(default, rename_all = "camelCase", deny_unknown_fields)]
-struct ExportOptions {
-    /// The column that rows are sorted by.
-    sort_by: Option<String>,
-    /// asc or desc.
-    sort_order: SortOrder,
-    /// Whether PDF and HTML have a chart.
-    include_charts: bool,
-}
-
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct Export {
-    /// What is exported.
-    kind: ExportKind,
-    /// csv, json, xlsx, pdf, html, markdown or txt, or a format of a plugin.
-    format: ExportFormat,
-    /// Parts of a report: algorithms, leaderboard, statistics and metadata. By default all.
-    #[serde(default)]
-    include: Vec<String>,
-    /// What is left out.
-    #[serde(default)]
-    filters: Filters,
-    /// How it looks.
-    #[serde(default)]
-    options: ExportOptions,
-}
-
-impl Export {
+impl ExportParams {
     fn request(self) -> Result<ExportRequest, MethodError> {
         let domain = self.filters.domain.as_deref().map(str::parse).transpose();
         Ok(ExportRequest {
@@ -98,7 +48,7 @@ impl Export {
 /// The largest file that one message carries.
 const MESSAGE_BYTES_MAX: usize = 1 << 20;
 
-async fn export(ctx: Context, deps: ResearchDeps, it: Export) -> Result<ResearchExport, MethodError> {
+async fn export(ctx: Context, deps: ResearchDeps, it: ExportParams) -> Result<ResearchExport, MethodError> {
     let file = deps.research.exports.export(&actor_of(&ctx), it.request()?).await;
     let file = file.map_err(|error| errors::research(&error))?;
     if ctx.starling().transport() == Transport::Socket && file.bytes.len() > MESSAGE_BYTES_MAX {
@@ -108,7 +58,11 @@ async fn export(ctx: Context, deps: ResearchDeps, it: Export) -> Result<Research
     Ok(ResearchExport { name: file.name, media_type: file.media_type, base64: STANDARD.encode(file.bytes) })
 }
 
-async fn start(ctx: Context, deps: ResearchDeps, it: Export) -> Result<ResearchStoredExport, MethodError> {
+async fn start(
+    ctx: Context,
+    deps: ResearchDeps,
+    it: ExportParams,
+) -> Result<ResearchStoredExport, MethodError> {
     let started = deps.research.stored_exports.start(&actor_of(&ctx), it.request()?).await;
     started.map(stored).map_err(|error| errors::research(&error))
 }
@@ -118,33 +72,20 @@ fn stored(file: StoredExport) -> ResearchStoredExport {
     ResearchStoredExport { url: format!("/api/v1/exports/{}?key={}", file.id, file.key), file }
 }
 
-/// A file that is written in the background.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct OneExport {
-    /// Its id.
-    id: RecordId<StoredExport>,
-    /// The key of its link.
-    key: String,
-}
-
-async fn status(_: Context, deps: ResearchDeps, it: OneExport) -> Result<ResearchStoredExport, MethodError> {
+async fn status(
+    _: Context,
+    deps: ResearchDeps,
+    it: ResearchExportStatusParams,
+) -> Result<ResearchStoredExport, MethodError> {
     let found = deps.research.stored_exports.get(it.id, &it.key);
     found.map(stored).map_err(|error| errors::research(&error))
 }
 
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct ExportPart {
-    /// The id of the file.
-    id: RecordId<StoredExport>,
-    /// The key of its link.
-    key: String,
-    /// The number of the part, from 0.
-    part: usize,
-}
-
-async fn part(_: Context, deps: ResearchDeps, it: ExportPart) -> Result<ResearchExportPart, MethodError> {
+async fn part(
+    _: Context,
+    deps: ResearchDeps,
+    it: ResearchExportPartParams,
+) -> Result<ResearchExportPart, MethodError> {
     let exports = deps.research.stored_exports;
     let read = exports.get(it.id, &it.key).and_then(|file| exports.part(&file, it.part));
     let bytes = read.map_err(|error| errors::research(&error))?;

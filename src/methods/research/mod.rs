@@ -12,9 +12,6 @@ mod studies;
 mod topics;
 mod webhooks;
 
-use schemars::JsonSchema;
-use serde::Deserialize;
-
 pub(super) use topics::add_topics;
 pub use topics::publish_research_events;
 
@@ -39,16 +36,6 @@ struct ResearchDeps {
 
 /// The registered methods.
 type Methods<'a> = MethodNamespace<'a, ResearchDeps>;
-
-/// A page of a list.
-#[derive(Clone, Copy, Debug, Default, Deserialize, JsonSchema)]
-#[serde(default, deny_unknown_fields)]
-struct Page {
-    /// How many to skip.
-    offset: usize,
-    /// How many to return, up to 1000; by default 100.
-    limit: Option<usize>,
-}
 
 const LIMIT: usize = 100;
 const LIMIT_MAX: usize = 1_000;

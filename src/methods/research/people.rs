@@ -1,43 +1,39 @@
 //! Profiles, notifications and recommendations.
 
-use schemars::JsonSchema;
-use serde::Deserialize;
-
 use super::super::errors;
-use super::super::namespace::NoParams;
 use super::projects::recheck;
 use super::topics::topic_of_user;
-use super::{Methods, Page, READ, ResearchDeps, WRITE, actor_of, page, reads, writes};
-use crate::api::research::{ResearchDismissed, ResearchNotifications, ResearchRecommendations};
-use research::{Notification, Profile, ProfileEdit, RecordId, ResearchError};
+use super::{Methods, READ, ResearchDeps, WRITE, actor_of, page, reads, writes};
+use crate::api::{
+    self, NoParams, ResearchDismissParams, ResearchDismissed, ResearchNotifications, ResearchPageParams,
+    ResearchProfileParams, ResearchRecommendations,
+};
+use research::{Profile, ProfileEdit, ResearchError};
 use session::dispatch::{Context, MethodError};
 
 pub(super) fn add(to: &mut Methods<'_>) {
     to.method(
-        "research:profile",
+        api::RESEARCH_PROFILE,
         READ,
         reads("Returns the profile of a user; by default one's own."),
         profile,
     );
     let text = "Changes one's own profile. Administrators change all.";
-    to.method("research:updateProfile", WRITE, writes(text).idempotent(), update);
+    to.method(api::RESEARCH_UPDATE_PROFILE, WRITE, writes(text).idempotent(), update);
     let text = "Lists what one was notified of, newest first.";
-    to.method("research:notifications", READ, reads(text), notifications);
+    to.method(api::RESEARCH_NOTIFICATIONS, READ, reads(text), notifications);
     let text = "Deletes notifications that were read: one and all older ones.";
-    to.method("research:dismiss", READ, writes(text).idempotent(), dismiss);
+    to.method(api::RESEARCH_DISMISS, READ, writes(text).idempotent(), dismiss);
     let text =
         "Recommends the best measured algorithm of each domain in one's profile that one has not run yet.";
-    to.method("research:recommendations", READ, reads(text), recommendations);
+    to.method(api::RESEARCH_RECOMMENDATIONS, READ, reads(text), recommendations);
 }
 
-#[derive(Default, Deserialize, JsonSchema)]
-#[serde(default, rename_all = "camelCase", deny_unknown_fields)]
-struct OneUser {
-    /// The id of the account.
-    user_id: Option<String>,
-}
-
-async fn profile(ctx: Context, deps: ResearchDeps, params: Option<OneUser>) -> Result<Profile, MethodError> {
+async fn profile(
+    ctx: Context,
+    deps: ResearchDeps,
+    params: Option<ResearchProfileParams>,
+) -> Result<Profile, MethodError> {
     let actor = actor_of(&ctx);
     let user = params.unwrap_or_default().user_id.or_else(|| actor.subject.clone());
     let user = user.ok_or_else(|| errors::research(&ResearchError::Anonymous))?;
@@ -55,23 +51,20 @@ async fn update(ctx: Context, deps: ResearchDeps, edit: ProfileEdit) -> Result<P
 async fn notifications(
     ctx: Context,
     deps: ResearchDeps,
-    params: Option<Page>,
+    params: Option<ResearchPageParams>,
 ) -> Result<ResearchNotifications, MethodError> {
-    let Page { offset, limit } = params.unwrap_or_default();
+    let ResearchPageParams { offset, limit } = params.unwrap_or_default();
     let found = deps.research.people.notifications(&actor_of(&ctx), page(offset, limit));
     let (notifications, total) = found.map_err(|error| errors::research(&error))?;
     let topic = ctx.principal().subject().map(|subject| topic_of_user(&subject));
     Ok(ResearchNotifications { notifications, total, topic })
 }
 
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct Dismiss {
-    /// The newest notification that was read.
-    id: RecordId<Notification>,
-}
-
-async fn dismiss(ctx: Context, deps: ResearchDeps, it: Dismiss) -> Result<ResearchDismissed, MethodError> {
+async fn dismiss(
+    ctx: Context,
+    deps: ResearchDeps,
+    it: ResearchDismissParams,
+) -> Result<ResearchDismissed, MethodError> {
     let dismissed = deps.research.people.dismiss(&actor_of(&ctx), it.id).await;
     Ok(ResearchDismissed { dismissed: dismissed.map_err(|error| errors::research(&error))? })
 }

@@ -1,31 +1,31 @@
 //! Measured runs of algorithms, and the instances that they solve.
 
-use schemars::JsonSchema;
-use serde::Deserialize;
-
 use super::super::errors;
-use super::super::namespace::NoParams;
-use super::algorithms::OneDomain;
 use super::{ADMIN, Methods, READ, ResearchDeps, WRITE, actor_of, page, reads, writes};
-use crate::api::research::{
-    ResearchBenchmarkRequested, ResearchInstances, ResearchRunRequested, ResearchRuns,
+use crate::api::{
+    self, DONE, Done, NoParams, OneDomain, ResearchBenchmarkRequested, ResearchGetRunParams,
+    ResearchInstances, ResearchRemoveInstanceParams, ResearchRunRequested, ResearchRuns, ResearchRunsParams,
 };
-use crate::api::{DONE, Done};
-use research::{InstanceSummary, NewInstance, RecordId, Run, RunRequest};
+use research::{InstanceSummary, NewInstance, Run, RunRequest};
 use session::dispatch::{Context, MethodError};
 
 pub(super) fn add(to: &mut Methods<'_>) {
     let text = "Runs an algorithm on an instance, as a job. The server measures the result itself.";
-    to.method("research:run", WRITE, writes(text), request);
+    to.method(api::RESEARCH_RUN, WRITE, writes(text), request);
     let text = "Runs what is missing for a complete leaderboard of a domain.";
-    to.method("research:benchmark", WRITE, writes(text), benchmark);
-    to.method("research:runs", READ, reads("Lists runs, newest first."), list);
-    to.method("research:getRun", READ, reads("Returns a run."), get);
-    to.method("research:instances", READ, reads("Lists the instances that algorithms can solve."), instances);
+    to.method(api::RESEARCH_BENCHMARK, WRITE, writes(text), benchmark);
+    to.method(api::RESEARCH_RUNS, READ, reads("Lists runs, newest first."), list);
+    to.method(api::RESEARCH_GET_RUN, READ, reads("Returns a run."), get);
+    to.method(
+        api::RESEARCH_INSTANCES,
+        READ,
+        reads("Lists the instances that algorithms can solve."),
+        instances,
+    );
     let text = "Adds an instance from a file of QAPLIB, TSPLIB, DIMACS or Matrix Market.";
-    to.method("research:addInstance", WRITE, writes(text).idempotent(), add_instance);
+    to.method(api::RESEARCH_ADD_INSTANCE, WRITE, writes(text).idempotent(), add_instance);
     let text = "Deletes an instance that was added. Its runs stay.";
-    to.method("research:removeInstance", ADMIN, writes(text), remove_instance);
+    to.method(api::RESEARCH_REMOVE_INSTANCE, ADMIN, writes(text), remove_instance);
 }
 
 async fn request(
@@ -48,21 +48,10 @@ async fn benchmark(
     Ok(ResearchBenchmarkRequested { jobs: jobs.iter().map(ToString::to_string).collect() })
 }
 
-#[derive(Default, Deserialize, JsonSchema)]
-#[serde(default, deny_unknown_fields)]
-struct ListParams {
-    /// Only those of an algorithm.
-    algorithm: Option<String>,
-    /// How many to skip.
-    offset: usize,
-    /// How many to return, up to 1000; by default 100.
-    limit: Option<usize>,
-}
-
 async fn list(
     _: Context,
     deps: ResearchDeps,
-    params: Option<ListParams>,
+    params: Option<ResearchRunsParams>,
 ) -> Result<ResearchRuns, MethodError> {
     let params = params.unwrap_or_default();
     let (runs, total) =
@@ -70,14 +59,7 @@ async fn list(
     Ok(ResearchRuns { runs, total })
 }
 
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct OneRun {
-    /// Its id.
-    id: RecordId<Run>,
-}
-
-async fn get(_: Context, deps: ResearchDeps, it: OneRun) -> Result<Run, MethodError> {
+async fn get(_: Context, deps: ResearchDeps, it: ResearchGetRunParams) -> Result<Run, MethodError> {
     deps.research.runs.get(it.id).map_err(|error| errors::research(&error))
 }
 
@@ -98,14 +80,11 @@ async fn add_instance(
     added.map_err(|error| errors::research(&error))
 }
 
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct OneInstance {
-    /// Its name.
-    name: String,
-}
-
-async fn remove_instance(ctx: Context, deps: ResearchDeps, it: OneInstance) -> Result<Done, MethodError> {
+async fn remove_instance(
+    ctx: Context,
+    deps: ResearchDeps,
+    it: ResearchRemoveInstanceParams,
+) -> Result<Done, MethodError> {
     let removed = deps.research.runs.remove_instance(&actor_of(&ctx), &it.name).await;
     removed.map(|()| DONE).map_err(|error| errors::research(&error))
 }

@@ -8,8 +8,8 @@ use std::time::Duration;
 use serde_json::json;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::ProvidedMethod;
 use super::service::{Provider, ProviderSlot, Service, Unavailable};
+use crate::api::ProvidedMethod;
 use base::StarlingId;
 use protocol::{ErrorCode, MethodName, Payload};
 use session::dispatch::{CallError, Context, MethodError, PeerCall, Reply, SendError, Starling};

@@ -5,14 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use schemars::JsonSchema;
-use serde::Serialize;
 use thiserror::Error;
 use tokio_util::sync::CancellationToken;
 
 use super::call;
-use super::service::{ProviderStatus, Service};
-use super::{ProvidedMethod, permission_for};
+use super::permission_for;
+use super::service::Service;
+use crate::api::{ProvidedMethod, ServiceStatus};
 use base::StarlingId;
 use session::dispatch::{DynamicMethods, MethodOptions, RegistryError, Starling};
 
@@ -51,17 +50,6 @@ pub(super) enum ProvideError {
     TooMany,
     #[error(transparent)]
     Method(#[from] RegistryError),
-}
-
-/// A service, for operators.
-#[derive(Debug, Serialize, JsonSchema)]
-#[schemars(rename = "Service")]
-pub(super) struct ServiceStatus {
-    #[serde(flatten)]
-    method: ProvidedMethod,
-    /// Calls that wait for a free provider.
-    waiting: usize,
-    providers: Vec<ProviderStatus>,
 }
 
 impl ServiceDirectory {

@@ -5,14 +5,13 @@ mod call;
 mod directory;
 mod service;
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-use serde_json::Value as Json;
-
-use self::directory::{ServiceDirectory, ServiceStatus};
-use super::namespace::NoParams;
+use self::directory::ServiceDirectory;
+use super::namespace::Register;
 use super::options::ServiceOptions;
-use crate::api::sessions::{MethodsProvided, MethodsWithdrawn};
+use crate::api::{
+    self, MethodsProvided, MethodsWithdrawn, NoParams, Services, ServicesProvideParams,
+    ServicesWithdrawParams,
+};
 use protocol::{ErrorCode, MethodName};
 use session::dispatch::{Context, MethodError, MethodOptions, RegistryBuilder};
 
@@ -47,69 +46,20 @@ const BUILT_IN: [&str; 20] = [
     "users",
 ];
 
-/// A method that a client provides.
-#[derive(Clone, Default, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
-struct ProvidedMethod {
-    /// Its name, such as "chat:send".
-    name: String,
-    /// What it does, in one sentence.
-    #[serde(default)]
-    description: String,
-    /// Whether a call may run again on another provider if the first one disconnects.
-    #[serde(default)]
-    idempotent: bool,
-    /// The time limit for an answer, in milliseconds; at most an hour.
-    timeout_ms: Option<u64>,
-    /// The JSON Schema of the parameters, which the server checks.
-    schema: Option<Json>,
-    /// The permission that callers need.
-    permission: Option<String>,
-}
-
-/// The answer of `services:list`.
-#[derive(Serialize, JsonSchema)]
-struct Services {
-    services: Vec<ServiceStatus>,
-}
-
-/// Parameters of `services:provide`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct Provide {
-    /// The methods.
-    methods: Vec<ProvidedMethod>,
-    /// How many calls of each method it takes at the same time.
-    #[serde(default = "sixteen")]
-    concurrency: usize,
-}
-
-const fn sixteen() -> usize {
-    16
-}
-
-/// Parameters of `services:withdraw`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct Withdraw {
-    /// The names of the methods.
-    methods: Vec<String>,
-}
-
 pub(super) fn add(to: &mut RegistryBuilder, options: &ServiceOptions) {
     let (directory, everyone) = (ServiceDirectory::new(to.dynamic(), options.everyone), options.everyone);
     let about = |text: &str| MethodOptions::described(text).idempotent();
     let text = "Provides methods for all clients: calls are passed to this session. Needs the permission service:provide:NAMESPACE.";
     let mine = directory.clone();
-    let options = about(text).with_session().with_schema_of::<Provide>();
-    to.built_in("services:provide", options, move |ctx: Context, params: Provide| {
+    let options = about(text).with_session().with_schema_of::<ServicesProvideParams>();
+    to.handle(api::SERVICES_PROVIDE, options, move |ctx: Context, params: ServicesProvideParams| {
         let provided = provide(&mine, &ctx, everyone, params);
         async move { provided }
     });
     let text = "Withdraws methods that this session provides. Running calls are finished.";
     let mine = directory.clone();
-    let options = about(text).with_session().with_schema_of::<Withdraw>();
-    to.built_in("services:withdraw", options, move |ctx: Context, params: Withdraw| {
+    let options = about(text).with_session().with_schema_of::<ServicesWithdrawParams>();
+    to.handle(api::SERVICES_WITHDRAW, options, move |ctx: Context, params: ServicesWithdrawParams| {
         let session = ctx.starling().id();
         let withdrawn = params.methods.iter().filter(|name| mine.withdraw(name, session)).count() as u64;
         async move { Ok::<_, MethodError>(MethodsWithdrawn { withdrawn }) }
@@ -118,7 +68,7 @@ pub(super) fn add(to: &mut RegistryBuilder, options: &ServiceOptions) {
         permission: Some("admin:services".into()),
         ..about("Lists the methods that clients provide, with their providers and running calls.")
     };
-    to.built_in("services:list", options.read_only(), move |_: Context, _: Option<NoParams>| {
+    to.handle(api::SERVICES_LIST, options.read_only(), move |_: Context, _: Option<NoParams>| {
         let services = directory.list();
         async move { Ok::<_, MethodError>(Services { services }) }
     });
@@ -133,9 +83,9 @@ fn provide(
     directory: &ServiceDirectory,
     ctx: &Context,
     everyone: bool,
-    params: Provide,
+    params: ServicesProvideParams,
 ) -> Result<MethodsProvided, MethodError> {
-    let Provide { methods, concurrency } = params;
+    let ServicesProvideParams { methods, concurrency } = params;
     if !(1..=1_000).contains(&concurrency) {
         return Err(MethodError::invalid(["/concurrency: must be from 1 to 1000"]));
     }

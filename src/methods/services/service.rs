@@ -4,11 +4,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use parking_lot::Mutex;
-use schemars::JsonSchema;
-use serde::Serialize;
 use tokio::sync::Notify;
 
-use super::ProvidedMethod;
+use crate::api::{ProvidedMethod, ProviderStatus};
 use base::StarlingId;
 use session::dispatch::Starling;
 
@@ -54,18 +52,6 @@ pub(super) enum Unavailable {
     Disconnected,
     /// No provider is left that has not been tried.
     Nobody,
-}
-
-/// A provider, for operators.
-#[derive(Debug, Serialize, JsonSchema)]
-#[schemars(rename = "ServiceProvider")]
-pub(super) struct ProviderStatus {
-    #[schemars(with = "String")]
-    session: StarlingId,
-    name: Option<String>,
-    connected: bool,
-    running: usize,
-    concurrency: usize,
 }
 
 impl Provider {

@@ -4,12 +4,10 @@ use std::sync::Weak;
 use std::time::Duration;
 
 use super::super::errors;
-use super::super::namespace::IgnoredParams;
 use super::access;
 use super::subscribe::confirm_after_answer;
 use super::{TopicDeps, session_of};
-use crate::api::Ended;
-use crate::api::topics::{PerSecond, ServerMetrics};
+use crate::api::{Ended, IgnoredParams, PerSecond, ServerMetrics};
 use hub::{NamespaceOptions, PublishRequest, SlowPolicy, TopicOptions};
 use protocol::Payload;
 use session::ServerState;

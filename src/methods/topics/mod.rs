@@ -15,12 +15,11 @@ use std::sync::{Arc, Weak};
 use parking_lot::Mutex;
 
 pub(super) use metrics_feed::add_topics as add_metrics_topics;
-pub(super) use publish::PublishOperation;
 pub(super) use recheck::recheck;
 pub(super) use subscribe::confirm_after_answer;
 
 use super::namespace::{MethodNamespace, changes_session};
-use crate::api::topics::TopicPublished;
+use crate::api::{self, TopicPublishParams, TopicPublished};
 use base::{BoundedTable, TokenBucket};
 use hub::Hub;
 use identity::Principal;
@@ -88,31 +87,31 @@ pub(super) fn add(to: &mut RegistryBuilder, deps: &TopicDeps) {
     // The rules of the namespaces decide who may do it.
     let mut topics = MethodNamespace { to, deps, everyone: true };
     let text = "Subscribes to topics or patterns of topics, from now on or from an earlier position.";
-    topics.method("topic:subscribe", "", changes_session(text), subscribe::subscribe);
-    topics.method("topic:unsubscribe", "", changes_session("Ends subscriptions."), subscribe::unsubscribe);
+    topics.method(api::TOPIC_SUBSCRIBE, "", changes_session(text), subscribe::subscribe);
+    topics.method(api::TOPIC_UNSUBSCRIBE, "", changes_session("Ends subscriptions."), subscribe::unsubscribe);
     let reads = |text| MethodOptions::described(text).read_only();
     let text = "Returns the latest publications of a topic, or those after a position.";
-    topics.method("topic:history", "", reads(text), reads::history);
+    topics.method(api::TOPIC_HISTORY, "", reads(text), reads::history);
     let text = "Returns the presence of a topic: who is subscribed to it.";
-    topics.method("topic:presence", "", reads(text), reads::presence);
+    topics.method(api::TOPIC_PRESENCE, "", reads(text), reads::presence);
     let text = "Returns the statistics of a topic, or of all topics together.";
-    topics.method("topic:stats", "", reads(text), reads::stats);
+    topics.method(api::TOPIC_STATS, "", reads(text), reads::stats);
     let text = "Lists the namespaces of topics. Needs the permission admin:topics.";
-    topics.method("topic:namespaces", "", reads(text), reads::namespaces);
+    topics.method(api::TOPIC_NAMESPACES, "", reads(text), reads::namespaces);
     let text = "Lists the topics of a namespace with their statistics.";
-    topics.method("topic:list", "", reads(text), reads::list);
+    topics.method(api::TOPIC_LIST, "", reads(text), reads::list);
     let text = "Subscribes to the metrics of the server, which are published every second.";
-    topics.method("metrics:subscribe", "", changes_session(text), metrics_feed::subscribe);
+    topics.method(api::METRICS_SUBSCRIBE, "", changes_session(text), metrics_feed::subscribe);
     let text = "Ends the subscription to the metrics of the server.";
-    topics.method("metrics:unsubscribe", "", changes_session(text), metrics_feed::unsubscribe);
+    topics.method(api::METRICS_UNSUBSCRIBE, "", changes_session(text), metrics_feed::unsubscribe);
     let stats = deps.clone();
     deps.guard("metrics", move |principal| access::check_stats(principal, &stats).is_ok());
     let deps = deps.clone();
     // The payload is forwarded without parsing its data, so that nothing is lost.
     let options =
         MethodOptions { validates_itself: true, ..MethodOptions::described("Publishes on a topic.") };
-    let options = options.with_schema_of::<PublishOperation>().with_answer_of::<TopicPublished>();
-    to.payload_method("topic:publish", options, move |ctx, payload| {
+    let options = options.with_schema_of::<TopicPublishParams>().with_answer_of::<TopicPublished>();
+    to.payload_method(api::TOPIC_PUBLISH.name, options, move |ctx, payload| {
         publish::publish(ctx, deps.clone(), payload)
     });
 }

@@ -2,8 +2,7 @@
 
 use std::collections::HashMap;
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
@@ -11,40 +10,13 @@ use super::super::errors;
 use super::TopicDeps;
 use super::access::{self, Action};
 use crate::adapters::append_command;
-use crate::api::topics::TopicPublished;
+use crate::api::{TopicPublishParams, TopicPublished};
 use base::{StarlingId, TokenBucket};
-use hub::{PublishRequest, Sender, SenderOption, Tags, TopicNamespace};
+use hub::{PublishRequest, Sender, SenderOption, TopicNamespace};
 use identity::Principal;
 use protocol::{Codec, ErrorCode, Payload, PayloadError};
 use session::dispatch::{Context, IntoReply, MethodError, RateLimitKey, Reply, Transport};
 use store::Command;
-
-/// Parameters of `topic:publish`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(in crate::methods) struct PublishParams<D> {
-    /// The topic.
-    topic: String,
-    /// The data: any JSON value.
-    data: D,
-    /// Tags that subscribers can filter by.
-    #[serde(default)]
-    tags: Tags,
-    /// false: only for those who are subscribed now. It is not kept, and not sent again after a lost
-    /// connection.
-    #[serde(default = "yes")]
-    history: bool,
-    /// false: the publisher itself does not get it.
-    #[serde(default = "yes")]
-    echo: bool,
-}
-
-fn yes() -> bool {
-    true
-}
-
-/// A publication as an operation of a commit. The topic must have a durable history.
-pub(in crate::methods) type PublishOperation = PublishParams<Value>;
 
 fn read(payload: Option<&Payload>, session: StarlingId) -> Result<PublishRequest, MethodError> {
     let Some(payload) = payload else {
@@ -52,13 +24,15 @@ fn read(payload: Option<&Payload>, session: StarlingId) -> Result<PublishRequest
     };
     let raw = payload.as_raw();
     let request = match raw.codec {
-        Codec::Json => raw.read::<PublishParams<Box<RawValue>>>().and_then(|params| params.request(session)),
-        Codec::MsgPack => raw.read::<PublishParams<Value>>().and_then(|params| params.request(session)),
+        Codec::Json => {
+            raw.read::<TopicPublishParams<Box<RawValue>>>().and_then(|params| params.request(session))
+        }
+        Codec::MsgPack => raw.read::<TopicPublishParams<Value>>().and_then(|params| params.request(session)),
     };
     request.map_err(|error| MethodError::invalid([format!("payload: {error}")]))
 }
 
-impl<D: Serialize> PublishParams<D> {
+impl<D: Serialize> TopicPublishParams<D> {
     /// The request of a session.
     fn request(self, session: StarlingId) -> Result<PublishRequest, PayloadError> {
         let Self { topic, data, tags, history, echo } = self;
@@ -137,7 +111,7 @@ fn too_fast(retry_after_ms: u64, rate: u64) -> MethodError {
     )
 }
 
-impl PublishOperation {
+impl TopicPublishParams {
     /// Checks that an account may publish this without a connected client.
     ///
     /// # Errors

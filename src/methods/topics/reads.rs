@@ -1,74 +1,19 @@
 //! `topic:history`, `topic:presence`, `topic:stats`, `topic:namespaces` and `topic:list`: read-only methods.
 
-use schemars::JsonSchema;
-use serde::Deserialize;
 use serde_json::json;
 use serde_json::value::RawValue;
 
 use super::super::errors;
-use super::super::namespace::NoParams;
 use super::TopicDeps;
 use super::access::{self, Action};
-use crate::api::topics::{
-    TopicHistory, TopicList, TopicNamespaceInfo, TopicNamespaces, TopicPublication, TopicStats,
+use crate::api::{
+    NoParams, TopicHistory, TopicHistoryParams, TopicList, TopicListParams, TopicNamespaceInfo,
+    TopicNamespaces, TopicPresenceParams, TopicPublication, TopicStats, TopicStatsParams,
 };
 use base::StarlingId;
-use hub::{Access, HistoryEntry, NamespaceOptions, Position, PresenceGrouping, PresencePage};
+use hub::{Access, HistoryEntry, NamespaceOptions, Position, PresencePage};
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError};
-
-/// Parameters of `topic:history`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct HistoryParams {
-    /// The topic.
-    topic: String,
-    /// Only publications after this position, the oldest first. Without it, the latest ones.
-    since: Option<String>,
-    /// The maximum number of publications: 100 by default, at most 1000.
-    limit: Option<usize>,
-}
-
-/// Parameters of `topic:presence`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct PresenceParams {
-    /// The topic.
-    topic: String,
-    /// Whether to list each session, or each user once.
-    #[serde(default)]
-    #[schemars(with = "Option<String>", extend("enum" = ["session", "user"]))]
-    by: PresenceGrouping,
-    /// The cursor from the previous page.
-    cursor: Option<String>,
-    /// The maximum number of sessions per page: 100 by default, at most 1000; 0 returns only the
-    /// counts.
-    limit: Option<usize>,
-}
-
-/// Parameters of `topic:stats`.
-#[derive(Default, Deserialize, JsonSchema)]
-#[serde(default, deny_unknown_fields)]
-pub(super) struct StatsParams {
-    /// The topic; without it, the totals of all topics.
-    topic: Option<String>,
-}
-
-/// Parameters of `topic:list`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct ListParams {
-    /// The namespace.
-    namespace: String,
-    /// Only topics that begin with this prefix.
-    #[serde(default)]
-    prefix: String,
-    /// The last name of the previous page.
-    #[serde(default)]
-    after: String,
-    /// The maximum number of topics: 100 by default, at most 1000.
-    limit: Option<usize>,
-}
 
 const LIMIT: usize = 100;
 const LIMIT_MAX: usize = 1_000;
@@ -86,7 +31,7 @@ fn publication(past: HistoryEntry) -> TopicPublication {
 pub(super) async fn history(
     ctx: Context,
     deps: TopicDeps,
-    params: HistoryParams,
+    params: TopicHistoryParams,
 ) -> Result<TopicHistory, MethodError> {
     access::check(ctx.starling(), &deps, &params.topic, Action::Subscribe).await?;
     let since = params.since.as_deref().map(str::parse::<Position>).transpose();
@@ -143,7 +88,7 @@ async fn check_seen(ctx: &Context, deps: &TopicDeps, topic: &str) -> Result<(), 
 pub(super) async fn presence(
     ctx: Context,
     deps: TopicDeps,
-    params: PresenceParams,
+    params: TopicPresenceParams,
 ) -> Result<PresencePage, MethodError> {
     check_seen(&ctx, &deps, &params.topic).await?;
     let cursor = params.cursor.as_deref().map(str::parse::<StarlingId>).transpose();
@@ -161,7 +106,7 @@ pub(super) async fn presence(
 pub(super) async fn stats(
     ctx: Context,
     deps: TopicDeps,
-    params: Option<StatsParams>,
+    params: Option<TopicStatsParams>,
 ) -> Result<TopicStats, MethodError> {
     let Some(topic) = params.unwrap_or_default().topic else {
         access::check_stats(&ctx.principal(), &deps)?;
@@ -194,7 +139,7 @@ pub(super) async fn namespaces(
 pub(super) async fn list(
     ctx: Context,
     deps: TopicDeps,
-    params: ListParams,
+    params: TopicListParams,
 ) -> Result<TopicList, MethodError> {
     check_seen(&ctx, &deps, &params.namespace).await?;
     // If each topic has its own access rule, the list would reveal topics that the caller may not

@@ -3,8 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use schemars::JsonSchema;
-use serde::Deserialize;
 use serde_json::Value;
 
 use super::super::errors;
@@ -12,47 +10,18 @@ use super::access::{self, Action};
 use super::latest_request::LatestRequest;
 use super::recheck::recheck;
 use super::{TopicDeps, session_of};
-use crate::api::topics::{
-    PresenceCounts, TopicEnded, TopicSubscribe, TopicSubscription, TopicSubscriptions, TopicUnsubscribed,
+use crate::api::{
+    PresenceCounts, TopicEnded, TopicSubscribe, TopicSubscribeParams, TopicSubscription, TopicSubscriptions,
+    TopicUnsubscribeParams, TopicUnsubscribed,
 };
 use hub::{Filter, Position, PositionLost, PresenceGrouping};
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError};
 use session::{Session, SessionSubscribeError, SubscribeOptions};
 
-/// Parameters of `topic:subscribe`: one topic, or several at once.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct SubscribeParams {
-    /// The topic, or a pattern where the namespace allows it: * is one segment, ** one or more.
-    topic: Option<String>,
-    /// Several topics: subscribes to all of them or to none.
-    topics: Option<Vec<String>>,
-    /// The position of the last received publication. Publications after it are sent again.
-    since: Option<String>,
-    /// The tags that publications must have: {"tag": "text"} or {"tag": ["text", ...]}.
-    filter: Option<Value>,
-    /// Whether to be notified when subscribers join and leave (presence).
-    #[serde(default)]
-    presence: bool,
-    /// What other members learn about this one, such as {"name": "Ann", "typing": true}: any JSON of up to
-    /// 1 KiB. Subscribing again changes it.
-    about: Option<Value>,
-}
-
 const ABOUT_BYTES_MAX: usize = 1_024;
 /// Far from the depth that JSON parsers refuse, because it is read within other messages.
 const ABOUT_LEVELS_MAX: usize = 32;
-
-/// Parameters of `topic:unsubscribe`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct UnsubscribeParams {
-    /// The topic or pattern.
-    topic: Option<String>,
-    /// Several topics or patterns.
-    topics: Option<Vec<String>>,
-}
 
 fn names(topic: Option<String>, topics: Option<Vec<String>>) -> Result<Vec<String>, MethodError> {
     match (topic, topics) {
@@ -66,7 +35,7 @@ fn names(topic: Option<String>, topics: Option<Vec<String>>) -> Result<Vec<Strin
 pub(super) async fn subscribe(
     ctx: Context,
     deps: TopicDeps,
-    params: SubscribeParams,
+    params: TopicSubscribeParams,
 ) -> Result<TopicSubscribe, MethodError> {
     let single = params.topic.is_some();
     let names = names(params.topic, params.topics)?;
@@ -194,7 +163,7 @@ fn subscription(
         position: position.to_string(),
         recovered: replay.map(|replay| replay.is_ok()),
         replayed: replay.and_then(Result::ok).map(|count| count as u64),
-        reason: replay.and_then(Result::err).map(PositionLost::as_str),
+        reason: replay.and_then(Result::err).map(|lost| lost.as_str().to_owned()),
         presence: None,
     }
 }
@@ -211,7 +180,7 @@ pub(in super::super) fn confirm_after_answer(ctx: Context, session: Arc<Session>
 pub(super) async fn unsubscribe(
     ctx: Context,
     _: TopicDeps,
-    params: UnsubscribeParams,
+    params: TopicUnsubscribeParams,
 ) -> Result<TopicUnsubscribed, MethodError> {
     let single = params.topic.is_some();
     let names = names(params.topic, params.topics)?;

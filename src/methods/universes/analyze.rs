@@ -4,26 +4,23 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use schemars::JsonSchema;
-use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
 use super::super::errors;
-use super::super::namespace::IgnoredParams;
 use super::{UniverseDeps, id};
+use crate::api::{
+    IgnoredParams, UniverseAnalyzeParams, UniverseCache, UniverseDistribution, UniverseObjects,
+    UniverseStatistics,
+};
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError};
 use universes::{StateShape, Universe, UniverseError, UniverseId, Universes};
 
-/// Parameters of `universe:analyze`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Analyze {
-    /// The universe.
-    universe: String,
-}
-
-pub(super) async fn analyze(_: Context, deps: UniverseDeps, params: Analyze) -> Result<Json, MethodError> {
+pub(super) async fn analyze(
+    _: Context,
+    deps: UniverseDeps,
+    params: UniverseAnalyzeParams,
+) -> Result<Json, MethodError> {
     analysis(&deps, id("universe", &params.universe)?).await
 }
 
@@ -155,49 +152,49 @@ pub(super) async fn stats(
     _: Context,
     deps: UniverseDeps,
     _: Option<IgnoredParams>,
-) -> Result<Json, MethodError> {
+) -> Result<UniverseStatistics, MethodError> {
     let universes = deps.universes.clone();
     let (stats, distribution) =
         deps.read_blocking(move || Ok((universes.stats(), distribution(&universes)))).await?;
     let uptime = deps.universes.uptime();
     let (cache, objects) = (stats.objects.cache, stats.objects);
     let lookups = cache.hits + cache.misses;
-    Ok(json!({
-        "universes": stats.universes,
-        "universesMax": stats.universes_max,
-        "created": stats.created,
-        "deleted": stats.deleted,
-        "operations": stats.operations,
-        "failures": stats.failures,
-        "meanOperationMs": stats.mean_seconds.map(|seconds| seconds * 1_000.0),
-        "operationsPerSecond": stats.operations as f64 / uptime.as_secs_f64().max(1.0),
-        "peak": stats.peak.max(stats.universes as u64),
-        "batchOperations": stats.batch_operations,
-        "meanCreationMs": stats.mean_creation_seconds.map(|seconds| seconds * 1_000.0),
-        "waiting": stats.waiting,
-        "bytesPerUniverse": (stats.universes > 0).then(|| stats.own_bytes / stats.universes as u64),
-        "commits": stats.snapshots,
-        "distribution": distribution,
-        "overlayBytes": stats.overlay_bytes,
-        "objects": {
-            "count": objects.objects,
-            "fileBytes": objects.file_bytes,
-            "written": objects.written.objects,
-            "writtenBytes": objects.written.bytes,
+    Ok(UniverseStatistics {
+        universes: stats.universes,
+        universes_max: stats.universes_max,
+        created: stats.created,
+        deleted: stats.deleted,
+        operations: stats.operations,
+        failures: stats.failures,
+        mean_operation_ms: stats.mean_seconds.map(|seconds| seconds * 1_000.0),
+        operations_per_second: stats.operations as f64 / uptime.as_secs_f64().max(1.0),
+        peak: stats.peak.max(stats.universes as u64),
+        batch_operations: stats.batch_operations,
+        mean_creation_ms: stats.mean_creation_seconds.map(|seconds| seconds * 1_000.0),
+        waiting: stats.waiting,
+        bytes_per_universe: (stats.universes > 0).then(|| stats.own_bytes / stats.universes as u64),
+        commits: stats.snapshots,
+        distribution,
+        overlay_bytes: stats.overlay_bytes,
+        objects: UniverseObjects {
+            count: objects.objects,
+            file_bytes: objects.file_bytes,
+            written: objects.written.objects,
+            written_bytes: objects.written.bytes,
         },
-        "cache": {
-            "hits": cache.hits,
-            "misses": cache.misses,
-            "evictions": cache.evictions,
-            "items": cache.items,
-            "bytes": cache.bytes,
-            "hitRate": (lookups > 0).then(|| cache.hits as f64 / lookups as f64),
+        cache: UniverseCache {
+            hits: cache.hits,
+            misses: cache.misses,
+            evictions: cache.evictions,
+            items: cache.items,
+            bytes: cache.bytes,
+            hit_rate: (lookups > 0).then(|| cache.hits as f64 / lookups as f64),
         },
-    }))
+    })
 }
 
 /// Counts universes by type, age, size and number of entries.
-fn distribution(universes: &Universes) -> Json {
+fn distribution(universes: &Universes) -> UniverseDistribution {
     let mut by: [BTreeMap<String, u64>; 4] = Default::default();
     let now_ms = universes.now_ms();
     for universe in universes.list(0, usize::MAX) {
@@ -220,5 +217,5 @@ fn distribution(universes: &Universes) -> Json {
         }
     }
     let [by_type, by_age, by_size, by_complexity] = by;
-    json!({ "byType": by_type, "byAge": by_age, "bySize": by_size, "byComplexity": by_complexity })
+    UniverseDistribution { by_type, by_age, by_size, by_complexity }
 }

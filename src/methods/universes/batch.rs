@@ -2,26 +2,21 @@
 
 use std::time::Instant;
 
-use schemars::JsonSchema;
-use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
-use super::operate::{Operate, operate};
+use super::operate::operate;
 use super::{UniverseDeps, shapes};
+use crate::api::{UniverseBatchParams, UniverseOperateParams};
 use session::dispatch::{Context, MethodError};
 
 /// The maximum number of operations in one batch.
 const BATCH_MAX: usize = 1_000;
 
-/// Parameters of `universe:batch`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Batch {
-    /// The operations, in order. A failed or invalid one does not stop the others.
-    operations: Vec<Json>,
-}
-
-pub(super) async fn batch(ctx: Context, deps: UniverseDeps, params: Batch) -> Result<Json, MethodError> {
+pub(super) async fn batch(
+    ctx: Context,
+    deps: UniverseDeps,
+    params: UniverseBatchParams,
+) -> Result<Json, MethodError> {
     let began = Instant::now();
     let count = params.operations.len();
     if count > BATCH_MAX {
@@ -29,7 +24,7 @@ pub(super) async fn batch(ctx: Context, deps: UniverseDeps, params: Batch) -> Re
     }
     let mut results = Vec::with_capacity(count);
     for operation in params.operations {
-        let done = match serde_json::from_value::<Operate>(operation) {
+        let done = match serde_json::from_value::<UniverseOperateParams>(operation) {
             Ok(operation) => operate(ctx.clone(), deps.clone(), operation).await,
             Err(error) => Err(MethodError::invalid([error])),
         };

@@ -8,30 +8,16 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
-use schemars::JsonSchema;
-use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
 use super::UniverseDeps;
+use crate::api::UniverseBenchmarkParams;
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError};
 use universes::measure::{
     self, BenchmarkError, CommitCase, CommitLatency, LatencySummary, Machine, ScratchUniverses,
 };
 use universes::{CreateRequest, Universes};
-
-/// Parameters of `universe:benchmark`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Benchmark {
-    /// Whether to run the benchmark; otherwise the last result is returned, if there is one.
-    #[serde(default = "yes")]
-    run: bool,
-}
-
-fn yes() -> bool {
-    true
-}
 
 /// How long a result is cached.
 const CACHE_LIFETIME: Duration = Duration::from_secs(60);
@@ -71,7 +57,7 @@ struct Run {
 pub(super) async fn benchmark(
     _: Context,
     deps: UniverseDeps,
-    params: Option<Benchmark>,
+    params: Option<UniverseBenchmarkParams>,
 ) -> Result<Json, MethodError> {
     let run = params.is_none_or(|params| params.run);
     {

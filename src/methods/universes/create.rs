@@ -3,76 +3,23 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use schemars::JsonSchema;
-use serde::Deserialize;
-use serde_json::{Map, Value as Json, json};
+use serde_json::json;
 
 use super::super::errors;
 use super::{UniverseDeps, id, shapes};
-use crate::api::json_bytes;
-use crate::api::universes::{UniversesDeleted, UniversesMade};
+use crate::api::{
+    UniverseCreateParams, UniverseDeleteParams, UniverseForkParams, UniversesDeleted, UniversesMade,
+    json_bytes,
+};
 use session::dispatch::{Context, MethodError};
 use universes::{CreateRequest, Universe, UniverseId};
-
-/// Parameters of `universe:create`.
-#[derive(Default, Deserialize, JsonSchema)]
-#[serde(default, deny_unknown_fields)]
-pub(super) struct Create {
-    /// The number of universes, 1 by default.
-    count: Option<usize>,
-    /// The initial JSON state of each universe.
-    state: Map<String, Json>,
-    /// A display name.
-    name: Option<String>,
-    /// The type: what the universes are for, in one word; "default" by default.
-    #[serde(rename = "type")]
-    kind: Option<String>,
-    /// Metadata of the application for each universe.
-    metadata: Map<String, Json>,
-}
-
-/// Parameters of `universe:fork`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
-pub(super) struct Fork {
-    /// The universe to fork.
-    universe: Option<String>,
-    /// The same; "main" forks the KV keys of the application.
-    from: Option<String>,
-    /// A snapshot, commit, alias or tag to fork instead of the current state.
-    at: Option<String>,
-    /// The number of forks, 1 by default.
-    count: Option<usize>,
-    /// A JSON Merge Patch to apply to the state of each fork.
-    #[serde(default)]
-    changes: Map<String, Json>,
-    /// A display name.
-    name: Option<String>,
-    /// The type: what the forks are for, in one word; that of the source by default.
-    #[serde(rename = "type")]
-    kind: Option<String>,
-    /// Metadata of the application for each fork, in addition to that of the source.
-    #[serde(default)]
-    metadata: Map<String, Json>,
-    /// Whether the metadata of the source is not inherited.
-    #[serde(default)]
-    fresh_metadata: bool,
-}
-
-/// Parameters of `universe:delete`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Delete {
-    /// The universe.
-    universe: String,
-}
 
 pub(super) async fn create(
     _: Context,
     deps: UniverseDeps,
-    params: Create,
+    params: UniverseCreateParams,
 ) -> Result<UniversesMade, MethodError> {
-    let Create { count, state, name, kind, metadata } = params;
+    let UniverseCreateParams { count, state, name, kind, metadata } = params;
     let count = count.unwrap_or(1);
     create_and_publish(
         &deps,
@@ -87,7 +34,7 @@ pub(super) const MAIN: &str = "main";
 pub(super) async fn fork(
     ctx: Context,
     deps: UniverseDeps,
-    params: Fork,
+    params: UniverseForkParams,
 ) -> Result<UniversesMade, MethodError> {
     let (place, source) = match (&params.universe, &params.from) {
         (Some(universe), None) => ("universe", universe),
@@ -98,7 +45,7 @@ pub(super) async fn fork(
         return fork_main(&ctx, &deps, params).await;
     }
     let parent = Some(id(place, source)?);
-    let Fork { at, count, changes, name, kind, metadata, fresh_metadata, .. } = params;
+    let UniverseForkParams { at, count, changes, name, kind, metadata, fresh_metadata, .. } = params;
     let (count, inherit_metadata) = (count.unwrap_or(1), !fresh_metadata);
     let request = CreateRequest {
         count,
@@ -114,9 +61,13 @@ pub(super) async fn fork(
     create_and_publish(&deps, request).await
 }
 
-async fn fork_main(ctx: &Context, deps: &UniverseDeps, params: Fork) -> Result<UniversesMade, MethodError> {
+async fn fork_main(
+    ctx: &Context,
+    deps: &UniverseDeps,
+    params: UniverseForkParams,
+) -> Result<UniversesMade, MethodError> {
     deps.check_keys(ctx, "kv:get")?;
-    let Fork { at, count, changes, name, kind, metadata, .. } = params;
+    let UniverseForkParams { at, count, changes, name, kind, metadata, .. } = params;
     if at.is_some() || !changes.is_empty() {
         return Err(MethodError::invalid(["/from: main has no commits and no JSON state to change"]));
     }
@@ -154,7 +105,7 @@ async fn publish_and_respond(
         return Ok(UniversesMade { universes: report, performance, shortened: None });
     }
     // The universes exist, and their metadata can be requested one by one.
-    let universes = report.iter().map(crate::api::universes::Universe::shortened).collect();
+    let universes = report.iter().map(crate::api::Universe::shortened).collect();
     Ok(UniversesMade { universes, performance, shortened: Some(true) })
 }
 
@@ -171,7 +122,7 @@ pub(super) async fn make(
 pub(super) async fn delete(
     _: Context,
     deps: UniverseDeps,
-    params: Delete,
+    params: UniverseDeleteParams,
 ) -> Result<UniversesDeleted, MethodError> {
     let (began, id) = (Instant::now(), id("universe", &params.universe)?);
     let deleted = deps.universes.delete(id).await.map_err(|error| errors::universe(&error))?;

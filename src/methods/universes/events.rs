@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde_json::{Value as Json, json};
 
 use super::UniverseDeps;
-use crate::api::universes::Universe;
+use crate::api::Universe;
 use hub::PublishRequest;
 use protocol::Payload;
 use universes::UniverseId;

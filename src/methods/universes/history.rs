@@ -1,18 +1,16 @@
 //! `universe:commit`, `log`, `restore`, `diff`, `tag`, `tags`, `gc`, `materialize`.
 
-use std::collections::HashSet;
 use std::time::Instant;
 
-use schemars::JsonSchema;
-use serde::Deserialize;
 use serde_json::json;
 
 use super::super::errors;
-use super::super::page::{PageFilter, PageParams};
+use super::super::page::PageFilter;
 use super::{UniverseDeps, id, shapes};
-use crate::api::json_bytes;
-use crate::api::universes::{
-    UniverseCommitted, UniverseLog, UniverseRestored, UniverseTag, UniverseTagged, UniverseTags,
+use crate::api::{
+    PageParams, UniverseCommitParams, UniverseCommitted, UniverseDiffParams, UniverseGcParams, UniverseLog,
+    UniverseLogParams, UniverseMaterializeParams, UniverseRestoreParams, UniverseRestored, UniverseTag,
+    UniverseTagParams, UniverseTagged, UniverseTags, UniverseTagsParams, json_bytes,
 };
 use base::DurationOption;
 use session::dispatch::{Context, MethodError};
@@ -26,33 +24,13 @@ const LIMIT_MAX: usize = 10_000;
 /// The maximum bytes of commits in one response, which must fit into a message.
 pub(super) const PAGE_BYTES_MAX: usize = 512 * 1024;
 
-/// Parameters of `universe:commit`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Commit {
-    /// The universe.
-    universe: String,
-    /// The commit message.
-    #[serde(default)]
-    message: String,
-    /// The author; by default the name of the caller.
-    author: Option<String>,
-    /// A display name.
-    name: Option<String>,
-    /// A description.
-    description: Option<String>,
-    /// Labels to find the commit by.
-    #[serde(default)]
-    tags: Vec<String>,
-}
-
 pub(super) async fn commit(
     ctx: Context,
     deps: UniverseDeps,
-    params: Commit,
+    params: UniverseCommitParams,
 ) -> Result<UniverseCommitted, MethodError> {
     let (began, universe) = (Instant::now(), id("universe", &params.universe)?);
-    let Commit { message, author, name, description, tags, .. } = params;
+    let UniverseCommitParams { message, author, name, description, tags, .. } = params;
     let author = author.or_else(|| ctx.principal().name().map(str::to_owned));
     let note = CommitNote { message, author, name, description, tags, automatic: false };
     let committed = deps.universes.commit(universe, note).await.map_err(|error| errors::universe(&error))?;
@@ -70,19 +48,11 @@ pub(super) async fn commit(
     })
 }
 
-/// Parameters of `universe:log`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Log {
-    /// The universe; required if `from` is missing.
-    universe: Option<String>,
-    /// A snapshot, commit, alias or tag to start from.
-    from: Option<String>,
-    /// The maximum number of commits to return, at most 10000.
-    limit: Option<usize>,
-}
-
-pub(super) async fn log(_: Context, deps: UniverseDeps, params: Log) -> Result<UniverseLog, MethodError> {
+pub(super) async fn log(
+    _: Context,
+    deps: UniverseDeps,
+    params: UniverseLogParams,
+) -> Result<UniverseLog, MethodError> {
     let limit = params.limit.unwrap_or(LIMIT).clamp(1, LIMIT_MAX);
     let universe = params.universe.as_deref().map(|text| id("universe", text)).transpose()?;
     let (universes, from) = (deps.universes.clone(), params.from);
@@ -113,20 +83,10 @@ pub(super) async fn log(_: Context, deps: UniverseDeps, params: Log) -> Result<U
     Ok(UniverseLog { commits: report, next: next.map(|id| id.to_string()) })
 }
 
-/// Parameters of `universe:restore`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Restore {
-    /// The universe.
-    universe: String,
-    /// The snapshot, commit, alias or tag to restore.
-    to: String,
-}
-
 pub(super) async fn restore(
     ctx: Context,
     deps: UniverseDeps,
-    params: Restore,
+    params: UniverseRestoreParams,
 ) -> Result<UniverseRestored, MethodError> {
     let (began, universe) = (Instant::now(), id("universe", &params.universe)?);
     let restored = deps.universes.restore_permitted(universe, params.to, deps.may_write_keys(&ctx)).await;
@@ -136,22 +96,11 @@ pub(super) async fn restore(
     Ok(UniverseRestored { snapshot_id: snapshot })
 }
 
-/// Parameters of `universe:diff`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct DiffParams {
-    /// A universe, or a snapshot, commit, alias or tag.
-    from: String,
-    /// The universe, snapshot, commit, alias or tag to compare with.
-    to: String,
-    /// The maximum number of paths to list, at most 10000.
-    limit: Option<usize>,
-    /// Whether the response includes the values.
-    #[serde(default)]
-    values: bool,
-}
-
-pub(super) async fn diff(ctx: Context, deps: UniverseDeps, params: DiffParams) -> Result<Diff, MethodError> {
+pub(super) async fn diff(
+    ctx: Context,
+    deps: UniverseDeps,
+    params: UniverseDiffParams,
+) -> Result<Diff, MethodError> {
     let limit = params.limit.unwrap_or(LIMIT_MAX).min(LIMIT_MAX);
     let (universes, values) = (deps.universes.clone(), params.values);
     let diff = deps
@@ -169,23 +118,12 @@ pub(super) fn state_ref(text: &str) -> StateRef {
     }
 }
 
-/// Parameters of `universe:tag`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Tag {
-    /// The name of the tag.
-    name: String,
-    /// The universe whose last commit is tagged.
-    universe: Option<String>,
-    /// The snapshot, commit, alias or tag to set the tag on.
-    at: Option<String>,
-    /// Whether to delete the tag.
-    #[serde(default)]
-    delete: bool,
-}
-
-pub(super) async fn tag(_: Context, deps: UniverseDeps, params: Tag) -> Result<UniverseTagged, MethodError> {
-    let Tag { name, universe, at, delete } = params;
+pub(super) async fn tag(
+    _: Context,
+    deps: UniverseDeps,
+    params: UniverseTagParams,
+) -> Result<UniverseTagged, MethodError> {
+    let UniverseTagParams { name, universe, at, delete } = params;
     if delete {
         let deleted = deps.universes.untag(name).await.map_err(|error| errors::universe(&error))?;
         return Ok(UniverseTagged { name: None, commit_id: None, deleted: Some(deleted) });
@@ -196,26 +134,12 @@ pub(super) async fn tag(_: Context, deps: UniverseDeps, params: Tag) -> Result<U
     Ok(UniverseTagged { name: Some(name), commit_id: Some(commit.to_string()), deleted: None })
 }
 
-/// Parameters of `universe:tags`.
-#[derive(Default, Deserialize, JsonSchema)]
-#[serde(default)]
-pub(super) struct Tags {
-    /// Only the tag of this name.
-    name: Option<String>,
-    /// Only the tags on the commits with these ids.
-    commits: Option<HashSet<String>>,
-    /// How many tags to skip.
-    offset: usize,
-    /// The maximum number of tags: 1000 by default, and at most.
-    limit: Option<usize>,
-}
-
 pub(super) async fn tags(
     _: Context,
     deps: UniverseDeps,
-    params: Option<Tags>,
+    params: Option<UniverseTagsParams>,
 ) -> Result<UniverseTags, MethodError> {
-    let Tags { name, commits, offset, limit } = params.unwrap_or_default();
+    let UniverseTagsParams { name, commits, offset, limit } = params.unwrap_or_default();
     let limit = limit.or(Some(usize::MAX));
     let mut page = PageFilter::new(Some(PageParams { offset, limit, ..PageParams::default() }));
     let tag = |(name, commit): (String, ContentId)| UniverseTag { name, commit_id: commit.to_string() };
@@ -227,20 +151,10 @@ pub(super) async fn tags(
     Ok(UniverseTags { tags: wanted.filter(|tag| page.takes(&tag.name)).collect(), total: page.total })
 }
 
-/// Parameters of `universe:gc`.
-#[derive(Default, Deserialize, JsonSchema)]
-#[serde(default, deny_unknown_fields, rename_all = "camelCase")]
-pub(super) struct Gc {
-    /// The number of latest commits to keep for each universe; all by default.
-    commits: Option<usize>,
-    /// Keeps commits that are younger than this, such as "7d", whatever their number.
-    younger_than: Option<String>,
-}
-
 pub(super) async fn gc(
     _: Context,
     deps: UniverseDeps,
-    params: Option<Gc>,
+    params: Option<UniverseGcParams>,
 ) -> Result<SweepResult, MethodError> {
     let params = params.unwrap_or_default();
     let younger = params.younger_than.as_deref().map(str::parse::<DurationOption>).transpose();
@@ -250,28 +164,12 @@ pub(super) async fn gc(
     swept.map_err(|error| errors::universe(&error))
 }
 
-/// Parameters of `universe:materialize`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
-pub(super) struct Materialize {
-    /// The universe, snapshot, commit, alias or tag to write.
-    from: String,
-    /// The output directory, below the configured one.
-    output_dir: String,
-    /// Glob patterns of which one must match; an empty list matches all.
-    #[serde(default)]
-    include: Vec<String>,
-    /// Glob patterns of which none may match.
-    #[serde(default)]
-    exclude: Vec<String>,
-}
-
 pub(super) async fn materialize(
     _: Context,
     deps: UniverseDeps,
-    params: Materialize,
+    params: UniverseMaterializeParams,
 ) -> Result<MaterializeResult, MethodError> {
-    let Materialize { from, output_dir, include, exclude } = params;
+    let UniverseMaterializeParams { from, output_dir, include, exclude } = params;
     let universes = deps.universes.clone();
     let filter = FileFilter { include, exclude };
     let written =

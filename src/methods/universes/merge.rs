@@ -1,43 +1,19 @@
 //! `universe:merge`.
 
-use std::collections::BTreeMap;
 use std::time::Instant;
 
-use schemars::JsonSchema;
-use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
 use super::create::MAIN;
 use super::{UniverseDeps, id};
-use crate::api::universes::UniverseMerged;
+use crate::api::{UniverseMergeParams, UniverseMerged};
 use session::dispatch::{Context, MethodError};
-use universes::{
-    CommitNote, ConflictResolution, MergeRequest, MergeResult, MergeSide, MergeStrategy, UniverseId,
-};
-
-/// Parameters of `universe:merge`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
-pub(super) struct Merge {
-    /// The universe to merge into; "main" stands for the KV keys of the application.
-    target: String,
-    /// The universes to merge, in this order.
-    sources: Vec<String>,
-    /// The merge strategy, "three-way" by default.
-    strategy: Option<MergeStrategy>,
-    /// The side that wins conflicts.
-    on_conflict: Option<MergeSide>,
-    /// Resolutions of single conflicts, by path.
-    #[serde(default)]
-    resolutions: BTreeMap<String, ConflictResolution>,
-    /// The commit message.
-    message: Option<String>,
-}
+use universes::{CommitNote, MergeRequest, MergeResult, MergeStrategy, UniverseId};
 
 pub(super) async fn merge(
     ctx: Context,
     deps: UniverseDeps,
-    params: Merge,
+    params: UniverseMergeParams,
 ) -> Result<UniverseMerged, MethodError> {
     if params.target == MAIN {
         return merge_into_main(&ctx, &deps, params).await;
@@ -63,7 +39,7 @@ pub(super) async fn merge(
 async fn merge_into_main(
     ctx: &Context,
     deps: &UniverseDeps,
-    params: Merge,
+    params: UniverseMergeParams,
 ) -> Result<UniverseMerged, MethodError> {
     // Keys that were deleted in the universe are deleted in the store too.
     deps.check_keys(ctx, "kv:set")?;
@@ -73,7 +49,7 @@ async fn merge_into_main(
         return Err(MethodError::invalid(["/sources: only one universe at a time can be merged into main"]));
     };
     let strategy = params.strategy.unwrap_or(MergeStrategy::ThreeWay);
-    let Merge { on_conflict, resolutions, .. } = params;
+    let UniverseMergeParams { on_conflict, resolutions, .. } = params;
     let may_write = deps.may_write_keys(ctx);
     let merged = deps.universes.merge_into_main(source, strategy, on_conflict, resolutions, may_write).await;
     let changes = merged.map_err(|error| deps.method_error(ctx, error))?;

@@ -25,6 +25,7 @@ use super::kv::{KeyAction, KeyRules};
 use super::namespace::{MethodNamespace, changes_session};
 use super::options::KvOptions;
 use super::topics::TopicDeps;
+use crate::api;
 use base::ByteSize;
 use hub::{NamespaceOptions, TopicOptions};
 use protocol::ErrorCode;
@@ -162,79 +163,99 @@ pub(super) fn add(to: &mut RegistryBuilder, universes: &Universes, kv: &KvOption
     let mut open = MethodNamespace { to, deps: &deps, everyone };
     let reads = |text| MethodOptions::described(text).read_only();
     let writes = MethodOptions::described;
-    open.method("universe:create", WRITE, writes("Creates universes from an initial state."), create::create);
     open.method(
-        "universe:fork",
+        api::UNIVERSE_CREATE,
+        WRITE,
+        writes("Creates universes from an initial state."),
+        create::create,
+    );
+    open.method(
+        api::UNIVERSE_FORK,
         WRITE,
         writes("Forks a universe, or the KV keys of the application."),
         create::fork,
     );
-    open.method("universe:delete", WRITE, writes("Deletes a universe and its descendants."), create::delete);
-    open.method("universe:get", READ, reads("Returns the metadata and the state of a universe."), state::get);
-    open.method("universe:list", READ, reads("Lists universes in order of creation."), state::list);
     open.method(
-        "universe:update",
+        api::UNIVERSE_DELETE,
+        WRITE,
+        writes("Deletes a universe and its descendants."),
+        create::delete,
+    );
+    open.method(
+        api::UNIVERSE_GET,
+        READ,
+        reads("Returns the metadata and the state of a universe."),
+        state::get,
+    );
+    open.method(api::UNIVERSE_LIST, READ, reads("Lists universes in order of creation."), state::list);
+    open.method(
+        api::UNIVERSE_UPDATE,
         WRITE,
         writes("Changes the state with a JSON Merge Patch, or replaces it."),
         state::update,
     );
-    open.method("universe:write", WRITE, writes("Writes and deletes files atomically."), state::write);
-    open.method("universe:files", READ, reads("Lists the files of a universe."), state::files);
-    open.method("universe:read", READ, reads("Reads a file of a universe."), state::read);
-    open.method("universe:commit", WRITE, writes("Commits the state of a universe."), history::commit);
-    open.method("universe:log", READ, reads("Lists the latest commits of a universe."), history::log);
+    open.method(api::UNIVERSE_WRITE, WRITE, writes("Writes and deletes files atomically."), state::write);
+    open.method(api::UNIVERSE_FILES, READ, reads("Lists the files of a universe."), state::files);
+    open.method(api::UNIVERSE_READ, READ, reads("Reads a file of a universe."), state::read);
+    open.method(api::UNIVERSE_COMMIT, WRITE, writes("Commits the state of a universe."), history::commit);
+    open.method(api::UNIVERSE_LOG, READ, reads("Lists the latest commits of a universe."), history::log);
     open.method(
-        "universe:restore",
+        api::UNIVERSE_RESTORE,
         WRITE,
         writes("Resets the state to that of an earlier commit."),
         history::restore,
     );
-    open.method("universe:diff", READ, reads("Compares two states."), history::diff);
-    open.method("universe:tag", WRITE, writes("Sets or deletes a tag on a commit."), history::tag);
+    open.method(api::UNIVERSE_DIFF, READ, reads("Compares two states."), history::diff);
+    open.method(api::UNIVERSE_TAG, WRITE, writes("Sets or deletes a tag on a commit."), history::tag);
     open.method(
-        "universe:tags",
+        api::UNIVERSE_TAGS,
         READ,
         reads("Lists tags by name, with their commits, in pages."),
         history::tags,
     );
-    open.method("universe:merge", WRITE, writes("Merges the states of universes into one."), merge::merge);
+    open.method(api::UNIVERSE_MERGE, WRITE, writes("Merges the states of universes into one."), merge::merge);
     open.method(
-        "universe:analyze",
+        api::UNIVERSE_ANALYZE,
         READ,
         reads("Analyzes a universe and verifies its state."),
         analyze::analyze,
     );
-    open.method("universe:stats", READ, reads("Returns statistics of all universes."), analyze::stats);
+    open.method(api::UNIVERSE_STATS, READ, reads("Returns statistics of all universes."), analyze::stats);
     open.method(
-        "universe:benchmark",
+        api::UNIVERSE_BENCHMARK,
         READ,
         writes("Runs the benchmark of universes on this server.").idempotent(),
         benchmark::benchmark,
     );
     open.method(
-        "universe:operate",
+        api::UNIVERSE_OPERATE,
         WRITE,
         writes("Runs an operation by its name, as the REST API does."),
         operate::operate,
     );
-    open.method("universe:batch", WRITE, writes("Runs several operations in order."), batch::batch);
+    open.method(api::UNIVERSE_BATCH, WRITE, writes("Runs several operations in order."), batch::batch);
     open.method(
-        "universes:subscribe",
+        api::UNIVERSES_SUBSCRIBE,
         READ,
         changes_session("Subscribes to events of universes."),
         subscribe::subscribe,
     );
     open.method(
-        "universes:unsubscribe",
+        api::UNIVERSES_UNSUBSCRIBE,
         READ,
         changes_session("Unsubscribes from events of universes."),
         subscribe::unsubscribe,
     );
     // `universes.everyone` does not open the administration of the server.
     let mut closed = MethodNamespace { to, deps: &deps, everyone: false };
-    closed.method("universe:gc", ADMIN, writes("Deletes unreferenced objects and old history."), history::gc);
     closed.method(
-        "universe:materialize",
+        api::UNIVERSE_GC,
+        ADMIN,
+        writes("Deletes unreferenced objects and old history."),
+        history::gc,
+    );
+    closed.method(
+        api::UNIVERSE_MATERIALIZE,
         ADMIN,
         writes("Writes a state to the disk of the server as files."),
         history::materialize,

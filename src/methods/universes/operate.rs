@@ -3,8 +3,6 @@
 
 use std::time::Instant;
 
-use schemars::JsonSchema;
-use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value as Json, json};
 
@@ -13,6 +11,7 @@ use super::create::make;
 use super::history::state_ref;
 use super::params::{Analyze, Branch, Clone, Commit, Diff, Materialize, Merge, Restore, Snapshot, Update};
 use super::{ADMIN, UniverseDeps, analyze, id, merge, shapes, state};
+use crate::api::UniverseOperateParams;
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError};
 use universes::{CommitNote, CreateRequest, FileFilter, MergeRequest, UniverseError, UniverseId};
@@ -20,20 +19,11 @@ use universes::{CommitNote, CreateRequest, FileFilter, MergeRequest, UniverseErr
 /// The maximum number of paths in a diff.
 const PATHS_MAX: usize = 10_000;
 
-/// Parameters of `universe:operate`, and an operation of `universe:batch`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Operate {
-    /// The universe.
-    universe: String,
-    /// snapshot, clone, update, branch, merge, analyze, commit, restore, diff or materialize.
-    operation: String,
-    /// The parameters of the operation.
-    #[serde(default)]
-    params: Map<String, Json>,
-}
-
-pub(super) async fn operate(ctx: Context, deps: UniverseDeps, params: Operate) -> Result<Json, MethodError> {
+pub(super) async fn operate(
+    ctx: Context,
+    deps: UniverseDeps,
+    params: UniverseOperateParams,
+) -> Result<Json, MethodError> {
     let began = Instant::now();
     let universe = id("universe", &params.universe)?;
     let known = deps.universes.get(universe).map_err(|error| errors::universe(&error))?;

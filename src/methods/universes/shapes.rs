@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::{Value as Json, json};
 
-use crate::api::universes::{Performance, Universe, UniverseCommit, UniverseDetails};
+use crate::api::{Performance, Universe, UniverseCommit, UniverseDetails};
 use base::format_ms;
 use trie::ContentId;
 use universes::{Commit, UniverseId, Universes, alias};

@@ -4,16 +4,15 @@ use std::time::Instant;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use schemars::JsonSchema;
-use serde::Deserialize;
-use serde_json::{Map, Value as Json, json};
+use serde_json::{Value as Json, json};
 
 use super::super::errors;
 use super::history::PAGE_BYTES_MAX;
 use super::{UniverseDeps, id, shapes};
-use crate::api::json_bytes;
-use crate::api::universes::{
-    UniverseFilePart, UniverseFiles, UniverseList, UniverseState, UniverseUpdated, UniverseWritten,
+use crate::api::{
+    UniverseFilePart, UniverseFiles, UniverseFilesParams, UniverseGetParams, UniverseList,
+    UniverseListParams, UniverseReadParams, UniverseState, UniverseUpdateParams, UniverseUpdated,
+    UniverseWriteParams, UniverseWritten, WriteFile, json_bytes,
 };
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError};
@@ -27,23 +26,11 @@ const LIMIT_MAX: usize = 1_000;
 /// thread.
 const INLINE_BYTES_MAX: u64 = 64 * 1024;
 
-/// Parameters of `universe:get`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Get {
-    /// The universe.
-    universe: String,
-    /// A JSON Pointer to a part of the state; the whole state by default.
-    #[serde(default)]
-    pointer: String,
-    /// A snapshot, commit, alias or tag to read instead of the current state.
-    at: Option<String>,
-    /// Whether to leave out the state.
-    #[serde(default, rename = "withoutState")]
-    without_state: bool,
-}
-
-pub(super) async fn get(_: Context, deps: UniverseDeps, params: Get) -> Result<UniverseState, MethodError> {
+pub(super) async fn get(
+    _: Context,
+    deps: UniverseDeps,
+    params: UniverseGetParams,
+) -> Result<UniverseState, MethodError> {
     let id = id("universe", &params.universe)?;
     let universe = deps.universes.get(id).map_err(|error| errors::universe(&error))?;
     let (children, _) = deps.universes.children(id, LIMIT_MAX);
@@ -73,17 +60,11 @@ async fn state(
     found.ok_or_else(|| MethodError::invalid([format!("/pointer: there is no value at \"{pointer}\"")]))
 }
 
-/// Parameters of `universe:list`.
-#[derive(Default, Deserialize, JsonSchema)]
-#[serde(default, deny_unknown_fields)]
-pub(super) struct List {
-    /// The cursor of the previous page.
-    cursor: Option<String>,
-    /// The maximum number of universes to return, at most 1000.
-    limit: Option<usize>,
-}
-
-pub(super) async fn list(_: Context, deps: UniverseDeps, params: List) -> Result<UniverseList, MethodError> {
+pub(super) async fn list(
+    _: Context,
+    deps: UniverseDeps,
+    params: UniverseListParams,
+) -> Result<UniverseList, MethodError> {
     let from = params.cursor.as_deref().map_or(Ok(0), str::parse::<u64>);
     let from =
         from.map_err(|_| MethodError::invalid(["/cursor: must be the cursor of a previous response"]))?;
@@ -104,27 +85,10 @@ pub(super) async fn list(_: Context, deps: UniverseDeps, params: List) -> Result
     Ok(UniverseList { universes: report, cursor: next, total: deps.universes.count() as u64 })
 }
 
-/// Parameters of `universe:update`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Update {
-    /// The universe.
-    universe: String,
-    /// A JSON Merge Patch, or the whole new state.
-    updates: Map<String, Json>,
-    /// Whether `updates` is a patch; otherwise it replaces the whole state.
-    #[serde(default = "yes")]
-    merge: bool,
-}
-
-fn yes() -> bool {
-    true
-}
-
 pub(super) async fn update(
     _: Context,
     deps: UniverseDeps,
-    params: Update,
+    params: UniverseUpdateParams,
 ) -> Result<UniverseUpdated, MethodError> {
     let (began, id) = (Instant::now(), id("universe", &params.universe)?);
     let fields: Vec<String> = params.updates.keys().cloned().collect();
@@ -144,34 +108,6 @@ pub(super) fn update_report(id: UniverseId, updated: &UpdateResult, fields: &[St
         "updatedFields": fields,
         "changes": updated.changes,
     })
-}
-
-/// Parameters of `universe:write`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Write {
-    /// The universe.
-    universe: String,
-    /// The files to write or delete.
-    files: Vec<WriteFile>,
-}
-
-/// A file to write or delete.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct WriteFile {
-    /// The relative path, with / as separator.
-    path: String,
-    /// The content as text.
-    text: Option<String>,
-    /// The content in base64.
-    base64: Option<String>,
-    /// Whether to append the content to the existing file.
-    #[serde(default)]
-    append: bool,
-    /// Whether to delete the file.
-    #[serde(default)]
-    delete: bool,
 }
 
 impl WriteFile {
@@ -194,7 +130,7 @@ impl WriteFile {
 pub(super) async fn write(
     _: Context,
     deps: UniverseDeps,
-    params: Write,
+    params: UniverseWriteParams,
 ) -> Result<UniverseWritten, MethodError> {
     let (began, id) = (Instant::now(), id("universe", &params.universe)?);
     let files = params.files.into_iter().enumerate().map(|(index, file)| file.change(index));
@@ -205,52 +141,19 @@ pub(super) async fn write(
     Ok(UniverseWritten { changes: updated.changes })
 }
 
-/// Parameters of `universe:files`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Files {
-    /// The universe.
-    universe: String,
-    /// Lists only paths with this prefix.
-    #[serde(default)]
-    prefix: String,
-    /// The path after which the page starts.
-    #[serde(default)]
-    after: String,
-    /// A snapshot, commit, alias or tag to read instead of the current state.
-    at: Option<String>,
-    /// The maximum number of files to return, at most 1000.
-    limit: Option<usize>,
-}
-
 pub(super) async fn files(
     _: Context,
     deps: UniverseDeps,
-    params: Files,
+    params: UniverseFilesParams,
 ) -> Result<UniverseFiles, MethodError> {
     let id = id("universe", &params.universe)?;
     let limit = params.limit.unwrap_or(LIMIT).clamp(1, LIMIT_MAX);
     let universes = deps.universes.clone();
-    let Files { prefix, after, at, .. } = params;
+    let UniverseFilesParams { prefix, after, at, .. } = params;
     let files =
         deps.read_blocking(move || universes.files(id, at.as_deref(), [&prefix, &after], limit)).await?;
     let next = files.last().filter(|_| files.len() == limit).map(|file| file.path.clone());
     Ok(UniverseFiles { files, after: next })
-}
-
-/// Parameters of `universe:read`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Read {
-    /// The universe.
-    universe: String,
-    /// The path of the file.
-    path: String,
-    /// A snapshot, commit, alias or tag to read instead of the current state.
-    at: Option<String>,
-    /// The offset of the first byte to read.
-    #[serde(default)]
-    offset: usize,
 }
 
 /// The maximum bytes of a file in one response: in base64 they must fit into a message.
@@ -259,10 +162,10 @@ const PIECE_BYTES: usize = 512 * 1024;
 pub(super) async fn read(
     _: Context,
     deps: UniverseDeps,
-    params: Read,
+    params: UniverseReadParams,
 ) -> Result<UniverseFilePart, MethodError> {
     let (universes, id) = (deps.universes.clone(), id("universe", &params.universe)?);
-    let Read { path, at, offset, .. } = params;
+    let UniverseReadParams { path, at, offset, .. } = params;
     let wanted = path.clone();
     let found = deps.read_blocking(move || universes.file(id, at.as_deref(), &wanted)).await?;
     let Some(bytes) = found else {

@@ -1,24 +1,12 @@
 //! `universes:subscribe`: subscriptions to the events of universes.
 
-use schemars::JsonSchema;
-use serde::Deserialize;
-
 use super::super::errors;
 use super::super::topics::{confirm_after_answer, session_of};
 use super::{UniverseDeps, events, id};
-use crate::api::Ended;
-use crate::api::topics::SubscribedTopics;
+use crate::api::{Ended, SubscribedTopics, UniverseEventsParams};
 use session::dispatch::{Context, MethodError};
 
-/// Parameters of `universes:subscribe` and `universes:unsubscribe`.
-#[derive(Default, Deserialize, JsonSchema)]
-#[serde(default, deny_unknown_fields)]
-pub(super) struct SubscribeParams {
-    /// The universe to watch; all of them by default.
-    universe: Option<String>,
-}
-
-impl SubscribeParams {
+impl UniverseEventsParams {
     fn topics(&self) -> Result<Vec<String>, MethodError> {
         Ok(match &self.universe {
             Some(text) => vec![events::topic_of(id("universe", text)?)],
@@ -30,7 +18,7 @@ impl SubscribeParams {
 pub(super) async fn subscribe(
     ctx: Context,
     _: UniverseDeps,
-    params: Option<SubscribeParams>,
+    params: Option<UniverseEventsParams>,
 ) -> Result<SubscribedTopics, MethodError> {
     let topics = params.unwrap_or_default().topics()?;
     let session = session_of(&ctx)?;
@@ -46,7 +34,7 @@ pub(super) async fn subscribe(
 pub(super) async fn unsubscribe(
     ctx: Context,
     _: UniverseDeps,
-    params: Option<SubscribeParams>,
+    params: Option<UniverseEventsParams>,
 ) -> Result<Ended, MethodError> {
     let session = session_of(&ctx)?;
     let topics = params.unwrap_or_default().topics()?;

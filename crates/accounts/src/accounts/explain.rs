@@ -1,7 +1,7 @@
 //! Explains why a user has a permission, or why not.
 
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::Accounts;
 use super::records::User;
@@ -9,7 +9,7 @@ use identity::AccountError;
 use identity::grants;
 
 /// The explanation of a permission check.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, JsonSchema)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PermissionExplanation {
     /// Whether the user has the permission.
@@ -25,7 +25,7 @@ pub struct PermissionExplanation {
 }
 
 /// A grant that includes the permission, and the role that has it.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, JsonSchema)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct GrantedBy {
     /// The role.
     pub role: String,

@@ -1,7 +1,7 @@
 //! Verification of the audit log: finds records that were changed, removed or added.
 
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::chain::AuditHead;
@@ -11,7 +11,7 @@ use super::{HEAD, LOG, key_of};
 use store::{ArchiveFiles, View};
 
 /// The result of a successful verification.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, JsonSchema)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "AuditLog")]
 pub struct AuditVerification {
     /// The number of records.

@@ -1,6 +1,6 @@
 //! The circuit breaker: a backend that fails several times in a row is left alone for a while.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::FailureOptions;
 
@@ -29,7 +29,7 @@ pub(super) enum Circuit {
 }
 
 /// The state of a circuit breaker.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, schemars::JsonSchema)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum CircuitState {
     /// Requests pass.

@@ -37,7 +37,7 @@ impl Record for StoredInstance {
 }
 
 /// An instance that is to be added.
-#[derive(Clone, PartialEq, Debug, Deserialize, JsonSchema)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct NewInstance {
     /// Its name: from 1 to 64 letters, digits, ".", "_" and "-".

@@ -30,7 +30,7 @@ pub enum Trend {
 }
 
 /// A line of the leaderboard.
-#[derive(Clone, PartialEq, Debug, Serialize, JsonSchema)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct BoardEntry {
     /// From 1; null without enough runs.
@@ -63,7 +63,7 @@ pub struct BoardEntry {
 }
 
 /// The leaderboard of a domain, or of all.
-#[derive(Clone, PartialEq, Debug, Serialize, JsonSchema)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Leaderboard {
     /// The domain; null for all.
     pub domain: Option<Domain>,

@@ -118,7 +118,7 @@ impl Record for Study {
 }
 
 /// A study that is to be made.
-#[derive(Clone, PartialEq, Eq, Debug, Deserialize, JsonSchema)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct NewStudy {
     /// What it is about: from 3 to 200 characters.

@@ -1,7 +1,7 @@
 //! Commits, restores and tags.
 
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::super::commit::CommitNote;
 use super::super::engine::UniverseEngine;
@@ -22,7 +22,7 @@ pub struct CommitResult {
 }
 
 /// What a commit adds to the previous one.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, JsonSchema)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct CommitInsight {
     /// Tree nodes that the previous commit does not have.

@@ -1,21 +1,25 @@
 //! Runs jobs over a WebSocket: renews their leases, reports the outcomes, and reconnects.
 
+mod outcome;
 mod stop;
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
-use serde_json::{Value, json};
 use tokio::sync::mpsc;
 use tokio::task::AbortHandle;
 
+use self::outcome::send_outcome;
 use super::handlers::{HandlerError, HandlerOutput, Handlers};
+use crate::api::{self, HeldLease, JobShape, JobsExtendParams, JobsWorkParams};
 use crate::app::Signals;
 use crate::cli::login_file;
 use crate::cli::serve::SIGNALS;
 use crate::cli::server::{SILENCE, ServerArgs, is_unauthorized};
+use crate::cli::typed::{TypedCalls, read};
 use client::{Client, ClientError, Received};
+use jobs::{JobId, JobType, LeaseToken};
 use protocol::ErrorCode;
 
 /// The shortest time between two renewals of a login.
@@ -44,31 +48,31 @@ fn after(time: Duration) -> tokio::time::Instant {
 
 /// A running job.
 struct Running {
-    token: String,
+    token: LeaseToken,
     every: Duration,
     extended: Instant,
     task: AbortHandle,
 }
 
-/// A finished job: its ID, its lease token and its outcome.
-type Ended = (String, String, Result<HandlerOutput, HandlerError>);
+/// A finished job: its lease and its outcome.
+type FinishedJob = (HeldLease, Result<HandlerOutput, HandlerError>);
 
 pub(super) struct SocketWorker {
     name: String,
-    types: Vec<String>,
+    types: Vec<JobType>,
     concurrency: usize,
     handlers: Handlers,
     server: ServerArgs,
-    running: HashMap<String, Running>,
-    ended: (mpsc::Sender<Ended>, mpsc::Receiver<Ended>),
+    running: HashMap<JobId, Running>,
+    ended: (mpsc::Sender<FinishedJob>, mpsc::Receiver<FinishedJob>),
     /// Outcomes that could not be reported yet, because the connection was lost.
-    unreported: Vec<Ended>,
+    unreported: Vec<FinishedJob>,
 }
 
 impl SocketWorker {
     pub(super) fn new(
         name: String,
-        types: Vec<String>,
+        types: Vec<JobType>,
         concurrency: usize,
         handlers: Handlers,
         server: ServerArgs,
@@ -124,11 +128,14 @@ impl SocketWorker {
         let options = self.server.options(SILENCE).await?;
         let connected = tokio::time::timeout(QUIET, Client::connect(&self.server.url, &options)).await;
         let mut peer = connected.map_err(|_| ClientError::Timeout(QUIET))??;
-        let held: Vec<Value> =
-            self.running.iter().map(|(id, it)| json!({ "id": id, "leaseToken": it.token })).collect();
-        let params = json!({ "worker": self.name, "types": self.types, "concurrency": self.concurrency, "held": held });
-        let response = peer.request("jobs:work", &params).await?;
-        for id in response["lost"].as_array().into_iter().flatten().filter_map(Value::as_str) {
+        let params = JobsWorkParams {
+            worker: self.name.clone(),
+            types: self.types.clone(),
+            concurrency: self.concurrency,
+            held: self.running.iter().map(|(id, it)| HeldLease { id: *id, lease_token: it.token }).collect(),
+            together: false,
+        };
+        for id in peer.call(api::JOBS_WORK.with(&params)).await?.lost {
             self.abort_job(id);
         }
         Ok(peer)
@@ -158,7 +165,7 @@ impl SocketWorker {
                 Some(ended) = self.ended.1.recv() => self.report(peer, ended).await?,
                 () = tokio::time::sleep_until(due) => self.extend(peer, false).await?,
                 () = tokio::time::sleep(QUIET) => {
-                    let answer = tokio::time::timeout(QUIET, peer.request("system:ping", &json!({}))).await;
+                    let answer = tokio::time::timeout(QUIET, peer.call(api::SYSTEM_PING.without_params().untyped())).await;
                     answer.map_err(|_| ClientError::Timeout(QUIET))??;
                 }
                 signal = signals.stop() => return Ok(signal),
@@ -168,28 +175,31 @@ impl SocketWorker {
 
     fn handle_message(&mut self, received: Received) {
         match received {
-            Received::Notification { topic, data, .. } if topic == "jobs:lease" => self.start_job(data),
+            Received::Notification { topic, data, .. } if topic == "jobs:lease" => match read(&data) {
+                Ok(job) => self.start_job(job),
+                Err(error) => err!("a lease cannot be read: {error}"),
+            },
             Received::Notification { topic, data, .. } if topic == "jobs:lost" => {
-                self.abort_job(data["id"].as_str().unwrap_or_default());
+                read(&data["id"]).into_iter().for_each(|id| self.abort_job(id));
             }
             Received::Response { result: Err(error), .. } => err!("{error}"),
             _ => {}
         }
     }
 
-    fn start_job(&mut self, mut job: Value) {
-        let text = |name: &str| job[name].as_str().unwrap_or_default().to_owned();
-        let (id, kind, token) = (text("id"), text("type"), text("leaseToken"));
-        let (handlers, ended, payload) = (self.handlers.clone(), self.ended.0.clone(), job["payload"].take());
-        let header = |name: &'static str| Some((name, job[name].as_str()?.to_owned()));
-        let trace: Vec<_> = ["traceparent", "tracestate"].into_iter().filter_map(header).collect();
-        let (of, by) = (id.clone(), token.clone());
+    fn start_job(&mut self, job: JobShape) {
+        let Some(lease @ HeldLease { id, lease_token: token }) = job.held_lease() else { return };
+        let (handlers, ended) = (self.handlers.clone(), self.ended.0.clone());
+        let payload =
+            job.payload.and_then(|payload| serde_json::from_str(payload.get()).ok()).unwrap_or_default();
+        let headers = [("traceparent", job.traceparent), ("tracestate", job.tracestate)];
+        let trace: Vec<_> = headers.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
         let task = tokio::spawn(async move {
-            let done = handlers.run((&of, &trace), &kind, payload).await;
+            let done = handlers.run((&id.to_string(), &trace), job.r#type.as_str(), payload).await;
             // If the receiver is gone, the worker has stopped and released the job.
-            let _ = ended.send((of, by, done)).await;
+            let _ = ended.send((lease, done)).await;
         });
-        let every = Duration::from_secs(job["visibilityTimeout"].as_u64().unwrap_or(3)) / 3;
+        let every = Duration::from_secs(job.visibility_timeout) / 3;
         let running = Running { token, every, extended: Instant::now(), task: task.abort_handle() };
         // The job was leased again after its lease had expired: the earlier run no longer counts.
         if let Some(before) = self.running.insert(id, running) {
@@ -197,76 +207,47 @@ impl SocketWorker {
         }
     }
 
-    fn abort_job(&mut self, id: &str) {
-        if let Some(running) = self.running.remove(id) {
+    fn abort_job(&mut self, id: JobId) {
+        if let Some(running) = self.running.remove(&id) {
             running.task.abort();
             err!("{id}: the lease is lost");
         }
     }
 
     /// Reports the outcome of a job.
-    async fn report(&mut self, peer: &mut Client, (id, token, mut done): Ended) -> Result<(), ClientError> {
+    async fn report(&mut self, peer: &mut Client, (lease, mut done): FinishedJob) -> Result<(), ClientError> {
+        let id = lease.id;
         // The lease is lost, or the job was leased again: the outcome no longer counts.
-        if self.running.get(&id).is_none_or(|running| running.token != token) {
+        if self.running.get(&id).is_none_or(|running| running.token != lease.lease_token) {
             return Ok(());
         }
-        let mut params = json!({ "id": id, "leaseToken": token });
-        let said = match &done {
-            Ok(HandlerOutput { result, effects, call }) => {
-                params["effects"] = effects.clone().into();
-                let result = match call {
-                    Some((method, payload)) => {
-                        // The call may take long, and no lease is renewed in the meantime.
-                        self.extend(peer, true).await?;
-                        peer.request(method, payload).await
-                    }
-                    None => Ok(result.clone()),
-                };
-                match result {
-                    Ok(result) => {
-                        params["result"] = result;
-                        peer.request("jobs:ack", &params).await
-                    }
-                    Err(ClientError::Failed(failure)) => {
-                        params["reason"] = failure.to_string().into();
-                        params.as_object_mut().map(|params| params.remove("effects"));
-                        peer.request("jobs:nack", &params).await
-                    }
-                    Err(error) => Err(error),
-                }
-            }
-            Err(HandlerError { reason, permanent }) => {
-                (params["reason"], params["permanent"]) = (reason.as_str().into(), (*permanent).into());
-                peer.request("jobs:nack", &params).await
-            }
-        };
-        match said {
+        if done.as_ref().is_ok_and(|output| output.call.is_some()) {
+            // The call may take long, and no lease is renewed in the meantime.
+            self.extend(peer, true).await?;
+        }
+        match send_outcome(peer, lease, &mut done).await {
             Ok(_) => {}
             // The lease has expired, or another worker holds it.
             Err(ClientError::Failed(failure)) if failure.code == LEASE_LOST => err!("{id}: {failure}"),
             // The server cannot take it now, but the next connection may be accepted: the work is done.
             Err(ClientError::Failed(failure)) if is_temporary(&failure.code) => {
-                if let (Ok(output), Some(result)) = (&mut done, params.get_mut("result")) {
-                    // Its call has been answered.
-                    (output.result, output.call) = (result.take(), None);
-                }
-                self.unreported.push((id, token, done));
+                self.unreported.push((lease, done));
                 return Err(ClientError::Failed(failure));
             }
             // The server rejects the result, and would do so again: the job fails with the reason.
             Err(ClientError::Failed(failure)) if done.is_ok() => {
                 err!("{id}: {failure}");
                 let refused = Err(HandlerError { reason: failure.to_string(), permanent: false });
-                return Box::pin(self.report(peer, (id, token, refused))).await;
+                return Box::pin(self.report(peer, (lease, refused))).await;
             }
             // The result does not fit into a message, on any connection.
             Err(error @ (ClientError::Encode(_) | ClientError::Payload(_))) if done.is_ok() => {
                 let failed = Err(HandlerError { reason: error.to_string(), permanent: true });
-                return Box::pin(self.report(peer, (id, token, failed))).await;
+                return Box::pin(self.report(peer, (lease, failed))).await;
             }
             Err(ClientError::Failed(failure)) => err!("{id}: {failure}"),
             Err(error) => {
-                self.unreported.push((id, token, done));
+                self.unreported.push((lease, done));
                 return Err(error);
             }
         }
@@ -286,8 +267,12 @@ impl SocketWorker {
         for (id, running) in &mut self.running {
             if all || now.duration_since(running.extended) >= running.every {
                 running.extended = now;
-                let params = json!({ "id": id, "leaseToken": running.token });
-                peer.send_request("jobs:extend", Some(&params)).await?;
+                let request = api::JOBS_EXTEND.with(&JobsExtendParams {
+                    id: *id,
+                    lease_token: running.token,
+                    seconds: None,
+                });
+                peer.send_request(request.method, Some(&request.payload)).await?;
             }
         }
         Ok(())

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use serde_json::json;
-
 use super::SocketWorker;
+use crate::api::{self, JobsRestParams};
+use crate::cli::typed::TypedCalls;
 use client::{Client, ClientError};
 
 /// The delay before an outcome is reported again that the server could not take, when the worker stops.
@@ -13,7 +13,9 @@ const AGAIN: Duration = Duration::from_millis(500);
 impl SocketWorker {
     /// Graceful shutdown: lets running jobs finish for `grace`, and releases the rest.
     pub(super) async fn stop(mut self, mut peer: Client, grace: Duration) -> anyhow::Result<()> {
-        peer.request("jobs:rest", &json!({ "worker": self.name, "finish": true })).await?;
+        let worker = self.name.clone();
+        let rest = |finish| api::JOBS_REST.with(&JobsRestParams { worker: worker.clone(), finish }).untyped();
+        peer.call(rest(true)).await?;
         let until = tokio::time::Instant::now() + grace;
         while !self.running.is_empty() {
             let due = self.next_extension();
@@ -36,7 +38,7 @@ impl SocketWorker {
         self.running.drain().for_each(|(_, running)| running.task.abort());
         // Lets the runtime drop the aborted tasks, so that no released job still runs here.
         tokio::task::yield_now().await;
-        peer.request("jobs:rest", &json!({ "worker": self.name })).await?;
+        peer.call(rest(false)).await?;
         if left > 0 {
             err!("{left} jobs were released");
         }

@@ -1,15 +1,17 @@
-//! The answers of `universe:*`. Those of `analyze`, `benchmark`, `batch`, `operate` and `stats` depend
-//! on what was asked for: they are JSON.
+//! The answers of `universe:*`. Those of `analyze`, `benchmark`, `batch` and `operate` depend on
+//! what was asked for: they are JSON.
+
+use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use universes::{CommitInsight, FileEntry, UniverseId};
 
 /// A universe, with the metadata of the application beside these members. In an answer without room
 /// for more it has only its id and name.
-#[derive(Clone, Serialize, JsonSchema)]
+#[derive(Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Universe {
     #[schemars(with = "String")]
@@ -20,7 +22,7 @@ pub(crate) struct Universe {
 }
 
 /// What is known of a universe beside its name.
-#[derive(Clone, Serialize, JsonSchema)]
+#[derive(Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct UniverseDetails {
     /// The universe that it was forked from.
@@ -48,11 +50,13 @@ pub(crate) struct UniverseDetails {
 
 answers! {
     /// How long it took.
+    #[derive(Deserialize)]
     Performance {
         execution_time: String,
         execution_time_us: u64,
     }
     /// Universes that were made.
+    #[derive(Deserialize)]
     UniversesMade {
         universes: Vec<Universe>,
         performance: Performance,
@@ -60,6 +64,7 @@ answers! {
         shortened?: Option<bool>,
     }
     /// A universe with its state.
+    #[derive(Deserialize)]
     UniverseState {
         #[schemars(with = "String")]
         id: UniverseId,
@@ -69,6 +74,7 @@ answers! {
         /// Any JSON; missing if it was not asked for.
         state?: Option<Value>,
     }
+    #[derive(Deserialize)]
     UniverseList {
         universes: Vec<Universe>,
         cursor: Option<String>,
@@ -87,11 +93,13 @@ answers! {
     UniverseWritten {
         changes: u64,
     }
+    #[derive(Deserialize)]
     UniverseFiles {
         files: Vec<FileEntry>,
         after: Option<String>,
     }
     /// A part of a file.
+    #[derive(Deserialize)]
     UniverseFilePart {
         path: String,
         /// The length of the whole file.
@@ -103,6 +111,7 @@ answers! {
         base64?: Option<String>,
     }
     /// A commit.
+    #[derive(Deserialize)]
     UniverseCommit {
         commit_id: String,
         snapshot_id: String,
@@ -118,11 +127,13 @@ answers! {
         state_size: u64,
     }
     /// Commits, newest first.
+    #[derive(Deserialize)]
     UniverseLog {
         commits: Vec<UniverseCommit>,
         /// `from` of the next page; null at the end.
         next: Option<String>,
     }
+    #[derive(Deserialize)]
     UniverseCommitted {
         snapshot_id: String,
         commit_id: String,
@@ -152,5 +163,56 @@ answers! {
         tags: Vec<UniverseTag>,
         /// How many there are in all pages.
         total: usize,
+    }
+    /// What has happened to universes since the start of the server. Means are null before the first operation.
+    #[derive(Deserialize)]
+    UniverseStatistics {
+        universes: usize,
+        universes_max: usize,
+        created: u64,
+        deleted: u64,
+        operations: u64,
+        failures: u64,
+        mean_operation_ms: Option<f64>,
+        operations_per_second: f64,
+        /// The most universes at one time.
+        peak: u64,
+        batch_operations: u64,
+        mean_creation_ms: Option<f64>,
+        /// Operations that wait for the writer.
+        waiting: usize,
+        bytes_per_universe: Option<u64>,
+        commits: u64,
+        distribution: UniverseDistribution,
+        /// Bytes of objects that are not in the object store yet.
+        overlay_bytes: usize,
+        objects: UniverseObjects,
+        cache: UniverseCache,
+    }
+    /// The number of universes in each class.
+    #[derive(Deserialize)]
+    UniverseDistribution {
+        by_type: BTreeMap<String, u64>,
+        by_age: BTreeMap<String, u64>,
+        by_size: BTreeMap<String, u64>,
+        by_complexity: BTreeMap<String, u64>,
+    }
+    /// The object store, which has the history.
+    #[derive(Deserialize)]
+    UniverseObjects {
+        count: u64,
+        file_bytes: u64,
+        written: u64,
+        written_bytes: u64,
+    }
+    /// The cache of the object store.
+    #[derive(Deserialize)]
+    UniverseCache {
+        hits: u64,
+        misses: u64,
+        evictions: u64,
+        items: u64,
+        bytes: u64,
+        hit_rate: Option<f64>,
     }
 }

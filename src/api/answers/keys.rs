@@ -6,6 +6,7 @@ use serde_json::Value;
 
 answers! {
     /// A key with its value.
+    #[derive(Deserialize)]
     KvEntry {
         key: String,
         /// The key in base64, if it is not text.
@@ -21,6 +22,7 @@ answers! {
         ttl_ms?: Option<u64>,
     }
     /// A page of keys.
+    #[derive(Deserialize)]
     KvPage {
         entries: Vec<KvEntry>,
         /// Where the next page begins; null at the end.
@@ -29,6 +31,7 @@ answers! {
         revision: u64,
     }
     /// A part of the names of keys.
+    #[derive(Deserialize)]
     KvFolder {
         /// The name up to here. That of a folder ends with a colon.
         name: String,
@@ -40,6 +43,7 @@ answers! {
         keys: Option<u64>,
     }
     /// The folders and keys below a prefix.
+    #[derive(Deserialize)]
     KvFolders {
         entries: Vec<KvFolder>,
         /// Where the next page begins; null at the end.
@@ -52,6 +56,7 @@ answers! {
         ttl_ms: Option<u64>,
     }
     /// A write.
+    #[derive(Deserialize)]
     KvWritten {
         /// False if a condition did not hold.
         done: bool,
@@ -59,6 +64,7 @@ answers! {
         version: u64,
     }
     /// A deletion.
+    #[derive(Deserialize)]
     KvDeleted {
         /// False if there was no such key, or a condition did not hold.
         deleted: bool,
@@ -86,6 +92,7 @@ answers! {
         version: u64,
     }
     /// A watch that has begun.
+    #[derive(Deserialize)]
     KvWatch {
         /// The number of the watch, as in its notifications.
         watch: u64,

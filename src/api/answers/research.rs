@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use serde::Deserialize;
+
 use research::{
     AlgorithmType, BoardEntry, Comment, Comparison, Delivery, Domain, DomainSummary, Failure, Hypothesis,
     InstanceSummary, Invitation, Notification, ProblemKind, Project, ProjectActivity, Proposal, Run,
@@ -9,6 +11,7 @@ use research::{
 };
 
 answers! {
+    #[derive(Deserialize)]
     ResearchDomains {
         domains: Vec<DomainSummary>,
     }
@@ -57,6 +60,7 @@ answers! {
         hypotheses: Vec<Hypothesis>,
         total: usize,
     }
+    #[derive(Deserialize)]
     ResearchProposals {
         proposals: Vec<Proposal>,
         /// The same seed gives the same proposals.
@@ -66,9 +70,11 @@ answers! {
         instances: Vec<InstanceSummary>,
     }
     /// The job that makes the runs; see `jobs:get`.
+    #[derive(Deserialize)]
     ResearchRunRequested {
         job: String,
     }
+    #[derive(Deserialize)]
     ResearchBenchmarkRequested {
         jobs: Vec<String>,
     }
@@ -134,6 +140,7 @@ answers! {
         algorithms: Vec<BoardEntry>,
     }
     /// A file.
+    #[derive(Deserialize)]
     ResearchExport {
         name: String,
         media_type: String,
@@ -141,12 +148,14 @@ answers! {
         base64: String,
     }
     /// A file that is written in the background.
+    #[derive(Deserialize)]
     ResearchStoredExport {
         #[serde(flatten)]
         file: StoredExport,
         /// Where it can be downloaded without a login, until it expires.
         url: String,
     }
+    #[derive(Deserialize)]
     ResearchExportPart {
         /// Its content in base64.
         base64: String,

@@ -2,10 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use serde::Deserialize;
+
 answers! {
     /// Whether all is well, and what the server holds.
+    #[derive(Deserialize)]
     ServerStatus {
-        version: &'static str,
+        version: String,
         /// Seconds since the start.
         uptime: f64,
         /// Whether the store accepts writes.
@@ -40,7 +43,7 @@ answers! {
         last_backup: Option<u64>,
     }
     /// What happened within one step; rates are per second.
-    #[derive(Clone, Debug)]
+    #[derive(Clone, Debug, Deserialize)]
     ActivitySample {
         /// The end of the step.
         at: u64,
@@ -60,17 +63,20 @@ answers! {
         memory: u64,
     }
     /// The activity of the server, the oldest step first.
+    #[derive(Deserialize)]
     ActivityHistory {
         /// The length of a step in milliseconds.
         step: u64,
         samples: Vec<ActivitySample>,
     }
+    #[derive(Deserialize)]
     LogLine {
         /// Counted from the start of the process.
         number: u64,
         /// The line: JSON or text, as telemetry.log_format says.
         text: String,
     }
+    #[derive(Deserialize)]
     LogLines {
         lines: Vec<LogLine>,
     }

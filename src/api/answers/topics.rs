@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
@@ -12,6 +12,7 @@ use hub::{Sender, Tags, TopicListEntry, TopicTotals};
 
 answers! {
     /// How many are present.
+    #[derive(Deserialize)]
     PresenceCounts {
         sessions: u64,
         users: u64,
@@ -21,6 +22,7 @@ answers! {
         version: u64,
     }
     /// A subscription that has begun.
+    #[derive(Deserialize)]
     TopicSubscription {
         topic: String,
         /// Where it begins. Pass it as `since` to resume after a disconnect.
@@ -30,16 +32,18 @@ answers! {
         /// How many publications are replayed.
         replayed?: Option<u64>,
         /// Why not all can be replayed: history_expired, other_history, position_ahead or pattern.
-        reason?: Option<&'static str>,
+        reason?: Option<String>,
         /// Missing unless it was asked for; null if the namespace has no presence.
         #[schemars(with = "Option<PresenceCounts>")]
         presence?: Option<Option<PresenceCounts>>,
     }
     /// Several subscriptions, by topic.
+    #[derive(Deserialize)]
     TopicSubscriptions {
         subscriptions: BTreeMap<String, TopicSubscription>,
     }
     /// A publication of a history.
+    #[derive(Deserialize)]
     TopicPublication {
         position: String,
         /// The data as published, or null if the codec cannot represent it.
@@ -51,6 +55,7 @@ answers! {
         at: u64,
     }
     /// A part of a history, oldest first.
+    #[derive(Deserialize)]
     TopicHistory {
         /// The current position of the topic.
         position: String,
@@ -59,10 +64,12 @@ answers! {
         more?: Option<bool>,
     }
     /// Topics, ordered by name.
+    #[derive(Deserialize)]
     TopicList {
         topics: Vec<TopicListEntry>,
     }
     /// A namespace of topics, and what its rules allow.
+    #[derive(Deserialize)]
     TopicNamespaceInfo {
         /// Its name: the part of a topic before the colon.
         name: String,
@@ -74,6 +81,7 @@ answers! {
         history: u64,
     }
     /// Namespaces, ordered by name.
+    #[derive(Deserialize)]
     TopicNamespaces {
         namespaces: Vec<TopicNamespaceInfo>,
     }
@@ -118,7 +126,7 @@ answers! {
     }
 }
 
-#[derive(Serialize, JsonSchema)]
+#[derive(Serialize, Deserialize, JsonSchema)]
 #[serde(untagged)]
 pub(crate) enum TopicSubscribe {
     One(TopicSubscription),

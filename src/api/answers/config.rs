@@ -1,5 +1,7 @@
 //! The answers of `config:*`.
 
+use std::borrow::Cow;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -19,13 +21,13 @@ pub struct OptionChange {
 }
 
 /// An option of the running server.
-#[derive(Clone, PartialEq, Debug, Serialize, JsonSchema)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(deny_unknown_fields)]
 pub struct OptionDescription {
     /// Its key, such as `telemetry.log_level`.
     pub key: String,
     /// What it is for.
-    pub about: &'static str,
+    pub about: Cow<'static, str>,
     /// Its value. Secrets are shown as "***".
     pub value: Value,
     /// Where the value comes from: "default", a file, an environment variable, a flag, or a change while the server runs.
@@ -56,24 +58,29 @@ pub struct ConfigVersion {
 }
 
 answers! {
+    #[derive(Deserialize)]
     ConfigOptions {
         options: Vec<OptionDescription>,
     }
     /// What would change.
+    #[derive(Deserialize)]
     ConfigDiff {
         changes: Vec<OptionChange>,
     }
     /// What has changed.
+    #[derive(Deserialize)]
     ConfigApplied {
         /// The number of the new version; null if nothing has changed.
         version: Option<u64>,
         changes: Vec<OptionChange>,
     }
+    #[derive(Deserialize)]
     ConfigPurged {
         /// How many versions were deleted.
         deleted: u64,
     }
     /// The versions of the running configuration, newest first.
+    #[derive(Deserialize)]
     ConfigHistory {
         versions: Vec<ConfigVersion>,
     }

@@ -3,23 +3,25 @@
 use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::job::{JobAnswer, LeaseAnswer};
+use super::job::JobShape;
 use jobs::{AckOutcome, Enqueued, JobId, JobType, MissedRunPolicy, Status};
 
 answers! {
     /// Leases.
     JobLeases {
-        jobs: Vec<LeaseAnswer>,
+        jobs: Vec<JobShape>,
     }
     /// Jobs, newest first, without payloads and results.
+    #[derive(Deserialize)]
     JobList {
-        jobs: Vec<JobAnswer>,
+        jobs: Vec<JobShape>,
         cursor: Option<String>,
     }
     /// A job that was enqueued, or the one that was there already.
+    #[derive(Deserialize)]
     JobEnqueued {
         #[schemars(with = "String")]
         id: JobId,
@@ -53,6 +55,7 @@ answers! {
         acks: Vec<EachAnswer<JobSettled>>,
     }
     /// The status of a job.
+    #[derive(Deserialize)]
     JobStatus {
         status: Status,
     }
@@ -64,9 +67,11 @@ answers! {
     JobTold {
         told: bool,
     }
+    #[derive(Deserialize)]
     JobsReplayed {
         replayed: u64,
     }
+    #[derive(Deserialize)]
     JobsPurged {
         purged: u64,
     }
@@ -75,12 +80,14 @@ answers! {
         running: u64,
     }
     /// A worker that was registered.
+    #[derive(Deserialize)]
     JobWorker {
         worker: String,
         /// Leases that it named as held and that have ended.
         #[schemars(with = "Vec<String>")]
         lost: Vec<JobId>,
     }
+    #[derive(Deserialize)]
     JobSchedules {
         schedules: Vec<JobSchedule>,
         /// Where the next page begins; null at the end.
@@ -90,11 +97,13 @@ answers! {
         removed: bool,
     }
     /// Whether a job type is paused.
+    #[derive(Deserialize)]
     JobTypePaused {
         r#type: String,
         paused: bool,
     }
     /// The queue.
+    #[derive(Deserialize)]
     JobStats {
         counts: jobs::JobCounts,
         types: BTreeMap<String, jobs::JobCounts>,
@@ -114,24 +123,24 @@ pub(crate) enum EachAnswer<T> {
 }
 
 /// A schedule. Times are in milliseconds since the Unix epoch.
-#[derive(Serialize, JsonSchema)]
+#[derive(Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(deny_unknown_fields)]
 pub(crate) struct JobSchedule {
-    name: String,
-    cron: String,
-    timezone: String,
+    pub(crate) name: String,
+    pub(crate) cron: String,
+    pub(crate) timezone: String,
     #[schemars(with = "String")]
-    r#type: JobType,
+    pub(crate) r#type: JobType,
     payload: Value,
     priority: i8,
     #[serde(skip_serializing_if = "Option::is_none")]
     max_attempts: Option<u32>,
     missed: MissedRunPolicy,
     paused: bool,
-    next_at: Option<u64>,
+    pub(crate) next_at: Option<u64>,
     /// In lists: the next ten runs, the first one again.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     next: Vec<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     last_at: Option<u64>,

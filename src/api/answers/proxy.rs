@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use serde::Deserialize;
+
 use proxy::{Backend, BackendStatus, Route};
 
 answers! {
@@ -12,18 +14,21 @@ answers! {
         backend: Backend,
     }
     /// A route with its id.
+    #[derive(Deserialize)]
     RouteRecord {
         id: String,
         #[serde(flatten)]
         route: Route,
     }
     /// A page of backends, by id.
+    #[derive(Deserialize)]
     BackendPage {
         backends: Vec<BackendStatus>,
         /// How many there are in all pages.
         total: usize,
     }
     /// A page of routes, in the order in which they are tried.
+    #[derive(Deserialize)]
     RoutePage {
         routes: Vec<RouteRecord>,
         /// How many there are in all pages.

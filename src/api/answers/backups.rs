@@ -1,11 +1,15 @@
 //! The answers of `backups:*`.
 
+use serde::Deserialize;
+
 answers! {
+    #[derive(Deserialize)]
     BackupEntry {
         name: String,
         /// Milliseconds since the Unix epoch.
         created_at: Option<u64>,
     }
+    #[derive(Deserialize)]
     BackupList {
         /// The directory or bucket.
         to: String,
@@ -18,11 +22,13 @@ answers! {
         /// How many there are in all pages.
         total: usize,
     }
+    #[derive(Deserialize)]
     BackupMade {
         name: String,
         /// A universe that is incomplete in it, and was before.
         problem: Option<String>,
     }
+    #[derive(Deserialize)]
     BackupVerified {
         revision: u64,
         keys: u64,

@@ -1,7 +1,8 @@
-//! The answers of `starling:*`, `sessions:*`, `services:*`, `system:*`, `metrics:*` and `demo:*`.
+//! The answers of `starling:*`, `sessions:*`, `system:*`, `metrics:*` and `demo:*`.
 
 use std::collections::BTreeMap;
 
+use serde::Deserialize;
 use serde_json::Value;
 
 use session::dispatch::MethodDescription;
@@ -35,6 +36,7 @@ answers! {
         values?: Option<BTreeMap<String, Value>>,
     }
     /// A session.
+    #[derive(Deserialize)]
     SessionEntry {
         id: String,
         username: Option<String>,
@@ -45,6 +47,7 @@ answers! {
         /// The number of its subscriptions.
         topics: u64,
     }
+    #[derive(Deserialize)]
     SessionList {
         sessions: Vec<SessionEntry>,
         cursor: Option<String>,
@@ -74,13 +77,6 @@ answers! {
         disconnected: bool,
         ended: bool,
     }
-    /// How many methods are provided.
-    MethodsProvided {
-        provided: u64,
-    }
-    MethodsWithdrawn {
-        withdrawn: u64,
-    }
     /// The custom metrics, ordered by name.
     MetricDefinitions {
         metrics: Vec<CustomMetric>,
@@ -105,6 +101,7 @@ answers! {
         /// New objects of universes, and the cache of others.
         universes: u64,
     }
+    #[derive(Deserialize)]
     ProcessorProfile {
         /// The stacks that were met, each with the number of samples, as tools for flame graphs read them.
         stacks: String,

@@ -132,6 +132,25 @@ fn rooms_import_only_what_the_table_allows() {
 }
 
 #[test]
+fn the_modules_of_the_gateway_import_each_other_in_no_circle() {
+    let mut left = BTreeMap::<String, BTreeSet<String>>::new();
+    for path in files("src/gateway", "rs") {
+        // As if the gateway were the package.
+        let (name, text) =
+            (name(&path).replace("gateway/", ""), read(&path).replace("crate::gateway::", "crate::"));
+        let module = name.split(['/', '.']).nth(1).unwrap().to_owned();
+        let others = imports(&name, &text).into_iter().filter(|other| *other != module);
+        left.entry(module.clone()).or_default().extend(others);
+    }
+    let is_leaf =
+        |left: &BTreeMap<_, _>, others: &BTreeSet<String>| others.iter().all(|it| !left.contains_key(it));
+    while let Some((leaf, _)) = left.iter().find(|(_, others)| is_leaf(&left, others)) {
+        left.remove(&leaf.clone());
+    }
+    assert!(left.is_empty(), "these are in a circle, or import one: {:?}", left.keys());
+}
+
+#[test]
 fn the_map_in_lib_rs_names_every_crate_and_room() {
     let lib = read(&root().join("src/lib.rs"));
     for (room, _) in ROOMS {

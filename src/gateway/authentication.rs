@@ -1,6 +1,5 @@
 //! Authenticates requests: by an API key, by an access token, or by the application's own hook.
 
-use super::token::bearer;
 use identity::{AccountError, AuthenticationError, Authenticator, Principal, TokenError, is_access_token};
 use session::{Handshake, ServerState};
 
@@ -24,6 +23,12 @@ pub(super) fn is_credential(text: &str) -> bool {
 /// Whether a member of a query is a credential, and no parameter. Applications may have tokens of their own there.
 pub(super) fn is_credential_member(name: &str, text: &str) -> bool {
     name == API_KEY_QUERY || (name == TOKEN_QUERY && is_credential(text))
+}
+
+/// The token of `Bearer <token>`.
+pub(super) fn bearer(value: &str) -> Option<String> {
+    let (scheme, token) = value.split_once(' ')?;
+    scheme.eq_ignore_ascii_case("bearer").then(|| token.trim().to_owned())
 }
 
 /// Authenticates by what [`is_credential`] says is one.
@@ -71,5 +76,19 @@ pub(super) fn principal(
         (Some(_), None) if strict => Err(AuthenticationError::Header.into()),
         (Some(_), Some(_)) if strict => Err(AuthenticationError::Token(TokenError::Invalid).into()),
         _ => Ok(if known == Principal::anonymous() { accounts.anonymous() } else { known }),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_bearers_bring_tokens() {
+        let of = bearer;
+        assert_eq!(of("Bearer a.b.c").as_deref(), Some("a.b.c"));
+        assert_eq!(of("bearer  a.b.c").as_deref(), Some("a.b.c"));
+        assert_eq!(of("Basic abc"), None);
+        assert_eq!(of("Bearer"), None);
     }
 }

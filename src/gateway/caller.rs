@@ -8,10 +8,10 @@ use actix_web::{HttpMessage, HttpRequest};
 use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 use serde_json::Value as Json;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
 
-use super::http_peer::HttpPeer;
+use super::http_peer::{HttpPeer, ProgressSender};
 use super::state::GatewayState;
 use super::{authentication, observe};
 use crate::api::MethodRequest;
@@ -67,9 +67,6 @@ impl CallOutcome {
         })
     }
 }
-
-/// Receives the notifications of a running method: topic and data.
-pub(super) type ProgressSender = mpsc::Sender<(String, Json)>;
 
 impl<'a> MethodCaller<'a> {
     /// Authenticates the sender of a request.

@@ -8,7 +8,7 @@ use actix_web::http::header::{
     VARY,
 };
 
-use super::same_origin;
+use super::origin_policy;
 use base::AllowedOrigins;
 
 /// Security headers of every response: content only from this server, and no framing by other
@@ -47,7 +47,7 @@ pub(super) fn add_headers<B>(response: &mut ServiceResponse<B>, allowed: &Allowe
     let preflight = response.request().method() == Method::OPTIONS;
     let origin = response.request().headers().get(ORIGIN).cloned();
     let request = response.request();
-    let authority = same_origin::authority(request.uri(), request.headers()).map(str::to_owned);
+    let authority = origin_policy::authority(request.uri(), request.headers()).map(str::to_owned);
     let client = response.request().path().ends_with(".js");
     let headers = response.headers_mut();
     for (name, value) in SECURITY {

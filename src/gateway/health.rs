@@ -6,8 +6,7 @@ use actix_web::{HttpRequest, HttpResponse, Responder};
 use serde_json::{Value as Json, json};
 
 use super::components::components;
-use super::demo_api::request_id;
-use super::observe::REQUEST_ID;
+use super::observe::{REQUEST_ID, request_id};
 use super::state::GatewayState;
 use super::{process, status};
 use session::DrainPhase;

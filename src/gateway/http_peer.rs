@@ -5,15 +5,18 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use serde_json::Value as Json;
+use tokio::sync::mpsc;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio_util::sync::CancellationToken;
 
-use super::caller::ProgressSender;
 use base::StarlingId;
 use identity::Principal;
 use protocol::{Codec, Dialect, Outgoing, Raw};
 use session::dispatch::{Extensions, Peer, RateLimitStatus, SendError, SessionData, Transport};
 use session::{DeliveryError, ServerState};
+
+/// Receives the notifications of a running method: topic and data.
+pub(super) type ProgressSender = mpsc::Sender<(String, Json)>;
 
 /// The sender of an HTTP request. It only receives the response: it has no session and gets no
 /// messages.

@@ -12,7 +12,7 @@ use serde_json::{Value as Json, json};
 
 use super::health::{metrics_page, store_health};
 use super::options::GatewayOptions;
-use super::same_origin::{OriginPolicy, authority, unknown_host};
+use super::origin_policy::{OriginPolicy, authority, unknown_host};
 use ::cluster::{AdminRequest, Administrator};
 use listener::{ListenError, TlsOptions};
 use store::{Health, Store};

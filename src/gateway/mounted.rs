@@ -13,9 +13,9 @@ use bytes::BytesMut;
 use futures_util::TryStreamExt;
 use tokio_util::io::{ReaderStream, StreamReader};
 
+use super::handshake::{AcceptedHandshake, negotiate};
 use super::problems::not_found;
 use super::state::GatewayState;
-use super::upgrade::{AcceptedHandshake, negotiate};
 use super::{compress, http_connections, observe, routes, same_origin};
 use session::Connection;
 use store::deliver_replies;

@@ -24,7 +24,7 @@ use super::http_connections::HttpConnection;
 use super::state::GatewayState;
 use base::UserId;
 use protocol::RequestId;
-use telemetry::{EndedSpan, RequestLabels, Span, SpanKind, enter_request};
+use telemetry::{EndedSpan, RequestLabels, Span, SpanKind, current_request_id, enter_request};
 
 pub(super) const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 
@@ -193,4 +193,9 @@ pub(super) fn request_id_of(request: &HttpRequest) -> RequestId {
 fn method_label(method: &str) -> &'static str {
     const KNOWN: [&str; 7] = ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"];
     KNOWN.into_iter().find(|known| *known == method).unwrap_or("other")
+}
+
+/// The id of the current request. It is in the body and in the header `X-Request-Id`.
+pub(super) fn request_id() -> String {
+    current_request_id().unwrap_or_else(|| RequestId::generate().to_string())
 }

@@ -10,10 +10,10 @@ use actix_http::header::{HeaderValue, SEC_WEBSOCKET_PROTOCOL};
 use actix_http::{RequestHead, Response};
 
 use super::client_address::client_address;
+use super::handshake::{self, RequestedProtocol};
 use super::handshake_rejection::{HandshakeRejection, name, refuse};
 use super::http_connections::HttpStream;
 use super::state::GatewayState;
-use super::upgrade::{self, RequestedProtocol};
 use protocol::{Dialect, RequestId};
 use session::websocket::Opcode;
 use session::{
@@ -36,7 +36,7 @@ pub(super) async fn begin<T: SocketStream, H: ConnectionHandler>(
         Err(refused) => return refuse(gateway, framed, (refused, id)).await,
     };
     name(&mut response, id);
-    let (io, early) = upgrade::leave_http(gateway, framed, response).await?;
+    let (io, early) = handshake::leave_http(gateway, framed, response).await?;
     let shared = &gateway.shared;
     Connection::start_on((io, address), early, handler, &shared.options.get(), &shared.metrics);
     Ok(())
@@ -56,7 +56,7 @@ pub(super) async fn accept(
     subprotocol: Option<&'static str>,
     dialect: Dialect,
 ) -> Result<(Response<()>, VirtualConnection, Option<IpAddr>), HandshakeRejection> {
-    let (mut response, _) = upgrade::accept(gateway, request)?;
+    let (mut response, _) = handshake::accept(gateway, request)?;
     if let Some(name) = subprotocol {
         response.headers_mut().insert(SEC_WEBSOCKET_PROTOCOL, HeaderValue::from_static(name));
     }
@@ -97,9 +97,9 @@ pub(super) async fn open_session(
     address: Option<IpAddr>,
     dialect: Dialect,
 ) -> Result<VirtualConnection, HandshakeRejection> {
-    upgrade::check_page(gateway, request)?;
-    let place = upgrade::admit(gateway, address).await?;
+    handshake::check_page(gateway, request)?;
+    let place = handshake::admit(gateway, address).await?;
     let session =
-        upgrade::serve(gateway, request, RequestedProtocol { dialect, resumes: false }, place).await?;
+        handshake::serve(gateway, request, RequestedProtocol { dialect, resumes: false }, place).await?;
     Ok(VirtualConnection::open(session, address, &gateway.shared))
 }

@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 use rust_embed::{EmbeddedFile, RustEmbed};
 
 use super::compress::Coding;
-use super::same_origin::authority;
+use super::origin_policy::authority;
 use super::validators;
 
 #[derive(RustEmbed)]

@@ -19,7 +19,7 @@ use super::payload::{self, PayloadReadError};
 use super::problems::upgrade_required;
 use super::rest::disconnected;
 use super::state::GatewayState;
-use super::{other_protocol, upgrade};
+use super::{handshake, other_protocol};
 use ::socket_io::{Engine, EnginePacket, EngineSocket, Handshake, SUBPROTOCOL_EVENTS, SocketIo};
 use protocol::Dialect;
 use session::ConnectionHandler;
@@ -106,7 +106,7 @@ pub(super) async fn negotiate(
     let query = Query::<EngineQuery>::from_query(request.uri.query().unwrap_or_default());
     let query = query.map_err(|_| refused(Refusal::Request))?;
     check(&query, "websocket").map_err(refused)?;
-    let (response, _) = upgrade::accept(gateway, request)?;
+    let (response, _) = handshake::accept(gateway, request)?;
     let address = client_address(request.peer_addr, request.headers(), &gateway.proxies);
     let socket = match &query.sid {
         Some(sid) => EngineSocket::upgrading(io.find(sid).ok_or_else(|| refused(Refusal::Unknown))?),
@@ -140,8 +140,8 @@ async fn admit(
     request: &RequestHead,
     address: Option<IpAddr>,
 ) -> Result<Handshake, HandshakeRejection> {
-    let principal = upgrade::principal_of(gateway, request).await?;
-    Ok(Handshake { principal, address, slot: Some(upgrade::admit(gateway, address).await?) })
+    let principal = handshake::principal_of(gateway, request).await?;
+    Ok(Handshake { principal, address, slot: Some(handshake::admit(gateway, address).await?) })
 }
 
 /// Answers a request of a client that polls.
@@ -177,7 +177,7 @@ async fn open(
     let head = request.head();
     let engine = match request.path() {
         PATH => open_engine(gateway, head, io).await,
-        _ => upgrade::open_without_socket(gateway, head, &query.protocols)
+        _ => handshake::open_without_socket(gateway, head, &query.protocols)
             .await
             .map(|(session, address)| io.open_polling(session, address)),
     };
@@ -195,7 +195,7 @@ async fn open_engine(
     request: &RequestHead,
     io: &SocketIo,
 ) -> Result<Arc<Engine>, HandshakeRejection> {
-    upgrade::check_page(gateway, request)?;
+    handshake::check_page(gateway, request)?;
     let address = client_address(request.peer_addr, request.headers(), &gateway.proxies);
     Ok(io.open(admit(gateway, request, address).await?, None))
 }

@@ -2,13 +2,13 @@
 
 use std::sync::{Arc, OnceLock};
 
-use super::console::ConsoleOptions;
-use super::demo_api::ApiRateLimiter;
-use super::graphql::GraphQl;
+use super::console_options::ConsoleOptions;
+use super::graphql_schema::GraphQl;
 use super::http_connections::HttpConnections;
 use super::options::GatewayOptions;
+use super::origin_policy::OriginPolicy;
 use super::pages;
-use super::same_origin::OriginPolicy;
+use super::window_limiter::WindowLimiter;
 use ::graphql::GraphQlOptions;
 use ::socket_io::{SocketIo, SocketIoOptions};
 use base::{Cidr, Live};
@@ -44,7 +44,7 @@ pub struct GatewayState {
     /// Proxies whose forwarding headers are trusted.
     pub(super) proxies: Arc<[Cidr]>,
     /// The rate limiter of `/api`.
-    pub(super) api_rate: ApiRateLimiter,
+    pub(super) api_rate: WindowLimiter,
     /// Plugins that follow HTTP requests.
     pub(super) plugins: Option<Plugins>,
     /// The OpenAPI document, built for the first request.
@@ -97,7 +97,7 @@ impl GatewayState {
         let greets = started_with.playground;
         let socket_io =
             socket_io.enabled.then(|| SocketIo::new(socket_io.clone(), &starlings, &shared, greets));
-        let api_rate = ApiRateLimiter::default();
+        let api_rate = WindowLimiter::default();
         let document = Arc::default();
         let proxies = started_with.proxies().into();
         let http = HttpConnections::new(&options);

@@ -22,19 +22,14 @@ const ATTEMPT: &str = "starling-attempt";
 pub(super) fn resume_request_of(request: &RequestHead) -> Option<ResumeRequest> {
     let text = |name: &str| request.headers().get(name).and_then(|value| value.to_str().ok());
     // The same header may contain credentials.
-    let bearer =
-        text(AUTHORIZATION.as_str()).and_then(bearer).filter(|text| !authentication::is_credential(text));
+    let bearer = text(AUTHORIZATION.as_str())
+        .and_then(authentication::bearer)
+        .filter(|text| !authentication::is_credential(text));
     let token = bearer.or_else(|| recover(request.uri.query()?))?;
     let position = text(POSITION).and_then(|number| number.parse().ok());
     let instance = text(INSTANCE).map(|name| name.chars().take(64).collect());
     let attempt = text(ATTEMPT).and_then(|number| number.parse().ok()).unwrap_or_default();
     Some(ResumeRequest { token, position, instance, attempt, ..ResumeRequest::default() })
-}
-
-/// The token of `Bearer <token>`.
-pub(super) fn bearer(value: &str) -> Option<String> {
-    let (scheme, token) = value.split_once(' ')?;
-    scheme.eq_ignore_ascii_case("bearer").then(|| token.trim().to_owned())
 }
 
 /// The value of `recover` in a query. It is not URL-decoded: a valid token has no characters that
@@ -56,14 +51,5 @@ mod tests {
         for none in ["", "recover", "recover=", "recovery=x", "x=recover"] {
             assert_eq!(recover(none), None, "{none}");
         }
-    }
-
-    #[test]
-    fn only_bearers_bring_tokens() {
-        let of = bearer;
-        assert_eq!(of("Bearer a.b.c").as_deref(), Some("a.b.c"));
-        assert_eq!(of("bearer  a.b.c").as_deref(), Some("a.b.c"));
-        assert_eq!(of("Basic abc"), None);
-        assert_eq!(of("Bearer"), None);
     }
 }

@@ -8,10 +8,9 @@ use actix_web::http::header::CACHE_CONTROL;
 use actix_web::{HttpResponse, ResponseError};
 use serde_json::{Map, Value, json};
 
-use crate::gateway::observe::REQUEST_ID;
-use protocol::{ErrorCode, RequestId};
+use crate::gateway::observe::{REQUEST_ID, request_id};
+use protocol::ErrorCode;
 use session::dispatch::MethodError;
-use telemetry::current_request_id;
 
 /// An error of a method, as an HTTP response.
 #[derive(Debug)]
@@ -70,9 +69,4 @@ pub(super) fn success(data: Value, beside: Map<String, Value>) -> HttpResponse {
     let id = request_id();
     body.insert("requestId".to_owned(), id.as_str().into());
     HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).insert_header((REQUEST_ID, id)).json(body)
-}
-
-/// The id of the current request. It is in the body and in the header `X-Request-Id`.
-pub(in super::super) fn request_id() -> String {
-    current_request_id().unwrap_or_else(|| RequestId::generate().to_string())
 }

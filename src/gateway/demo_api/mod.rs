@@ -10,9 +10,6 @@ mod rate_limit;
 mod statistics;
 mod universes;
 
-pub(super) use answer::request_id;
-pub(super) use rate_limit::ApiRateLimiter;
-
 use actix_web::guard;
 use actix_web::http::Method;
 use actix_web::http::header::{ALLOW, HeaderValue};

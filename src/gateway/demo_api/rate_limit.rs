@@ -2,7 +2,6 @@
 //! headers.
 
 use std::net::IpAddr;
-use std::sync::Arc;
 
 use actix_web::Error;
 use actix_web::body::{BoxBody, MessageBody};
@@ -10,59 +9,12 @@ use actix_web::dev::{ServiceRequest, ServiceResponse};
 use actix_web::http::header::{HeaderName, HeaderValue, RETRY_AFTER};
 use actix_web::middleware::Next;
 use actix_web::web::Data;
-use parking_lot::Mutex;
 use serde_json::json;
 
 use super::answer::failure;
 use crate::gateway::observe;
 use crate::gateway::state::GatewayState;
-use base::{BoundedTable, network};
-
-/// The most addresses that are tracked. Beyond that, addresses with an expired window are removed,
-/// and new ones share a window.
-const ADDRESSES_MAX: usize = 100_000;
-
-/// Request counters by address. Clones share them.
-#[derive(Clone, Debug)]
-pub(in super::super) struct ApiRateLimiter(Arc<Mutex<BoundedTable<IpAddr, Window>>>);
-
-impl Default for ApiRateLimiter {
-    fn default() -> Self {
-        Self(Arc::new(Mutex::new(BoundedTable::new(ADDRESSES_MAX))))
-    }
-}
-
-#[derive(Clone, Copy, Debug)]
-struct Window {
-    ends_ms: u64,
-    requests: u64,
-}
-
-/// What the limit still allows an address.
-struct WindowState {
-    allowed: bool,
-    remaining: u64,
-    /// Seconds until the window ends.
-    reset_s: u64,
-}
-
-impl ApiRateLimiter {
-    fn take(&self, address: IpAddr, limit: u64, window_ms: u64, now_ms: u64) -> WindowState {
-        let mut windows = self.0.lock();
-        let fresh = || Window { ends_ms: 0, requests: 0 };
-        let window = windows.entry(&address, fresh, |window| window.ends_ms <= now_ms);
-        // A window that ends later than a new one would was started before the clock was set back.
-        if window.ends_ms <= now_ms || window.ends_ms > now_ms + window_ms {
-            *window = Window { ends_ms: now_ms + window_ms, requests: 0 };
-        }
-        window.requests = window.requests.saturating_add(1);
-        WindowState {
-            allowed: window.requests <= limit,
-            remaining: limit.saturating_sub(window.requests),
-            reset_s: (window.ends_ms - now_ms).div_ceil(1_000),
-        }
-    }
-}
+use base::network;
 
 /// Enforces the limit as middleware, and reports it in the response headers.
 pub(in super::super) async fn limit<B: MessageBody + 'static>(
@@ -107,23 +59,4 @@ pub(in super::super) async fn limit<B: MessageBody + 'static>(
         headers.insert(RETRY_AFTER, HeaderValue::from(left.reset_s));
     }
     Ok(response)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_window_lets_so_many_through_and_then_the_next_one_does() {
-        let (rate, address) = (ApiRateLimiter::default(), IpAddr::from([127, 0, 0, 1]));
-        let take = |now_ms| rate.take(address, 3, 1_000, now_ms);
-        let first: Vec<_> = (0..4).map(|_| take(500)).map(|left| (left.allowed, left.remaining)).collect();
-        assert_eq!(first, [(true, 2), (true, 1), (true, 0), (false, 0)]);
-        assert_eq!((take(1_499).allowed, take(1_499).reset_s), (false, 1));
-        assert!(take(1_500).allowed);
-        assert!(rate.take(IpAddr::from([127, 0, 0, 2]), 3, 1_000, 500).allowed);
-        rate.take(address, 3, 1_000, 3_600_000);
-        let left = take(2_000);
-        assert_eq!((left.allowed, left.reset_s), (true, 1), "after a clock that was an hour ahead");
-    }
 }

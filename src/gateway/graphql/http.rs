@@ -47,7 +47,7 @@ pub(super) async fn answer(request: HttpRequest, body: Payload, gateway: Data<Ga
         Method::POST => from_body(&request, body).await,
         _ => Err((StatusCode::METHOD_NOT_ALLOWED, "use GET or POST".to_owned())),
     };
-    let Some(schema) = gateway.graphql.schema(&gateway) else {
+    let Some(schema) = gateway.graphql.schema(&gateway.shared.registry) else {
         return format.refuse(StatusCode::SERVICE_UNAVAILABLE, "there is no schema: the log says why");
     };
     let limit = gateway.graphql.options.batch_max;
@@ -209,7 +209,8 @@ async fn events(
 
 /// `/graphql/schema.graphql`: the schema as text, for tools that generate code.
 pub(super) async fn definitions(gateway: Data<GatewayState>) -> HttpResponse {
-    let schema = gateway.graphql.schema(&gateway).filter(|_| gateway.graphql.options.introspection);
+    let schema =
+        gateway.graphql.schema(&gateway.shared.registry).filter(|_| gateway.graphql.options.introspection);
     match schema {
         Some(schema) => HttpResponse::Ok().content_type("text/plain; charset=utf-8").body(schema.sdl()),
         None => HttpResponse::NotFound().finish(),

@@ -5,7 +5,7 @@ mod http;
 mod page;
 
 use std::net::IpAddr;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 use actix_http::{RequestHead, Response, StatusCode};
 use actix_web::middleware::from_fn;
@@ -15,32 +15,10 @@ use super::handshake_rejection::HandshakeRejection;
 use super::other_protocol;
 use super::rest::limit;
 use super::state::GatewayState;
-use ::graphql::{GraphQlOptions, SUBPROTOCOL, Schema, serve_socket};
+use ::graphql::{SUBPROTOCOL, serve_socket};
 use session::{ConnectionHandler, Link, MessageSocket, SocketMessages};
 
 const PATH: &str = "/graphql";
-
-/// The schema, which is built for the first request.
-#[derive(Clone, Debug)]
-pub(super) struct GraphQl {
-    pub(super) options: GraphQlOptions,
-    schema: Arc<OnceLock<Option<Schema>>>,
-}
-
-impl GraphQl {
-    pub(super) fn new(options: &GraphQlOptions) -> Self {
-        Self { options: options.clone(), schema: Arc::default() }
-    }
-
-    /// The schema; `None` if the methods allow none, which is logged.
-    fn schema(&self, gateway: &GatewayState) -> Option<&Schema> {
-        let build = || {
-            let built = ::graphql::build(&gateway.shared.registry, &self.options);
-            built.inspect_err(|error| tracing::error!(%error, "there is no GraphQL schema")).ok()
-        };
-        self.schema.get_or_init(build).as_ref()
-    }
-}
 
 pub(super) fn routes(config: &mut ServiceConfig, gateway: &GatewayState) {
     if gateway.graphql.options.enabled {
@@ -69,7 +47,11 @@ pub(super) async fn negotiate(
     if !other_protocol::offers(request, SUBPROTOCOL) {
         return Err(refused("GraphQL needs the subprotocol graphql-transport-ws"));
     }
-    let schema = gateway.graphql.schema(gateway).cloned().ok_or_else(|| refused("there is no schema"))?;
+    let schema = gateway
+        .graphql
+        .schema(&gateway.shared.registry)
+        .cloned()
+        .ok_or_else(|| refused("there is no schema"))?;
     let (response, connection, address) =
         other_protocol::accept(gateway, request, Some(SUBPROTOCOL), other_protocol::EXTENDED).await?;
     let serve = move |link: Arc<Link>, messages: SocketMessages| {

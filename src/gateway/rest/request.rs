@@ -12,8 +12,9 @@ use serde_json::Value as Json;
 
 use super::answer::{RestError, RestResult, bare};
 use crate::api::MethodRequest;
-use crate::gateway::caller::{CallOutcome, MethodCaller, ProgressSender};
+use crate::gateway::caller::{CallOutcome, MethodCaller};
 use crate::gateway::http_connections::{ActiveRequest, HttpConnection};
+use crate::gateway::http_peer::ProgressSender;
 use crate::gateway::observe::LongPoll;
 use crate::gateway::state::GatewayState;
 use protocol::ErrorCode;

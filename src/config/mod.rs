@@ -126,13 +126,13 @@ const SECRETS: [&str; 11] = [
 impl Config {
     /// Returns the configuration as JSON, with secrets replaced by "***".
     pub fn redacted(&self) -> serde_json::Value {
-        let mut told = serde_json::to_value(self).unwrap_or_default();
+        let mut shown = serde_json::to_value(self).unwrap_or_default();
         for place in SECRETS {
-            if let Some(secret) = told.pointer_mut(place).filter(|secret| *secret != "") {
+            if let Some(secret) = shown.pointer_mut(place).filter(|secret| *secret != "") {
                 *secret = "***".into();
             }
         }
-        told
+        shown
     }
 
     /// Validates the values. Returns the key and the description of each problem.

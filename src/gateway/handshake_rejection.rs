@@ -75,7 +75,7 @@ pub(super) async fn refuse<T: SocketStream>(
     let refused = refused.count(gateway);
     let head = refused.response(id);
     let body = Bytes::from(refused.text + "\n");
-    let told = async {
+    let respond = async {
         // In one write: a client that fails on the status would not read on for the reason.
         framed.feed(Message::Item((head, BodySize::Sized(body.len() as u64)))).await?;
         framed.feed(Message::Chunk(Some(body))).await?;
@@ -84,7 +84,7 @@ pub(super) async fn refuse<T: SocketStream>(
         std::future::poll_fn(|cx| Pin::new(&mut io).poll_shutdown(cx)).await
     };
     // A client that does not read in time does not get the reason.
-    timeout(gateway.shared.options.get().handshake_timeout.get(), told)
+    timeout(gateway.shared.options.get().handshake_timeout.get(), respond)
         .await
         .unwrap_or_else(|late| Err(late.into()))
 }

@@ -229,9 +229,9 @@ mod tests {
 
     #[test]
     fn a_full_disk_is_told_from_a_broken_one() {
-        let told = |error: &StoreError| store(error).code().to_owned();
-        assert_eq!(told(&StoreError::DiskFull("no space on /dev/x".into())), "DISK_FULL");
-        assert_eq!(told(&StoreError::Broken("/dev/x".into())), "STORE_UNAVAILABLE");
+        let code_of = |error: &StoreError| store(error).code().to_owned();
+        assert_eq!(code_of(&StoreError::DiskFull("no space on /dev/x".into())), "DISK_FULL");
+        assert_eq!(code_of(&StoreError::Broken("/dev/x".into())), "STORE_UNAVAILABLE");
         assert_eq!(ErrorCode::DiskFull.http_status(), 507);
     }
 }

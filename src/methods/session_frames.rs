@@ -68,12 +68,12 @@ async fn watch(
     let frames = session.watch_frames().ok_or_else(away)?;
     let ended = ctx.starling().page_ended().child_token();
     replace(ctx.starling(), Some(ended.clone()));
-    actix_rt::spawn(tell(ctx.starling().clone(), params.session, frames, ended));
+    actix_rt::spawn(forward_frames(ctx.starling().clone(), params.session, frames, ended));
     Ok(SessionFrames { watching: true })
 }
 
 /// Notifies of each frame until the connection, or the one who watches it, ends.
-async fn tell(
+async fn forward_frames(
     watcher: Starling,
     session: String,
     mut frames: mpsc::Receiver<WatchedFrame>,

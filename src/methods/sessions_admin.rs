@@ -65,8 +65,8 @@ pub(super) fn add(to: &mut RegistryBuilder, accounts: Option<&Accounts>) {
             let entry = AuditEntry::done("session.disconnect", format!("session:{}", params.session));
             let session = named(&ctx, &params.session)?;
             // Recorded first, so that nothing happens without an entry in the audit log.
-            let told = json!({ "ended": params.end });
-            audit(audited.as_ref(), &ctx, entry.with_change(None, Some(told))).await?;
+            let change = json!({ "ended": params.end });
+            audit(audited.as_ref(), &ctx, entry.with_change(None, Some(change))).await?;
             disconnect(&session, params.end);
             Ok::<_, MethodError>(SessionDisconnected { disconnected: true, ended: params.end })
         }

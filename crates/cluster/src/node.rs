@@ -171,12 +171,12 @@ impl RaftNode {
                 let membership = now.membership_config.membership();
                 let member = now.current_leader.and_then(|leader| membership.get_node(&leader));
                 // Clients that are forwarded need no address.
-                let told = member.filter(|_| self.options.writes == FollowerWrites::Refuse);
+                let redirect_to = member.filter(|_| self.options.writes == FollowerWrites::Refuse);
                 // A new cluster takes no writes before most of its nodes would have them.
                 let complete = membership.voter_ids().count() > self.options.peers.len() / 2;
                 let serves = now.state.is_leader() && (complete || !self.replica.is_untouched());
                 let elected = serves.then_some(now.vote.leader_id.term);
-                (elected, told.map(|member| member.clients.clone()))
+                (elected, redirect_to.map(|member| member.clients.clone()))
             };
             self.replica.set_leader(elected, leader.filter(|address| !address.is_empty()));
             let (now, name) = (self.leader(), |(_, member): &(u64, Member)| member.name.clone());

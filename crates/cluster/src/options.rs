@@ -172,10 +172,11 @@ impl ClusterOptions {
             reached,
             format!("{} is at {} there, but listens on {}", self.node, self.address(), self.listen),
         );
-        let told = self.address().parse::<SocketAddr>().is_ok_and(|address| address.ip().is_unspecified());
+        let is_unspecified =
+            self.address().parse::<SocketAddr>().is_ok_and(|address| address.ip().is_unspecified());
         check(
             "advertise",
-            !told,
+            !is_unspecified,
             format!("others cannot reach {}: set the address for them", self.address()),
         );
         for address in &self.join {

@@ -32,10 +32,11 @@ impl Hub {
             bytes += state.history.bytes() as i64;
         }
         let metrics = &self.0.deps.metrics;
-        let told = (metrics.subscribers.get(), metrics.history_bytes.get());
+        let reported = (metrics.subscribers.get(), metrics.history_bytes.get());
         let there = (subscribers, bytes);
-        (there != told)
-            .then(|| format!("topics have (subscribers, history bytes) {there:?}, the metrics say {told:?}"))
+        (there != reported).then(|| {
+            format!("topics have (subscribers, history bytes) {there:?}, the metrics say {reported:?}")
+        })
     }
 
     /// Lists sessions that are present and connected: topic, session, and user name.

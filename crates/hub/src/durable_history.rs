@@ -118,11 +118,11 @@ impl Hub {
         PublicationRecord { data, tags, from, except, at_ms: self.0.deps.clock.now_ms(), id }
     }
 
-    /// Appends a publication to the durable history. `told` receives the number of subscribers.
+    /// Appends a publication to the durable history. `receipt` receives the number of subscribers.
     pub(super) async fn append(
         &self,
         request: PublishRequest,
-        told: oneshot::Sender<usize>,
+        receipt: oneshot::Sender<usize>,
     ) -> Result<(Position, PendingPublish), PublishError> {
         let namespace = self.require_namespace(&request.topic)?;
         let histories = self.0.deps.histories.as_ref().ok_or(NotPersisted)?;
@@ -130,7 +130,7 @@ impl Hub {
         let id = u64::from(self.0.epoch) << 32 | number;
         let entry = self.entry(&request, Some(id));
         let (line, rules) = (entry.write()?, namespace.options());
-        self.0.pending_publishes.lock().insert(id, told);
+        self.0.pending_publishes.lock().insert(id, receipt);
         let asked = PendingPublish { hub: self.clone(), id };
         let age_ms = rules.history_age.as_ms();
         let offset = histories.append(&request.topic, line, rules.history_size as u64, age_ms).await?;

@@ -23,7 +23,7 @@ pub(super) struct Fanout {
 /// publication may start.
 #[derive(Debug, Default)]
 pub(super) struct FanoutCompletion {
-    pub(super) told: Option<oneshot::Sender<usize>>,
+    pub(super) receipt: Option<oneshot::Sender<usize>>,
     pub(super) _permit: Option<OwnedSemaphorePermit>,
 }
 
@@ -36,9 +36,9 @@ impl Fanout {
 impl Drop for Fanout {
     fn drop(&mut self) {
         self.took.observe(self.started.elapsed().as_secs_f64());
-        if let Some(told) = self.end.get_mut().told.take() {
+        if let Some(receipt) = self.end.get_mut().receipt.take() {
             // The publisher may have given up waiting.
-            let _ = told.send(self.delivered.load(Ordering::Relaxed) as usize);
+            let _ = receipt.send(self.delivered.load(Ordering::Relaxed) as usize);
         }
     }
 }

@@ -185,7 +185,7 @@ impl Hub {
         let Some(here) = &mut state.presence else { return };
         here.planned = false;
         let difference = here.take_diff(&topic.name);
-        if let Some(data) = difference.and_then(|told| Payload::json(&told).ok()) {
+        if let Some(data) = difference.and_then(|diff| Payload::json(&diff).ok()) {
             self.notify_subscribers(topic, &state, PublicationKind::Presence, data);
         }
         if state.presence.as_ref().is_some_and(|here| here.is_empty()) {

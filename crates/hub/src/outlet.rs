@@ -30,7 +30,7 @@ impl Hub {
             self.publish_here(
                 request,
                 PublishedBy::Remote,
-                FanoutCompletion { told: None, _permit: Some(permit) },
+                FanoutCompletion { receipt: None, _permit: Some(permit) },
             )
         });
         if published.is_err()

@@ -215,7 +215,7 @@ impl Presence {
             return None;
         }
         self.version += 1;
-        let mut told = json!({
+        let mut fields = json!({
             "topic": topic,
             "version": self.version,
             "sessions": self.sessions.len(),
@@ -223,8 +223,8 @@ impl Presence {
             "anonymous": self.anonymous,
         });
         if changes.len() > NAMED_MAX {
-            told["truncated"] = true.into();
-            return Some(told);
+            fields["truncated"] = true.into();
+            return Some(fields);
         }
         let named = |came: bool| -> Vec<Value> {
             let some = changes.iter().filter(|(_, change)| matches!(change, Change::Left { .. }) != came);
@@ -232,17 +232,17 @@ impl Presence {
         };
         let joined = Value::from(named(true));
         if joined.to_string().len() > DIFF_BYTES_MAX {
-            told["truncated"] = true.into();
-            return Some(told);
+            fields["truncated"] = true.into();
+            return Some(fields);
         }
-        told["joined"] = joined;
-        told["left"] = named(false).into();
-        Some(told)
+        fields["joined"] = joined;
+        fields["left"] = named(false).into();
+        Some(fields)
     }
 
     /// A member in a diff.
     fn named(&self, who: &MemberIdentity) -> Value {
-        let (mut told, about) = match who {
+        let (mut fields, about) = match who {
             MemberIdentity::User(user) => {
                 (json!({ "user": &**user }), self.users.get(user).and_then(|it| it.about.as_ref()))
             }
@@ -252,9 +252,9 @@ impl Presence {
             }
         };
         if let Some(about) = about {
-            told["about"] = Value::clone(about);
+            fields["about"] = Value::clone(about);
         }
-        told
+        fields
     }
 
     /// Iterates over connected sessions, each with its user.

@@ -123,11 +123,11 @@ impl Publication {
             tags: tags.as_ref().map(Payload::as_raw),
             from: from.as_ref().map(Payload::as_raw),
         };
-        let told = dialect.extensions && self.kind == PublicationKind::Message;
+        let has_position = dialect.extensions && self.kind == PublicationKind::Message;
         let message = Outgoing::Publication {
             topic: self.kind.topic(&self.topic),
             data: self.data.as_raw(),
-            published: told.then_some(&published),
+            published: has_position.then_some(&published),
         };
         let (mut payload, mut bytes) = (Vec::new(), Vec::new());
         if let Err(error) = dialect.codec.encode(&message, deps.clock.now_ms(), &mut payload) {

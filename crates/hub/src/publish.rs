@@ -160,9 +160,9 @@ impl Hub {
             // Its position is that of the last one that is kept.
             self.preload(std::slice::from_ref(&request.topic)).await;
         }
-        let (told, delivered) = oneshot::channel();
+        let (receipt, delivered) = oneshot::channel();
         if durable {
-            let (position, pending) = self.append(request, told).await?;
+            let (position, pending) = self.append(request, receipt).await?;
             return Ok(StartedPublication {
                 position,
                 delivered,
@@ -170,7 +170,7 @@ impl Hub {
                 _permit: Some(permit),
             });
         }
-        let completion = FanoutCompletion { told: Some(told), _permit: Some(permit) };
+        let completion = FanoutCompletion { receipt: Some(receipt), _permit: Some(permit) };
         let position = self.publish_here(request, PublishedBy::Local, completion)?;
         Ok(StartedPublication { position, delivered, _pending: None, _permit: None })
     }
@@ -228,8 +228,8 @@ impl Hub {
     /// Starts the fan-out of a persisted publication. On completion its publisher, if it still
     /// waits, gets the count.
     pub(super) fn fanout_for_publisher(&self, id: Option<u64>) -> Arc<Fanout> {
-        let told = id.and_then(|id| self.0.pending_publishes.lock().remove(&id));
-        self.fanout(FanoutCompletion { told, _permit: None })
+        let receipt = id.and_then(|id| self.0.pending_publishes.lock().remove(&id));
+        self.fanout(FanoutCompletion { receipt, _permit: None })
     }
 
     /// Publishes a persisted publication at its stored offset, unless the topic has it already.

@@ -23,8 +23,9 @@ impl ServerState {
 
     fn check_metrics(&self, sessions: &[Arc<Session>]) -> Option<String> {
         let there = sessions.iter().filter(|session| session.is_waiting()).count() as i64;
-        let told = self.session_metrics.disconnected.get();
-        (there != told).then(|| format!("{there} sessions are disconnected, but the metric says {told}"))
+        let reported = self.session_metrics.disconnected.get();
+        (there != reported)
+            .then(|| format!("{there} sessions are disconnected, but the metric says {reported}"))
     }
 
     /// Checks presence: every connected session is present in the topics that it subscribes to by

@@ -161,10 +161,10 @@ impl SessionCaller {
             }
             (Waiting::Topic(topic), Ok(begun)) => {
                 if let Some(topic) = self.topics.get_mut(&topic) {
-                    let tell = |events: &mpsc::Sender<_>| {
+                    let report = |events: &mpsc::Sender<_>| {
                         drop(events.try_send(Ok(FeedItem::Subscribed(begun.clone()))))
                     };
-                    topic.events.iter().for_each(tell);
+                    topic.events.iter().for_each(report);
                     topic.begun = Some(begun);
                 }
             }

@@ -140,7 +140,7 @@ mod tests {
     #[test]
     fn a_shortened_history_never_gives_another_ancestor() {
         let seed = std::env::var("HELIOS_SEED").ok().and_then(|seed| seed.parse().ok()).unwrap_or(7);
-        let (mut random, mut told) = (Random::seeded(seed), 0);
+        let (mut random, mut decided) = (Random::seeded(seed), 0);
         for round in 0..3_000 {
             let (ids, all) = history(&mut random, 14);
             let [a, b] = [13, 12].map(|at| ids[at]);
@@ -155,7 +155,7 @@ mod tests {
             let cuts: Vec<_> = (0..cuts).map(|_| ids[below(&mut random, 12)]).collect();
             let read = |id: ContentId| Ok((!cuts.contains(&id)).then(|| all[&id].clone()));
             let found = lowest_common_ancestors(a, b, read);
-            told += usize::from(found.is_ok());
+            decided += usize::from(found.is_ok());
             match found {
                 Ok(found) => {
                     let mut found: Vec<_> = found.into_iter().map(|(id, _)| id).collect();
@@ -165,6 +165,6 @@ mod tests {
                 Err(_) => assert!(!cuts.is_empty(), "seed {seed}, round {round}"),
             }
         }
-        assert!(told > 1_500, "most histories still tell it: {told}");
+        assert!(decided > 1_500, "most histories still tell it: {decided}");
     }
 }

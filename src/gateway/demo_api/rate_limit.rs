@@ -46,15 +46,15 @@ pub(in super::super) async fn limit<B: MessageBody + 'static>(
         request.into_response(answer).map_into_boxed_body()
     };
     let headers = response.headers_mut();
-    let mut tell = |name: &'static str, text: String| {
+    let mut set_header = |name: &'static str, text: String| {
         if let Ok(value) = HeaderValue::from_str(&text) {
             headers.insert(HeaderName::from_static(name), value);
         }
     };
-    tell("ratelimit-policy", format!("{limit};w={}", window.as_secs()));
-    tell("ratelimit-limit", limit.to_string());
-    tell("ratelimit-remaining", left.remaining.to_string());
-    tell("ratelimit-reset", left.reset_s.to_string());
+    set_header("ratelimit-policy", format!("{limit};w={}", window.as_secs()));
+    set_header("ratelimit-limit", limit.to_string());
+    set_header("ratelimit-remaining", left.remaining.to_string());
+    set_header("ratelimit-reset", left.reset_s.to_string());
     if !left.allowed {
         headers.insert(RETRY_AFTER, HeaderValue::from(left.reset_s));
     }

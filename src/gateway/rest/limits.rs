@@ -37,7 +37,7 @@ pub(in crate::gateway) async fn limit<B: MessageBody + 'static>(
             let (limit, reset_s, window_s) = (exceeded.limit, exceeded.reset_s(), exceeded.window_s);
             let answer = RestError::of(&MethodError::from(exceeded), false).response(request.request());
             let mut response = request.into_response(answer).map_into_boxed_body();
-            tell(response.headers_mut(), RateLimitStatus { limit, remaining: 0, reset_s, window_s });
+            set_headers(response.headers_mut(), RateLimitStatus { limit, remaining: 0, reset_s, window_s });
             return Ok(response);
         }
     };
@@ -55,12 +55,12 @@ pub(in crate::gateway) async fn limit<B: MessageBody + 'static>(
     let by_caller = response.request().extensions().get::<RateLimitStatus>().copied();
     // The headers describe one limit: the one that refused the request, if one has.
     if let Some(left) = exceeded.or(by_caller).or(by_address) {
-        tell(response.headers_mut(), left);
+        set_headers(response.headers_mut(), left);
     }
     Ok(response)
 }
 
-fn tell(headers: &mut HeaderMap, left: RateLimitStatus) {
+fn set_headers(headers: &mut HeaderMap, left: RateLimitStatus) {
     let RateLimitStatus { limit, remaining, reset_s, window_s } = left;
     let mut set = |name: &'static str, text: String| {
         if let Ok(value) = HeaderValue::from_str(&text) {

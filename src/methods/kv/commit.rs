@@ -93,12 +93,12 @@ impl KvOperation {
                 .command(ctx, deps.owner, deps.topics, now_ms)
                 .await
                 .map_err(OperationError::Refused)?,
-            Self::Enqueue(wish) => {
+            Self::Enqueue(params) => {
                 let Some(jobs) = deps.jobs else {
                     return Err(OperationError::Value("/op: the job queue is disabled".to_owned()));
                 };
                 let by = ctx.principal();
-                let job = wish.job(deps.owner.unwrap_or(&by), jobs).map_err(OperationError::Refused)?;
+                let job = params.job(deps.owner.unwrap_or(&by), jobs).map_err(OperationError::Refused)?;
                 let made = jobs.queue.enqueue_in_commit(job);
                 let (command, pending) =
                     made.map_err(|error| OperationError::Refused(errors::queue(&error)))?;
@@ -144,11 +144,11 @@ pub(in crate::methods) async fn effects(
     for operation in &operations {
         operation.check(&ctx.principal(), deps)?;
         if let Some(owner) = owner {
-            let told = match operation {
+            let placement = match operation {
                 KvOperation::Publish(publish) => publish.check(owner, &deps.topics),
                 _ => Ok(()),
             };
-            operation.check(owner, deps).and(told).map_err(|error| {
+            operation.check(owner, deps).and(placement).map_err(|error| {
                 let text = format!("The owner of the job may not do this: {}", error.message());
                 error.with_message(text)
             })?;

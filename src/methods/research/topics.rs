@@ -87,15 +87,15 @@ pub async fn publish_research_events(research: Research, deps: TopicDeps) {
 async fn publish(deps: &TopicDeps, event: &ResearchEvent, hides: bool) {
     let message = |data| json!({ "type": event.kind, "data": data });
     let ids = || json!({ "id": event.data["id"], "project": event.project });
-    let told = || message(if hides { ids() } else { event.data.clone() });
+    let announcement = || message(if hides { ids() } else { event.data.clone() });
     let mut all = Vec::new();
     match (&event.user, event.project) {
         (Some(user), _) => all.push((topic_of_user(user), message(event.data.clone()))),
         (None, Some(project)) => {
-            all.push((topic_of(project), told()));
+            all.push((topic_of(project), announcement()));
             all.push((EVENTS.to_owned(), message(event.redacted())));
         }
-        (None, None) => all.push((EVENTS.to_owned(), told())),
+        (None, None) => all.push((EVENTS.to_owned(), announcement())),
     }
     for (topic, message) in all {
         // The topic of a user or a project has a history only if somebody follows it.

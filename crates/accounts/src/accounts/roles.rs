@@ -260,8 +260,9 @@ impl Accounts {
             let before = me.roles_in(view, id)?;
             let mut roles = before.clone();
             edit(me, view, &mut roles)?;
-            let told = |roles: &[String]| Some(json!({ "roles": roles }) as Json);
-            let entry = AuditEntry::done(action, target(&user)).with_change(told(&before), told(&roles));
+            let audited = |roles: &[String]| Some(json!({ "roles": roles }) as Json);
+            let entry =
+                AuditEntry::done(action, target(&user)).with_change(audited(&before), audited(&roles));
             Ok(PlannedChange { entry, commands: vec![put(roles_of_key(id), &roles)], result: roles })
         })
         .await

@@ -195,10 +195,10 @@ impl Accounts {
             if let Some(hash) = hash {
                 user.password_hash = hash;
             }
-            let told = |disabled| Some(json!({ "disabled": disabled }));
+            let audited = |disabled| Some(json!({ "disabled": disabled }));
             let entry = AuditEntry::done(action, target(&user));
             let entry = match disabled {
-                Some(disabled) => entry.with_change(told(was_disabled), told(disabled)),
+                Some(disabled) => entry.with_change(audited(was_disabled), audited(disabled)),
                 None => entry,
             };
             Ok(PlannedChange { entry, commands: vec![put(user_key(id), &user)], result: user })

@@ -176,8 +176,10 @@ mod tests {
             (json!({ "require_ttl": true }), &set("a", "x", None), "needs a time to live"),
             (json!({ "allow_empty_value": false }), &set("a", "", None), "is empty"),
         ] {
-            let Verdict::Refuse(told) = verdict(rules.clone(), command) else { panic!("{rules} allows it") };
-            assert!(told.contains(reason), "{rules}: {told}");
+            let Verdict::Refuse(message) = verdict(rules.clone(), command) else {
+                panic!("{rules} allows it")
+            };
+            assert!(message.contains(reason), "{rules}: {message}");
         }
         assert!(Keyguard::new().configure(&json!({ "max_keys": 1 })).is_err());
     }

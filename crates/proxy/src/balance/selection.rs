@@ -60,8 +60,8 @@ fn select(states: &[Option<Availability>], local: &[bool]) -> (Vec<usize>, bool)
 pub(super) fn explain(members: &[PoolMember]) -> String {
     let draining = members.iter().filter(|member| member.draining).count();
     let states = [(draining, "draining"), (members.len() - draining, "failing health checks")];
-    let told = states.iter().filter(|(count, _)| *count > 0).map(|(count, text)| format!("{count} {text}"));
-    format!("of {} backends, {}", members.len(), told.collect::<Vec<_>>().join(", "))
+    let counts = states.iter().filter(|(count, _)| *count > 0).map(|(count, text)| format!("{count} {text}"));
+    format!("of {} backends, {}", members.len(), counts.collect::<Vec<_>>().join(", "))
 }
 
 #[cfg(test)]

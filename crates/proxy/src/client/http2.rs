@@ -170,9 +170,9 @@ fn prepare(request: Request<Incoming>, streams: &Arc<Streams>) -> Result<ClientR
     }
     read_host(&parts.headers, 1)?;
     parts.uri = check_path(std::mem::take(&mut parts.uri))?;
-    let told = parts.headers.get(CONTENT_LENGTH).and_then(|length| length.to_str().ok()?.parse().ok());
+    let declared = parts.headers.get(CONTENT_LENGTH).and_then(|length| length.to_str().ok()?.parse().ok());
     let body = RequestBody::http2(body, streams);
-    let length = match told {
+    let length = match declared {
         _ if body.is_empty() => BodyLength::Empty,
         Some(length) => BodyLength::Known(length),
         None => BodyLength::Chunked,

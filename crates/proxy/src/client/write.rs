@@ -56,11 +56,11 @@ pub(super) async fn write_answer(
         false => Some("close"),
         true => style.old.then_some("keep-alive"),
     };
-    let told = (!bodiless).then_some(length);
-    if told.is_some() {
+    let declared = (!bodiless).then_some(length);
+    if declared.is_some() {
         head.headers.remove(CONTENT_LENGTH);
     }
-    write_response(client.lock().output.text(), head.status, &head.headers, told, connection);
+    write_response(client.lock().output.text(), head.status, &head.headers, declared, connection);
     let mut framing = if bodiless { Framing::Nothing } else { length.into() };
     let (mut complete, mut cut) = (false, None);
     deadline.set(style.idle);

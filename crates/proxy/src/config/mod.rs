@@ -116,7 +116,7 @@ mod tests {
             "routes": { "r": { "path_match": "api", "backend_pool": ["a", "c"], "methods": ["get"] } }
         }"#;
         let config: ProxyConfig = serde_json::from_str(text).unwrap();
-        let told = config.validate().unwrap_err().to_string();
+        let message = config.validate().unwrap_err().to_string();
         for place in [
             "backends.a.address",
             "backends.b b.id",
@@ -125,7 +125,7 @@ mod tests {
             "routes.r.methods",
             "routes.r.backend_pool: there is no backend \"c\"",
         ] {
-            assert!(told.contains(place), "{place} is not in {told}");
+            assert!(message.contains(place), "{place} is not in {message}");
         }
     }
 

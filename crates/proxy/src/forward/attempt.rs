@@ -283,8 +283,8 @@ impl Attempt<'_> {
 }
 
 fn length_of(headers: &HeaderMap, body: &hyper::body::Incoming) -> BodyLength {
-    let told = headers.get(CONTENT_LENGTH).and_then(|length| length.to_str().ok()?.parse().ok());
-    match told {
+    let declared = headers.get(CONTENT_LENGTH).and_then(|length| length.to_str().ok()?.parse().ok());
+    match declared {
         _ if http_body::Body::is_end_stream(body) => BodyLength::Empty,
         Some(length) => BodyLength::Known(length),
         None => BodyLength::Chunked,

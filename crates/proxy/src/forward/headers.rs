@@ -141,10 +141,10 @@ fn identify(headers: &mut HeaderMap) {
 /// Prepares the headers of a response for a client. The length of a body is told where it is
 /// written; without a body it stays, as in the answer to HEAD.
 pub(super) fn prepare_response(headers: &mut HeaderMap, length: BodyLength) {
-    let told = headers.get(header::CONTENT_LENGTH).filter(|_| length == BodyLength::Empty).cloned();
+    let declared = headers.get(header::CONTENT_LENGTH).filter(|_| length == BodyLength::Empty).cloned();
     remove_hop_by_hop(headers);
-    if let Some(told) = told {
-        headers.insert(header::CONTENT_LENGTH, told);
+    if let Some(declared) = declared {
+        headers.insert(header::CONTENT_LENGTH, declared);
     }
     headers.append(header::VIA, HeaderValue::from_static("1.1 helios"));
 }

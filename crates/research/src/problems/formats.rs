@@ -302,16 +302,18 @@ mod tests {
 
     #[test]
     fn errors_name_the_line() {
-        let told = |kind, text| read_instance("x", kind, text).unwrap_err().to_string();
-        assert_eq!(told(ProblemKind::Qap, "2\n0 1\n1 zero"), "line 3: \"zero\" is not a whole number");
-        assert!(told(ProblemKind::Qap, "2 0 1 1 0").contains("two matrices"));
-        assert!(told(ProblemKind::Qap, "2 0 1 1 0 0 1 -2000000000 0").contains("from -1000000 to 1000000"));
-        assert!(told(ProblemKind::Qap, "99999999").contains("its size"));
-        assert!(told(ProblemKind::Clique, "p edge 2 1\ne 1 3").starts_with("line 2: it names a vertex"));
-        assert!(told(ProblemKind::Clique, "e 1 2").contains("before the size"));
-        assert!(told(ProblemKind::Tsp, "DIMENSION: 5\nEDGE_WEIGHT_TYPE: XRAY1").contains("EUC_2D"));
+        let error_of = |kind, text| read_instance("x", kind, text).unwrap_err().to_string();
+        assert_eq!(error_of(ProblemKind::Qap, "2\n0 1\n1 zero"), "line 3: \"zero\" is not a whole number");
+        assert!(error_of(ProblemKind::Qap, "2 0 1 1 0").contains("two matrices"));
+        assert!(
+            error_of(ProblemKind::Qap, "2 0 1 1 0 0 1 -2000000000 0").contains("from -1000000 to 1000000")
+        );
+        assert!(error_of(ProblemKind::Qap, "99999999").contains("its size"));
+        assert!(error_of(ProblemKind::Clique, "p edge 2 1\ne 1 3").starts_with("line 2: it names a vertex"));
+        assert!(error_of(ProblemKind::Clique, "e 1 2").contains("before the size"));
+        assert!(error_of(ProblemKind::Tsp, "DIMENSION: 5\nEDGE_WEIGHT_TYPE: XRAY1").contains("EUC_2D"));
         let matrix = "DIMENSION: 2\nEDGE_WEIGHT_TYPE: EXPLICIT\nEDGE_WEIGHT_SECTION\n0 1\n1 zero";
-        assert_eq!(told(ProblemKind::Tsp, matrix), "line 5: \"zero\" is not a whole number");
-        assert!(told(ProblemKind::Table, "").contains("generated"));
+        assert_eq!(error_of(ProblemKind::Tsp, matrix), "line 5: \"zero\" is not a whole number");
+        assert!(error_of(ProblemKind::Table, "").contains("generated"));
     }
 }

@@ -11,7 +11,7 @@ const TEXT_MAX: usize = 200;
 
 /// What differs between two versions of a project: as it was, and as it is.
 pub(super) fn between(before: &Project, after: &Project) -> (Value, Value) {
-    let (mut was, mut is) = (told(before), told(after));
+    let (mut was, mut is) = (audited_fields(before), audited_fields(after));
     for (field, old) in &mut was {
         let new = &mut is[field];
         if let (Value::Array(old), Value::Array(new)) = (&mut *old, &mut *new) {
@@ -30,7 +30,7 @@ pub(super) fn between(before: &Project, after: &Project) -> (Value, Value) {
     (was.into(), is.into())
 }
 
-fn told(project: &Project) -> Map<String, Value> {
+fn audited_fields(project: &Project) -> Map<String, Value> {
     let description = match project.description.chars().count() {
         ..=TEXT_MAX => project.description.clone(),
         count => {

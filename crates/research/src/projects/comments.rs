@@ -115,15 +115,15 @@ impl Comments {
         let (records, user) = (&self.projects.records, actor.user()?.to_owned());
         let view = records.view();
         let about = self.projects.needs(&view, actor, project, ProjectRole::Viewer)?;
-        let mut told = mentioned(self.projects.accounts.as_ref(), content);
+        let mut recipients = mentioned(self.projects.accounts.as_ref(), content);
         if let Some(parent) = parent_id {
             let answered = thread(records, &view, parent, project)?;
-            told.push(answered.user_id);
+            recipients.push(answered.user_id);
         }
         // Whoever cannot see the project learns nothing of it.
-        told.retain(|it| *it != user && about.role_of(Some(it)).is_some());
-        told.sort_unstable();
-        told.dedup();
+        recipients.retain(|it| *it != user && about.role_of(Some(it)).is_some());
+        recipients.sort_unstable();
+        recipients.dedup();
         let comment = Comment {
             id: RecordId::generate(),
             project,
@@ -148,7 +148,7 @@ impl Comments {
         let comment = records.change(&actor.caller, plan).await?;
         people::notify(
             records,
-            told,
+            recipients,
             NotificationKind::Comment,
             &text,
             (&comment.id.to_string(), Some(project)),

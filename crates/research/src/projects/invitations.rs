@@ -117,9 +117,15 @@ impl Projects {
         };
         let project = self.edit(actor, id, ("project.invite", ProjectRole::Admin), add).await?;
         let text = format!("You are invited to the project {}", project.name);
-        let told = [user_id.clone()];
-        people::notify(&self.records, told, NotificationKind::Invitation, &text, (&id.to_string(), None))
-            .await?;
+        let recipients = [user_id.clone()];
+        people::notify(
+            &self.records,
+            recipients,
+            NotificationKind::Invitation,
+            &text,
+            (&id.to_string(), None),
+        )
+        .await?;
         let ended = || ResearchError::Conflict("the invitation was withdrawn".to_owned());
         project.invitation_of(&user_id, self.now()).ok_or_else(ended)
     }

@@ -130,7 +130,7 @@ impl Context {
     /// If the topic name is invalid, the data cannot be encoded, the peer is gone, or the request
     /// was answered.
     pub fn notify<T: Serialize + ?Sized>(&self, topic: &str, data: &T) -> Result<(), SendError> {
-        self.tell(topic, data, false)
+        self.send_notification(topic, data, false)
     }
 
     /// Publishes on a topic in the name of the server, without an access check. Returns once the
@@ -180,7 +180,7 @@ impl Context {
         if let Some(details) = details {
             data["details"] = details.clone();
         }
-        self.tell("progress", &data, true)
+        self.send_notification("progress", &data, true)
     }
 
     /// Sends the caller a warning about a problem that does not stop the work.
@@ -188,7 +188,7 @@ impl Context {
     /// # Errors
     /// As [`Context::notify`].
     pub fn warn(&self, message: &str) -> Result<(), SendError> {
-        self.tell("warn", &json!({ "message": message }), false)
+        self.send_notification("warn", &json!({ "message": message }), false)
     }
 
     /// Forwards a notification of the handler of this request.
@@ -203,7 +203,12 @@ impl Context {
         self.0.starling.send(&Outgoing::Notification { request_id, topic, progress, data, peer: None })
     }
 
-    fn tell<T: Serialize + ?Sized>(&self, topic: &str, data: &T, progress: bool) -> Result<(), SendError> {
+    fn send_notification<T: Serialize + ?Sized>(
+        &self,
+        topic: &str,
+        data: &T,
+        progress: bool,
+    ) -> Result<(), SendError> {
         if self.0.answered.load(Ordering::SeqCst) {
             return Err(SendError::Answered);
         }

@@ -93,12 +93,12 @@ pub struct SubscribeResult {
 
 /// Describes the result of a subscription with a position, as the peer is told.
 pub(super) fn describe_replay(position: Position, replay: Result<usize, PositionLost>) -> Value {
-    let mut told = json!({ "position": position.to_string(), "recovered": replay.is_ok() });
+    let mut result = json!({ "position": position.to_string(), "recovered": replay.is_ok() });
     match replay {
-        Ok(count) => told["replayed"] = count.into(),
-        Err(lost) => told["reason"] = lost.as_str().into(),
+        Ok(count) => result["replayed"] = count.into(),
+        Err(lost) => result["reason"] = lost.as_str().into(),
     }
-    told
+    result
 }
 
 /// Publishes on a topic in the name of the server.
@@ -107,9 +107,9 @@ pub(crate) fn publish(
     topic: &str,
     data: Payload,
 ) -> BoxFuture<Result<PublishResult, MethodError>> {
-    let (hub, wish) = (hub.clone(), PublishRequest::new(topic, data));
+    let (hub, request) = (hub.clone(), PublishRequest::new(topic, data));
     Box::pin(async move {
-        match hub.publish(wish).await {
+        match hub.publish(request).await {
             Ok(published) => {
                 Ok(PublishResult { position: published.position.to_string(), delivered: published.delivered })
             }

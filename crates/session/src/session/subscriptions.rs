@@ -168,9 +168,9 @@ impl Session {
     /// Subscribes again for a new connection, from the positions that the peer has reported.
     /// Returns the result for each topic, as the peer is told.
     pub(super) fn resubscribe(&self, link: &Arc<Link>, positions: &ResumePositions) -> Map<String, Value> {
-        let mut told = Map::new();
+        let mut results = Map::new();
         let mut inner = self.subscriptions.0.lock();
-        let Some(inner) = &mut *inner else { return told };
+        let Some(inner) = &mut *inner else { return results };
         if let (Some(wanted), true) = (&positions.at, positions.only) {
             for (topic, entry) in inner.all.take_unless(|topic| wanted.contains_key(topic)) {
                 if self.is_kept() {
@@ -199,9 +199,9 @@ impl Session {
             });
             entry.position = begun.position;
             (entry.live, entry.greeted) = (Some(begun.subscription), false);
-            told.insert(topic.to_string(), describe_replay(begun.position, replay));
+            results.insert(topic.to_string(), describe_replay(begun.position, replay));
         }
-        told
+        results
     }
 
     /// Releases the publications of all subscriptions, once the replayed messages were sent.

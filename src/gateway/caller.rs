@@ -135,14 +135,11 @@ impl<'a> MethodCaller<'a> {
     /// If there is no such method, or the caller may not call it.
     pub(super) fn check(&self, method: &str) -> Result<(), MethodError> {
         let shared = &self.gateway.shared;
-        match shared.registry.get(method).filter(|method| !method.options().private) {
+        let admitted = match shared.registry.get(method).filter(|method| !method.options().private) {
             Some(known) => known.admits(&self.principal),
-            None => {
-                let error = MethodError::of(ErrorCode::MethodNotFound, format!("Method {method} not found"));
-                shared.metrics.observe_error(error.label());
-                Err(error)
-            }
-        }
+            None => Err(MethodError::of(ErrorCode::MethodNotFound, format!("Method {method} not found"))),
+        };
+        admitted.inspect_err(|error| shared.metrics.observe_error(error.label()))
     }
 
     /// Calls a method, and forwards the notifications that it sends while it runs.

@@ -121,7 +121,11 @@ async fn dead_letters_and_schedules_are_looked_after_over_http() {
         let path = format!("/api/v1/jobs/{}/nack", text(&job["id"]));
         assert_eq!(http.post(&path, json!({ "lease_token": job["lease_token"] })).await.1["status"], "DLQ");
     }
-    assert_eq!(http.get("/api/v1/jobs/dlq").await.1["jobs"].as_array().unwrap().len(), 3);
+    assert_eq!(http.get("/api/v1/jobs/dlq?status=any").await.1["jobs"].as_array().unwrap().len(), 3);
+    for (path, field) in [("/api/v1/jobs?status=any", "status"), ("/api/v1/jobs/any", "id")] {
+        let (status, answer) = http.get(path).await;
+        assert_eq!((status, &answer["error"]["details"][0]["field"]), (400, &json!(field)), "{answer}");
+    }
     let one = format!("/api/v1/jobs/{}", text(&leased["jobs"][0]["id"]));
     assert_eq!(http.post(&format!("{one}/retry"), Value::Null).await.1["status"], "PENDING");
     assert_eq!(http.post(&format!("{one}/cancel"), json!({ "reason": "no" })).await.1["status"], "CANCELLED");
@@ -185,6 +189,7 @@ async fn each_thing_with_jobs_needs_its_permission() {
         let (status, answer) = ann.post(&path, json!({ "worker_id": "w" })).await;
         assert_eq!((status, &answer["error"]["details"]["permission"]), (403, &json!(missing)), "{path}");
     }
+    assert_eq!(server.metrics().errors.with_label_values(&["PERMISSION_DENIED"]).get(), 3);
     root.put("/admin/roles/hand", json!({ "permissions": ["job:work"] })).await;
     root.post("/admin/users/ann/roles", json!({ "role": "hand" })).await;
     let leased = ann.post("/api/v1/jobs/lease", json!({ "worker_id": "w" })).await.1["jobs"][0].clone();

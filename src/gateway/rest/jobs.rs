@@ -115,7 +115,7 @@ async fn list_with(rest: &RestRequest, status: Option<Status>) -> RestResult {
     rest.check(api::JOBS_LIST.name)?;
     let query: ListQuery = body::query(&rest.request)?;
     let params = JobsListParams {
-        status: status.or(body::parse_if_any("status", query.status)?),
+        status: if status.is_some() { status } else { body::parse_if_any("status", query.status)? },
         r#type: body::parse_if_any("type", query.r#type)?,
         search: None,
         cursor: query.cursor,

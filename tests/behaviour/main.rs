@@ -36,6 +36,7 @@ mod console;
 mod drain;
 mod embedding;
 mod framing;
+mod golden_data;
 mod hooks;
 mod http;
 mod http_crowd;

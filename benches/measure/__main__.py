@@ -2,7 +2,7 @@
 
     LOADGEN=path/to/loadgen python3 -m benches.measure [NAME]...
 
-Without names it runs all measurements, which takes half an hour after two builds. Helios and its peer take turns, RUNS times (5).
+Without names it runs all measurements, which takes half an hour after the builds. Helios and its peer take turns, RUNS times (5).
 Run nothing else meanwhile. Needs Linux, Node, Bun, redis-server, redis-tools, nats-server and 12 GB of disk. Fails if any work
 was not done, or if the page gives no reason for a goal that is missed. The measurement `build` times a cold build, so it
 runs `cargo clean --release` first.

@@ -73,6 +73,19 @@ async fn a_server_makes_backups_on_schedule_and_keeps_the_newest() {
     }
 }
 
+#[test]
+fn a_backup_that_is_still_being_made_is_not_listed() {
+    let home = tempfile::tempdir().unwrap();
+    let path = |name: &str| home.path().join(name).to_str().unwrap().to_owned();
+    drop(start(&home.path().join("data")));
+    for to in ["backups/done", "backups/.backup-20261226T080000Z"] {
+        let (done, text) = run(&["backup", "create", "--data-dir", &path("data"), &path(to)], "");
+        assert!(done, "{text}");
+    }
+    let listed = list(&path("backups"), "");
+    assert!(listed.len() == 1 && listed[0].starts_with(&path("backups/done")), "{listed:?}");
+}
+
 /// `helios atlas` with a file that is read again.
 #[test]
 fn the_store_alone_makes_backups_too_and_its_log_follows_a_signal() {

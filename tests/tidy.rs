@@ -13,6 +13,7 @@ const ROOMS: &[(&str, &[&str])] = &[
     ("api", &[]),
     ("adapters", &[]),
     ("methods", &["api", "adapters"]),
+    // REST routes and the command line make their requests from the signatures in `api` (decision 0035).
     ("gateway", &["api"]),
     ("config", &["methods", "gateway"]),
     ("app", &["adapters", "methods", "gateway", "config"]),

@@ -96,7 +96,7 @@ impl JobShape {
         Self { lease_until, lease_token, traceparent, tracestate, log: Vec::new(), ..Self::of(job) }
     }
 
-    /// What its worker names the lease by; `None` if this is no lease.
+    /// The job id and lease token that identify the lease; `None` if the job has no lease token.
     pub(crate) fn held_lease(&self) -> Option<HeldLease> {
         Some(HeldLease { id: self.id, lease_token: self.lease_token? })
     }

@@ -54,7 +54,7 @@ pub(super) async fn ack(rest: RestRequest, id: Path<String>, payload: Payload) -
     let Ack { lease_token, result, effects } = body::read(&rest.request, payload).await?;
     let lease_token = body::parse("lease_token", lease_token)?;
     let mut request = api::JOBS_ACK.with(&JobsAckParams { id, lease_token, result, effects: Vec::new() });
-    // As they were written: the method validates them.
+    // The effects are passed on unparsed: the method validates them.
     request.payload["effects"] = effects.unwrap_or_default().into();
     forward(&rest, request).await
 }

@@ -132,7 +132,7 @@ impl InboundMessages {
     }
 
     pub(super) fn too_long(&self, bytes: u64, prefix: &[u8]) {
-        if !self.session.inbound_counter.count(self.epoch) {
+        if !self.session.count_received(self.epoch) {
             return;
         }
         if self.sequencer.is_blocked() {
@@ -161,9 +161,9 @@ impl InboundMessages {
             Decoded::Message(Incoming::Notification(notification))
                 if is_connection_notification(notification) =>
             {
-                self.session.inbound_counter.is_current(self.epoch)
+                self.session.is_current(self.epoch)
             }
-            _ => self.session.inbound_counter.count(self.epoch),
+            _ => self.session.count_received(self.epoch),
         }
     }
 
@@ -175,7 +175,7 @@ impl InboundMessages {
     }
 
     fn delay(&self, frame: BufferedFrame) {
-        let number = Some(self.session.inbound_counter.counted());
+        let number = Some(self.session.received());
         let (inbound, length) = (Self { number, ..self.clone() }, frame.len());
         self.sequencer.enqueue(length, Box::new(move || inbound.handle_delayed(&frame)));
     }

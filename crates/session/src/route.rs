@@ -151,7 +151,7 @@ impl InboundMessages {
     fn acknowledge_periodically(&self) {
         let dialect = self.session.dialect();
         if dialect.extensions && self.session.is_resumable() {
-            let counted = self.number.unwrap_or_else(|| self.session.inbound_counter.counted());
+            let counted = self.number.unwrap_or_else(|| self.session.received());
             if counted.is_multiple_of(ACKNOWLEDGE_INTERVAL) {
                 // A disconnected peer gets the count when it resumes the session.
                 let _ = self.starling.notify(TOPIC_ACK, &counted);

@@ -8,13 +8,13 @@ use protocol::is_topic_name;
 impl Session {
     /// Whether the session counts as disconnected.
     pub(crate) fn is_waiting(&self) -> bool {
-        self.outbound.lock().lifecycle.is_waiting()
+        self.state.lock().lifecycle.is_waiting()
     }
 
     /// The first inconsistency in the replay buffer.
     pub(crate) fn difference(&self) -> Option<String> {
-        let outbound = self.outbound.lock();
-        let wrong = outbound.replay_buffer.as_ref().and_then(|replay_buffer| replay_buffer.difference())?;
+        let state = self.state.lock();
+        let wrong = state.replay_buffer.as_ref().and_then(|replay_buffer| replay_buffer.difference())?;
         Some(format!("session {}: {wrong}", self.id))
     }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::Session;
-use super::state::{LifecycleEvent, Tokens};
+use super::state_machine::{LifecycleEvent, Tokens};
 use crate::dispatch::Peer;
 use crate::recovery::{Ended, SessionChange, SessionEvent};
 use protocol::CloseCode;
@@ -40,14 +40,13 @@ impl Session {
 
     /// Ends the session, whatever it does at the moment.
     pub(crate) fn end(self: &Arc<Self>, reason: Ended) {
-        let effects = self.step(&mut self.outbound.lock(), LifecycleEvent::End(reason));
+        let effects = self.step(&mut self.state.lock(), LifecycleEvent::End(reason));
         self.complete(effects);
     }
 
     /// Releases what a session that has ended still holds, and reports its end.
     pub(super) fn release(self: &Arc<Self>, reason: Ended) {
         let shared = &self.shared;
-        *self.resume.lock() = None;
         shared.account_sessions.leave(self.id, &self.principal());
         shared.table.write().remove(self.id);
         if let Some(token) = self.ended_token.get() {
@@ -59,7 +58,7 @@ impl Session {
             self.persist_end();
         }
         if reason != Ended::Moved {
-            self.outbound.lock().events.push(SessionEvent::Closed { reason });
+            self.state.lock().events.push(SessionEvent::Closed { reason });
             self.emit_events();
         }
     }

@@ -43,10 +43,10 @@ impl Session {
     /// Emits the events in the queue, unless another thread does. No lock is held while listeners run,
     /// so they can use the session.
     pub(super) fn emit_events(self: &Arc<Self>) {
-        if !self.outbound.lock().events.begin() {
+        if !self.state.lock().events.begin() {
             return;
         }
-        let next = || self.outbound.lock().events.next();
+        let next = || self.state.lock().events.next();
         while let Some(event) = next() {
             emit(&self.shared, &self.starling(), &event);
         }

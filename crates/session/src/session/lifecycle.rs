@@ -8,8 +8,9 @@ use tokio::sync::mpsc;
 
 use super::Session;
 use super::inbound_counter::ConnectionEpoch;
-use super::outbound::{Outbound, opcode_of};
-use super::state::{Effect, LifecycleEvent};
+use super::outbound::opcode_of;
+use super::state::SessionState;
+use super::state_machine::{Effect, LifecycleEvent};
 use crate::link::{Link, WatchedFrame};
 use crate::recovery::{OpenedSession, ResumeOutcome, ResumeRefusal, SessionEvent};
 use protocol::{CloseCode, Codec, Outgoing, Payload, TOPIC_HELLO, TOPIC_RECOVERED};
@@ -45,30 +46,28 @@ impl Session {
         link: &Arc<Link>,
         opened: &OpenedSession,
     ) -> Option<ConnectionEpoch> {
-        // First of all, because a call that ends now prunes the log of repeatable requests.
-        self.restart_log_retention();
-        let mut outbound = self.outbound.lock();
-        // The end of a session takes the same lock, before or after this.
-        if outbound.lifecycle.has_ended() || self.is_revoked() {
+        let mut state = self.state.lock();
+        if state.lifecycle.has_ended() || self.is_revoked() {
             return None;
         }
-        outbound.drop_written(self.dialect);
-        let effects = self.step(&mut outbound, LifecycleEvent::Attach(Arc::clone(link)));
-        let (epoch, received) = self.inbound_counter.take_over();
-        let greeting = self.catch_up(&mut outbound, link, opened, received);
-        outbound.events.push(SessionEvent::Connected);
-        if let Some(greeting) = greeting {
-            outbound.events.push(greeting.event(&opened.claims));
+        state.drop_written(self.dialect);
+        let effects = self.step(&mut state, LifecycleEvent::Attach(Arc::clone(link)));
+        let (epoch, received) = state.inbound.take_over();
+        if let Some(resume) = &mut state.resume {
+            resume.attached(self.shared.clock.now_ms());
         }
-        drop(outbound);
+        let greeting = self.catch_up(&mut state, link, opened, received);
+        state.events.push(SessionEvent::Connected);
+        if let Some(greeting) = greeting {
+            state.events.push(greeting.event(&opened.claims));
+        }
+        let former_page = state.page_token.take_if(|_| opened.positions.only);
+        drop(state);
         if !self.dialect.extensions {
             self.resume_subscriptions();
         }
         self.complete(effects);
-        self.clear_reservation();
-        if opened.positions.only
-            && let Some(page) = self.page_token.lock().take()
-        {
+        if let Some(page) = former_page {
             page.cancel();
         }
         // Lost messages were reported to the peer. The next process must not report them again.
@@ -84,17 +83,17 @@ impl Session {
     /// publications.
     fn catch_up(
         &self,
-        outbound: &mut Outbound,
+        state: &mut SessionState,
         link: &Arc<Link>,
         opened: &OpenedSession,
         received: u64,
     ) -> Option<Greeting> {
         let recovery = opened.recovery.as_ref();
-        if let (Some(replay_buffer), false) = (&outbound.replay_buffer, self.dialect.extensions) {
-            outbound.marked_from = replay_buffer.first() - 1;
+        if let (Some(replay_buffer), false) = (&state.replay_buffer, self.dialect.extensions) {
+            state.marked_from = replay_buffer.first() - 1;
             link.mark_from_now();
         }
-        let plan = recovery.map(|recovery| (recovery, self.plan_replay(outbound, recovery, received)));
+        let plan = recovery.map(|recovery| (recovery, self.plan_replay(state, recovery, received)));
         let mut greeting = plan.map(|(_, (_, greeting))| greeting);
         if self.dialect.extensions {
             let resumed = recovery.is_some_and(|recovery| recovery.resumed);
@@ -103,14 +102,14 @@ impl Session {
         }
         match plan {
             Some((recovery, (from, planned))) if recovery.resumed => {
-                let replayed = outbound.replay(from, self.dialect.codec);
+                let replayed = state.replay(from, self.dialect.codec);
                 greeting = Some(Greeting { replayed, ..planned });
                 let data =
                     json!({ "timestamp": self.shared.clock.now_ms(), "recoveredFrom": recovery.from_ms });
                 self.notify_directly(link, TOPIC_RECOVERED, &data);
             }
             // Messages that were sent before the connection was attached, while states were restored.
-            Some(_) => drop(outbound.replay(0, self.dialect.codec)),
+            Some(_) => drop(state.replay(0, self.dialect.codec)),
             None => {}
         }
         if self.dialect.extensions {
@@ -122,12 +121,12 @@ impl Session {
     /// Decides from which number on messages are replayed, and what the peer is told about it.
     fn plan_replay(
         &self,
-        outbound: &mut Outbound,
+        state: &mut SessionState,
         recovery: &ResumeOutcome,
         received: u64,
     ) -> (u64, Greeting) {
         let mut greeting = Greeting { refusal: recovery.refusal, ..Greeting::default() };
-        let Some(replay_buffer) = outbound.replay_buffer.as_mut().filter(|_| recovery.resumed) else {
+        let Some(replay_buffer) = state.replay_buffer.as_mut().filter(|_| recovery.resumed) else {
             return (0, greeting);
         };
         let first = replay_buffer.first() - 1;
@@ -189,21 +188,21 @@ impl Session {
     /// Detaches a closed connection. The session waits for a resume if its peer has a token, or
     /// ends.
     pub(crate) fn detach(self: &Arc<Self>, link: &Arc<Link>, code: u16) {
-        let mut outbound = self.outbound.lock();
-        if !outbound.lifecycle.link().is_some_and(|mine| Arc::ptr_eq(mine, link)) {
+        let mut state = self.state.lock();
+        if !state.lifecycle.link().is_some_and(|mine| Arc::ptr_eq(mine, link)) {
             // Another connection has the session.
             return;
         }
-        outbound.drop_written(self.dialect);
-        outbound.last_address = link.address().or(outbound.last_address);
+        state.drop_written(self.dialect);
+        state.last_address = link.address().or(state.last_address);
         let closed = LifecycleEvent::Closed { tokens: self.tokens.get(), full: self.too_many_wait() };
-        let effects = self.step(&mut outbound, closed);
-        outbound.events.push(SessionEvent::Disconnected { code, reason: link.close_reason() });
+        let effects = self.step(&mut state, closed);
+        state.events.push(SessionEvent::Disconnected { code, reason: link.close_reason() });
         // The next connection must find them paused.
         if self.dialect.extensions {
             self.pause_subscriptions();
         }
-        drop(outbound);
+        drop(state);
         if !self.dialect.extensions {
             // Publications are delivered under this lock, so it must be free. If the peer has
             // reconnected already, they are resumed again.
@@ -220,7 +219,7 @@ impl Session {
     /// in this process. The session ends if too many wait.
     pub(crate) fn wait_for_resume(self: &Arc<Self>) {
         let wait = LifecycleEvent::Wait { full: self.too_many_wait() };
-        let effects = self.step(&mut self.outbound.lock(), wait);
+        let effects = self.step(&mut self.state.lock(), wait);
         self.complete(effects);
     }
 
@@ -231,7 +230,7 @@ impl Session {
 
     /// Ends the session if it was not resumed since the disconnect with this number.
     pub(crate) fn end_if_not_resumed(self: &Arc<Self>, disconnect: u32) {
-        let effects = self.step(&mut self.outbound.lock(), LifecycleEvent::TimedOut { disconnect });
+        let effects = self.step(&mut self.state.lock(), LifecycleEvent::TimedOut { disconnect });
         self.complete(effects);
     }
 
@@ -239,10 +238,10 @@ impl Session {
     /// [`Session::complete`], once the lock is free.
     pub(super) fn step(
         &self,
-        outbound: &mut Outbound,
+        state: &mut SessionState,
         event: LifecycleEvent<Arc<Link>>,
     ) -> Vec<Effect<Arc<Link>>> {
-        let effects = outbound.lifecycle.step(event);
+        let effects = state.lifecycle.step(event);
         let waiting = &self.shared.session_metrics.disconnected;
         for effect in &effects {
             match effect {
@@ -256,11 +255,11 @@ impl Session {
                     self.shared.resume_timeouts.begin(self.id, *disconnect);
                 }
                 Effect::StopWaiting => waiting.dec(),
-                Effect::Release(_) => outbound.replay_buffer = None,
+                Effect::Release(_) => (state.replay_buffer, state.resume) = (None, None),
                 Effect::CloseReplaced(_) | Effect::CloseLast(_) => {}
             }
         }
-        outbound.count_waiting(&self.shared);
+        state.count_waiting(&self.shared);
         effects
     }
 
@@ -280,7 +279,7 @@ impl Session {
 
     /// Whether the session has no connection.
     pub(crate) fn is_disconnected(&self) -> bool {
-        self.outbound.lock().lifecycle.link().is_none()
+        self.state.lock().lifecycle.link().is_none()
     }
 
     /// Shows all frames of the connection from now on; `None` if there is none.

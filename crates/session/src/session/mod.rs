@@ -1,7 +1,8 @@
 //! A session: the state of a peer on the server, whichever connection it has.
 //!
-//! `outbound` sends messages, `replay_buffer` keeps them for a resume, `request_log` deduplicates
-//! requests. `lifecycle` attaches connections; `resume_state` is persisted, `restore` loads it.
+//! `state` is what its one lock guards. `state_machine` decides about connections, and `lifecycle`
+//! performs the effects. `outbound` sends messages, `replay_buffer` keeps them for a resume,
+//! `request_log` deduplicates requests. `resume_state` is persisted, `restore` loads it.
 
 #[cfg(any(debug_assertions, feature = "testing"))]
 mod consistency;
@@ -22,6 +23,7 @@ mod restore;
 mod resume_state;
 mod small_map;
 mod state;
+mod state_machine;
 mod subscribe_options;
 mod subscriptions;
 
@@ -29,11 +31,11 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock, Weak};
 
 use arc_swap::ArcSwap;
-use parking_lot::Mutex;
+use parking_lot::{Mutex, Once};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-pub(super) use inbound_counter::{ConnectionEpoch, InboundCounter};
+pub(super) use inbound_counter::ConnectionEpoch;
 pub use options::SessionOptions;
 pub use outbound::write_message_frame;
 pub(super) use outbound::{MessageScope, opcode_of};
@@ -44,14 +46,13 @@ pub use subscribe_options::{SessionSubscribeError, SubscribeOptions, SubscribeRe
 pub(super) use subscriptions::ResumePositions;
 
 use self::in_flight::InFlightRequests;
-use self::outbound::Outbound;
-use self::resume_state::ResumeState;
-use self::state::{TokenState, Tokens};
+use self::state::SessionState;
+use self::state_machine::{TokenState, Tokens};
 use self::subscriptions::Subscriptions;
 use super::link::Link;
 use super::pending::PendingRequests;
 use super::read_time;
-use super::request_sequencer::{RequestBacklog, RequestSequencer};
+use super::request_sequencer::RequestSequencer;
 use super::shared::ServerState;
 use crate::dispatch::{Extensions, Peer, RunningCalls, SendError, SessionData, Starling};
 use base::{Random, StarlingId};
@@ -63,28 +64,20 @@ use protocol::{Dialect, EncodeError, Outgoing, TOPIC_DRAINING};
 pub struct Session {
     id: StarlingId,
     dialect: Dialect,
+    /// Read by every request without a lock; replaced under that of `state`.
     principal: ArcSwap<Principal>,
-    /// Locked while the principal is replaced.
-    identity: Mutex<()>,
     created_at: u64,
     me: Weak<Self>,
-    outbound: Mutex<Outbound>,
-    pub(super) inbound_counter: InboundCounter,
-    /// What the last connection has received and not processed yet.
-    backlog: Mutex<Option<Arc<RequestBacklog>>>,
-    /// The resume state. Only a session with a token has one.
-    resume: Mutex<Option<Box<ResumeState>>>,
+    state: Mutex<SessionState>,
     subscriptions: Subscriptions,
     extensions: Extensions,
     data: SessionData,
     tokens: TokenState,
-    /// The values that the session keeps by name were not loaded from the storage yet.
-    is_data_stored: Mutex<bool>,
+    /// Loads `data` from the storage, for a session of the previous process.
+    data_loading: Once,
     /// The journal knows that the session has changes.
     changed: AtomicBool,
     ended_token: OnceLock<CancellationToken>,
-    /// Ends what the current page has registered. See [`SessionPeer::page_ended`].
-    page_token: Mutex<Option<CancellationToken>>,
     /// Whether there is a connection, for callers that watch it.
     presence: OnceLock<watch::Sender<bool>>,
     pub(super) shared: Arc<ServerState>,
@@ -105,7 +98,11 @@ pub struct SessionLoad {
 impl Session {
     /// Creates a session without a connection.
     pub(super) fn new(shared: &Arc<ServerState>, dialect: Dialect, principal: Principal) -> Arc<Self> {
-        Self::with_id(StarlingId::generate(), shared, dialect, principal, shared.clock.now_ms())
+        let session =
+            Self::with_id(StarlingId::generate(), shared, dialect, principal, shared.clock.now_ms());
+        // Nothing of it is in the storage.
+        session.data_loading.call_once(|| ());
+        session
     }
 
     fn with_id(
@@ -119,21 +116,16 @@ impl Session {
             id,
             dialect,
             principal: ArcSwap::from_pointee(principal),
-            identity: Mutex::default(),
             created_at,
             me: me.clone(),
-            outbound: Mutex::default(),
-            inbound_counter: InboundCounter::default(),
-            backlog: Mutex::default(),
-            resume: Mutex::default(),
+            state: Mutex::default(),
             subscriptions: Subscriptions::default(),
             extensions: Extensions::default(),
             data: SessionData::new(shared.session_options.data_bytes_max.0),
             tokens: TokenState::default(),
-            is_data_stored: Mutex::default(),
+            data_loading: Once::new(),
             changed: AtomicBool::new(false),
             ended_token: OnceLock::new(),
-            page_token: Mutex::default(),
             presence: OnceLock::new(),
             shared: Arc::clone(shared),
             pending: PendingRequests::default(),
@@ -144,11 +136,27 @@ impl Session {
 
     /// The queue for the messages of a new connection.
     pub(super) fn next_sequencer(&self, link: &Arc<Link>) -> RequestSequencer {
-        let mut backlog = self.backlog.lock();
-        let previous = backlog.take();
+        let mut state = self.state.lock();
+        let previous = state.backlog.take();
         let next = previous.map_or_else(RequestSequencer::default, |it| RequestSequencer::after(it, link));
-        *backlog = Some(next.backlog());
+        state.backlog = Some(next.backlog());
         next
+    }
+
+    /// Counts a message of the connection with this epoch. `false` if another one has taken the
+    /// session over.
+    pub(super) fn count_received(&self, epoch: ConnectionEpoch) -> bool {
+        self.state.lock().inbound.count(epoch)
+    }
+
+    /// Whether the connection with this epoch still has the session.
+    pub(super) fn is_current(&self, epoch: ConnectionEpoch) -> bool {
+        self.state.lock().inbound.is_current(epoch)
+    }
+
+    /// The number of received messages.
+    pub(super) fn received(&self) -> u64 {
+        self.state.lock().inbound.counted()
     }
 
     /// The handle that methods get.
@@ -163,9 +171,9 @@ impl Session {
 
     /// What the session occupies at the moment.
     pub fn load(&self) -> SessionLoad {
-        let outbound = self.outbound.lock();
-        let unread = outbound.lifecycle.link().map_or(0, |link| link.waiting_bytes());
-        let waiting_bytes = (unread + outbound.waiting_bytes) as u64;
+        let state = self.state.lock();
+        let unread = state.lifecycle.link().map_or(0, |link| link.waiting_bytes());
+        let waiting_bytes = (unread + state.waiting_bytes) as u64;
         SessionLoad { requests: self.requests.count(), waiting_bytes }
     }
 
@@ -174,9 +182,9 @@ impl Session {
         matches!(self.tokens.get(), Tokens::Issued | Tokens::Revoked { issued: true })
     }
 
-    /// Takes the lock of `outbound`.
+    /// Takes the lock.
     pub(super) fn has_ended(&self) -> bool {
-        self.outbound.lock().lifecycle.has_ended()
+        self.state.lock().lifecycle.has_ended()
     }
 
     /// Notifies a peer that knows our extensions that the server is stopping.
@@ -196,7 +204,7 @@ impl Session {
 
     /// Sends an encoded message.
     pub(super) fn send_written(&self, payload: &[u8], scope: MessageScope) -> Result<(), SendError> {
-        let sent = self.outbound.lock().send(payload, scope, self.dialect, &self.shared);
+        let sent = self.state.lock().send(payload, scope, self.dialect, &self.shared);
         Ok(self.after_send(sent)?)
     }
 

@@ -1,17 +1,14 @@
 //! The outbound side of a session: sends messages, and adds them to the replay buffer.
 
-use std::net::IpAddr;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
 
 use super::Session;
-use super::event_queue::EventQueue;
 use super::replay_buffer::{BufferLimits, Durability, ReplayBuffer};
-use super::state::Lifecycle;
+use super::state::SessionState;
 use crate::link::Link;
-use crate::recovery::SessionRecord;
 use crate::shared::ServerState;
 use crate::websocket::{Opcode, write_frame};
 use hub::DeliveryError;
@@ -48,28 +45,7 @@ impl MessageScope {
     }
 }
 
-/// The outbound state of a session.
-#[derive(Debug, Default)]
-pub(crate) struct Outbound {
-    pub(super) lifecycle: Lifecycle<Arc<Link>>,
-    /// The address of the last connection after it is closed, for calls that still run.
-    pub(super) last_address: Option<IpAddr>,
-    /// The number of messages for the application so far, as long as there is no replay buffer.
-    pub(super) sent: u64,
-    /// The replay buffer, once the session can be resumed.
-    pub(super) replay_buffer: Option<Box<ReplayBuffer>>,
-    /// The number before the first message that this link counts as written.
-    pub(super) marked_from: u64,
-    /// The record of a session of the previous process, until its peer has told its position. Its messages and
-    /// requests are in the storage until then.
-    pub(super) dormant: Option<Box<SessionRecord>>,
-    /// Events that listeners have not heard yet.
-    pub(super) events: EventQueue,
-    /// The bytes of this session in the metric of all waiting bytes.
-    pub(super) waiting_bytes: usize,
-}
-
-impl Outbound {
+impl SessionState {
     /// Updates the metric of the bytes that wait for disconnected peers. Call it after a change of
     /// the link or of the replay buffer.
     pub(super) fn count_waiting(&mut self, shared: &ServerState) {
@@ -96,7 +72,7 @@ impl Outbound {
     }
 
     /// Sends an answer that `encode` writes into the outbox. Returns `false` if that is not possible,
-    /// for whatever reason: [`Outbound::send`] then buffers it, or says why it cannot be sent.
+    /// for whatever reason: [`SessionState::send`] then buffers it, or says why it cannot be sent.
     pub(super) fn answer_in_place(
         &mut self,
         encode: impl FnOnce(&mut Vec<u8>) -> bool,
@@ -199,7 +175,7 @@ impl Outbound {
 impl Session {
     /// The current connection.
     pub(super) fn link(&self) -> Option<Arc<Link>> {
-        self.outbound.lock().lifecycle.link().cloned()
+        self.state.lock().lifecycle.link().cloned()
     }
 
     /// Completes once the peer answers a ping, on whichever connection it has by then.
@@ -218,7 +194,7 @@ impl Session {
 
     /// Sends or buffers the message `payload`, whose whole frame is shared with other sessions.
     pub(crate) fn send_frame(&self, frame: &Bytes, payload: &[u8]) -> Result<(), DeliveryError> {
-        let sent = self.outbound.lock().send_frame(frame, payload, self.dialect, &self.shared);
+        let sent = self.state.lock().send_frame(frame, payload, self.dialect, &self.shared);
         self.after_send(sent)
     }
 
@@ -232,12 +208,12 @@ impl Session {
 
     /// Sends several shared frames at once. `None` if the session has a replay buffer.
     pub(super) fn send_unbuffered(&self, frames: &Bytes, count: usize) -> Option<Result<(), DeliveryError>> {
-        self.outbound.lock().send_unbuffered(frames, count)
+        self.state.lock().send_unbuffered(frames, count)
     }
 
     /// Handles an acknowledgement: the peer's application has handled everything up to `number`.
     pub(crate) fn acknowledge(&self, number: u64) {
-        let written = match &mut self.outbound.lock().replay_buffer {
+        let written = match &mut self.state.lock().replay_buffer {
             Some(replay_buffer) => {
                 replay_buffer.acknowledge(number);
                 replay_buffer.has_pending_deletes()

@@ -24,19 +24,16 @@ impl Session {
 
     fn exchange(self: &Arc<Self>, from: &Arc<Principal>, to: Principal) -> bool {
         let to = Arc::new(to);
-        {
-            let _turn = self.identity.lock();
-            if !Arc::ptr_eq(&self.principal.load(), from) {
-                return false;
-            }
-            let account_sessions = &self.shared.account_sessions;
-            self.principal.store(Arc::clone(&to));
-            account_sessions.leave(self.id, from);
-            account_sessions.enter(self.id, &to);
-            if self.has_ended() {
-                account_sessions.leave(self.id, &to);
-            }
+        let state = self.state.lock();
+        if !Arc::ptr_eq(&self.principal.load(), from) {
+            return false;
         }
+        self.principal.store(Arc::clone(&to));
+        self.shared.account_sessions.leave(self.id, from);
+        if !state.lifecycle.has_ended() {
+            self.shared.account_sessions.enter(self.id, &to);
+        }
+        drop(state);
         if self.is_resumable() {
             self.retry_record();
             self.schedule_write();
@@ -46,12 +43,12 @@ impl Session {
                 self.drop_owner_data();
             }
             self.resume_subscriptions();
-            let outbound = self.outbound.lock();
+            let state = self.state.lock();
             // A disconnected session stays so under its new owner.
-            if outbound.lifecycle.link().is_none() {
+            if state.lifecycle.link().is_none() {
                 self.pause_subscriptions();
             }
-            drop(outbound);
+            drop(state);
         }
         if let Some(hook) = &self.shared.hooks.on_identity {
             hook.call(self);
@@ -150,15 +147,14 @@ impl Session {
 
     /// Drops what was kept for the previous owner: stored responses and the replay buffer.
     fn drop_owner_data(&self) {
-        let forgotten = self.resume.lock().as_mut().map(|resume| resume.request_log.forget_answers());
-        self.persist_forgotten(forgotten.unwrap_or_default());
-        {
-            let mut outbound = self.outbound.lock();
-            if let Some(replay_buffer) = &mut outbound.replay_buffer {
-                replay_buffer.drop_all();
-            }
-            outbound.count_waiting(&self.shared);
+        let mut state = self.state.lock();
+        let forgotten = state.resume.as_mut().map(|resume| resume.request_log.forget_answers());
+        if let Some(replay_buffer) = &mut state.replay_buffer {
+            replay_buffer.drop_all();
         }
+        state.count_waiting(&self.shared);
+        drop(state);
+        self.persist_forgotten(forgotten.unwrap_or_default());
         self.schedule_write();
     }
 

@@ -45,8 +45,8 @@ impl Peer for Session {
     }
 
     fn address(&self) -> Option<IpAddr> {
-        let outbound = self.outbound.lock();
-        outbound.lifecycle.link().map_or(outbound.last_address, |link| link.address())
+        let state = self.state.lock();
+        state.lifecycle.link().map_or(state.last_address, |link| link.address())
     }
 
     fn transport(&self) -> Transport {
@@ -58,7 +58,7 @@ impl Peer for Session {
         let encode = |buffer: &mut Vec<u8>| self.dialect.codec.encode(message, now_ms, buffer);
         let in_place = |buffer: &mut Vec<u8>| encode(buffer).is_ok();
         if scope == MessageScope::ANSWER
-            && self.outbound.lock().answer_in_place(in_place, self.dialect, &self.shared)
+            && self.state.lock().answer_in_place(in_place, self.dialect, &self.shared)
         {
             return Ok(());
         }
@@ -119,13 +119,13 @@ impl SessionPeer for Session {
     }
 
     fn is_connected(&self) -> bool {
-        self.link().is_some_and(|link| link.is_open())
+        self.state.lock().is_connected()
     }
 
     fn presence(&self) -> watch::Receiver<bool> {
         // Every change of the connection is made under this lock.
-        let outbound = self.outbound.lock();
-        self.presence.get_or_init(|| watch::Sender::new(outbound.lifecycle.link().is_some())).subscribe()
+        let state = self.state.lock();
+        self.presence.get_or_init(|| watch::Sender::new(state.lifecycle.link().is_some())).subscribe()
     }
 
     fn confirm_alive(&self) -> BoxFuture<()> {
@@ -133,7 +133,8 @@ impl SessionPeer for Session {
     }
 
     fn page_ended(&self) -> CancellationToken {
-        self.page_token.lock().get_or_insert_with(|| self.ended().child_token()).clone()
+        let ended = self.ended();
+        self.state.lock().page_token.get_or_insert_with(|| ended.child_token()).clone()
     }
 
     fn running_calls(&self) -> &RunningCalls {

@@ -26,6 +26,13 @@ pub(crate) struct ResumingClient<'a> {
 const FORMER_MAX: usize = 4;
 
 impl ResumeState {
+    /// Ends the reservation, because a connection has the session. Its peer may repeat requests, so
+    /// the retention of their responses restarts.
+    pub(super) fn attached(&mut self, now_ms: u64) {
+        self.reserved_at = None;
+        self.request_log.mark_resumed(now_ms);
+    }
+
     /// Moves the current client to the former ones.
     fn release_client(&mut self) {
         if let Some(before) = self.instance.take() {
@@ -40,8 +47,9 @@ impl Session {
     pub(crate) fn name_client(&self, name: &str) {
         let name: Box<str> = name.chars().take(INSTANCE_MAX).collect();
         if let Some(resume) = self
-            .resume
+            .state
             .lock()
+            .resume
             .as_mut()
             .filter(|resume| resume.instance.as_ref() != Some(&name) && !resume.former.contains(&name))
         {
@@ -51,9 +59,9 @@ impl Session {
 
     /// Reserves the session for a client that has shown its token, or returns why it cannot.
     pub(crate) fn reserve(&self, to: ResumingClient<'_>) -> Result<(), ResumeRefusal> {
-        let connected = self.link().is_some_and(|link| link.is_open());
-        let mut resume = self.resume.lock();
-        let Some(resume) = resume.as_mut() else { return Err(ResumeRefusal::Ended) };
+        let mut state = self.state.lock();
+        let connected = state.is_connected();
+        let Some(resume) = &mut state.resume else { return Err(ResumeRefusal::Ended) };
         if to.token_ms < resume.used {
             return Err(ResumeRefusal::Superseded);
         }
@@ -91,23 +99,24 @@ impl Session {
             return true;
         }
         // The client may have reconnected meanwhile, or be about to.
-        match self.link() {
-            Some(now) => !Arc::ptr_eq(&now, &link),
-            None => self.resume.lock().as_ref().is_some_and(|resume| resume.reserved_at.is_some()),
+        let state = self.state.lock();
+        match state.lifecycle.link() {
+            Some(now) => !Arc::ptr_eq(now, &link),
+            None => state.resume.as_ref().is_some_and(|resume| resume.reserved_at.is_some()),
         }
     }
 
     /// Removes the current client of the session, because it does not answer.
     pub(crate) fn forget_client(&self) {
-        if let Some(resume) = self.resume.lock().as_mut() {
+        if let Some(resume) = &mut self.state.lock().resume {
             resume.release_client();
             resume.reserved_at = None;
         }
     }
 
-    /// Clears the reservation: the client has resumed the session, or never will.
+    /// Clears the reservation: the client will not resume the session.
     pub(crate) fn clear_reservation(&self) {
-        if let Some(resume) = self.resume.lock().as_mut() {
+        if let Some(resume) = &mut self.state.lock().resume {
             resume.reserved_at = None;
         }
     }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use super::Session;
 use super::replay_buffer::ReplayBuffer;
 use super::resume_state::ResumeState;
+use super::state::SessionState;
 use crate::dispatch::Peer;
 use crate::recovery::{SessionRecord, StoredContents};
 use crate::shared::ServerState;
@@ -41,10 +42,10 @@ impl Session {
         let session = Self::with_id(id, shared, dialect, principal, record.created_at);
         session.tokens.issue();
         let resume = ResumeState { used: record.used, lost: record.lost, ..ResumeState::default() };
-        *session.resume.lock() = Some(Box::new(resume));
+        let mut state = session.state.lock();
+        (state.resume, state.dormant) = (Some(Box::new(resume)), Some(Box::new(record)));
+        drop(state);
         shared.account_sessions.enter(id, &session.principal());
-        session.outbound.lock().dormant = Some(Box::new(record));
-        *session.is_data_stored.lock() = true;
         session
     }
 
@@ -52,56 +53,49 @@ impl Session {
     /// up to `position`. `None` if the session is of this process, or if its peer was heard since
     /// the restart. Until then, a failed resume changes nothing for the next one.
     pub(crate) fn restore_stored(&self, position: Option<u64>) -> Option<Restarted> {
-        let mut resume = self.resume.lock();
-        let resume = resume.as_mut()?;
-        let dormant = self.outbound.lock().dormant.clone();
-        if let Some(record) = dormant {
-            resume.restarted =
-                Some(self.load_contents(resume, &record, position.map(|number| number.min(POSITION_MAX))));
+        self.load_data();
+        let mut state = self.state.lock();
+        let mut resume = state.resume.take()?;
+        if let Some(record) = state.dormant.take() {
+            let position = position.map(|number| number.min(POSITION_MAX));
+            resume.restarted = Some(self.load_contents(&mut state, &mut resume, &record, position));
             resume.unwritten = true;
         } else if let Some(restarted) = &mut resume.restarted {
             restarted.first = false;
-            if self.inbound_counter.counted() != restarted.counted {
+            if state.inbound.counted() != restarted.counted {
                 resume.restarted = None;
             }
         }
-        resume.restarted
+        state.resume.insert(resume).restarted
     }
 
     fn load_contents(
         &self,
+        state: &mut SessionState,
         resume: &mut ResumeState,
         record: &SessionRecord,
         position: Option<u64>,
     ) -> Restarted {
-        self.load_data();
         let StoredContents { messages, calls, .. } = self.contents();
         let exact = record.rest.filter(|rest| position.is_none_or(|position| position <= rest.sent));
         let has = position.unwrap_or(POSITION_MAX);
         let lost = has < record.lost || exact.is_some_and(|rest| has + 1 < rest.first);
         let first = messages.first().map(|(number, _)| *number).filter(|number| *number <= POSITION_MAX);
         let start = position.unwrap_or_else(|| first.map_or(0, |number| number - 1));
-        let mut outbound = self.outbound.lock();
-        let mut replay_buffer = ReplayBuffer::restored(start, messages, outbound.replay_buffer.as_deref());
+        let mut replay_buffer = ReplayBuffer::restored(start, messages, state.replay_buffer.as_deref());
         if lost {
             replay_buffer.mark_gap();
         }
-        (outbound.replay_buffer, outbound.dormant) = (Some(Box::new(replay_buffer)), None);
-        outbound.count_waiting(&self.shared);
-        drop(outbound);
+        state.replay_buffer = Some(Box::new(replay_buffer));
+        state.count_waiting(&self.shared);
         if let Some(rest) = exact {
-            self.inbound_counter.resume_from(rest.received);
+            state.inbound.resume_from(rest.received);
         }
         let now_ms = self.shared.clock.now_ms();
         for (id, sum, answer) in calls {
             resume.request_log.restore(&id, sum, answer.as_deref(), now_ms);
         }
-        Restarted {
-            exact: exact.is_some(),
-            restored: true,
-            first: true,
-            counted: self.inbound_counter.counted(),
-        }
+        Restarted { exact: exact.is_some(), restored: true, first: true, counted: state.inbound.counted() }
     }
 
     fn contents(&self) -> StoredContents {
@@ -111,16 +105,14 @@ impl Session {
 
     /// Loads the values that the session keeps by name, on the first access.
     pub(super) fn load_data(&self) {
-        // The lock is held, so that other callers wait until the values are loaded.
-        let mut is_stored = self.is_data_stored.lock();
-        if std::mem::take(&mut *is_stored) {
-            self.data.restore(self.contents().data);
-        }
+        self.data_loading.call_once(|| self.data.restore(self.contents().data));
     }
 
     /// Records that the states of the session could not be restored after a restart.
     pub(crate) fn not_restored(&self) {
-        if let Some(restarted) = self.resume.lock().as_mut().and_then(|resume| resume.restarted.as_mut()) {
+        if let Some(restarted) =
+            self.state.lock().resume.as_mut().and_then(|resume| resume.restarted.as_mut())
+        {
             restarted.restored = false;
         }
     }

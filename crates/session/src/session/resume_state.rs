@@ -9,6 +9,7 @@ use super::Session;
 use super::replay_buffer::ReplayBuffer;
 use super::request_log::{RequestLog, RequestLogLimits, RequestStatus};
 use super::restore::{POSITION_MAX, Restarted};
+use super::state::SessionState;
 use crate::dispatch::Peer;
 use crate::recovery::{JournalEntry, MessageCounts, SessionChange, SessionRecord, SessionStorageError};
 use protocol::{Codec, Outgoing, RequestId};
@@ -41,31 +42,29 @@ const ANSWER_BYTES_MAX: usize = 32 * 1024;
 impl Session {
     /// Starts to buffer messages for a peer that has no connection yet.
     pub(crate) fn start_buffering(&self) {
-        self.outbound.lock().replay_buffer.get_or_insert_with(|| Box::new(ReplayBuffer::after(0)));
+        self.state.lock().replay_buffer.get_or_insert_with(|| Box::new(ReplayBuffer::after(0)));
     }
 
     /// Stops buffering if nothing was sent.
     pub(crate) fn stop_buffering_if_empty(&self) {
-        let mut outbound = self.outbound.lock();
-        outbound.replay_buffer.take_if(|replay_buffer| replay_buffer.sent() == 0);
+        let mut state = self.state.lock();
+        state.replay_buffer.take_if(|replay_buffer| replay_buffer.sent() == 0);
     }
 
     /// Makes the session resumable, because its peer gets a token.
     pub(crate) fn make_resumable(&self) {
-        let mut outbound = self.outbound.lock();
-        if outbound.replay_buffer.is_none() {
-            outbound.replay_buffer = Some(Box::new(ReplayBuffer::after(outbound.sent)));
-            outbound.marked_from = outbound.sent;
-            if let (false, Some(link)) = (self.dialect().extensions, outbound.lifecycle.link()) {
+        let mut state = self.state.lock();
+        if state.replay_buffer.is_none() {
+            state.replay_buffer = Some(Box::new(ReplayBuffer::after(state.sent)));
+            state.marked_from = state.sent;
+            if let (false, Some(link)) = (self.dialect().extensions, state.lifecycle.link()) {
                 link.mark_from_now();
             }
         }
-        drop(outbound);
-        let mut resume = self.resume.lock();
-        if resume.is_none() {
-            *resume = Some(Box::new(ResumeState { unwritten: true, ..ResumeState::default() }));
-        }
-        drop(resume);
+        state
+            .resume
+            .get_or_insert_with(|| Box::new(ResumeState { unwritten: true, ..ResumeState::default() }));
+        drop(state);
         if self.tokens.issue() {
             self.mark_subscriptions_changed();
         }
@@ -94,34 +93,30 @@ impl Session {
     /// Takes the changes since the last call. `all` adds what is only persisted at the process end.
     pub(crate) fn collect(&self, all: bool) -> Vec<JournalEntry> {
         self.changed.store(false, Ordering::Release);
-        if self.has_ended() || self.is_revoked() || !self.is_resumable() {
+        let mut state = self.state.lock();
+        if state.lifecycle.has_ended() || self.is_revoked() || !self.is_resumable() {
             return Vec::new();
         }
-        let behind = self.unreachable_position();
-        let mut outbound = self.outbound.lock();
-        outbound.drop_written(self.dialect());
-        if let Some(number) = behind.filter(|_| outbound.dormant.is_some()) {
-            outbound
-                .replay_buffer
-                .get_or_insert_with(|| Box::new(ReplayBuffer::after(0)))
-                .start_numbering_after(number);
+        state.drop_written(self.dialect());
+        if let Some(storage) = self.shared.journal.storage().filter(|_| state.dormant.is_some()) {
+            // Until the peer has resumed, new messages get numbers that it cannot have reached.
+            let unreachable = storage.last_message(self.id()).max(POSITION_MAX);
+            let replay_buffer = state.replay_buffer.get_or_insert_with(|| Box::new(ReplayBuffer::after(0)));
+            replay_buffer.start_numbering_after(unreachable);
         }
-        let Some(replay_buffer) = &mut outbound.replay_buffer else { return Vec::new() };
-        let rest = MessageCounts {
-            sent: replay_buffer.sent(),
-            first: replay_buffer.first(),
-            received: self.inbound_counter.counted(),
-        };
+        let received = state.inbound.counted();
+        let Some(replay_buffer) = &mut state.replay_buffer else { return Vec::new() };
+        let rest = MessageCounts { sent: replay_buffer.sent(), first: replay_buffer.first(), received };
         let (collected, lost) = (replay_buffer.collect(all), replay_buffer.lost());
-        drop(outbound);
-        let resume = self.collect_resume_state(all, rest, lost);
+        let resume = self.collect_resume_state(&mut state, all, rest, lost);
+        drop(state);
         // Lost messages are recorded before they are deleted, and the final counts at the end.
         let (mut changes, last) = if all { (Vec::new(), resume) } else { (resume, Vec::new()) };
         changes.extend(collected.done.into_iter().map(|number| SessionChange::Delivered { number }));
         let withheld = |payload: Arc<[u8]>| if payload.is_empty() { self.withheld() } else { payload };
         let new = collected.new.into_iter().map(|(number, payload)| (number, withheld(payload)));
         changes.extend(new.map(|(number, payload)| SessionChange::Message { number, payload }));
-        if !*self.is_data_stored.lock() {
+        if self.data_loading.state().done() {
             let changed = self.data.take_changed().into_iter();
             changes.extend(changed.map(|(name, value)| SessionChange::Data { name, value }));
         }
@@ -129,19 +124,17 @@ impl Session {
         changes.into_iter().chain(last).map(|change| self.journal_entry(change)).collect()
     }
 
-    /// The number behind which new messages are persisted while the peer has not resumed the
-    /// session since a restart: one that it cannot have reached. `None` if it has resumed.
-    fn unreachable_position(&self) -> Option<u64> {
-        let storage = self.shared.journal.storage().filter(|_| self.outbound.lock().dormant.is_some())?;
-        Some(storage.last_message(self.id()).max(POSITION_MAX))
-    }
-
     /// The record, if it must be written, and the requests that were removed from the log.
-    fn collect_resume_state(&self, all: bool, rest: MessageCounts, lost: u64) -> Vec<SessionChange> {
-        let mut resume = self.resume.lock();
-        let Some(resume) = resume.as_mut() else { return Vec::new() };
+    fn collect_resume_state(
+        &self,
+        state: &mut SessionState,
+        all: bool,
+        rest: MessageCounts,
+        lost: u64,
+    ) -> Vec<SessionChange> {
+        let Some(resume) = &mut state.resume else { return Vec::new() };
         let mut changes = Vec::new();
-        let before = self.outbound.lock().dormant.as_ref().map(|record| (record.lost, record.rest));
+        let before = state.dormant.as_ref().map(|record| (record.lost, record.rest));
         let lost = before.map_or(lost, |(before, _)| before.max(lost));
         resume.unwritten |= std::mem::replace(&mut resume.lost, lost) != lost;
         if std::mem::take(&mut resume.unwritten) || (all && before.is_none()) {
@@ -171,12 +164,12 @@ impl Session {
     pub(crate) fn retry_write(&self, change: &SessionChange) {
         match change {
             SessionChange::Message { number, .. } => {
-                if let Some(replay_buffer) = &mut self.outbound.lock().replay_buffer {
+                if let Some(replay_buffer) = &mut self.state.lock().replay_buffer {
                     replay_buffer.retry_write(*number);
                 }
             }
             SessionChange::Delivered { number } => {
-                if let Some(replay_buffer) = &mut self.outbound.lock().replay_buffer {
+                if let Some(replay_buffer) = &mut self.state.lock().replay_buffer {
                     replay_buffer.retry_delete(*number);
                 }
             }
@@ -191,7 +184,7 @@ impl Session {
 
     /// Marks the record for another write.
     pub(crate) fn retry_record(&self) {
-        if let Some(resume) = self.resume.lock().as_mut() {
+        if let Some(resume) = &mut self.state.lock().resume {
             resume.unwritten = true;
         }
     }
@@ -224,11 +217,11 @@ impl Session {
 
     /// Looks up a request in the log, and adds a new one. Without a token, no request is repeated.
     pub(crate) fn begin_call(&self, id: RequestId, sum: u32) -> RequestStatus {
-        let mut resume = self.resume.lock();
         let now_ms = self.shared.clock.now_ms();
-        let known = resume
-            .as_mut()
-            .map_or(RequestStatus::New, |resume| resume.request_log.begin((id, sum), now_ms, self.window()));
+        let known =
+            self.state.lock().resume.as_mut().map_or(RequestStatus::New, |resume| {
+                resume.request_log.begin((id, sum), now_ms, self.window())
+            });
         let outcome = match known {
             RequestStatus::New => return known,
             RequestStatus::Running => "joined",
@@ -242,7 +235,7 @@ impl Session {
 
     /// Removes a request from the log that did not run after all.
     pub(crate) fn undo_call(&self, id: &RequestId) {
-        if let Some(resume) = self.resume.lock().as_mut() {
+        if let Some(resume) = &mut self.state.lock().resume {
             resume.request_log.remove_unstarted(id);
         }
     }
@@ -250,11 +243,12 @@ impl Session {
     /// Stores the response of a request in the log.
     pub(crate) fn end_call(&self, id: &RequestId, answer: &[u8]) {
         let (now_ms, mut window) = (self.shared.clock.now_ms(), self.window());
-        if self.is_disconnected() {
+        let mut state = self.state.lock();
+        if state.lifecycle.link().is_none() {
             // A peer that resumes the session may repeat all of them.
             window.span_ms = u64::MAX;
         }
-        if let Some(resume) = self.resume.lock().as_mut() {
+        if let Some(resume) = &mut state.resume {
             resume.request_log.answered(id, Some(answer), now_ms);
             resume.request_log.prune(now_ms, window);
         }
@@ -273,13 +267,6 @@ impl Session {
         }
     }
 
-    /// Restarts the retention of the request log after a resume: the peer may repeat its requests.
-    pub(super) fn restart_log_retention(&self) {
-        if let Some(resume) = self.resume.lock().as_mut() {
-            resume.request_log.mark_resumed(self.shared.clock.now_ms());
-        }
-    }
-
     /// Persists that a request is about to run, or its response, together with all earlier changes.
     /// A response over the size limit is left out. The entry expires after the last token.
     pub(crate) async fn persist_call(
@@ -289,7 +276,8 @@ impl Session {
     ) -> Result<(), SessionStorageError> {
         let shared = &self.shared;
         let until_ms = shared.clock.now_ms() + shared.tokens.lifetime_ms() + self.window().span_ms;
-        let orphaned = self.resume.lock().as_ref().is_some_and(|resume| resume.request_log.is_orphaned(&id));
+        let orphaned =
+            self.state.lock().resume.as_ref().is_some_and(|resume| resume.request_log.is_orphaned(&id));
         let fits = |answer: &Arc<[u8]>| answer.len() <= ANSWER_BYTES_MAX.min(self.window().bytes);
         let answer = answer.filter(|answer| !orphaned && fits(answer));
         self.schedule_write();

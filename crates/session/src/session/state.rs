@@ -1,194 +1,58 @@
-//! The lifecycle of a session as a state machine. Pure: [`Lifecycle::step`] decides, and the module
-//! `lifecycle` performs the effects.
+//! The mutable state of a session, under one lock: lifecycle, delivery, idempotency and intake.
 //!
-//! ```text
-//!   Idle ──attach──▶ Attached ──connection closed, token issued──▶ Waiting
-//!                     ▲ │ ▲                                         │   │
-//!                     └─┘ └─────────────────attach──────────────────┘   │
-//!                   takeover                                         timeout
-//!   any state ──end, or connection closed without a token──▶ Ended ◀────┘
-//! ```
+//! A takeover changes all four, and nobody sees it half done. Lock order: this lock, then those of
+//! the subscriptions, the link, the journal or the index of accounts. Listeners and hooks run
+//! without it.
 
-use std::sync::atomic::{AtomicU8, Ordering};
+use std::net::IpAddr;
+use std::sync::Arc;
 
-use crate::recovery::Ended;
+use tokio_util::sync::CancellationToken;
 
-/// The phase of a session, and its transitions. `L` is the connection; tests use a number.
-#[derive(Debug)]
-pub(super) struct Lifecycle<L> {
-    phase: SessionPhase<L>,
-    /// The number of disconnects, to tell the timeout of one from that of the next.
-    disconnects: u32,
-}
+use super::event_queue::EventQueue;
+use super::inbound_counter::InboundCounter;
+use super::replay_buffer::ReplayBuffer;
+use super::resume_state::ResumeState;
+use super::state_machine::Lifecycle;
+use crate::link::Link;
+use crate::recovery::SessionRecord;
+use crate::request_sequencer::RequestBacklog;
 
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) enum SessionPhase<L> {
-    /// There has been no connection yet in this process.
-    Idle,
-    /// There is a connection.
-    Attached(L),
-    /// The session is disconnected, counted as such, and can be resumed.
-    Waiting,
-    /// The session is over for good.
-    Ended,
-}
-
-/// What happens to a session.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) enum LifecycleEvent<L> {
-    /// A connection takes the session.
-    Attach(L),
-    /// The connection is closed. `full`: as many sessions wait for a resume as the options allow.
-    Closed { tokens: Tokens, full: bool },
-    /// A session of the previous process begins to wait for a resume.
-    Wait { full: bool },
-    /// The session was not resumed in time after this disconnect.
-    TimedOut { disconnect: u32 },
-    /// The session is ended, whatever its phase.
-    End(Ended),
-}
-
-/// What must be done about it, in this order.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) enum Effect<L> {
-    /// Report to watchers whether there is a connection.
-    ReportPresence(bool),
-    /// Count the session as disconnected, and start its timeout.
-    StartWaiting { disconnect: u32 },
-    /// Count the session as disconnected no longer.
-    StopWaiting,
-    /// Close the previous connection: another one has taken the session over.
-    CloseReplaced(L),
-    /// Close the connection: the session is over.
-    CloseLast(L),
-    /// Release what the session holds, and report its end.
-    Release(Ended),
-}
-
-impl<L> Default for Lifecycle<L> {
-    fn default() -> Self {
-        Self { phase: SessionPhase::Idle, disconnects: 0 }
-    }
-}
-
-impl<L> Lifecycle<L> {
-    /// The connection, if there is one.
-    pub(super) fn link(&self) -> Option<&L> {
-        if let SessionPhase::Attached(link) = &self.phase { Some(link) } else { None }
-    }
-
-    /// Whether the session is over.
-    pub(super) fn has_ended(&self) -> bool {
-        matches!(self.phase, SessionPhase::Ended)
-    }
-
-    /// Whether the session counts as disconnected.
-    #[cfg(any(debug_assertions, feature = "testing"))]
-    pub(super) fn is_waiting(&self) -> bool {
-        matches!(self.phase, SessionPhase::Waiting)
-    }
-
-    /// Makes the transition for an event. An event that comes too late has no effects.
-    pub(super) fn step(&mut self, event: LifecycleEvent<L>) -> Vec<Effect<L>> {
-        match (&self.phase, event) {
-            (SessionPhase::Ended, _) => Vec::new(),
-            (_, LifecycleEvent::Attach(link)) => self.attach(link),
-            (SessionPhase::Attached(_), LifecycleEvent::Closed { tokens, full }) => {
-                self.phase = SessionPhase::Idle;
-                let mut effects = vec![Effect::ReportPresence(false)];
-                effects.extend(match tokens {
-                    Tokens::None => self.end(Ended::Left),
-                    Tokens::Issued => self.wait(full),
-                    Tokens::Revoked { .. } => self.end(Ended::Closed),
-                });
-                effects
-            }
-            (SessionPhase::Idle, LifecycleEvent::Wait { full }) => self.wait(full),
-            (SessionPhase::Waiting, LifecycleEvent::TimedOut { disconnect })
-                if disconnect == self.disconnects =>
-            {
-                self.end(Ended::TimedOut)
-            }
-            (_, LifecycleEvent::End(reason)) => self.end(reason),
-            (
-                _,
-                LifecycleEvent::Closed { .. } | LifecycleEvent::Wait { .. } | LifecycleEvent::TimedOut { .. },
-            ) => Vec::new(),
-        }
-    }
-
-    fn attach(&mut self, link: L) -> Vec<Effect<L>> {
-        let mut effects = vec![Effect::ReportPresence(true)];
-        match std::mem::replace(&mut self.phase, SessionPhase::Attached(link)) {
-            SessionPhase::Attached(old) => effects.push(Effect::CloseReplaced(old)),
-            SessionPhase::Waiting => effects.push(Effect::StopWaiting),
-            SessionPhase::Idle | SessionPhase::Ended => {}
-        }
-        effects
-    }
-
-    fn wait(&mut self, full: bool) -> Vec<Effect<L>> {
-        if full {
-            return self.end(Ended::Crowded);
-        }
-        self.phase = SessionPhase::Waiting;
-        self.disconnects = self.disconnects.wrapping_add(1);
-        vec![Effect::StartWaiting { disconnect: self.disconnects }]
-    }
-
-    fn end(&mut self, reason: Ended) -> Vec<Effect<L>> {
-        let mut effects = Vec::new();
-        match std::mem::replace(&mut self.phase, SessionPhase::Ended) {
-            SessionPhase::Attached(link) => effects.push(Effect::CloseLast(link)),
-            SessionPhase::Waiting => effects.push(Effect::StopWaiting),
-            SessionPhase::Idle | SessionPhase::Ended => {}
-        }
-        effects.push(Effect::Release(reason));
-        effects
-    }
-}
-
-/// Whether a peer can resume the session by a token.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Tokens {
-    /// None was issued: the session ends with its connection.
-    None,
-    /// A token was issued.
-    Issued,
-    /// The session ends with its connection, whatever tokens were issued.
-    Revoked {
-        /// Whether any was.
-        issued: bool,
-    },
-}
-
-/// The [`Tokens`] of a session. Every request reads them, so they need no lock.
+/// What the lock of a session guards.
 #[derive(Debug, Default)]
-pub(super) struct TokenState(AtomicU8);
+pub(super) struct SessionState {
+    pub(super) lifecycle: Lifecycle<Arc<Link>>,
+    /// The address of the last connection after it is closed, for calls that still run.
+    pub(super) last_address: Option<IpAddr>,
+    /// The record of a session of the previous process, until its peer has told its position. Its
+    /// messages and requests are in the storage until then.
+    pub(super) dormant: Option<Box<SessionRecord>>,
+    /// Events that listeners have not heard yet.
+    pub(super) events: EventQueue,
+    /// Ends what the current page has registered. See `SessionPeer::page_ended`.
+    pub(super) page_token: Option<CancellationToken>,
 
-const ISSUED: u8 = 1;
-const REVOKED: u8 = 2;
+    /// The number of messages for the application so far, as long as there is no replay buffer.
+    pub(super) sent: u64,
+    /// The replay buffer, once the session can be resumed.
+    pub(super) replay_buffer: Option<Box<ReplayBuffer>>,
+    /// The number before the first message that this link counts as written.
+    pub(super) marked_from: u64,
+    /// The bytes of this session in the metric of all waiting bytes.
+    pub(super) waiting_bytes: usize,
 
-impl TokenState {
-    pub(super) fn get(&self) -> Tokens {
-        match self.0.load(Ordering::SeqCst) {
-            0 => Tokens::None,
-            ISSUED => Tokens::Issued,
-            bits => Tokens::Revoked { issued: bits & ISSUED != 0 },
-        }
-    }
+    /// The request log and the client that may resume. Only a session with a token has them.
+    pub(super) resume: Option<Box<ResumeState>>,
 
-    /// Notes that a token is issued. Returns whether it is the first one.
-    pub(super) fn issue(&self) -> bool {
-        self.0.fetch_or(ISSUED, Ordering::SeqCst) & ISSUED == 0
-    }
-
-    /// Revokes all tokens. Returns whether they were not revoked yet.
-    pub(super) fn revoke(&self) -> bool {
-        self.0.fetch_or(REVOKED, Ordering::SeqCst) & REVOKED == 0
-    }
+    /// The messages that were received.
+    pub(super) inbound: InboundCounter,
+    /// What the last connection has received and not processed yet.
+    pub(super) backlog: Option<Arc<RequestBacklog>>,
 }
 
-#[cfg(test)]
-#[path = "state_tests.rs"]
-mod tests;
+impl SessionState {
+    /// Whether there is a connection that is not closing.
+    pub(super) fn is_connected(&self) -> bool {
+        self.lifecycle.link().is_some_and(|link| link.is_open())
+    }
+}

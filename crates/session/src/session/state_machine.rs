@@ -1,0 +1,194 @@
+//! The lifecycle of a session as a state machine. Pure: [`Lifecycle::step`] decides, and the module
+//! `lifecycle` performs the effects.
+//!
+//! ```text
+//!   Idle ──attach──▶ Attached ──connection closed, token issued──▶ Waiting
+//!                     ▲ │ ▲                                         │   │
+//!                     └─┘ └─────────────────attach──────────────────┘   │
+//!                   takeover                                         timeout
+//!   any state ──end, or connection closed without a token──▶ Ended ◀────┘
+//! ```
+
+use std::sync::atomic::{AtomicU8, Ordering};
+
+use crate::recovery::Ended;
+
+/// The phase of a session, and its transitions. `L` is the connection; tests use a number.
+#[derive(Debug)]
+pub(super) struct Lifecycle<L> {
+    phase: SessionPhase<L>,
+    /// The number of disconnects, to tell the timeout of one from that of the next.
+    disconnects: u32,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) enum SessionPhase<L> {
+    /// There has been no connection yet in this process.
+    Idle,
+    /// There is a connection.
+    Attached(L),
+    /// The session is disconnected, counted as such, and can be resumed.
+    Waiting,
+    /// The session is over for good.
+    Ended,
+}
+
+/// What happens to a session.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) enum LifecycleEvent<L> {
+    /// A connection takes the session.
+    Attach(L),
+    /// The connection is closed. `full`: as many sessions wait for a resume as the options allow.
+    Closed { tokens: Tokens, full: bool },
+    /// A session of the previous process begins to wait for a resume.
+    Wait { full: bool },
+    /// The session was not resumed in time after this disconnect.
+    TimedOut { disconnect: u32 },
+    /// The session is ended, whatever its phase.
+    End(Ended),
+}
+
+/// What must be done about it, in this order.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) enum Effect<L> {
+    /// Report to watchers whether there is a connection.
+    ReportPresence(bool),
+    /// Count the session as disconnected, and start its timeout.
+    StartWaiting { disconnect: u32 },
+    /// Count the session as disconnected no longer.
+    StopWaiting,
+    /// Close the previous connection: another one has taken the session over.
+    CloseReplaced(L),
+    /// Close the connection: the session is over.
+    CloseLast(L),
+    /// Release what the session holds, and report its end.
+    Release(Ended),
+}
+
+impl<L> Default for Lifecycle<L> {
+    fn default() -> Self {
+        Self { phase: SessionPhase::Idle, disconnects: 0 }
+    }
+}
+
+impl<L> Lifecycle<L> {
+    /// The connection, if there is one.
+    pub(super) fn link(&self) -> Option<&L> {
+        if let SessionPhase::Attached(link) = &self.phase { Some(link) } else { None }
+    }
+
+    /// Whether the session is over.
+    pub(super) fn has_ended(&self) -> bool {
+        matches!(self.phase, SessionPhase::Ended)
+    }
+
+    /// Whether the session counts as disconnected.
+    #[cfg(any(debug_assertions, feature = "testing"))]
+    pub(super) fn is_waiting(&self) -> bool {
+        matches!(self.phase, SessionPhase::Waiting)
+    }
+
+    /// Makes the transition for an event. An event that comes too late has no effects.
+    pub(super) fn step(&mut self, event: LifecycleEvent<L>) -> Vec<Effect<L>> {
+        match (&self.phase, event) {
+            (SessionPhase::Ended, _) => Vec::new(),
+            (_, LifecycleEvent::Attach(link)) => self.attach(link),
+            (SessionPhase::Attached(_), LifecycleEvent::Closed { tokens, full }) => {
+                self.phase = SessionPhase::Idle;
+                let mut effects = vec![Effect::ReportPresence(false)];
+                effects.extend(match tokens {
+                    Tokens::None => self.end(Ended::Left),
+                    Tokens::Issued => self.wait(full),
+                    Tokens::Revoked { .. } => self.end(Ended::Closed),
+                });
+                effects
+            }
+            (SessionPhase::Idle, LifecycleEvent::Wait { full }) => self.wait(full),
+            (SessionPhase::Waiting, LifecycleEvent::TimedOut { disconnect })
+                if disconnect == self.disconnects =>
+            {
+                self.end(Ended::TimedOut)
+            }
+            (_, LifecycleEvent::End(reason)) => self.end(reason),
+            (
+                _,
+                LifecycleEvent::Closed { .. } | LifecycleEvent::Wait { .. } | LifecycleEvent::TimedOut { .. },
+            ) => Vec::new(),
+        }
+    }
+
+    fn attach(&mut self, link: L) -> Vec<Effect<L>> {
+        let mut effects = vec![Effect::ReportPresence(true)];
+        match std::mem::replace(&mut self.phase, SessionPhase::Attached(link)) {
+            SessionPhase::Attached(old) => effects.push(Effect::CloseReplaced(old)),
+            SessionPhase::Waiting => effects.push(Effect::StopWaiting),
+            SessionPhase::Idle | SessionPhase::Ended => {}
+        }
+        effects
+    }
+
+    fn wait(&mut self, full: bool) -> Vec<Effect<L>> {
+        if full {
+            return self.end(Ended::Crowded);
+        }
+        self.phase = SessionPhase::Waiting;
+        self.disconnects = self.disconnects.wrapping_add(1);
+        vec![Effect::StartWaiting { disconnect: self.disconnects }]
+    }
+
+    fn end(&mut self, reason: Ended) -> Vec<Effect<L>> {
+        let mut effects = Vec::new();
+        match std::mem::replace(&mut self.phase, SessionPhase::Ended) {
+            SessionPhase::Attached(link) => effects.push(Effect::CloseLast(link)),
+            SessionPhase::Waiting => effects.push(Effect::StopWaiting),
+            SessionPhase::Idle | SessionPhase::Ended => {}
+        }
+        effects.push(Effect::Release(reason));
+        effects
+    }
+}
+
+/// Whether a peer can resume the session by a token.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Tokens {
+    /// None was issued: the session ends with its connection.
+    None,
+    /// A token was issued.
+    Issued,
+    /// The session ends with its connection, whatever tokens were issued.
+    Revoked {
+        /// Whether any was.
+        issued: bool,
+    },
+}
+
+/// The [`Tokens`] of a session. Every request reads them, so they need no lock.
+#[derive(Debug, Default)]
+pub(super) struct TokenState(AtomicU8);
+
+const ISSUED: u8 = 1;
+const REVOKED: u8 = 2;
+
+impl TokenState {
+    pub(super) fn get(&self) -> Tokens {
+        match self.0.load(Ordering::SeqCst) {
+            0 => Tokens::None,
+            ISSUED => Tokens::Issued,
+            bits => Tokens::Revoked { issued: bits & ISSUED != 0 },
+        }
+    }
+
+    /// Notes that a token is issued. Returns whether it is the first one.
+    pub(super) fn issue(&self) -> bool {
+        self.0.fetch_or(ISSUED, Ordering::SeqCst) & ISSUED == 0
+    }
+
+    /// Revokes all tokens. Returns whether they were not revoked yet.
+    pub(super) fn revoke(&self) -> bool {
+        self.0.fetch_or(REVOKED, Ordering::SeqCst) & REVOKED == 0
+    }
+}
+
+#[cfg(test)]
+#[path = "state_machine_tests.rs"]
+mod tests;

@@ -15,9 +15,9 @@ use actix_server::Server;
 use actix_service::fn_service;
 use bytes::BytesMut;
 use futures_util::SinkExt;
+use helios::session::ConnectionMetrics;
 use helios::session::websocket::Opcode;
 use helios::session::{Connection, ConnectionHandler, ConnectionOptions, Link};
-use helios::telemetry::Metrics;
 use tokio::net::TcpStream;
 
 #[derive(Default)]
@@ -53,7 +53,7 @@ impl ConnectionHandler for Echo {
 }
 
 async fn upgrade(
-    metrics: Arc<Metrics>,
+    metrics: Arc<ConnectionMetrics>,
     request: Request,
     mut framed: Framed<TcpStream, Codec>,
 ) -> Result<(), actix_http::Error> {
@@ -77,7 +77,7 @@ fn main() -> std::io::Result<()> {
     let mut arguments = std::env::args().skip(1);
     let address = arguments.next().unwrap_or_else(|| "127.0.0.1:9000".into());
     let workers = arguments.next().and_then(|count| count.parse().ok()).unwrap_or(1);
-    let metrics = Arc::new(Metrics::new());
+    let metrics = Arc::new(ConnectionMetrics::default());
     actix_rt::System::new().block_on(async move {
         let server = Server::build().workers(workers).bind("echo", &address, move || {
             let metrics = Arc::clone(&metrics);

@@ -152,7 +152,13 @@ async fn connect(context: Context, ConnectParams { count, topic }: ConnectParams
         let opened = starlings.new_session(dialect, Principal::anonymous());
         let session = ConnectionSession::new(opened, starlings.clone(), slot);
         let socket = (SimulatedSocket::subscribing_to(&topic), None);
-        Connection::start_on(socket, BytesMut::new(), session, &server.options.get(), &server.metrics);
+        Connection::start_on(
+            socket,
+            BytesMut::new(),
+            session,
+            &server.options.get(),
+            &server.connection_metrics,
+        );
     }
     Ok(())
 }

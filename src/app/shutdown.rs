@@ -46,14 +46,14 @@ pub(super) async fn drain(gateway: &GatewayState) -> DrainOutcome {
     // after one second (`CALM`), so that clients that keep sending cannot use up the time of the
     // requests already accepted.
     let calm = (started + CALM).min(limit);
-    while shared.metrics.in_flight.get() > 0 && Instant::now() < calm {
+    while shared.connection_metrics.in_flight.get() > 0 && Instant::now() < calm {
         sleep(STEP).await;
     }
     shared.drain(DrainPhase::Refusing);
-    while shared.metrics.in_flight.get() > 0 && Instant::now() < limit {
+    while shared.connection_metrics.in_flight.get() > 0 && Instant::now() < limit {
         sleep(STEP).await;
     }
-    let requests = shared.metrics.in_flight.get();
+    let requests = shared.connection_metrics.in_flight.get();
     starlings.close_all(CloseCode::Restart, "the server restarts");
     let closing = Instant::now() + shared.options.get().close_timeout.get() + Duration::from_millis(500);
     while starlings.count() > 0 && Instant::now() < closing {

@@ -18,15 +18,15 @@ use crate::api::MethodRequest;
 use base::StarlingId;
 use identity::Principal;
 use protocol::{ErrorCode, Payload, Raw, RequestId};
+use session::ConnectionMetrics;
 use session::DrainPhase;
 use session::dispatch::{
     Call, CallRejected, Extensions, MethodError, MethodResult, Peer, RateLimitStatus, SessionData, Starling,
     Transport,
 };
-use telemetry::Metrics;
 
 /// Counts a request as in flight until dropped.
-struct InFlightRequest(Arc<Metrics>);
+struct InFlightRequest(Arc<ConnectionMetrics>);
 
 impl Drop for InFlightRequest {
     fn drop(&mut self) {
@@ -201,8 +201,8 @@ impl<'a> MethodCaller<'a> {
         let admitted = admit(&starling, self.id, method);
         let call = admitted.map_err(|CallRejected(error)| error)?;
         // Graceful shutdown waits for requests in flight.
-        shared.metrics.in_flight.inc();
-        let _counted = InFlightRequest(Arc::clone(&shared.metrics));
+        shared.connection_metrics.in_flight.inc();
+        let _counted = InFlightRequest(Arc::clone(&shared.connection_metrics));
         let (answer, answered) = oneshot::channel::<MethodResult>();
         // If the client has disconnected, the result is dropped.
         call.run(payload.as_ref().map(Payload::as_raw), |result, context| {

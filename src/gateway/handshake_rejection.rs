@@ -38,7 +38,7 @@ impl HandshakeRejection {
 
     /// Counts the rejection.
     pub(super) fn count(self, gateway: &GatewayState) -> Self {
-        gateway.shared.metrics.connections_refused.with_label_values(&[self.reason]).inc();
+        gateway.shared.connection_metrics.connections_refused.with_label_values(&[self.reason]).inc();
         self
     }
 

@@ -91,7 +91,7 @@ async fn upgrade(request: HttpRequest, payload: Payload, gateway: Data<GatewaySt
         BytesMut::new(),
         session,
         &gateway.shared.options.get(),
-        &gateway.shared.metrics,
+        &gateway.shared.connection_metrics,
     );
     HttpResponse::from(response.set_body(BodyStream::new(ReaderStream::new(body)))).map_into_boxed_body()
 }

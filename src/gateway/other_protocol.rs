@@ -38,7 +38,7 @@ pub(super) async fn begin<T: SocketStream, H: ConnectionHandler>(
     name(&mut response, id);
     let (io, early) = handshake::leave_http(gateway, framed, response).await?;
     let shared = &gateway.shared;
-    Connection::start_on((io, address), early, handler, &shared.options.get(), &shared.metrics);
+    Connection::start_on((io, address), early, handler, &shared.options.get(), &shared.connection_metrics);
     Ok(())
 }
 

@@ -66,7 +66,13 @@ async fn open<T: SocketStream>(
     match leave_http(&gateway, framed, response).await {
         Ok((io, early)) => {
             let shared = &gateway.shared;
-            Connection::start_on((io, address), early, session, &shared.options.get(), &shared.metrics);
+            Connection::start_on(
+                (io, address),
+                early,
+                session,
+                &shared.options.get(),
+                &shared.connection_metrics,
+            );
             Ok(())
         }
         Err(error) => {

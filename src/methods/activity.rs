@@ -10,6 +10,7 @@ use prometheus::core::Collector;
 use crate::api::{ActivityHistory, ActivityPeriod, ActivitySample};
 use base::Clock;
 use hub::TopicMetrics;
+use session::ConnectionMetrics;
 use store::AtlasMetrics;
 use telemetry::{Metrics, TimeBuckets};
 
@@ -92,7 +93,7 @@ impl Samples {
         let rate = |now: u64, before: u64| now.saturating_sub(before) as f64 / seconds;
         self.kept.push_back(ActivitySample {
             at,
-            connections: metrics.connections.get().max(0) as u64,
+            connections: metrics.group::<ConnectionMetrics>().connections.get().max(0) as u64,
             requests: rate(now.requests, before.requests),
             errors: (now.errors - before.errors).max(0.0) / seconds,
             publications: rate(now.publications, before.publications),
@@ -118,8 +119,8 @@ impl Totals {
             errors: errors_by_code(metrics).map(|(_, count)| count).sum(),
             publications: topics.publications.get(),
             deliveries: topics.deliveries.get(),
-            messages_in: sum(&metrics.messages_received) as u64,
-            messages_out: metrics.messages_sent.get(),
+            messages_in: sum(&metrics.group::<ConnectionMetrics>().messages_received) as u64,
+            messages_out: metrics.group::<ConnectionMetrics>().messages_sent.get(),
             commits: metrics.group::<AtlasMetrics>().commits.get(),
             times: metrics.request_times(),
         }

@@ -9,8 +9,8 @@ use super::namespace::MethodNamespace;
 use crate::api::{self, MetricsPage, NoParams, ProcessorProfile, ServerMemory, SystemProfileParams};
 use hub::TopicMetrics;
 use protocol::ErrorCode;
-use session::SessionMetrics;
 use session::dispatch::{Context, MethodError, MethodOptions, RegistryBuilder};
+use session::{ConnectionMetrics, SessionMetrics};
 use store::AtlasMetrics;
 use telemetry::{CpuProfile, Metrics, ProfileError};
 use universes::UniverseMetrics;
@@ -44,7 +44,7 @@ async fn memory(_: Context, metrics: Arc<Metrics>, _: Option<NoParams>) -> Resul
         available: telemetry::available_memory(),
         keys: bytes(&metrics.group::<AtlasMetrics>().store_bytes),
         histories: bytes(&metrics.group::<TopicMetrics>().history_bytes),
-        slow_clients: bytes(&metrics.outbox_bytes),
+        slow_clients: bytes(&metrics.group::<ConnectionMetrics>().outbox_bytes),
         disconnected_clients: bytes(&metrics.group::<SessionMetrics>().waiting_bytes),
         universes: bytes(&universes.overlay_bytes) + bytes(&universes.cache_bytes),
     })

@@ -9,8 +9,8 @@ use crate::api::{
 };
 use backup::BackupOptions;
 use prometheus::IntGauge;
-use session::SessionMetrics;
 use session::dispatch::{Context, MethodError, MethodOptions, RegistryBuilder};
+use session::{ConnectionMetrics, SessionMetrics};
 use store::{Health, Store};
 use telemetry::{Metrics, TimeBuckets, recent_log_lines};
 
@@ -48,6 +48,7 @@ pub(super) fn add(to: &mut RegistryBuilder, metrics: &Arc<Metrics>, store: &Stor
 async fn status(_: Context, deps: OverviewDeps, _: Option<NoParams>) -> Result<ServerStatus, MethodError> {
     let OverviewDeps { metrics, store, .. } = &deps;
     let (atlas, view) = (store.atlas_metrics(), store.view());
+    let sockets = metrics.group::<ConnectionMetrics>();
     let count = |gauge: &IntGauge| gauge.get().max(0) as u64;
     let problem = match store.health() {
         Health::Writable => None,
@@ -58,11 +59,11 @@ async fn status(_: Context, deps: OverviewDeps, _: Option<NoParams>) -> Result<S
         uptime: metrics.uptime().as_secs_f64(),
         writable: problem.is_none(),
         problem,
-        connections: count(&metrics.connections),
+        connections: count(&sockets.connections),
         disconnected_sessions: count(&metrics.group::<SessionMetrics>().disconnected),
-        in_flight: count(&metrics.in_flight),
-        slow_consumers: metrics.slow_consumers.get(),
-        waiting_bytes: count(&metrics.outbox_bytes),
+        in_flight: count(&sockets.in_flight),
+        slow_consumers: sockets.slow_consumers.get(),
+        waiting_bytes: count(&sockets.outbox_bytes),
         errors: errors_by_code(metrics).map(|(code, errors)| (code, errors as u64)).collect(),
         keys: view.len() as u64,
         store_bytes: count(&atlas.store_bytes),

@@ -138,6 +138,11 @@ impl TestServer {
         &self.metrics
     }
 
+    /// The metrics of connections, messages and calls.
+    pub fn connection_metrics(&self) -> Arc<session::ConnectionMetrics> {
+        self.metrics.group()
+    }
+
     /// Connects a client that speaks the current protocol, and receives its `hello`.
     ///
     /// # Panics

@@ -83,7 +83,7 @@ async fn who_loses_a_right_does_not_get_what_it_still_waits_for() {
         let wish = json!({ "ms": 20_000 });
         let began = Instant::now();
         let (slow, ()) = tokio::join!(ann.post("/api/v1/rpc/demo:slow", wish), async {
-            until("it runs", || server.metrics().in_flight.get() == 1).await;
+            until("it runs", || server.connection_metrics().in_flight.get() == 1).await;
             match what {
                 "logout" => drop(ann.post("/api/v1/auth/logout", Value::Null).await),
                 _ => drop(root.patch("/admin/users/ann-disable", json!({ "disabled": true })).await),
@@ -91,7 +91,7 @@ async fn who_loses_a_right_does_not_get_what_it_still_waits_for() {
         });
         assert_eq!((slow.0, &slow.1["error"]["code"]), (401, &json!("UNAUTHENTICATED")), "{what}");
         assert!(began.elapsed() < Duration::from_secs(2), "{what}: {:?}", began.elapsed());
-        until("it is cancelled", || server.metrics().in_flight.get() == 0).await;
+        until("it is cancelled", || server.connection_metrics().in_flight.get() == 0).await;
     }
 }
 
@@ -129,7 +129,7 @@ async fn a_stream_tells_a_late_failure_and_whoever_hangs_up_cancels() {
     let head = "POST /api/v1/rpc/app:waits HTTP/1.1\r\nhost: localhost\r\naccept: text/event-stream\r\n\
                 content-type: application/json\r\ncontent-length: 4\r\n\r\nnull";
     socket.write_all(head.as_bytes()).unwrap();
-    until("it runs", || server.metrics().in_flight.get() == 1).await;
+    until("it runs", || server.connection_metrics().in_flight.get() == 1).await;
     drop(socket);
     until("it is cancelled", || CANCELLED.load(Ordering::SeqCst)).await;
 }

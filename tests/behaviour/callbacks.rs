@@ -35,7 +35,7 @@ async fn a_peer_is_called_back_and_its_answer_comes_through() {
         peer.respond(&id, &json!({"sum": 3})).await.unwrap();
         assert_eq!(peer.answer(&asked).await.unwrap(), json!({"sum": 3}));
     }
-    assert_eq!(server.metrics().callbacks.with_label_values(&["answered"]).get(), 2);
+    assert_eq!(server.connection_metrics().callbacks.with_label_values(&["answered"]).get(), 2);
 }
 
 #[tokio::test]
@@ -96,7 +96,7 @@ async fn a_peer_that_does_not_answer_is_given_up() {
     assert_eq!(peer.answer(&asked).await.unwrap(), json!({"timeout": 30}));
     peer.respond(&id, &json!("too late")).await.unwrap();
     assert_eq!(peer.request("demo:echo", &json!(1)).await.unwrap(), json!(1), "a late answer does no harm");
-    assert_eq!(server.metrics().callbacks.with_label_values(&["timeout"]).get(), 1);
+    assert_eq!(server.connection_metrics().callbacks.with_label_values(&["timeout"]).get(), 1);
 }
 
 #[tokio::test]
@@ -106,9 +106,9 @@ async fn calls_end_when_the_peer_goes() {
     peer.send_request("ask:me", Some(&json!(20_000))).await.unwrap();
     incoming(&mut peer).await;
     drop(peer);
-    let cancelled = || server.metrics().callbacks.with_label_values(&["cancelled"]).get() == 1;
+    let cancelled = || server.connection_metrics().callbacks.with_label_values(&["cancelled"]).get() == 1;
     until("the call was cancelled", cancelled).await;
-    until("nothing runs any more", || server.metrics().in_flight.get() == 0).await;
+    until("nothing runs any more", || server.connection_metrics().in_flight.get() == 0).await;
 }
 
 #[tokio::test]

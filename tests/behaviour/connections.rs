@@ -11,7 +11,7 @@ use crate::raw::{Frame, RawSocket, frame};
 use crate::wait::until;
 
 fn closed(server: &TestServer, code: &str) -> u64 {
-    server.metrics().connections_closed.with_label_values(&[code]).get()
+    server.connection_metrics().connections_closed.with_label_values(&[code]).get()
 }
 
 #[tokio::test]
@@ -65,12 +65,12 @@ async fn a_peer_that_reads_too_slowly_is_closed_and_others_do_not_notice() {
             .starlings()
             .broadcast("flood", &json!(data), |starling| !starling.dialect().extensions)
             .unwrap();
-        if server.metrics().slow_consumers.get() > 0 {
+        if server.connection_metrics().slow_consumers.get() > 0 {
             break;
         }
         tokio::task::yield_now().await;
     }
-    assert_eq!(server.metrics().slow_consumers.get(), 1);
+    assert_eq!(server.connection_metrics().slow_consumers.get(), 1);
     assert_eq!(other.request("demo:echo", &json!(1)).await.unwrap(), json!(1));
     let last = loop {
         let frame = lazy.frame().await.expect("the reason comes before the end");
@@ -80,7 +80,7 @@ async fn a_peer_that_reads_too_slowly_is_closed_and_others_do_not_notice() {
     };
     assert_eq!(last.payload[..2], 4008_u16.to_be_bytes());
     until("it is counted", || closed(&server, "4008") == 1).await;
-    assert_eq!(server.metrics().outbox_bytes.get(), 0, "nothing waits for it any more");
+    assert_eq!(server.connection_metrics().outbox_bytes.get(), 0, "nothing waits for it any more");
 }
 
 #[tokio::test]
@@ -94,9 +94,9 @@ async fn a_peer_that_does_not_read_is_not_read_from() {
     let flood: Vec<u8> = (0..2_000).flat_map(|_| frame(0x81, text.as_bytes())).collect();
     let written = peer.write_until_stuck(&flood, Duration::from_millis(700)).await;
     assert!(written < flood.len(), "{written} bytes were taken without an answer being read");
-    let waiting = server.metrics().outbox_bytes.get();
+    let waiting = server.connection_metrics().outbox_bytes.get();
     assert!(waiting > 0 && waiting < 1 << 20, "{waiting} bytes wait");
-    assert_eq!(server.metrics().slow_consumers.get(), 0);
+    assert_eq!(server.connection_metrics().slow_consumers.get(), 0);
     for _ in 0..100 {
         assert_eq!(peer.frame().await.unwrap().opcode, 1, "and it goes on where it was");
     }
@@ -120,7 +120,7 @@ async fn pages_of_other_origins_are_kept_out() {
             other => panic!("{origin}: {other:?}"),
         }
     }
-    assert_eq!(server.metrics().connections_refused.with_label_values(&["origin"]).get(), 3);
+    assert_eq!(server.connection_metrics().connections_refused.with_label_values(&["origin"]).get(), 3);
 }
 
 #[tokio::test]
@@ -133,9 +133,11 @@ async fn those_who_leave_leave_nothing_behind() {
             peer.close().await.unwrap();
         }
     }
-    until("everybody is gone", || server.starlings().count() == 0 && server.metrics().connections.get() == 0)
-        .await;
-    assert_eq!(server.metrics().connections_opened.get(), 50);
+    until("everybody is gone", || {
+        server.starlings().count() == 0 && server.connection_metrics().connections.get() == 0
+    })
+    .await;
+    assert_eq!(server.connection_metrics().connections_opened.get(), 50);
     assert_eq!(closed(&server, "1005") + closed(&server, "1006"), 50);
 }
 
@@ -159,5 +161,5 @@ async fn a_burst_whose_answers_are_larger_than_the_outbox_is_answered_in_full() 
     for id in &ids {
         peer.answer(id).await.unwrap();
     }
-    assert_eq!(server.metrics().slow_consumers.get(), 0);
+    assert_eq!(server.connection_metrics().slow_consumers.get(), 0);
 }

@@ -620,9 +620,9 @@ async fn whoever_waits_and_hangs_up_takes_nothing_along() {
         let waits = server.peer().await;
         let mut waits = waits;
         waits.send_request("jobs:lease", Some(&json!({ "worker": "gone", "waitMs": 30_000 }))).await.unwrap();
-        until("it waits", || server.metrics().in_flight.get() > 0).await;
+        until("it waits", || server.connection_metrics().in_flight.get() > 0).await;
         drop(waits);
-        until("it is gone", || server.metrics().in_flight.get() == 0).await;
+        until("it is gone", || server.connection_metrics().in_flight.get() == 0).await;
         let id = enqueue(&mut boss, "a", json!({})).await;
         let taken = ask(&mut boss, "jobs:lease", json!({ "worker": "here", "waitMs": 5_000 })).await;
         assert_eq!(taken["jobs"][0]["id"], id.as_str(), "round {round}");

@@ -45,7 +45,7 @@ async fn nothing_is_leased_to_whoever_has_closed_its_side() {
     let head = "POST /api/v1/jobs/lease HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n";
     let request = format!("{head}Content-Length: {}\r\n\r\n{body}", body.len());
     socket.write_all(request.as_bytes()).await.unwrap();
-    until("it waits", || server.metrics().in_flight.get() > 0).await;
+    until("it waits", || server.connection_metrics().in_flight.get() > 0).await;
     socket.shutdown().await.unwrap();
     let mut answer = String::new();
     socket.read_to_string(&mut answer).await.unwrap();

@@ -22,7 +22,7 @@ async fn refused(server: &TestServer) -> (u16, Option<String>, String) {
 }
 
 fn count(server: &TestServer, reason: &str) -> u64 {
-    server.metrics().connections_refused.with_label_values(&[reason]).get()
+    server.connection_metrics().connections_refused.with_label_values(&[reason]).get()
 }
 
 #[tokio::test]

@@ -88,7 +88,7 @@ async fn a_panic_fails_its_request_and_nothing_else() {
         );
         assert_eq!(error.details, Value::Null, "nothing leaks");
     }
-    assert_eq!(server.metrics().handler_panics.get(), 2);
+    assert_eq!(server.connection_metrics().handler_panics.get(), 2);
     assert_eq!(peer.request("demo:echo", &json!(1)).await.unwrap(), json!(1));
 }
 
@@ -118,7 +118,7 @@ async fn a_slow_method_is_given_up_and_told() {
         ("REQUEST_TIMEOUT", "Method execution timed out after 50ms")
     );
     until("the handler was told", || told.load(Ordering::SeqCst)).await;
-    until("nothing runs any more", || server.metrics().in_flight.get() == 0).await;
+    until("nothing runs any more", || server.connection_metrics().in_flight.get() == 0).await;
 }
 
 #[tokio::test]
@@ -176,7 +176,7 @@ async fn a_raw_handler_that_answers_twice_or_never_gives_one_right_answer() {
     });
     let mut peer = server.peer().await;
     assert_eq!(peer.request("raw:twice", &json!(null)).await.unwrap(), json!(1));
-    assert_eq!(server.metrics().late_answers.get(), 2);
+    assert_eq!(server.connection_metrics().late_answers.get(), 2);
     let error = failure(&mut peer, "raw:never", &json!(null)).await;
     assert_eq!(error.message, "Method handler did not provide a response");
     assert_eq!(peer.request("raw:goes_on", &json!(null)).await.unwrap(), json!("early"));

@@ -64,7 +64,7 @@ async fn every_metric_moves() {
         peer.send_text(envelope(&rest)).await.unwrap();
     }
     let slow = peer.send_request("demo:slow", Some(&json!({"ms": 300}))).await.unwrap();
-    until("it runs", || server.metrics().in_flight.get() == 1).await;
+    until("it runs", || server.connection_metrics().in_flight.get() == 1).await;
     assert_eq!(page(&server).await["helios_requests_in_flight"], 1.0);
     peer.answer(&slow).await.unwrap();
     let call = peer.send_request("demo:callme", Some(&json!({"method": "a:b"}))).await.unwrap();
@@ -79,22 +79,22 @@ async fn every_metric_moves() {
     let data = json!("x".repeat(30_000));
     let mut most = 0;
     for _ in 0..2_000 {
-        if server.metrics().slow_consumers.get() > 0 {
+        if server.connection_metrics().slow_consumers.get() > 0 {
             break;
         }
         let idle =
             |starling: &helios::dispatch::Starling| starling.extensions().with(|seen: &mut bool| !*seen);
         server.starlings().broadcast("flood", &data, idle).unwrap();
-        most = most.max(server.metrics().outbox_bytes.get());
+        most = most.max(server.connection_metrics().outbox_bytes.get());
         tokio::time::sleep(std::time::Duration::from_micros(200)).await;
-        while server.metrics().slow_consumers.get() == 0
+        while server.connection_metrics().slow_consumers.get() == 0
             && tokio::time::timeout(std::time::Duration::from_micros(1), peer.receive()).await.is_ok()
         {
         }
     }
     drop(lazy);
     assert!(most > 0, "bytes waited for somebody");
-    until("it is gone", || server.metrics().slow_consumers.get() >= 1).await;
+    until("it is gone", || server.connection_metrics().slow_consumers.get() >= 1).await;
     ask(&server, "GET", "/health", &[]).await;
 
     let page = page(&server).await;
@@ -144,7 +144,7 @@ async fn every_metric_moves() {
         );
     }
     drop(peer);
-    until("everybody is gone", || server.metrics().connections.get() == 0).await;
+    until("everybody is gone", || server.connection_metrics().connections.get() == 0).await;
     let closed: f64 = self::page(&server)
         .await
         .iter()

@@ -160,7 +160,7 @@ async fn a_peer_that_does_not_answer_or_goes_is_told_to_the_caller() {
     assert_eq!(answer(&mut caller, nobody).await.0, Err("PROXY_FORBIDDEN".into()));
     let wrong = call(&mut caller, &json!(true), "client:work", &json!(1)).await;
     assert_eq!(answer(&mut caller, wrong).await.0, Err("PROXY_FORBIDDEN".into()));
-    let count = |outcome: &str| server.metrics().proxied.with_label_values(&[outcome]).get();
+    let count = |outcome: &str| server.connection_metrics().proxied.with_label_values(&[outcome]).get();
     assert_eq!((count("forwarded"), count("timeout")), (2, 1));
 }
 
@@ -234,7 +234,7 @@ async fn a_hook_that_panics_or_hangs_fails_its_message() {
         let id = call(&mut peer, &json!({"to": 1}), method, &json!(1)).await;
         assert_eq!(answer(&mut peer, id).await, (Err(code.into()), Some(json!({"to": 1}))), "{method}");
     }
-    until("nothing counts any more", || server.metrics().in_flight.get() == 0).await;
+    until("nothing counts any more", || server.connection_metrics().in_flight.get() == 0).await;
 }
 
 #[tokio::test]

@@ -49,7 +49,7 @@ async fn http_is_limited_by_account_and_tells_what_is_left() {
     assert_eq!(get(text(&bob["accessToken"])).await.status, 200, "somebody else");
     let mut peer = peer_of(&server, &text(&ann["accessToken"])).await;
     assert_eq!(peer.request("kv:get", &json!({ "key": "a" })).await.unwrap(), Value::Null, "another face");
-    assert_eq!(server.metrics().rate_limited.with_label_values(&["api"]).get(), 1);
+    assert_eq!(server.connection_metrics().rate_limited.with_label_values(&["api"]).get(), 1);
 }
 
 #[tokio::test]

@@ -59,13 +59,13 @@ async fn an_existing_client_comes_back_by_its_url_and_gets_what_it_missed() {
     let token = token(&mut peer).await;
     let id = only(&server).id();
     peer.send_request("demo:slow", Some(&json!({"ms": 150, "value": "late"}))).await.unwrap();
-    until("it runs", || server.metrics().in_flight.get() == 1).await;
+    until("it runs", || server.connection_metrics().in_flight.get() == 1).await;
     drop(peer);
     away(&server).await;
     for n in 0..3 {
         only(&server).notify("news", &n).unwrap();
     }
-    until("it has run", || server.metrics().in_flight.get() == 0).await;
+    until("it has run", || server.connection_metrics().in_flight.get() == 0).await;
     let mut peer = server.connect(&showing(&token, TokenPlacement::Url, true)).await;
     for n in 0..3 {
         assert_eq!(next(&mut peer).await, ("news".into(), json!(n)));
@@ -511,12 +511,13 @@ async fn whoever_sends_much_behind_a_slow_call_is_read_later_and_not_closed() {
     );
     let mut ann = MockStarling::connect(server.ws_url()).await;
     let disk = slow_disk(&server).await;
-    let before = server.metrics().received_bytes.get();
+    let before = server.connection_metrics().received_bytes.get();
     let call = ann.peer().send_request("demo:progress", None).await.unwrap();
     for n in 0..MANY {
         ann.notify("chat:typing", json!(n)).await;
     }
-    until("as much waits as may", || server.metrics().received_bytes.get() > before + 9_999 * 169).await;
+    until("as much waits as may", || server.connection_metrics().received_bytes.get() > before + 9_999 * 169)
+        .await;
     drop(disk);
     ann.peer().answer(&call).await.unwrap();
     until("all of it was heard", || heard.load(Ordering::SeqCst) == MANY).await;
@@ -528,13 +529,13 @@ async fn what_waits_behind_a_call_is_acknowledged_once_it_was_handled() {
     // Its first message asks for a token.
     let mut ann = MockStarling::connect(server.ws_url()).await;
     let disk = slow_disk(&server).await;
-    let before = server.metrics().received_bytes.get();
+    let before = server.connection_metrics().received_bytes.get();
     ann.peer().send_request("demo:progress", None).await.unwrap();
     for n in 0..126 {
         ann.notify("chat:typing", json!(n)).await;
     }
     let last = ann.peer().send_request("demo:echo", None).await.unwrap().to_string();
-    until("all have come", || server.metrics().received_bytes.get() > before + 126 * 169).await;
+    until("all have come", || server.connection_metrics().received_bytes.get() > before + 126 * 169).await;
     drop(disk);
     let mut acknowledged = Vec::new();
     loop {

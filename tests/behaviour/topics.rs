@@ -617,7 +617,8 @@ async fn a_slow_subscriber_is_closed_or_told_of_a_gap_or_gets_the_latest() {
         if slow == SlowPolicy::Disconnect {
             until("bob is closed", || server.starlings().count() == 1).await;
             assert!(
-                server.metrics().slow_consumers.get() == 1 && drops("slow_consumer") + drops("closed") > 0
+                server.connection_metrics().slow_consumers.get() == 1
+                    && drops("slow_consumer") + drops("closed") > 0
             );
             continue;
         }
@@ -662,7 +663,7 @@ async fn a_burst_that_is_longer_than_an_outbox_closes_nobody_who_reads() {
         ann.answer(&last.unwrap()).await.unwrap();
     };
     tokio::join!(reading, publishing);
-    assert_eq!(server.metrics().slow_consumers.get(), 0);
+    assert_eq!(server.connection_metrics().slow_consumers.get(), 0);
 }
 
 #[tokio::test]
@@ -682,7 +683,7 @@ async fn what_is_sent_again_closes_nobody_who_reads() {
     for _ in 0..6 {
         assert_eq!(publication(&mut bob).await.1.as_str().map(str::len), Some(60_000));
     }
-    assert_eq!(server.metrics().slow_consumers.get(), 0);
+    assert_eq!(server.connection_metrics().slow_consumers.get(), 0);
 }
 
 #[tokio::test]

@@ -23,7 +23,7 @@ use super::options::ConnectionOptions;
 use super::outbox;
 use super::read_time::ReadScope;
 use super::websocket::{Decoder, Event, FrameLimits, Opcode};
-use telemetry::Metrics;
+use crate::ConnectionMetrics;
 
 /// The actor of one socket.
 pub struct Connection<T: SocketStream, S: ConnectionHandler> {
@@ -102,7 +102,7 @@ impl<T: SocketStream, S: ConnectionHandler> Connection<T, S> {
         unread: BytesMut,
         handler: S,
         options: &ConnectionOptions,
-        metrics: &Arc<Metrics>,
+        metrics: &Arc<ConnectionMetrics>,
     ) {
         let timing = Timing::of(options);
         let liveness = Liveness::starting(heartbeat::now());

@@ -300,7 +300,7 @@ impl ConnectionHandler for ConnectionSession {
     }
 
     fn closed(&mut self, code: u16) {
-        let metrics = &self.starlings.shared().metrics;
+        let metrics = &self.starlings.shared().connection_metrics;
         metrics.connections.dec();
         metrics.connections_closed.with_label_values(&[&close_code_label(code)]).inc();
         match std::mem::replace(&mut self.state, State::Gone) {

@@ -16,6 +16,7 @@ mod broadcast;
 mod caller;
 mod capabilities;
 mod connection;
+mod connection_metrics;
 mod connection_session;
 mod connection_traits;
 #[cfg(any(debug_assertions, feature = "testing"))]
@@ -52,6 +53,7 @@ pub mod websocket;
 pub use caller::{Caller, CallerCommand, Feed, FeedEvent, FeedItem, MethodFailure};
 pub use capabilities::{Capabilities, Features, ProtocolInfo};
 pub use connection::Connection;
+pub use connection_metrics::ConnectionMetrics;
 pub use connection_session::ConnectionSession;
 pub use connection_traits::{ConnectionHandler, SocketStream};
 pub use hooks::{

@@ -2,7 +2,8 @@
 
 use std::borrow::Cow;
 
-use telemetry::{Metrics, PerThreadCounter};
+use super::ConnectionMetrics;
+use telemetry::PerThreadCounter;
 
 /// Counters of received messages by kind, looked up once for each server.
 #[derive(Debug)]
@@ -19,7 +20,7 @@ pub(super) struct MessageCounters {
 }
 
 impl MessageCounters {
-    pub(super) fn of(metrics: &Metrics) -> Self {
+    pub(super) fn of(metrics: &ConnectionMetrics) -> Self {
         let kind = |name: &str| metrics.messages_received.with_label_values(&[name]);
         Self {
             request: kind("request"),

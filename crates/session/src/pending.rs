@@ -97,7 +97,7 @@ impl Drop for Entry {
 pub(super) async fn request(session: Arc<Session>, call: PeerCall) -> Result<Option<Payload>, CallError> {
     let PeerCall { method, payload, timeout: limit, caller, listener } = call;
     let id = RequestId::generate();
-    let callbacks = &session.shared.metrics.callbacks.clone();
+    let callbacks = &session.shared.connection_metrics.callbacks.clone();
     let answer = session.pending.insert(id, listener);
     let _entry = Entry { session: Arc::downgrade(&session), id };
     let (payload, peer) = (payload.as_ref().map(Payload::as_raw), caller.as_ref().map(Payload::as_raw));

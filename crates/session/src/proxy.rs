@@ -94,7 +94,7 @@ fn passed_on(trace: Option<&TraceFields<'_>>) -> Option<TraceFields<'static>> {
 
 /// Refuses a request that is not forwarded. The response returns the caller's `peer` field.
 fn refuse(caller: &Session, id: &RequestId, error: MethodError, peer: &Payload) {
-    caller.shared.metrics.proxied.with_label_values(&["refused"]).inc();
+    caller.shared.connection_metrics.proxied.with_label_values(&["refused"]).inc();
     caller.shared.metrics.observe_failure("peer", error.label());
     caller.respond_from(id, Err(error), Some(peer));
 }
@@ -114,7 +114,7 @@ impl ForwardedCall<'_> {
     /// Forwards the request and waits for the response, the timeout, or the end of either session.
     async fn send_and_wait(&self, target: &Arc<Session>) -> MethodResult {
         let shared = &self.caller.shared;
-        let outcome = |name: &str| shared.metrics.proxied.with_label_values(&[name]).inc();
+        let outcome = |name: &str| shared.connection_metrics.proxied.with_label_values(&[name]).inc();
         let key = (target.id(), self.id);
         let (sender, answer) = oneshot::channel();
         {
@@ -255,9 +255,9 @@ fn forward<F>(
                 .map_err(|_| MethodError::from(ErrorCode::ProxyError))
         };
         match forwarded.await {
-            Ok(()) => caller.shared.metrics.proxied.with_label_values(&["forwarded"]).inc(),
+            Ok(()) => caller.shared.connection_metrics.proxied.with_label_values(&["forwarded"]).inc(),
             Err(error) => {
-                caller.shared.metrics.proxied.with_label_values(&["refused"]).inc();
+                caller.shared.connection_metrics.proxied.with_label_values(&["refused"]).inc();
                 caller.send_error(&error);
             }
         }

@@ -23,7 +23,7 @@ impl InFlightRequest {
         if !session.requests.add(bytes, options.requests_max, options.requests_bytes_max.0) {
             return None;
         }
-        session.shared.metrics.in_flight.inc();
+        session.shared.connection_metrics.in_flight.inc();
         Some(Self { session: Arc::clone(session), bytes })
     }
 }
@@ -31,7 +31,7 @@ impl InFlightRequest {
 impl Drop for InFlightRequest {
     fn drop(&mut self) {
         self.session.requests.remove(self.bytes);
-        self.session.shared.metrics.in_flight.dec();
+        self.session.shared.connection_metrics.in_flight.dec();
     }
 }
 
@@ -86,7 +86,7 @@ impl Session {
 
     /// Refuses a message to another peer, because no proxy hook is set.
     pub(super) fn forbid_proxy(&self, what: &str) {
-        self.shared.metrics.proxied.with_label_values(&["refused"]).inc();
+        self.shared.connection_metrics.proxied.with_label_values(&["refused"]).inc();
         let text = format!("Proxy is disabled for {what} by the server");
         self.send_error(&MethodError::of(ErrorCode::ProxyForbidden, text));
     }

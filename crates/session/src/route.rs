@@ -162,9 +162,8 @@ impl InboundMessages {
     /// Reports an invalid message: to the connection, and to the request if the message has an id.
     pub(super) fn refuse(&self, refusal: &InvalidMessage) {
         self.session.shared.message_counters.refused.inc();
-        let metrics = &self.session.shared.metrics;
-        metrics.violations.inc();
-        metrics.errors.with_label_values(&[ErrorCode::ProtocolViolation.as_str()]).inc();
+        self.session.shared.connection_metrics.violations.inc();
+        self.session.shared.metrics.observe_error(ErrorCode::ProtocolViolation.as_str());
         let list: Vec<&str> = refusal.violations.iter().collect();
         debug!(starling = %self.session.id(), violations = ?list, "a message violates the protocol");
         let error = MethodError::from(ErrorCode::ProtocolViolation)

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 
 use super::account_sessions::AccountSessions;
 use super::capabilities::Features;
+use super::connection_metrics::ConnectionMetrics;
 use super::hooks::Hooks;
 use super::manager::SessionTable;
 use super::message_counters::MessageCounters;
@@ -30,6 +31,8 @@ use telemetry::Metrics;
 #[derive(Debug)]
 pub struct ServerState {
     deps: SessionDeps,
+    /// The metrics of connections, messages and calls.
+    pub connection_metrics: Arc<ConnectionMetrics>,
     /// The metrics of sessions.
     pub session_metrics: Arc<SessionMetrics>,
     pub(super) account_sessions: AccountSessions,
@@ -93,10 +96,11 @@ impl ServerState {
     pub fn new(deps: SessionDeps) -> Self {
         let SessionOptions { write_delay, disconnection_ttl, .. } = &deps.session_options;
         Self {
+            connection_metrics: deps.metrics.group(),
             session_metrics: deps.metrics.group(),
             account_sessions: AccountSessions::default(),
             proxied: ProxyTable::default(),
-            message_counters: MessageCounters::of(&deps.metrics),
+            message_counters: MessageCounters::of(&deps.metrics.group()),
             journal: SessionJournal::new(deps.storage.clone(), write_delay.get()),
             table: RwLock::default(),
             resume_timeouts: ResumeTimeouts::new(*disconnection_ttl),

@@ -51,7 +51,7 @@ impl VirtualConnection {
     pub fn open(mut handler: ConnectionSession, address: Option<IpAddr>, shared: &ServerState) -> Self {
         let liveness = Liveness::starting(heartbeat::now());
         let limit = shared.options.get().outbox_bytes_max.0;
-        let link = Arc::new(Link::new(address, limit, Arc::clone(&shared.metrics), liveness));
+        let link = Arc::new(Link::new(address, limit, Arc::clone(&shared.connection_metrics), liveness));
         handler.opened(&link);
         let message_bytes_max = shared.options.get().message_bytes_max.0;
         let clock = shared.clock.clone();

@@ -233,6 +233,7 @@ mod tests {
         let histogram = || metric(CustomMetricKind::Histogram, "a");
         assert!(error(CustomMetric { buckets: vec![2.0, 1.0], ..histogram() }).contains("ascending"));
         assert!(error(CustomMetric { labels: vec!["le".into()], ..histogram() }).contains("reserved"));
+        crate::register::counter(metrics.registry(), "rate_limiter_denied_total", "Of another crate");
         assert_eq!(
             error(counter("rate_limiter_denied_total")),
             "there is already a metric with the name rate_limiter_denied_total"

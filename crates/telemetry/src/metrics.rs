@@ -1,4 +1,4 @@
-//! The metrics of requests and connections, and the groups of other crates.
+//! The metrics of requests, and the groups of other crates.
 
 use std::any::{Any, TypeId};
 use std::collections::HashMap;
@@ -8,14 +8,13 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 use prometheus::core::Collector;
 use prometheus::proto::MetricFamily;
-use prometheus::{Gauge, Histogram, IntCounter, IntCounterVec, IntGauge, Opts, Registry, TextEncoder};
+use prometheus::{Gauge, Histogram, IntCounterVec, Registry, TextEncoder};
 
 use super::call_metrics::{CallMetrics, RequestMetrics};
 use super::custom_metrics::CustomMetrics;
 use super::open_metrics::{self, OPEN_METRICS, REQUEST_DURATION};
-use super::per_thread::{PerThreadCounter, PerThreadCounterVec};
 use super::process::ProcessMetrics;
-use super::register::{counter, counters, gauge, gauge_f64, histograms, registered, sizes};
+use super::register::{counters, gauge_f64, histograms, registered, sizes};
 use super::time_buckets::TimeBuckets;
 use super::trace::TraceContext;
 
@@ -28,43 +27,9 @@ pub struct Metrics {
     requests: Arc<RequestMetrics>,
     /// Errors sent to clients, by error code.
     pub errors: IntCounterVec,
-    /// Messages that violated the protocol.
-    pub violations: IntCounter,
-    /// Open sockets.
-    pub connections: IntGauge,
-    /// Sockets accepted since the start.
-    pub connections_opened: IntCounter,
-    /// Sockets closed, by close code.
-    pub connections_closed: IntCounterVec,
-    /// Sockets refused before the handshake, by reason.
-    pub connections_refused: IntCounterVec,
-    /// Bytes read from sockets.
-    pub received_bytes: PerThreadCounter,
-    /// Bytes written to sockets.
-    pub sent_bytes: PerThreadCounter,
-    /// Whole messages read, by kind: request, response, notification, error, ack, text, json, binary, refused.
-    pub messages_received: PerThreadCounterVec,
-    /// Whole messages written.
-    pub messages_sent: PerThreadCounter,
     /// Bytes in the bodies of HTTP requests, and of answers that are sent as a whole.
     http_request_size: Histogram,
     http_response_size: Histogram,
-    /// Bytes queued for slow sockets (backpressure).
-    pub outbox_bytes: IntGauge,
-    /// Slow consumers: clients that were disconnected because their outbox overflowed.
-    pub slow_consumers: IntCounter,
-    /// Requests accepted and not yet answered.
-    pub in_flight: IntGauge,
-    /// Method handlers that panicked.
-    pub handler_panics: IntCounter,
-    /// Answers that came after the caller had already received one.
-    pub late_answers: IntCounter,
-    /// Messages from client to client, by outcome: forwarded, refused, timeout, undeliverable.
-    pub proxied: IntCounterVec,
-    /// Calls refused by a rate limit, by policy.
-    pub rate_limited: IntCounterVec,
-    /// Requests from the server to clients, by outcome: sent, answered, timeout, cancelled.
-    pub callbacks: IntCounterVec,
     /// The groups of metrics that other crates have registered, by type.
     groups: Mutex<HashMap<TypeId, Arc<dyn Any + Send + Sync>>>,
     custom: CustomMetrics,
@@ -87,8 +52,6 @@ impl Metrics {
         registered(of, ProcessMetrics::new());
         registered(of, Ok(super::trace::exported_metric()));
         registered(of, Ok(super::trace::dropped_metric()));
-        let per_thread = |name, help| registered(of, PerThreadCounter::new(name, help));
-        let received = Opts::new("helios_messages_received_total", "Whole messages read");
         Self {
             started: Instant::now(),
             uptime: gauge_f64(of, "helios_uptime_seconds", "Seconds since the start"),
@@ -97,35 +60,8 @@ impl Metrics {
                 histograms(of, REQUEST_DURATION, "Time to the answer", &["method", "endpoint"]),
             )),
             errors: counters(of, "helios_errors_total", "Errors sent to clients", &["code"]),
-            violations: counter(of, "helios_protocol_violations_total", "Protocol violations"),
-            connections: gauge(of, "helios_connections", "Open sockets"),
-            connections_opened: counter(of, "helios_connections_opened_total", "Sockets accepted"),
-            connections_closed: counters(of, "helios_connections_closed_total", "Sockets closed", &["code"]),
-            connections_refused: counters(
-                of,
-                "helios_connections_refused_total",
-                "Sockets refused",
-                &["reason"],
-            ),
-            received_bytes: per_thread("helios_received_bytes_total", "Bytes read from sockets"),
-            sent_bytes: per_thread("helios_sent_bytes_total", "Bytes written to sockets"),
-            messages_received: registered(of, PerThreadCounterVec::new(received, &["kind"])),
-            messages_sent: per_thread("helios_messages_sent_total", "Whole messages written"),
             http_request_size: sizes(of, "helios_http_request_size_bytes", "Bodies of HTTP requests"),
             http_response_size: sizes(of, "helios_http_response_size_bytes", "Bodies of HTTP answers"),
-            outbox_bytes: gauge(of, "helios_outbox_bytes", "Bytes queued for slow sockets"),
-            slow_consumers: counter(of, "helios_slow_consumers_total", "Slow consumers disconnected"),
-            in_flight: gauge(of, "helios_requests_in_flight", "Requests not yet answered"),
-            handler_panics: counter(of, "helios_handler_panics_total", "Method handlers that panicked"),
-            late_answers: counter(of, "helios_late_answers_total", "Answers after the first one"),
-            proxied: counters(of, "helios_peer_messages_total", "Messages between clients", &["outcome"]),
-            rate_limited: counters(
-                of,
-                "rate_limiter_denied_total",
-                "Calls refused by a rate limit",
-                &["policy"],
-            ),
-            callbacks: counters(of, "helios_callbacks_total", "Requests sent to clients", &["outcome"]),
             groups: Mutex::default(),
             custom: CustomMetrics::new(&registry),
             registry,

@@ -39,7 +39,7 @@ pub(in super::super) async fn limit<B: MessageBody + 'static>(
     let mut response = if left.allowed {
         next.call(request).await?.map_into_boxed_body()
     } else {
-        gateway.shared.metrics.rate_limited.with_label_values(&["demo"]).inc();
+        gateway.shared.connection_metrics.rate_limited.with_label_values(&["demo"]).inc();
         let text = format!("Too many requests; try again in {} s", left.reset_s);
         let answer =
             failure(429, "RATE_LIMIT_EXCEEDED", &text, &json!({ "limit": limit, "reset": left.reset_s }));

@@ -61,7 +61,7 @@ fn counters(gateway: &GatewayState, stats: &UniverseStatistics) -> Value {
     let (requests, seconds) = metrics.request_totals();
     json!({
         "totalRequests": requests,
-        "activeConnections": metrics.connections.get(),
+        "activeConnections": gateway.shared.connection_metrics.connections.get(),
         "universesCreated": stats.created,
         "totalOperations": stats.operations,
         "averageResponseTime": if requests == 0 { Value::Null } else { json!(seconds * 1_000.0 / requests as f64) },

@@ -81,7 +81,7 @@ fn server_metrics(deps: &TopicDeps, shared: &ServerState, second: &MetricCounter
     ServerMetrics {
         timestamp: shared.clock.now_ms(),
         total_requests: all.requests,
-        active_connections: metrics.connections.get(),
+        active_connections: shared.connection_metrics.connections.get(),
         universes_created: universes.created.get(),
         total_operations: universes.operations.get(),
         average_response_time: all.average_ms(),
@@ -99,7 +99,7 @@ fn server_metrics(deps: &TopicDeps, shared: &ServerState, second: &MetricCounter
 }
 
 fn health(shared: &ServerState, second: &MetricCounters) -> &'static str {
-    let full = shared.metrics.connections.get() as f64 > shared.options.get().max as f64 * 0.9;
+    let full = shared.connection_metrics.connections.get() as f64 > shared.options.get().max as f64 * 0.9;
     match (second.average_ms() > 100.0, full) {
         (true, _) => "degraded",
         (false, true) => "warning",

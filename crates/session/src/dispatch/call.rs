@@ -229,7 +229,7 @@ impl Call {
     fn catch_panic(&self, outcome: Outcome) -> MethodResult {
         outcome.unwrap_or_else(|_| {
             let _scope = enter_request(self.labels());
-            events::panicked(&self.context, self.metrics());
+            events::panicked(&self.context);
             Err(ErrorCode::MethodError.into())
         })
     }

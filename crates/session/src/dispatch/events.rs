@@ -4,17 +4,16 @@ use tracing::{error, warn};
 
 use super::context::Context;
 use super::error::MethodError;
-use telemetry::Metrics;
 
 /// Records a second answer, or one after the deadline.
-pub(super) fn late_answer(context: &Context, metrics: &Metrics) {
-    metrics.late_answers.inc();
+pub(super) fn late_answer(context: &Context) {
+    context.starling().server().connection_metrics.late_answers.inc();
     warn!(method = context.method(), request_id = %context.request_id(), "late or duplicate answer dropped");
 }
 
 /// Records a panic of a handler. The panic hook has logged its location.
-pub(super) fn panicked(context: &Context, metrics: &Metrics) {
-    metrics.handler_panics.inc();
+pub(super) fn panicked(context: &Context) {
+    context.starling().server().connection_metrics.handler_panics.inc();
     error!(method = context.method(), request_id = %context.request_id(), "a method handler panicked");
 }
 

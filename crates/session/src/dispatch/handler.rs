@@ -17,7 +17,6 @@ use super::events;
 use super::method::Handler;
 use super::reply::{IntoReply, Reply};
 use protocol::{ErrorCode, Payload, Raw};
-use telemetry::Metrics;
 
 /// Parameters of a method that takes none. Any payload is accepted and ignored.
 #[derive(Debug, Clone, Copy, Default)]
@@ -69,7 +68,6 @@ where
 #[derive(Clone, Debug)]
 pub struct Responder {
     context: Context,
-    metrics: Arc<Metrics>,
     slot: Slot,
 }
 
@@ -102,7 +100,7 @@ impl Responder {
         match sender.map(|sender| sender.send(answer)) {
             Some(Ok(())) => Ok(()),
             _ => {
-                events::late_answer(&self.context, &self.metrics);
+                events::late_answer(&self.context);
                 Err(AlreadyAnswered)
             }
         }
@@ -110,7 +108,7 @@ impl Responder {
 }
 
 /// Wraps `async fn(Context, Option<Payload>, Responder)`.
-pub(super) fn raw<F, Fut>(handler: F, metrics: Arc<Metrics>) -> Handler
+pub(super) fn raw<F, Fut>(handler: F) -> Handler
 where
     F: Fn(Context, Option<Payload>, Responder) -> Fut + Send + Sync + 'static,
     Fut: Future<Output = ()> + Send + 'static,
@@ -118,10 +116,8 @@ where
     Box::new(move |context, payload| {
         let (sender, mut answer) = oneshot::channel();
         let slot = Arc::new(Mutex::new(Some(sender)));
-        let responder =
-            Responder { context: context.clone(), metrics: Arc::clone(&metrics), slot: Arc::clone(&slot) };
+        let responder = Responder { context: context.clone(), slot: Arc::clone(&slot) };
         let work = handler(context.clone(), payload.map(Raw::to_owned), responder);
-        let metrics = Arc::clone(&metrics);
         Box::pin(async move {
             let mut work = Box::pin(work);
             tokio::select! {
@@ -131,7 +127,7 @@ where
                     // background.
                     actix_rt::spawn(async move {
                         if AssertUnwindSafe(work).catch_unwind().await.is_err() {
-                            events::panicked(&context, &metrics);
+                            events::panicked(&context);
                         }
                     });
                     answered.unwrap_or_else(|_| Err(no_answer()))

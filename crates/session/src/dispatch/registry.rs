@@ -148,8 +148,7 @@ impl RegistryBuilder {
         F: Fn(Context, Option<Payload>, Responder) -> Fut + Send + Sync + 'static,
         Fut: Future<Output = ()> + Send + 'static,
     {
-        let handler = handler::raw(handler, Arc::clone(&self.metrics));
-        self.insert(MethodName::new(name), options, handler)
+        self.insert(MethodName::new(name), options, handler::raw(handler))
     }
 
     /// Adds a method that comes with the server; it may use a reserved namespace. The type of its

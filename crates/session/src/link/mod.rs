@@ -22,10 +22,10 @@ use self::frame_watcher::{FrameWatcher, QueuedPayload};
 use super::heartbeat::Liveness;
 use super::outbox::Outbox;
 use super::websocket::Opcode;
+use crate::ConnectionMetrics;
 use base::ConnectionId;
 use hub::DeliveryError;
 use protocol::CloseCode;
-use telemetry::Metrics;
 
 /// A thread-safe handle of a connection.
 #[derive(Debug)]
@@ -33,7 +33,7 @@ pub struct Link {
     id: ConnectionId,
     address: Option<IpAddr>,
     outbox_bytes_max: usize,
-    metrics: Arc<Metrics>,
+    metrics: Arc<ConnectionMetrics>,
     state: Mutex<State>,
     liveness: AtomicU64,
     /// Grows with everything that is received from the peer.
@@ -88,7 +88,7 @@ impl Link {
     pub(crate) fn new(
         address: Option<IpAddr>,
         outbox_bytes_max: usize,
-        metrics: Arc<Metrics>,
+        metrics: Arc<ConnectionMetrics>,
         now: Liveness,
     ) -> Self {
         let state = Mutex::default();
@@ -109,7 +109,7 @@ impl Link {
     }
 
     /// The metrics of the server.
-    pub fn metrics(&self) -> &Metrics {
+    pub fn metrics(&self) -> &ConnectionMetrics {
         &self.metrics
     }
 

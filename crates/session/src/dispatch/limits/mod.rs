@@ -19,6 +19,7 @@ pub use policy::{BucketState, RateLimitStatus};
 use self::policy::Policy;
 use super::error::MethodError;
 use super::starling::Starling;
+use crate::ConnectionMetrics;
 use base::Clock;
 use identity::Principal;
 use protocol::{ErrorCode, TopicPattern};
@@ -57,7 +58,7 @@ struct Inner {
     enabled: AtomicBool,
     policies: Vec<Policy>,
     clock: Clock,
-    metrics: Arc<Metrics>,
+    metrics: Arc<ConnectionMetrics>,
 }
 
 /// The policies that apply to a method, for each transport.
@@ -100,7 +101,7 @@ impl RateLimiter {
     pub fn new(options: &LimitOptions, clock: &Clock, metrics: &Arc<Metrics>) -> Self {
         let policies = options.policies.iter().filter(|(_, it)| it.capacity > 0);
         let policies = policies.map(|(name, it)| Policy::new(name, it)).collect();
-        let (enabled, clock, metrics) = (options.enabled.into(), clock.clone(), Arc::clone(metrics));
+        let (enabled, clock, metrics) = (options.enabled.into(), clock.clone(), metrics.group());
         Self(Arc::new(Inner { enabled, policies, clock, metrics }))
     }
 

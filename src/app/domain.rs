@@ -66,7 +66,7 @@ impl ServerDomain {
         let job_audit = JobAuditTrail::new(storage.accounts.as_ref());
         actix_rt::spawn(job_audit.clone().run_maintenance(store.clone()));
         let research = open_research(config, storage, (queue.as_ref(), universes.as_ref()), &topics)?;
-        let limits = RateLimiter::new(&config.limits, &storage.clock, &storage.metrics);
+        let limits = RateLimiter::new(&config.rate_limits(), &storage.clock, &storage.metrics);
         let limit_checkpoints = RateLimitCheckpoints::open(store, &limits, config.limits.checkpoint_interval);
         actix_rt::spawn(limit_checkpoints.clone().run());
         let proxy = proxy::start(sockets, config, storage).await?;

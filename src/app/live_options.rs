@@ -43,7 +43,7 @@ impl LiveOptions {
     pub(super) fn put_into_effect(&self, config: &Config) {
         self.gateway.set(&config.gateway, &config.connections.origins);
         self.connections.set(config.connections.clone());
-        self.limits.reconfigure(&config.limits);
+        self.limits.reconfigure(&config.rate_limits());
         self.store.reschedule_snapshots(&config.store);
         if let Err(error) = telemetry::reconfigure(&config.telemetry) {
             // It was validated with the whole configuration.

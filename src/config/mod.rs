@@ -35,7 +35,7 @@ use plugins::PluginOptions;
 use proxy::ProxyOptions;
 use redis::AtlasOptions;
 use research::ResearchOptions;
-use session::dispatch::{LimitOptions, MethodDefaults};
+use session::dispatch::{LimitBy, LimitOptions, MethodDefaults, PolicyOptions};
 use session::{ConnectionOptions, SessionOptions};
 use socket_io::SocketIoOptions;
 use store::StoreOptions;
@@ -133,6 +133,22 @@ impl Config {
             }
         }
         shown
+    }
+
+    /// Returns all rate limits: those of `[limits]`, and the policy `demo` of `gateway.api_requests_max`.
+    pub(crate) fn rate_limits(&self) -> LimitOptions {
+        let requests = self.gateway.api_requests_max.min(PolicyOptions::CAPACITY_MAX);
+        let mut limits = self.limits.clone();
+        limits.policies.entry("demo".to_owned()).or_insert(PolicyOptions {
+            face: "demo".to_owned(),
+            by: LimitBy::Address,
+            capacity: requests,
+            refill: requests,
+            per: self.gateway.api_window,
+            window: true,
+            ..PolicyOptions::default()
+        });
+        limits
     }
 
     /// Validates the values. Returns the key and the description of each problem.

@@ -31,7 +31,9 @@ mod payload;
 mod problems;
 mod process;
 mod public;
+mod rate_limit;
 mod research_socket;
+mod resource;
 mod rest;
 mod routes;
 mod same_origin;
@@ -42,7 +44,6 @@ mod status;
 mod token;
 mod upgrade;
 mod validators;
-mod window_limiter;
 
 pub use console::ConsolePort;
 pub use console_options::ConsoleOptions;

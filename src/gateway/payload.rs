@@ -9,7 +9,11 @@ use actix_web::web::{Bytes, BytesMut, Payload};
 use actix_web::{HttpMessage, HttpRequest};
 use futures_util::StreamExt;
 
+use super::expect::too_long;
 use super::http_connections::{HttpConnection, MemoryReservation};
+use super::validators::is_json;
+use protocol::{Codec, ErrorCode, Raw};
+use session::dispatch::MethodError;
 
 /// The longest time to receive a body.
 const TIME_MAX: Duration = Duration::from_secs(60);
@@ -23,6 +27,37 @@ pub(super) enum PayloadReadError {
     /// The memory limit for requests is reached.
     MemoryFull,
     Broken(PayloadError),
+}
+
+/// Reads a body that is declared as JSON. The error comes with its HTTP status.
+pub(super) async fn read_json(
+    request: &HttpRequest,
+    body: Payload,
+    bytes_max: usize,
+) -> Result<Bytes, (u16, MethodError)> {
+    let of = |code: ErrorCode, text: String| (code.http_status(), MethodError::of(code, text));
+    let invalid = |text| of(ErrorCode::ValidationError, text);
+    // Browsers send any other content type across sites without a CORS preflight.
+    if !is_json(request) {
+        return Err(invalid("the content type must be application/json".to_owned()));
+    }
+    let bytes = read(request, body, bytes_max).await.map_err(|unread| match unread {
+        PayloadReadError::TooLong => {
+            let (status, error) = of(ErrorCode::ValueTooLarge, too_long(bytes_max));
+            (status, error.with_details(&serde_json::json!({ "limit": bytes_max })))
+        }
+        // It is the client that was late, not a method.
+        PayloadReadError::TimedOut => {
+            (408, MethodError::of(ErrorCode::RequestTimeout, "the body did not arrive in time"))
+        }
+        PayloadReadError::MemoryFull => {
+            of(ErrorCode::MethodBusy, "too many requests are sending a body; try again soon".to_owned())
+        }
+        PayloadReadError::Broken(error) => invalid(format!("the body cannot be read: {error}")),
+    })?;
+    let checked = Raw { codec: Codec::Json, bytes: &bytes }.check_keys();
+    checked.map_err(|error| invalid(format!("the body is invalid: {error}")))?;
+    Ok(bytes)
 }
 
 /// Reads a body. Its bytes count as memory of the connection until the request is done.

@@ -8,7 +8,6 @@ use super::http_connections::HttpConnections;
 use super::options::GatewayOptions;
 use super::origin_policy::OriginPolicy;
 use super::pages;
-use super::window_limiter::WindowLimiter;
 use ::graphql::GraphQlOptions;
 use ::socket_io::{SocketIo, SocketIoOptions};
 use base::{Cidr, Live};
@@ -43,8 +42,6 @@ pub struct GatewayState {
     pub(super) web: Live<OriginPolicy>,
     /// Proxies whose forwarding headers are trusted.
     pub(super) proxies: Arc<[Cidr]>,
-    /// The rate limiter of `/api`.
-    pub(super) api_rate: WindowLimiter,
     /// Plugins that follow HTTP requests.
     pub(super) plugins: Option<Plugins>,
     /// The OpenAPI document, built for the first request.
@@ -97,7 +94,6 @@ impl GatewayState {
         let greets = started_with.playground;
         let socket_io =
             socket_io.enabled.then(|| SocketIo::new(socket_io.clone(), &starlings, &shared, greets));
-        let api_rate = WindowLimiter::default();
         let document = Arc::default();
         let proxies = started_with.proxies().into();
         let http = HttpConnections::new(&options);
@@ -114,7 +110,6 @@ impl GatewayState {
             metrics,
             console: console.enabled && console.address().is_none(),
             universes_max,
-            api_rate,
             plugins: None,
             document,
         }

@@ -14,6 +14,8 @@ pub struct TokenBucket {
     /// In parts of a token.
     level: u64,
     updated_ms: u64,
+    /// The tokens of an interval come at its end, all at once.
+    is_window: bool,
 }
 
 /// The level of a bucket as it is persisted: whole tokens, and the time up to which they are
@@ -37,7 +39,15 @@ impl TokenBucket {
     /// `span_ms`.
     pub fn with_interval(refill: u64, span_ms: u64, capacity: u64, now_ms: u64) -> Self {
         let span_ms = span_ms.max(1);
-        Self { refill, span_ms, capacity, level: capacity.saturating_mul(span_ms), updated_ms: now_ms }
+        let level = capacity.saturating_mul(span_ms);
+        Self { refill, span_ms, capacity, level, updated_ms: now_ms, is_window: false }
+    }
+
+    /// Makes it a fixed window: the tokens of an interval come at its end, all at once. The first
+    /// interval begins when a token is taken from the full bucket.
+    #[must_use]
+    pub fn as_window(self) -> Self {
+        Self { is_window: true, ..self }
     }
 
     /// Restores a persisted level.
@@ -77,7 +87,7 @@ impl TokenBucket {
                 Ok(())
             }
             None if tokens > self.capacity || self.refill == 0 => Err(u64::MAX),
-            None => Err((wanted - self.level).div_ceil(self.refill)),
+            None => Err(self.gained_in_ms(wanted - self.level, now_ms)),
         }
     }
 
@@ -99,21 +109,33 @@ impl TokenBucket {
         let missing = self.capacity.saturating_mul(self.span_ms) - self.level;
         match self.refill {
             0 if missing > 0 => u64::MAX,
-            refill => missing.div_ceil(refill.max(1)),
+            _ => self.gained_in_ms(missing, now_ms),
         }
+    }
+
+    /// Milliseconds from `now_ms` until so many parts of tokens are gained.
+    fn gained_in_ms(&self, parts: u64, now_ms: u64) -> u64 {
+        let ms = parts.div_ceil(self.refill.max(1));
+        if !self.is_window {
+            return ms;
+        }
+        let windows_ms = ms.div_ceil(self.span_ms).saturating_mul(self.span_ms);
+        windows_ms.saturating_sub(now_ms.saturating_sub(self.updated_ms))
     }
 
     /// Adds the tokens gained since the last update.
     fn accrue(&mut self, now_ms: u64) {
         let passed_ms = now_ms.saturating_sub(self.updated_ms);
-        let gained = passed_ms.saturating_mul(self.refill);
-        self.level = self.level.saturating_add(gained).min(self.capacity.saturating_mul(self.span_ms));
+        let unfinished_ms = if self.is_window { passed_ms % self.span_ms } else { 0 };
+        let gained = (passed_ms - unfinished_ms).saturating_mul(self.refill);
+        let full = self.capacity.saturating_mul(self.span_ms);
+        self.level = self.level.saturating_add(gained).min(full);
         // If the clock was set back, counting continues from the new time: waiting for the old one
         // would refuse everyone meanwhile. Small differences are ignored, for example between
         // threads that have read the clock a moment apart.
         let back_ms = self.updated_ms.saturating_sub(now_ms);
         if back_ms == 0 || back_ms > CLOCK_CORRECTION_MS {
-            self.updated_ms = now_ms;
+            self.updated_ms = if self.level == full { now_ms } else { now_ms - unfinished_ms };
         }
     }
 }
@@ -123,6 +145,17 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+
+    #[test]
+    fn a_window_begins_with_its_first_token_and_refills_at_its_end() {
+        let mut window = TokenBucket::with_interval(3, 1_000, 3, 0).as_window();
+        assert_eq!([500, 600, 700, 800].map(|at| window.take(at)), [Ok(()), Ok(()), Ok(()), Err(700)]);
+        assert_eq!((window.take(1_499), window.full_in_ms(1_499)), (Err(1), 1));
+        assert_eq!((window.tokens(1_500), window.full_in_ms(1_500)), (3, 0));
+        assert_eq!((window.take_many(3, 3_600_000), window.full_in_ms(3_600_000)), (Ok(()), 1_000));
+        assert_eq!(window.take(2_000), Err(1_000), "after a clock that was an hour ahead");
+        assert_eq!(window.tokens(3_000), 3);
+    }
 
     #[test]
     fn polling_often_loses_nothing() {

@@ -14,37 +14,37 @@ use session::dispatch::MethodError;
 
 /// An error of a method, as an HTTP response.
 #[derive(Debug)]
-pub(super) struct ApiError(pub(super) MethodError);
+pub(super) struct ApiError {
+    pub(super) status: u16,
+    pub(super) error: MethodError,
+}
 
 impl fmt::Display for ApiError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(f)
+        self.error.fmt(f)
     }
 }
 
 impl From<MethodError> for ApiError {
     fn from(error: MethodError) -> Self {
-        Self(error)
+        Self { status: ErrorCode::named(error.code()).map_or(400, ErrorCode::http_status), error }
     }
 }
 
 impl ResponseError for ApiError {
     fn status_code(&self) -> StatusCode {
-        let known = ErrorCode::named(self.0.code());
-        known
-            .and_then(|code| StatusCode::from_u16(code.http_status()).ok())
-            .unwrap_or(StatusCode::BAD_REQUEST)
+        StatusCode::from_u16(self.status).unwrap_or(StatusCode::BAD_REQUEST)
     }
 
     fn error_response(&self) -> HttpResponse<BoxBody> {
-        let details: Option<Value> = self.0.as_failure().details.and_then(|details| details.read().ok());
+        let details: Option<Value> = self.error.as_failure().details.and_then(|details| details.read().ok());
         // The details say what is wrong; the message only says that something is.
         let error_text = details.as_ref().and_then(|details| details["errors"].as_array());
         let error_text =
             error_text.map(|errors| errors.iter().filter_map(Value::as_str).collect::<Vec<_>>().join("; "));
-        let text = error_text.unwrap_or_else(|| self.0.message().to_owned());
+        let text = error_text.unwrap_or_else(|| self.error.message().to_owned());
         let more = details.map_or_else(|| json!({}), |details| json!({ "details": details }));
-        failure(self.status_code().as_u16(), self.0.code(), &text, &more)
+        failure(self.status, self.error.code(), &text, &more)
     }
 }
 

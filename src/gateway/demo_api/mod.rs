@@ -6,24 +6,22 @@
 //! with a number beside it.
 
 mod answer;
-mod rate_limit;
 mod statistics;
 mod universes;
 
-use actix_web::guard;
-use actix_web::http::Method;
-use actix_web::http::header::{ALLOW, HeaderValue};
-use actix_web::middleware::from_fn;
+use actix_web::body::{BoxBody, MessageBody};
+use actix_web::dev::{ServiceRequest, ServiceResponse};
+use actix_web::middleware::{Next, from_fn};
 use actix_web::web::{self, Payload, ServiceConfig};
-use actix_web::{HttpRequest, HttpResponse, Resource, Route};
+use actix_web::{Error, HttpRequest, HttpResponse, Resource, Route};
 use serde_json::{Map, Value, json};
 
-use self::answer::ApiError;
-use super::expect::{BODY_BYTES_MAX, too_long};
-use super::payload::{self, PayloadReadError};
-use super::validators::is_json;
-use protocol::{Codec, ErrorCode, Raw};
-use session::dispatch::MethodError;
+use self::answer::{ApiError, failure};
+use super::expect::BODY_BYTES_MAX;
+use super::resource::{get_or_head, resource};
+use super::{payload, rate_limit};
+use protocol::ErrorCode;
+use session::dispatch::{MethodError, RateLimitExceeded, Transport};
 
 /// Endpoints that a 404 response lists.
 const ENDPOINTS: [&str; 10] = [
@@ -43,7 +41,7 @@ const ENDPOINTS: [&str; 10] = [
 pub(super) fn routes(config: &mut ServiceConfig) {
     config.service(
         web::scope("/api")
-            .wrap(from_fn(rate_limit::limit))
+            .wrap(from_fn(limit))
             .service(at("/metrics", "GET", get_or_head().to(statistics::metrics)))
             .service(at("/stats", "GET", get_or_head().to(statistics::stats)))
             .service(at("/benchmarks", "GET", get_or_head().to(statistics::benchmarks)))
@@ -59,55 +57,43 @@ pub(super) fn routes(config: &mut ServiceConfig) {
     );
 }
 
-/// A route for GET and HEAD.
-fn get_or_head() -> Route {
-    web::route().guard(guard::Any(guard::Get()).or(guard::Head()))
+/// A resource of this API with one route.
+fn at(path: &str, allowed: &'static str, route: Route) -> Resource {
+    resource(path, allowed, [route], |_, status, code, text| failure(status, code, &text, &json!({})))
 }
 
-/// A resource with one route. Answers OPTIONS, and refuses other methods with 405.
-fn at(path: &str, allowed: &'static str, route: Route) -> Resource {
-    let options = web::route().guard(guard::fn_guard(|it| it.head().method == Method::OPTIONS));
-    let preflight =
-        move || async move { HttpResponse::NoContent().insert_header(("allow", allowed)).finish() };
-    let refused = move |request: HttpRequest| async move {
-        let text = format!("{} is not allowed at {}: use {allowed}", request.method(), request.path());
-        let mut answer = answer::failure(405, "METHOD_NOT_ALLOWED", &text, &json!({}));
-        answer.headers_mut().insert(ALLOW, HeaderValue::from_static(allowed));
-        answer
+/// Enforces the rate limit of the address, and reports it in the response headers.
+async fn limit<B: MessageBody + 'static>(
+    request: ServiceRequest,
+    next: Next<B>,
+) -> Result<ServiceResponse<BoxBody>, Error> {
+    let refusal = |exceeded: RateLimitExceeded| {
+        let more = json!({ "limit": exceeded.limit, "reset": exceeded.reset_s() });
+        let error = MethodError::from(exceeded);
+        failure(429, error.code(), error.message(), &more)
     };
-    web::resource(path.to_owned()).route(route).route(options.to(preflight)).default_service(web::to(refused))
+    let left = match rate_limit::admit(&request, Transport::Demo, refusal) {
+        Ok(left) => left,
+        Err(refusal) => return Ok(request.into_response(*refusal)),
+    };
+    let mut response = next.call(request).await?.map_into_boxed_body();
+    if let Some(left) = left {
+        rate_limit::set_headers(response.headers_mut(), left);
+    }
+    Ok(response)
 }
 
 async fn not_found() -> HttpResponse {
-    answer::failure(404, "NOT_FOUND", "Endpoint not found", &json!({ "availableEndpoints": ENDPOINTS }))
+    failure(404, "NOT_FOUND", "Endpoint not found", &json!({ "availableEndpoints": ENDPOINTS }))
 }
 
 /// Reads a JSON body; `None` if it is empty.
 async fn read_json(request: &HttpRequest, body: Payload) -> Result<Option<Value>, ApiError> {
-    let of = |code, text: String| ApiError(MethodError::of(code, text));
-    let invalid = |text: String| of(ErrorCode::ValidationError, text);
-    // Browsers send any other content type across sites without a CORS preflight.
-    if !is_json(request) {
-        return Err(invalid("the content type must be application/json".to_owned()));
-    }
-    let bytes = payload::read(request, body, BODY_BYTES_MAX).await.map_err(|unread| match unread {
-        PayloadReadError::TooLong => {
-            let error = MethodError::of(ErrorCode::ValueTooLarge, too_long(BODY_BYTES_MAX));
-            ApiError(error.with_details(&json!({ "limit": BODY_BYTES_MAX })))
-        }
-        PayloadReadError::TimedOut => invalid("the body did not arrive in time".to_owned()),
-        PayloadReadError::MemoryFull => {
-            of(ErrorCode::MethodBusy, "too many requests are sending a body; try again soon".to_owned())
-        }
-        PayloadReadError::Broken(error) => invalid(format!("the body cannot be read: {error}")),
-    })?;
-    if bytes.is_empty() {
-        return Ok(None);
-    }
-    let checked = Raw { codec: Codec::Json, bytes: &bytes }.check_keys();
-    checked.map_err(|error| invalid(format!("the body is invalid: {error}")))?;
-    let read = serde_json::from_slice(&bytes);
-    read.map(Some).map_err(|error| invalid(format!("the body is not JSON: {error}")))
+    let bytes = payload::read_json(request, body, BODY_BYTES_MAX).await;
+    let bytes = bytes.map_err(|(status, error)| ApiError { status, error })?;
+    let invalid =
+        |error| MethodError::of(ErrorCode::ValidationError, format!("the body is not JSON: {error}"));
+    Ok((!bytes.is_empty()).then(|| serde_json::from_slice(&bytes)).transpose().map_err(invalid)?)
 }
 
 /// Reads a body that is a JSON object; an empty body counts as an empty object.

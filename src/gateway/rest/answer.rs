@@ -49,6 +49,11 @@ impl RestError {
         Self { status, code, message, details: details.map(|details| fields(known, details)) }
     }
 
+    /// Replaces the status of the error table.
+    pub(super) fn with_status(self, status: u16) -> Self {
+        Self { status, ..self }
+    }
+
     /// Builds the response to a request.
     pub(super) fn response(&self, request: &HttpRequest) -> HttpResponse {
         let mut answer = self.head();

@@ -11,9 +11,8 @@ use serde_json::Value as Json;
 use super::answer::RestError;
 use crate::gateway::authentication::is_credential_member;
 use crate::gateway::expect;
-use crate::gateway::payload::{self, PayloadReadError};
-use crate::gateway::validators::is_json;
-use protocol::{Codec, ErrorCode, Raw};
+use crate::gateway::payload;
+use protocol::ErrorCode;
 use session::dispatch::MethodError;
 
 /// The longest body.
@@ -128,24 +127,8 @@ fn masked(text: &str) -> String {
 }
 
 async fn bytes(request: &HttpRequest, body: Payload, bytes_max: usize) -> Result<Bytes, RestError> {
-    // Browsers send any other content type across sites without a CORS preflight.
-    if !is_json(request) {
-        return Err(invalid("the content type must be application/json".to_owned()));
-    }
-    let of = |code, text: String| RestError::of(&MethodError::of(code, text), false);
-    let bytes = payload::read(request, body, bytes_max).await.map_err(|unread| match unread {
-        PayloadReadError::TooLong => of(ErrorCode::ValueTooLarge, expect::too_long(bytes_max)),
-        PayloadReadError::TimedOut => {
-            RestError::plain(408, "REQUEST_TIMEOUT", "the body did not arrive in time")
-        }
-        PayloadReadError::MemoryFull => {
-            of(ErrorCode::MethodBusy, "too many requests are sending a body; try again soon".to_owned())
-        }
-        PayloadReadError::Broken(error) => invalid(format!("the body cannot be read: {error}")),
-    })?;
-    let checked = Raw { codec: Codec::Json, bytes: &bytes }.check_keys();
-    checked.map_err(|error| invalid(format!("the body is invalid: {error}")))?;
-    Ok(bytes)
+    let read = payload::read_json(request, body, bytes_max).await;
+    read.map_err(|(status, error)| RestError::of(&error, false).with_status(status))
 }
 
 #[cfg(test)]

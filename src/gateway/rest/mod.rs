@@ -39,9 +39,6 @@ mod topic_follower;
 mod topic_session;
 mod topic_stream;
 
-use actix_web::guard;
-use actix_web::http::Method;
-use actix_web::http::header::{ALLOW, HeaderValue};
 use actix_web::middleware::from_fn;
 use actix_web::web::{self, ServiceConfig};
 use actix_web::{HttpRequest, HttpResponse, Resource, Route};
@@ -51,6 +48,7 @@ pub(super) use self::limits::limit;
 pub(super) use self::request::{begin_long_poll, disconnected};
 pub(super) use self::snake_case::to_snake_case;
 pub(super) use self::stream::QUIET;
+use super::resource::{get_or_head, resource};
 use super::state::GatewayState;
 use crate::api;
 
@@ -97,24 +95,11 @@ pub(super) fn routes(config: &mut ServiceConfig, gateway: &GatewayState) {
     openapi::page(config);
 }
 
-/// A resource with its routes. Answers OPTIONS, and refuses other methods with 405.
+/// A resource of this API with its routes.
 fn at(path: &str, allowed: &'static str, verbs: impl IntoIterator<Item = Route>) -> Resource {
-    let options = web::route().guard(guard::fn_guard(|it| it.head().method == Method::OPTIONS));
-    let preflight = move || async move { HttpResponse::NoContent().insert_header((ALLOW, allowed)).finish() };
-    let refused = move |request: HttpRequest| async move {
-        let text = format!("{} is not allowed at {}: use {allowed}", request.method(), request.path());
-        let mut answer = RestError::plain(405, "METHOD_NOT_ALLOWED", text).response(&request);
-        answer.headers_mut().insert(ALLOW, HeaderValue::from_static(allowed));
-        answer
-    };
-    let resource = web::resource(path.to_owned());
-    let resource = verbs.into_iter().fold(resource, Resource::route);
-    resource.route(options.to(preflight)).default_service(web::to(refused))
-}
-
-/// A route for GET and HEAD.
-fn get_or_head() -> Route {
-    web::route().guard(guard::Any(guard::Get()).or(guard::Head()))
+    resource(path, allowed, verbs, |request, status, code, text| {
+        RestError::plain(status, code, text).response(request)
+    })
 }
 
 async fn not_found(request: HttpRequest) -> HttpResponse {

@@ -32,7 +32,7 @@ pub enum Transport {
     Socket,
     /// Over HTTP, below `/api/v1` and `/admin`.
     Rest,
-    /// Over HTTP, below `/api`, which has a rate limit window of its own.
+    /// Over HTTP, below `/api`.
     Demo,
 }
 
@@ -79,6 +79,11 @@ pub struct RateLimitExceeded {
 }
 
 impl RateLimitExceeded {
+    /// Returns the state of the limit, for HTTP headers.
+    pub fn status(&self) -> RateLimitStatus {
+        RateLimitStatus { limit: self.limit, remaining: 0, reset_s: self.reset_s(), window_s: self.window_s }
+    }
+
     /// Returns the seconds until the call is allowed.
     pub fn reset_s(&self) -> u64 {
         self.retry_after_ms.map_or(u64::from(u32::MAX), |ms| ms.div_ceil(1_000).max(1))
@@ -98,9 +103,8 @@ impl From<RateLimitExceeded> for MethodError {
 
 impl RateLimiter {
     /// Creates the rate limiter from its options.
-    pub fn new(options: &LimitOptions, clock: &Clock, metrics: &Arc<Metrics>) -> Self {
-        let policies = options.policies.iter().filter(|(_, it)| it.capacity > 0);
-        let policies = policies.map(|(name, it)| Policy::new(name, it)).collect();
+    pub fn new(options: &LimitOptions, clock: &Clock, metrics: &Metrics) -> Self {
+        let policies = options.policies.iter().map(|(name, it)| Policy::new(name, it)).collect();
         let (enabled, clock, metrics) = (options.enabled.into(), clock.clone(), metrics.group());
         Self(Arc::new(Inner { enabled, policies, clock, metrics }))
     }
@@ -119,7 +123,7 @@ impl RateLimiter {
     /// The policies that are in effect: none while the limits are disabled.
     fn active(&self) -> impl Iterator<Item = &Policy> {
         let enabled = self.0.enabled.load(Ordering::Relaxed);
-        self.0.policies.iter().filter(move |_| enabled)
+        self.0.policies.iter().filter(move |policy| enabled && policy.is_enabled())
     }
 
     /// Returns the policies that apply to a method. Policies by address are checked earlier, in
@@ -127,7 +131,9 @@ impl RateLimiter {
     pub(super) fn rules(&self, method: &str) -> MethodPolicies {
         MethodPolicies(Transport::ALL.map(|transport| {
             let all = self.0.policies.iter().enumerate();
-            let fits = |policy: &Policy| policy.covers(transport, method) && !policy.is_before(transport);
+            let fits = |policy: &Policy| {
+                policy.is_enabled() && policy.covers(transport, method) && !policy.is_before(transport)
+            };
             all.filter(|(_, policy)| fits(policy)).filter_map(|(at, _)| u16::try_from(at).ok()).collect()
         }))
     }
@@ -161,10 +167,8 @@ impl RateLimiter {
         }
         let wanted: Vec<(&Policy, RateLimitKey)> =
             policies.by_ref().map(|policy| (policy, client(policy))).collect();
-        let left = self.take_all(&wanted).inspect_err(|exceeded| {
-            let (limit, reset_s) = (exceeded.limit, exceeded.reset_s());
-            caller.report_rate_limit(RateLimitStatus { limit, remaining: 0, reset_s, window_s: reset_s });
-        })?;
+        let left =
+            self.take_all(&wanted).inspect_err(|exceeded| caller.report_rate_limit(exceeded.status()))?;
         left.into_iter().for_each(|left| caller.report_rate_limit(left));
         Ok(())
     }

@@ -40,6 +40,8 @@ pub struct PolicyOptions {
     pub refill: u64,
     /// The interval of `refill`.
     pub per: DurationOption,
+    /// Whether it is a fixed window: the tokens come at the end of `per`, all at once.
+    pub window: bool,
     /// Tokens that a call takes.
     pub cost: u64,
 }
@@ -67,6 +69,7 @@ impl Default for PolicyOptions {
             capacity: 100,
             refill: 1,
             per: DurationOption::secs(1),
+            window: false,
             cost: 1,
         }
     }
@@ -113,8 +116,10 @@ impl Default for LimitOptions {
     }
 }
 
-/// A larger capacity could overflow.
-const CAPACITY_MAX: u64 = 1_000_000_000;
+impl PolicyOptions {
+    /// The highest capacity and refill: larger ones could overflow.
+    pub const CAPACITY_MAX: u64 = 1_000_000_000;
+}
 
 impl LimitOptions {
     /// Validates the options. Returns each problem with its key.
@@ -131,8 +136,11 @@ impl LimitOptions {
             if policy.face != "any" && Transport::ALL.iter().all(|face| face.as_str() != policy.face) {
                 wrong("face", "must be \"socket\", \"rest\", \"demo\" or \"any\"".to_owned());
             }
-            if policy.capacity > CAPACITY_MAX || policy.refill > CAPACITY_MAX {
-                wrong("capacity", format!("capacity and refill must be at most {CAPACITY_MAX}"));
+            if policy.capacity.max(policy.refill) > PolicyOptions::CAPACITY_MAX {
+                wrong(
+                    "capacity",
+                    format!("capacity and refill must be at most {}", PolicyOptions::CAPACITY_MAX),
+                );
             }
             if policy.per.is_zero() || policy.per > DurationOption::secs(86_400) {
                 wrong("per", "must be more than 0s and at most 24h".to_owned());

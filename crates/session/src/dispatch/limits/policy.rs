@@ -89,6 +89,11 @@ impl Policy {
         &self.name
     }
 
+    /// A policy without capacity limits nothing.
+    pub(super) fn is_enabled(&self) -> bool {
+        self.options.get().capacity > 0
+    }
+
     pub(super) fn by(&self) -> LimitBy {
         self.options.get().by
     }
@@ -106,7 +111,7 @@ impl Policy {
     /// Whether the policy applies before authentication: on HTTP, if it limits addresses regardless
     /// of the method.
     pub(super) fn is_before(&self, face: Transport) -> bool {
-        face == Transport::Rest
+        face != Transport::Socket
             && self.is_for(face)
             && self.by() == LimitBy::Address
             && self.methods.is_empty()
@@ -118,8 +123,9 @@ impl Policy {
 
     fn full(&self, now_ms: u64) -> TokenBucket {
         let options = self.options.get();
-        let PolicyOptions { capacity, refill, per, .. } = &**options;
-        TokenBucket::with_interval(*refill, per.as_ms(), *capacity, now_ms)
+        let PolicyOptions { capacity, refill, per, window, .. } = &**options;
+        let bucket = TokenBucket::with_interval(*refill, per.as_ms(), *capacity, now_ms);
+        if *window { bucket.as_window() } else { bucket }
     }
 
     fn shard(&self, client: &RateLimitKey) -> &Mutex<Table> {

@@ -14,7 +14,7 @@
 use std::path::PathBuf;
 
 use anyhow::{Context, bail};
-use helios::cluster::{AdminRequest, ClusterNode, ClusterOptions, FollowerWrites};
+use helios::cluster::{ClusterNode, ClusterOptions, FollowerWrites};
 use helios::store::{Command, Condition, Expiry, Store, StoreDeps, StoreOptions, Value};
 use serde::Deserialize;
 use serde_json::json;
@@ -87,7 +87,7 @@ async fn execute(node: &ClusterNode, line: &str) -> anyhow::Result<serde_json::V
             let value = view.value(key.as_bytes());
             Ok(json!(value.map(|value| String::from_utf8_lossy(value.as_bytes()).into_owned())))
         }
-        Line::Status => Ok(node.administrator().run(None, AdminRequest::Status).await?),
+        Line::Status => Ok(json!(node.administrator().status())),
     }
 }
 

@@ -128,7 +128,7 @@ export interface BuiltinMethods {
     address: string;
     /** Its name, if it must be that one. */
     node?: string | null;
-  }; answer: any };
+  }; answer: NodeAdded };
   /** Returns the round-trip latency from a node to the others. */
   "cluster:latency": { params: {
     /** The most events to list. */
@@ -137,29 +137,29 @@ export interface BuiltinMethods {
     node?: string | null;
     /** The most runs of the process to list. */
     sessions?: number | null;
-  } | null; answer: any };
+  } | null; answer: LatencyReport };
   /** Lets a learner vote. */
   "cluster:promoteNode": { params: {
     /** Its name or id. */
     node: string;
-  }; answer: any };
+  }; answer: NodePromoted };
   /** Removes a node. Stop it first, or it may join again. */
   "cluster:removeNode": { params: {
     /** Its name or id. */
     node: string;
-  }; answer: any };
+  }; answer: NodeRemoved };
   /** Resets statistics of a node. */
   "cluster:reset": { params: {
     /** The name of the node; the leader if absent. */
     node?: string | null;
     /** The statistics to reset: "latency", "uptime" or "snapshots". */
     statistics: string;
-  }; answer: any };
+  }; answer: StatisticsReset };
   /** Takes a snapshot on a node, which shortens its log. */
   "cluster:snapshot": { params: {
     /** The name of the node: for a transfer, the node with the most entries if absent; otherwise the leader. */
     node?: string | null;
-  } | null; answer: any };
+  } | null; answer: SnapshotTaken };
   /** Returns the snapshots of a node. */
   "cluster:snapshots": { params: {
     /** The most events to list. */
@@ -168,7 +168,7 @@ export interface BuiltinMethods {
     node?: string | null;
     /** The most runs of the process to list. */
     sessions?: number | null;
-  } | null; answer: any };
+  } | null; answer: SnapshotReport };
   /** Returns the nodes of the cluster, the leader, and the replication progress of each node. */
   "cluster:status": { params: {
     /** The most events to list. */
@@ -177,12 +177,12 @@ export interface BuiltinMethods {
     node?: string | null;
     /** The most runs of the process to list. */
     sessions?: number | null;
-  } | null; answer: any };
+  } | null; answer: ClusterStatus };
   /** Transfers leadership to another node. All clients reconnect. */
   "cluster:transfer": { params: {
     /** The name of the node: for a transfer, the node with the most entries if absent; otherwise the leader. */
     node?: string | null;
-  } | null; answer: any };
+  } | null; answer: LeaderTransferred };
   /** Returns the uptime of a node and its time in each role. */
   "cluster:uptime": { params: {
     /** The most events to list. */
@@ -191,7 +191,7 @@ export interface BuiltinMethods {
     node?: string | null;
     /** The most runs of the process to list. */
     sessions?: number | null;
-  } | null; answer: any };
+  } | null; answer: UptimeReport };
   /** Changes the configuration while the server runs: completely, or not at all if an option needs a restart. After a restart, the file and the environment count again. */
   "config:apply": { params: {
     /** A whole configuration file (TOML), instead of that of the server. */
@@ -2114,17 +2114,17 @@ export interface BuiltinMethods {
   "universe:analyze": { params: {
     /** The universe. */
     universe: string;
-  }; answer: any };
+  }; answer: UniverseAnalysis };
   /** Runs several operations in order. */
   "universe:batch": { params: {
     /** The operations, in order. A failed or invalid one does not stop the others. */
     operations: unknown[];
-  }; answer: any };
+  }; answer: UniverseBatchDone };
   /** Runs the benchmark of universes on this server. */
   "universe:benchmark": { params: {
     /** Whether to run the benchmark; otherwise the last result is returned, if there is one. */
     run?: boolean;
-  } | null; answer: any };
+  } | null; answer: UniverseBenchmark };
   /** Commits the state of a universe. */
   "universe:commit": { params: {
     /** The author; by default the name of the caller. */
@@ -2277,7 +2277,7 @@ export interface BuiltinMethods {
     params?: Record<string, unknown>;
     /** The universe. */
     universe: string;
-  }; answer: any };
+  }; answer: UniverseOperated };
   /** Reads a file of a universe. */
   "universe:read": { params: {
     /** A snapshot, commit, alias or tag to read instead of the current state. */
@@ -2450,6 +2450,15 @@ export interface BuiltinMethods {
     user: string;
   }; answer: User };
 }
+
+/** The operations since the server started. */
+export type AccessPatterns = {
+  /** In milliseconds. */
+  averageTimeBetweenOperations: number | null;
+  mostCommonOperation: string | null;
+  operationTypes: Record<string, number>;
+  totalOperations: number;
+};
 
 /** The activity of the server, the oldest step first. */
 export type ActivityHistory = {
@@ -2704,6 +2713,52 @@ export type BackupVerified = {
   revision: number;
 };
 
+/** The outcome of one operation of a batch. */
+export type BatchOperationResult = {
+  data: UniverseOperated;
+  success: boolean;
+} | {
+  code: string;
+  details: any;
+  error: string;
+  success: boolean;
+};
+
+/** What to do about a target that was missed. */
+export type BenchmarkAdvice = {
+  category: string;
+  issue: string;
+  priority: string;
+  recommendation: string;
+};
+
+export type BenchmarkResults = {
+  /** In milliseconds. */
+  benchmarkDuration: number;
+  /** From A, if all three targets are met, to D. */
+  grade: string;
+  machine: Machine;
+  memoryEfficiency: SharingBenchmark;
+  /** False in a debug build. */
+  optimized: boolean;
+  parallelizationGains: ParallelBenchmark;
+  recommendations: BenchmarkAdvice[];
+  systemStress: StressResult;
+  throughputTest: ThroughputBenchmark;
+  /** When it began, in milliseconds since the Unix epoch. */
+  timestamp: number;
+  trends: BenchmarkTrends;
+  vstPerformance: CommitBenchmark;
+};
+
+/** The last ten runs against the ten before them: improving, stable, declining or insufficient-data. */
+export type BenchmarkTrends = {
+  memoryEfficiency: string;
+  parallelization: string;
+  throughput: string;
+  vstLatency: string;
+};
+
 /** A line of the leaderboard. */
 export type BoardEntry = {
   /** Its domain. */
@@ -2783,6 +2838,76 @@ export type CategoryResult = {
 /** The state of a circuit breaker. */
 export type CircuitState = "closed" | "open" | "half-open";
 
+/** The leader of a cluster. */
+export type ClusterLeader = {
+  /** Its address for other nodes. */
+  address: string;
+  /** Its id. */
+  id: number;
+  /** Whether it is the node that answers. */
+  is_leader: boolean;
+  /** Its name. */
+  name: string;
+};
+
+/** A member of a cluster. */
+export type ClusterPeer = {
+  /** Its address for other nodes. */
+  address: string;
+  /** The address of its store's port; empty without one. */
+  clients: string;
+  /** Milliseconds since its last answer. Only the leader knows. */
+  contact_ms: number | null;
+  /** Its id. */
+  id: number;
+  /** Whether it is the leader. */
+  leads: boolean;
+  /** The last entry that it has. Only the leader knows. */
+  match_index: number | null;
+  /** Its name. */
+  name: string;
+  /** False for a learner. */
+  votes: boolean;
+};
+
+/** The position of a snapshot. */
+export type ClusterSnapshot = {
+  /** The last entry in it. */
+  index: number;
+  /** The revision of the store in it. */
+  revision: number;
+  /** The term of that entry. */
+  term: number;
+};
+
+/** A node, and what it knows of the others. */
+export type ClusterStatus = {
+  /** How far the log of this node is. */
+  indices: LogIndices;
+  /** The leader, if one is known. */
+  leader: ClusterLeader | null;
+  /** The protocol level that all nodes understand. */
+  level: number;
+  /** False on a leader that a majority has not answered lately. */
+  majority: boolean;
+  /** The node that answers. */
+  node: NodeRole;
+  /** All nodes, including this one. */
+  peers: ClusterPeer[];
+  /** The current snapshot of this node. */
+  snapshot: ClusterSnapshot | null;
+  /** How the nodes are connected. */
+  tls: ClusterTlsStatus;
+};
+
+/** TLS between the nodes. */
+export type ClusterTlsStatus = {
+  /** Whether it is used. */
+  enabled: boolean;
+  /** Whether both sides show a certificate. */
+  verify_peer: boolean;
+};
+
 /** A member of a project. */
 export type Collaborator = {
   /** Its name. */
@@ -2817,6 +2942,28 @@ export type Comment = {
   userId: string;
 };
 
+/** Latency percentiles in microseconds. */
+export type CommitBenchmark = {
+  cases: CommitLatency[];
+  /** The maximum. */
+  maxUs: number;
+  /** The mean. */
+  meanUs: number;
+  /** The median. */
+  p50Us: number;
+  /** The 95th percentile. */
+  p95Us: number;
+  /** The 99th percentile. */
+  p99Us: number;
+  /** p50, p95 and p99. */
+  recent: number[];
+  /** The number of samples. */
+  samples: number;
+  status: string;
+  targetUs: number;
+  what: string;
+};
+
 /** What a commit adds to the previous one. */
 export type CommitInsight = {
   /** The bytes of these nodes. */
@@ -2827,6 +2974,26 @@ export type CommitInsight = {
   changed: number;
   /** The bytes of values and files shared with the previous commit. */
   reusedBytes: number;
+};
+
+/** The result of one measurement. */
+export type CommitLatency = {
+  /** The number of files that change with each commit. */
+  dirty: number;
+  /** The number of files of 1 KiB. */
+  files: number;
+  /** The maximum. */
+  maxUs: number;
+  /** The mean. */
+  meanUs: number;
+  /** The median. */
+  p50Us: number;
+  /** The 95th percentile. */
+  p95Us: number;
+  /** The 99th percentile. */
+  p99Us: number;
+  /** The number of samples. */
+  samples: number;
 };
 
 /** Two algorithms beside each other. Numbers are those of the first less those of the second, or by them. */
@@ -2890,6 +3057,14 @@ export type ConnectionState = {
   connectd: boolean;
   connected: boolean;
   lastConnected: number | null;
+};
+
+/** 100 universes by one request. */
+export type CreationBenchmark = {
+  p95Ms: number;
+  spread: LatencySummary;
+  status: string;
+  targetMs: number;
 };
 
 /** The definition of a custom metric. */
@@ -3160,6 +3335,22 @@ export type Finding = {
   remedy: string;
   /** The name of the rule. */
   rule: string;
+};
+
+/** The result of comparing forks with deep copies of the same state. */
+export type ForkResult = {
+  /** The size of the state in bytes. */
+  baseBytes: number;
+  /** The number of deep copies. */
+  copies: number;
+  /** The time for one deep copy with one change, in microseconds. */
+  copyUs: number;
+  /** The time for one fork with one change, in microseconds. */
+  forkUs: number;
+  /** The number of forks. */
+  forks: number;
+  /** The time of a copy divided by that of a fork. */
+  speedUp: number;
 };
 
 /** A grant that includes the permission, and the role that has it. */
@@ -3638,6 +3829,62 @@ export type KvWritten = {
   version: number;
 };
 
+/** The round trips from a node to the others. */
+export type LatencyReport = {
+  /** All of them together. */
+  aggregated: LatencyStatistics;
+  /** How many of them are healthy. */
+  health_summary: PeerHealthSummary;
+  /** Each node that was asked, by name. */
+  peers: Record<string, PeerLatency>;
+};
+
+/** The latest round trips, in milliseconds. Without samples the times are null. */
+export type LatencyStatistics = {
+  /** The mean. */
+  avg: number | null;
+  /** Those without an answer. */
+  error_count: number;
+  /** Their share, from 0 to 1. */
+  error_rate: number;
+  /** The latest. */
+  last: number | null;
+  /** The longest. */
+  max: number | null;
+  /** The shortest. */
+  min: number | null;
+  /** The median. */
+  p50: number | null;
+  /** The 90th percentile. */
+  p90: number | null;
+  /** The 99th percentile. */
+  p99: number | null;
+  /** All requests since the start or the last reset. */
+  sample_count: number;
+};
+
+/** Latency percentiles in microseconds. */
+export type LatencySummary = {
+  /** The maximum. */
+  maxUs: number;
+  /** The mean. */
+  meanUs: number;
+  /** The median. */
+  p50Us: number;
+  /** The 95th percentile. */
+  p95Us: number;
+  /** The 99th percentile. */
+  p99Us: number;
+  /** The number of samples. */
+  samples: number;
+};
+
+/** The end of a leadership transfer. */
+export type LeaderTransferred = {
+  /** The name of the node that leads now. */
+  leader: string | null;
+};
+
 /** The leaderboard of a domain, or of all. */
 export type Leaderboard = {
   /** Whether it was made for an earlier request. */
@@ -3688,6 +3935,16 @@ export type ListedTopic = {
   users?: number | null;
 };
 
+/** Positions in the Raft log. */
+export type LogIndices = {
+  /** The last entry that is in the store. */
+  applied_index: number | null;
+  /** The last entry that a majority has. */
+  commit_index: number | null;
+  /** The last entry. */
+  last_log: number | null;
+};
+
 export type LogLine = {
   /** Counted from the start of the process. */
   number: number;
@@ -3697,6 +3954,20 @@ export type LogLine = {
 
 export type LogLines = {
   lines: LogLine[];
+};
+
+/** The machine and the file system of a measurement; unknown values are null. */
+export type Machine = {
+  /** The processor architecture, such as x86_64. */
+  architecture: string;
+  /** The number of processors available to this process. */
+  cores: number;
+  /** The type of the file system that was measured, such as ext4. */
+  fileSystem: string | null;
+  /** The memory in bytes. */
+  memoryBytes: number | null;
+  /** The operating system, such as linux. */
+  system: string;
 };
 
 /** What a plugin is, and what it may do. */
@@ -3737,6 +4008,16 @@ export type Me = {
   scopes: string[] | null;
   userId: string;
   username: string;
+};
+
+export type MemorySharing = {
+  /** The bytes that it shares with no other universe. */
+  baseMemory: number;
+  /** The shared part, from 0 to 1. */
+  efficiency: number;
+  /** excellent, good or poor. */
+  rating: string;
+  stateSize: number;
 };
 
 /** A method, as `system:methods` lists it. */
@@ -3829,6 +4110,60 @@ export type NewApiKey = {
   userId: string;
 };
 
+/** A node that was invited. It joins by itself. */
+export type NodeAdded = {
+  /** Its name. */
+  added: string;
+  /** Its address for other nodes. */
+  address: string;
+};
+
+/** A start, a crash or a change of role. */
+export type NodeEvent = {
+  /** When, in milliseconds since the Unix epoch. */
+  at: number;
+  /** The term of a new role. */
+  term: number;
+  /** started, crashed, or the new role. */
+  type: string;
+};
+
+/** A learner that has become a voter. */
+export type NodePromoted = {
+  /** Its name. */
+  node: string;
+  /** Always true. */
+  votes: boolean;
+};
+
+/** A node that was removed. */
+export type NodeRemoved = {
+  /** Its name. */
+  removed: string;
+};
+
+/** A node and its role. */
+export type NodeRole = {
+  /** Its id, which no other node ever gets. */
+  id: number;
+  /** Its name. */
+  name: string;
+  /** leader, follower, candidate, learner or shutdown. */
+  state: string;
+  /** Its current term. */
+  term: number;
+};
+
+/** One run of the process. Times are in milliseconds since the Unix epoch. */
+export type NodeRun = {
+  /** When it began. */
+  began: number;
+  /** When it was last known to run. */
+  seen: number;
+  /** Whether it was stopped in order. */
+  stopped: boolean;
+};
+
 /** Something that a user is told. */
 export type Notification = {
   /** The id of what it is about. */
@@ -3847,6 +4182,21 @@ export type Notification = {
 
 /** Why somebody is notified. */
 export type NotificationKind = "project" | "invitation" | "result" | "comment";
+
+export type OperationMetadata = {
+  /** The number of operations of the universe so far. */
+  operationIndex: number;
+  /** When it ended, in milliseconds since the Unix epoch. */
+  timestamp: number;
+  universeId: string;
+};
+
+/** The operations of all universes. */
+export type OperationSpeed = {
+  meanOperationMs: number | null;
+  /** excellent, good or poor. */
+  rating: string | null;
+};
 
 /** What a model has answered, with who it was and when. */
 export type Opinion = {
@@ -3884,6 +4234,88 @@ export type OptionDescription = {
   source: string;
   /** Its value. Secrets are shown as "***". */
   value: any;
+};
+
+/** The same work done sequentially and in parallel. */
+export type ParallelBenchmark = {
+  /** The number of tasks at a time. */
+  concurrency: number;
+  /** The speed-up divided by the concurrency. */
+  efficiency: number;
+  forkSpeedUp: ForkResult;
+  /** The parallel time in milliseconds. */
+  parallelTime: number;
+  /** The sequential time in milliseconds. */
+  serialTime: number;
+  /** Whether the sequential time is computed instead of measured, because the duration of a task is known. */
+  serialTimeIsComputed: boolean;
+  /** The sequential time divided by the parallel time. */
+  speedup: number;
+  /** The number of tasks. */
+  tasks: number;
+  /** Tasks that only wait. */
+  waiting: ParallelResult;
+  what: string;
+};
+
+/** The same work done sequentially and in parallel. */
+export type ParallelResult = {
+  /** The number of tasks at a time. */
+  concurrency: number;
+  /** The speed-up divided by the concurrency. */
+  efficiency: number;
+  /** The parallel time in milliseconds. */
+  parallelTime: number;
+  /** The sequential time in milliseconds. */
+  serialTime: number;
+  /** Whether the sequential time is computed instead of measured, because the duration of a task is known. */
+  serialTimeIsComputed: boolean;
+  /** The sequential time divided by the parallel time. */
+  speedup: number;
+  /** The number of tasks. */
+  tasks: number;
+};
+
+/** The number of nodes by the health of their connection. */
+export type PeerHealthSummary = {
+  /** Those that answer. */
+  healthy: number;
+  /** The others. */
+  unhealthy: number;
+};
+
+/** The round trips to one node. */
+export type PeerLatency = {
+  /** The mean. */
+  avg: number | null;
+  /** Whether it is reachable and has answered lately. */
+  connection_healthy: boolean;
+  /** Failures since its last answer. */
+  consecutive_errors: number;
+  /** Those without an answer. */
+  error_count: number;
+  /** Their share, from 0 to 1. */
+  error_rate: number;
+  /** The latest. */
+  last: number | null;
+  /** Its last answer, in seconds since the Unix epoch. */
+  last_contact_unix: number | null;
+  /** The longest. */
+  max: number | null;
+  /** The shortest. */
+  min: number | null;
+  /** The median. */
+  p50: number | null;
+  /** The 90th percentile. */
+  p90: number | null;
+  /** The 99th percentile. */
+  p99: number | null;
+  /** False after three failures in a row. */
+  reachable: boolean;
+  /** By kind: append_entries, request_vote, install_snapshot. */
+  requests: Record<string, LatencyStatistics>;
+  /** All requests since the start or the last reset. */
+  sample_count: number;
 };
 
 /** The last second of the server. */
@@ -4711,6 +5143,26 @@ export type SharedResult = {
   sharedBy: string;
 };
 
+export type SharingBenchmark = {
+  cases: SharingResult[];
+  ratio: number;
+  what: string;
+};
+
+/** How much memory many forks share. */
+export type SharingResult = {
+  /** The fraction of values that each fork has changed. */
+  divergence: number;
+  /** The bytes that deep copies would take. */
+  logicalBytes: number;
+  /** Logical bytes divided by unique bytes. */
+  ratio: number;
+  /** The bytes of all distinct nodes. */
+  uniqueBytes: number;
+  /** The number of forks. */
+  universes: number;
+};
+
 /** A failure that resembles a hypothesis. */
 export type SimilarFailure = {
   /** The failure. */
@@ -4727,6 +5179,75 @@ export type SimilarFailures = {
   lessons: string[];
   /** How likely it is to fail in the same way. */
   risk: FailureRisk;
+};
+
+/** What happened to a snapshot. */
+export type SnapshotEvent = {
+  /** When, in milliseconds since the Unix epoch. */
+  at: number;
+  /** How long it took. */
+  duration_ms: number;
+  /** The last entry in it. */
+  index: number | null;
+  /** Its bytes. */
+  size: number | null;
+  /** The term of that entry. */
+  term: number | null;
+  /** created, received, restored or failed. */
+  type: string;
+};
+
+/** The current snapshot of a node, and what happened since its start. */
+export type SnapshotReport = {
+  /** The time since it came into force. */
+  age_seconds: number | null;
+  /** Snapshots that this node has written. */
+  created: number;
+  /** Snapshots that could not be written or received. */
+  failures: number;
+  /** What happened, the newest first. */
+  history: SnapshotEvent[];
+  /** `{term}-{index}` of the current snapshot. */
+  id: string | null;
+  /** The last entry in it. */
+  index: number | null;
+  /** The size of the log since the snapshot. */
+  log_bytes: number;
+  /** The mean time to write one. */
+  mean_duration_ms: number;
+  /** Snapshots that another node has sent. */
+  received: number;
+  /** Snapshots that this node has started with. */
+  restored: number;
+  /** The revision of the store in it. */
+  revision: number | null;
+  /** Its bytes. */
+  size: number | null;
+  /** The term of that entry. */
+  term: number | null;
+  /** The size of the log at which the next one is taken. */
+  threshold_bytes: number;
+};
+
+/** A snapshot that was taken. */
+export type SnapshotTaken = {
+  /** The revision of the store in it. */
+  revision: number;
+};
+
+export type StateComplexity = {
+  /** simple, moderate or complex. */
+  complexity: string;
+  depth: number;
+  keys: number;
+  /** Bytes of the state as JSON. */
+  size: number;
+};
+
+/** Statistics that were reset. */
+export type StatisticsReset = {
+  /** latency, uptime or snapshots. */
+  reset: string;
 };
 
 /** The status of a job. */
@@ -4747,6 +5268,16 @@ export type StrategyResult = {
   severity: number;
   /** The strategy. */
   strategy: Strategy;
+};
+
+/** The result of a mixed workload. */
+export type StressResult = {
+  /** The duration in milliseconds. */
+  duration: number;
+  /** The number of universes that were forked, changed, merged and deleted. */
+  forks: number;
+  /** The number of operations on them. */
+  operations: number;
 };
 
 /** A study. */
@@ -4829,6 +5360,36 @@ export type StudyStatus = "queued" | "running" | "completed" | "failed" | "cance
 /** Topics on which events follow. */
 export type SubscribedTopics = {
   topics: string[];
+};
+
+export type ThroughputBenchmark = {
+  create100: CreationBenchmark;
+  status: string;
+  targetPerSecond: number;
+  updates: ThroughputResult;
+  what: string;
+};
+
+/** The result of measuring updates from concurrent callers. */
+export type ThroughputResult = {
+  /** The number of concurrent callers. */
+  callers: number;
+  /** The maximum. */
+  maxUs: number;
+  /** The mean. */
+  meanUs: number;
+  /** The number of acknowledged updates, which are on disk. */
+  operations: number;
+  /** Updates per second. */
+  operationsPerSecond: number;
+  /** The median. */
+  p50Us: number;
+  /** The 95th percentile. */
+  p95Us: number;
+  /** The 99th percentile. */
+  p99Us: number;
+  /** The number of samples. */
+  samples: number;
 };
 
 /** The description of a key, without its secret. */
@@ -5048,6 +5609,39 @@ export type Universe = {
   type?: string;
 };
 
+/** What was measured of a universe. Unknown values are null. */
+export type UniverseAnalysis = {
+  basic: UniverseBasics;
+  health: UniverseHealth;
+  performance: UniverseEfficiency;
+  relationships: UniverseRelatives;
+};
+
+export type UniverseBasics = {
+  /** The id that existing servers give to the same state. */
+  compatId: string;
+  createdAt: number;
+  id: string;
+  lastModified: number;
+  name: string | null;
+  snapshotCount: number;
+  snapshotId: string;
+  type: string;
+};
+
+/** Operations that were run in order. */
+export type UniverseBatchDone = {
+  batchId: string;
+  operations: number;
+  performance: Performance;
+  results: BatchOperationResult[];
+};
+
+/** The last run of the benchmarks. */
+export type UniverseBenchmark = BenchmarkResults | {
+  grade: string;
+};
+
 /** The cache of the object store. */
 export type UniverseCache = {
   bytes: number;
@@ -5100,6 +5694,13 @@ export type UniverseDistribution = {
   byType: Record<string, number>;
 };
 
+export type UniverseEfficiency = {
+  accessPatterns: AccessPatterns;
+  memoryEfficiency: MemorySharing;
+  optimizationOpportunities: string[];
+  stateComplexity: StateComplexity;
+};
+
 /** A file of a universe. */
 export type UniverseFile = {
   /** The size in bytes. */
@@ -5123,6 +5724,18 @@ export type UniverseFilePart = {
 export type UniverseFiles = {
   after: string | null;
   files: UniverseFile[];
+};
+
+export type UniverseHealth = {
+  integrity: UniverseIntegrity;
+  performance: OperationSpeed;
+  recommendations: string[];
+};
+
+/** Whether all objects of the state can be read and have their hashes. */
+export type UniverseIntegrity = {
+  healthy: boolean;
+  issues: string[];
 };
 
 export type UniverseList = {
@@ -5164,6 +5777,26 @@ export type UniverseObjects = {
   fileBytes: number;
   written: number;
   writtenBytes: number;
+};
+
+/** An operation that was run. */
+export type UniverseOperated = {
+  metadata: OperationMetadata;
+  operation: string;
+  operationId: string;
+  performance: Performance;
+  /** Its shape depends on the operation. */
+  result: any;
+};
+
+/** Related universes. Each list has at most 1,000. */
+export type UniverseRelatives = {
+  children: string[];
+  childrenCount: number;
+  descendants: string[];
+  descendantsCount: number;
+  parentId: string | null;
+  siblings: string[];
 };
 
 export type UniverseRestored = {
@@ -5261,6 +5894,42 @@ export type UpstreamTls = {
   ca: string;
   /** The name in its certificate; "" is the host of the address. */
   name: string;
+};
+
+/** The past of a node. A session is one run of its process. */
+export type UptimeReport = {
+  /** The mean length of a run. */
+  average_session_seconds: number;
+  /** Runs that were not stopped in order. */
+  crashes: number;
+  /** The length of this run. */
+  current_seconds: number;
+  /** The terms in which it was a candidate. */
+  elections: number;
+  /** Starts, crashes and changes of role, the newest first. */
+  events: NodeEvent[];
+  /** The share of its uptime in which it led, from 0 to 1. */
+  leadership_ratio: number;
+  /** The longest run. */
+  longest_session_seconds: number | null;
+  /** The mean time between crashes. */
+  mtbf_seconds: number;
+  /** Starts after the first one. */
+  restarts: number;
+  /** The time in each role. */
+  role_seconds: Record<string, number>;
+  /** The runs, the newest first. */
+  sessions: NodeRun[];
+  /** The shortest run. */
+  shortest_session_seconds: number | null;
+  /** The terms in which it led. */
+  terms_as_leader: number;
+  /** The time between them. */
+  total_downtime_seconds: number;
+  /** The length of all runs. */
+  total_uptime_seconds: number;
+  /** The share of 24h, 7d, 30d and all in which it ran. */
+  uptime_percentage: Record<string, number>;
 };
 
 /** A user, without secrets. */

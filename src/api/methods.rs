@@ -7,6 +7,10 @@ use super::Signature;
 use super::answers::*;
 use super::params::*;
 use accounts::{Role, UserSummary};
+use cluster::reports::{
+    ClusterStatus, LatencyReport, LeaderTransferred, NodeAdded, NodePromoted, NodeRemoved, SnapshotReport,
+    SnapshotTaken, StatisticsReset, UptimeReport,
+};
 use hub::PresencePage;
 use plugins::PluginStatus;
 use proxy::{ProxyConfig, ProxyStatus};
@@ -42,16 +46,16 @@ signatures! {
     BACKUPS_LIST = "backups:list": Option<PageParams> => BackupList;
     BACKUPS_VERIFY = "backups:verify": BackupsVerifyParams => BackupVerified;
 
-    CLUSTER_ADD_NODE = "cluster:addNode": ClusterAddNodeParams => Json;
-    CLUSTER_LATENCY = "cluster:latency": Option<AboutNode> => Json;
-    CLUSTER_PROMOTE_NODE = "cluster:promoteNode": OneNode => Json;
-    CLUSTER_REMOVE_NODE = "cluster:removeNode": OneNode => Json;
-    CLUSTER_RESET = "cluster:reset": ClusterResetParams => Json;
-    CLUSTER_SNAPSHOT = "cluster:snapshot": Option<AnyNode> => Json;
-    CLUSTER_SNAPSHOTS = "cluster:snapshots": Option<AboutNode> => Json;
-    CLUSTER_STATUS = "cluster:status": Option<AboutNode> => Json;
-    CLUSTER_TRANSFER = "cluster:transfer": Option<AnyNode> => Json;
-    CLUSTER_UPTIME = "cluster:uptime": Option<AboutNode> => Json;
+    CLUSTER_ADD_NODE = "cluster:addNode": ClusterAddNodeParams => NodeAdded;
+    CLUSTER_LATENCY = "cluster:latency": Option<AboutNode> => LatencyReport;
+    CLUSTER_PROMOTE_NODE = "cluster:promoteNode": OneNode => NodePromoted;
+    CLUSTER_REMOVE_NODE = "cluster:removeNode": OneNode => NodeRemoved;
+    CLUSTER_RESET = "cluster:reset": ClusterResetParams => StatisticsReset;
+    CLUSTER_SNAPSHOT = "cluster:snapshot": Option<AnyNode> => SnapshotTaken;
+    CLUSTER_SNAPSHOTS = "cluster:snapshots": Option<AboutNode> => SnapshotReport;
+    CLUSTER_STATUS = "cluster:status": Option<AboutNode> => ClusterStatus;
+    CLUSTER_TRANSFER = "cluster:transfer": Option<AnyNode> => LeaderTransferred;
+    CLUSTER_UPTIME = "cluster:uptime": Option<AboutNode> => UptimeReport;
 
     CONFIG_APPLY = "config:apply": Option<ConfigChange> => ConfigApplied;
     CONFIG_COMPARE = "config:compare": ConfigCompareParams => ConfigDiff;
@@ -244,9 +248,9 @@ signatures! {
     TOPIC_SUBSCRIBE = "topic:subscribe": TopicSubscribeParams => TopicSubscribe;
     TOPIC_UNSUBSCRIBE = "topic:unsubscribe": TopicUnsubscribeParams => TopicUnsubscribed;
 
-    UNIVERSE_ANALYZE = "universe:analyze": UniverseAnalyzeParams => Json;
-    UNIVERSE_BATCH = "universe:batch": UniverseBatchParams => Json;
-    UNIVERSE_BENCHMARK = "universe:benchmark": Option<UniverseBenchmarkParams> => Json;
+    UNIVERSE_ANALYZE = "universe:analyze": UniverseAnalyzeParams => UniverseAnalysis;
+    UNIVERSE_BATCH = "universe:batch": UniverseBatchParams => UniverseBatchDone;
+    UNIVERSE_BENCHMARK = "universe:benchmark": Option<UniverseBenchmarkParams> => UniverseBenchmark;
     UNIVERSE_COMMIT = "universe:commit": UniverseCommitParams => UniverseCommitted;
     UNIVERSE_CREATE = "universe:create": UniverseCreateParams => UniversesMade;
     UNIVERSE_DELETE = "universe:delete": UniverseDeleteParams => UniversesDeleted;
@@ -259,7 +263,7 @@ signatures! {
     UNIVERSE_LOG = "universe:log": UniverseLogParams => UniverseLog;
     UNIVERSE_MATERIALIZE = "universe:materialize": UniverseMaterializeParams => MaterializeResult;
     UNIVERSE_MERGE = "universe:merge": UniverseMergeParams => UniverseMerged;
-    UNIVERSE_OPERATE = "universe:operate": UniverseOperateParams => Json;
+    UNIVERSE_OPERATE = "universe:operate": UniverseOperateParams => UniverseOperated;
     UNIVERSE_READ = "universe:read": UniverseReadParams => UniverseFilePart;
     UNIVERSE_RESTORE = "universe:restore": UniverseRestoreParams => UniverseRestored;
     UNIVERSE_STATS = "universe:stats": Option<IgnoredParams> => UniverseStatistics;

@@ -7,6 +7,7 @@ use anyhow::{Context, bail};
 use clap::{Args, Subcommand};
 use serde_json::Value;
 
+use cluster::reports::{ClusterLeader, ClusterStatus, NodeRole};
 use cluster::{AdminRequest, ClusterTls, Request, Response};
 
 /// Shows and changes a cluster.
@@ -112,11 +113,14 @@ pub(super) fn run(args: ClusterArgs) -> anyhow::Result<ExitCode> {
     let answer = runtime.block_on(args.ask(request))?;
     match args.command {
         ClusterCommand::Status if !args.json => {
+            let here: ClusterStatus = serde_json::from_value(answer).context("an unexpected status")?;
             // Only the leader knows how far the others are.
-            let leader =
-                answer["leader"]["address"].as_str().filter(|_| answer["leader"]["is_leader"] == false);
-            let at_leader = leader.map(|leader| runtime.block_on(args.ask_at(leader, AdminRequest::Status)));
-            status(&answer, at_leader.and_then(Result::ok).as_ref().unwrap_or(&answer))?;
+            let leader = here.leader.as_ref().filter(|leader| !leader.is_leader);
+            let ask = |leader: &ClusterLeader| {
+                runtime.block_on(args.ask_at(&leader.address, AdminRequest::Status)).ok()
+            };
+            let at_leader = leader.and_then(ask).and_then(|answer| serde_json::from_value(answer).ok());
+            status(&here.node, at_leader.as_ref().unwrap_or(&here))?;
         }
         _ => out!("{answer:#}"),
     }
@@ -174,24 +178,22 @@ impl ClusterArgs {
 }
 
 /// Prints the nodes as the leader sees them.
-fn status(answer: &Value, leader: &Value) -> anyhow::Result<()> {
-    let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-    let node = &answer["node"];
-    out!("{} is {} in term {}", text(&node["name"]), text(&node["state"]), node["term"]);
+fn status(node: &NodeRole, seen: &ClusterStatus) -> anyhow::Result<()> {
+    let by_leader = seen.leader.as_ref().is_some_and(|leader| leader.is_leader);
+    out!("{} is {} in term {}", node.name, node.state, node.term);
     out!("{:<16} {:<22} {:<22} {:<12} {}", "NODE", "ADDRESS", "CLIENTS", "ROLE", "ENTRIES");
-    for peer in leader["peers"].as_array().into_iter().flatten() {
-        let silent = peer["contact_ms"].as_u64().is_none_or(|contact| contact > UNREACHABLE_MS);
-        let role = match (peer["leads"] == true, leader["leader"]["is_leader"] == true && silent) {
+    for peer in &seen.peers {
+        let silent = peer.contact_ms.is_none_or(|contact| contact > UNREACHABLE_MS);
+        let role = match (peer.leads, by_leader && silent) {
             (true, _) => "leader",
             (false, true) => "unreachable",
-            (false, false) if peer["votes"] == true => "follower",
+            (false, false) if peer.votes => "follower",
             (false, false) => "learner",
         };
-        let entries = if peer["match_index"].is_null() { "" } else { &peer["match_index"].to_string() };
-        let [name, address, clients] = ["name", "address", "clients"].map(|key| text(&peer[key]));
-        out!("{name:<16} {address:<22} {clients:<22} {role:<12} {entries}");
+        let entries = peer.match_index.map(|index| index.to_string()).unwrap_or_default();
+        out!("{:<16} {:<22} {:<22} {role:<12} {entries}", peer.name, peer.address, peer.clients);
     }
-    if leader["leader"]["is_leader"] != true || leader["majority"] == false {
+    if !by_leader || !seen.majority {
         out!("Nothing can be written: a majority of the nodes must reach each other.");
     }
     Ok(())

@@ -13,7 +13,8 @@ use serde_json::{Value as Json, json};
 use super::health::{metrics_page, store_health};
 use super::options::GatewayOptions;
 use super::origin_policy::{OriginPolicy, authority, unknown_host};
-use ::cluster::{AdminRequest, Administrator};
+use cluster::Administrator;
+use cluster::reports::{ClusterStatus, LogIndices};
 use listener::{ListenError, TlsOptions};
 use store::{Health, Store};
 use telemetry::TelemetryOptions;
@@ -111,8 +112,8 @@ async fn answer(observed: Data<Observed>, request: HttpRequest) -> HttpResponse 
     }
     match request.path() {
         "/metrics" => metrics_page(&request, observed.store.metrics()),
-        "/health" | "/livez" => HttpResponse::Ok().json(observed.health().await),
-        "/ready" | "/readyz" => match observed.problem().await {
+        "/health" | "/livez" => HttpResponse::Ok().json(observed.health()),
+        "/ready" | "/readyz" => match observed.problem() {
             None => HttpResponse::Ok().json(json!({ "status": "ready" })),
             Some(problem) => HttpResponse::ServiceUnavailable().json(json!({ "status": problem })),
         },
@@ -122,34 +123,33 @@ async fn answer(observed: Data<Observed>, request: HttpRequest) -> HttpResponse 
 
 impl Observed {
     /// What this node knows of the cluster.
-    async fn cluster(&self) -> Option<Json> {
-        self.administrator.as_ref()?.run(None, AdminRequest::Status).await.ok()
+    fn cluster(&self) -> Option<ClusterStatus> {
+        self.administrator.as_ref().map(Administrator::status)
     }
 
-    async fn health(&self) -> Json {
+    fn health(&self) -> Json {
         let mut about = store_health(&self.store);
-        about["cluster"] = self.cluster().await.unwrap_or_default();
+        about["cluster"] = json!(self.cluster());
         about
     }
 
     /// Why clients cannot use this node.
-    async fn problem(&self) -> Option<&'static str> {
-        let cluster = self.cluster().await;
+    fn problem(&self) -> Option<&'static str> {
         match self.store.health() {
             Health::Full(_) => Some("disk full"),
             Health::Broken(_) => Some("disk failed"),
-            Health::Writable => cluster.as_ref().and_then(cluster_problem),
+            Health::Writable => self.cluster().as_ref().and_then(cluster_problem),
         }
     }
 }
 
 /// Why clients cannot use a node with this status.
-fn cluster_problem(status: &Json) -> Option<&'static str> {
-    let index = |name: &str| status["indices"][name].as_u64().unwrap_or(0);
-    if status["leader"].is_null() || status["majority"] == false {
+fn cluster_problem(status: &ClusterStatus) -> Option<&'static str> {
+    if status.leader.is_none() || !status.majority {
         return Some("no leader");
     }
-    (index("commit_index").saturating_sub(index("applied_index")) > LAG_MAX).then_some("catching up")
+    let LogIndices { commit_index, applied_index, .. } = status.indices;
+    (commit_index.unwrap_or(0).saturating_sub(applied_index.unwrap_or(0)) > LAG_MAX).then_some("catching up")
 }
 
 #[cfg(test)]
@@ -158,7 +158,12 @@ mod tests {
 
     #[test]
     fn a_node_is_ready_once_it_has_caught_up() {
-        let status = |applied: u64| json!({ "leader": {}, "majority": true, "indices": { "commit_index": 5_000, "applied_index": applied } });
+        let status = |applied: u64| ClusterStatus {
+            leader: Some(cluster::reports::ClusterLeader::default()),
+            majority: true,
+            indices: LogIndices { last_log: None, commit_index: Some(5_000), applied_index: Some(applied) },
+            ..ClusterStatus::default()
+        };
         assert_eq!(
             (cluster_problem(&status(10)), cluster_problem(&status(4_990))),
             (Some("catching up"), None)

@@ -17,10 +17,13 @@ pub(super) async fn helios(gateway: &GatewayState, request: &HttpRequest) -> Val
         .is_some_and(|it| it.options().permission.is_none());
     let mut measured = Value::Null;
     if open {
-        measured =
-            call(gateway, request, api::UNIVERSE_BENCHMARK.with(&UniverseBenchmarkParams { run: false }))
-                .await
-                .unwrap_or_default();
+        measured = call(
+            gateway,
+            request,
+            api::UNIVERSE_BENCHMARK.with(&UniverseBenchmarkParams { run: false }).untyped(),
+        )
+        .await
+        .unwrap_or_default();
     }
     let health = health(gateway);
     json!({

@@ -1,8 +1,12 @@
 //! `cluster:*`: the nodes of a cluster, for administrators.
 
+use ::cluster::reports::{
+    ClusterStatus, LatencyReport, LeaderTransferred, NodeAdded, NodePromoted, NodeRemoved, SnapshotReport,
+    SnapshotTaken, StatisticsReset, UptimeReport,
+};
 use ::cluster::{AdminError, AdminRequest, Administrator};
 use accounts::{Accounts, AuditEntry};
-use serde_json::Value as Json;
+use serde::de::DeserializeOwned;
 
 use super::accounts::audit;
 use super::namespace::MethodNamespace;
@@ -33,30 +37,14 @@ pub(super) fn add(
     }
     let deps = ClusterDeps { administrator: administrator.cloned(), accounts: accounts.cloned() };
     let mut space = MethodNamespace { to, deps: &deps, everyone: false };
-    let mut read = |name, about, request: fn(&AboutNode) -> AdminRequest| {
-        let options = MethodOptions::described(about).read_only();
-        space.method(name, PERMISSION, options, move |_, deps: ClusterDeps, params: Option<AboutNode>| {
-            let params = params.unwrap_or_default();
-            async move { deps.run(params.node.as_deref(), request(&params)).await }
-        });
-    };
-    read(
-        api::CLUSTER_STATUS,
-        "Returns the nodes of the cluster, the leader, and the replication progress of each node.",
-        |_| AdminRequest::Status,
-    );
-    read(api::CLUSTER_LATENCY, "Returns the round-trip latency from a node to the others.", |_| {
-        AdminRequest::Latency
-    });
-    read(api::CLUSTER_UPTIME, "Returns the uptime of a node and its time in each role.", |params| {
-        AdminRequest::Uptime {
-            events: params.events.unwrap_or(EVENTS),
-            sessions: params.sessions.unwrap_or(SESSIONS),
-        }
-    });
-    read(api::CLUSTER_SNAPSHOTS, "Returns the snapshots of a node.", |params| AdminRequest::Snapshots {
-        events: params.events.unwrap_or(EVENTS),
-    });
+    let reads = |text: &str| MethodOptions::described(text).read_only();
+    let text = "Returns the nodes of the cluster, the leader, and the replication progress of each node.";
+    space.method(api::CLUSTER_STATUS, PERMISSION, reads(text), status);
+    let text = "Returns the round-trip latency from a node to the others.";
+    space.method(api::CLUSTER_LATENCY, PERMISSION, reads(text), latency);
+    let text = "Returns the uptime of a node and its time in each role.";
+    space.method(api::CLUSTER_UPTIME, PERMISSION, reads(text), uptime);
+    space.method(api::CLUSTER_SNAPSHOTS, PERMISSION, reads("Returns the snapshots of a node."), snapshots);
     let about = |text: &str| MethodOptions::described(text).idempotent();
     let text = "Takes a snapshot on a node, which shortens its log.";
     space.method(api::CLUSTER_SNAPSHOT, PERMISSION, about(text), snapshot);
@@ -72,12 +60,55 @@ pub(super) fn add(
     space.method(api::CLUSTER_TRANSFER, PERMISSION, MethodOptions::described(text), transfer);
 }
 
-async fn snapshot(_: Context, deps: ClusterDeps, params: Option<AnyNode>) -> Result<Json, MethodError> {
+async fn status(
+    _: Context,
+    deps: ClusterDeps,
+    params: Option<AboutNode>,
+) -> Result<ClusterStatus, MethodError> {
+    deps.run(params.unwrap_or_default().node.as_deref(), AdminRequest::Status).await
+}
+
+async fn latency(
+    _: Context,
+    deps: ClusterDeps,
+    params: Option<AboutNode>,
+) -> Result<LatencyReport, MethodError> {
+    deps.run(params.unwrap_or_default().node.as_deref(), AdminRequest::Latency).await
+}
+
+async fn uptime(
+    _: Context,
+    deps: ClusterDeps,
+    params: Option<AboutNode>,
+) -> Result<UptimeReport, MethodError> {
+    let AboutNode { node, events, sessions } = params.unwrap_or_default();
+    let (events, sessions) = (events.unwrap_or(EVENTS), sessions.unwrap_or(SESSIONS));
+    deps.run(node.as_deref(), AdminRequest::Uptime { events, sessions }).await
+}
+
+async fn snapshots(
+    _: Context,
+    deps: ClusterDeps,
+    params: Option<AboutNode>,
+) -> Result<SnapshotReport, MethodError> {
+    let AboutNode { node, events, .. } = params.unwrap_or_default();
+    deps.run(node.as_deref(), AdminRequest::Snapshots { events: events.unwrap_or(EVENTS) }).await
+}
+
+async fn snapshot(
+    _: Context,
+    deps: ClusterDeps,
+    params: Option<AnyNode>,
+) -> Result<SnapshotTaken, MethodError> {
     let node = params.unwrap_or_default().node;
     deps.run(node.as_deref(), AdminRequest::Snapshot).await
 }
 
-async fn reset(ctx: Context, deps: ClusterDeps, params: ClusterResetParams) -> Result<Json, MethodError> {
+async fn reset(
+    ctx: Context,
+    deps: ClusterDeps,
+    params: ClusterResetParams,
+) -> Result<StatisticsReset, MethodError> {
     let ClusterResetParams { node, statistics } = params;
     deps.note(&ctx, "cluster.reset", &statistics).await?;
     deps.run(node.as_deref(), AdminRequest::Reset { statistics }).await
@@ -87,30 +118,38 @@ async fn add_node(
     ctx: Context,
     deps: ClusterDeps,
     params: ClusterAddNodeParams,
-) -> Result<Json, MethodError> {
+) -> Result<NodeAdded, MethodError> {
     let ClusterAddNodeParams { node, address } = params;
     deps.note(&ctx, "cluster.add", &address).await?;
     deps.run(None, AdminRequest::Add { node, address }).await
 }
 
-async fn promote_node(ctx: Context, deps: ClusterDeps, params: OneNode) -> Result<Json, MethodError> {
+async fn promote_node(ctx: Context, deps: ClusterDeps, params: OneNode) -> Result<NodePromoted, MethodError> {
     deps.note(&ctx, "cluster.promote", &params.node).await?;
     deps.run(None, AdminRequest::Promote { node: params.node }).await
 }
 
-async fn remove_node(ctx: Context, deps: ClusterDeps, params: OneNode) -> Result<Json, MethodError> {
+async fn remove_node(ctx: Context, deps: ClusterDeps, params: OneNode) -> Result<NodeRemoved, MethodError> {
     deps.note(&ctx, "cluster.remove", &params.node).await?;
     deps.run(None, AdminRequest::Remove { node: params.node }).await
 }
 
-async fn transfer(ctx: Context, deps: ClusterDeps, params: Option<AnyNode>) -> Result<Json, MethodError> {
+async fn transfer(
+    ctx: Context,
+    deps: ClusterDeps,
+    params: Option<AnyNode>,
+) -> Result<LeaderTransferred, MethodError> {
     let node = params.unwrap_or_default().node;
     deps.note(&ctx, "cluster.transfer", node.as_deref().unwrap_or("")).await?;
     deps.run(None, AdminRequest::Transfer { node }).await
 }
 
 impl ClusterDeps {
-    async fn run(&self, node: Option<&str>, request: AdminRequest) -> Result<Json, MethodError> {
+    async fn run<T: DeserializeOwned>(
+        &self,
+        node: Option<&str>,
+        request: AdminRequest,
+    ) -> Result<T, MethodError> {
         let administrator = self.administrator.as_ref().ok_or(ErrorCode::ClusterOff)?;
         administrator.run(node, request).await.map_err(|error| {
             let code = match error {

@@ -3,7 +3,8 @@
 
 use std::time::Duration;
 
-use ::cluster::{AdminRequest, Administrator};
+use ::cluster::Administrator;
+use ::cluster::reports::{ClusterPeer, ClusterStatus, LatencyReport};
 use serde_json::{Value as Json, json};
 
 use super::cluster::PERMISSION;
@@ -43,15 +44,14 @@ pub(super) fn add_access_rule(to: &mut RegistryBuilder) {
 pub async fn publish_cluster_events(administrator: Administrator, hub: Hub, clock: Clock) {
     let mut before = None;
     for look in (1_u64..).take_while(|_| !hub.is_closed()) {
-        if let Some(now) = ClusterState::read(&administrator).await {
-            for (kind, data) in now.changes_since(before.as_ref()) {
-                publish(&hub, &clock, kind, &data).await;
-            }
-            if look.is_multiple_of(LOOKS_PER_UPDATE) {
-                publish(&hub, &clock, STATUS_UPDATE, &now.status).await;
-            }
-            before = Some(now);
+        let now = ClusterState { status: administrator.status(), latency: administrator.latency() };
+        for (kind, data) in now.changes_since(before.as_ref()) {
+            publish(&hub, &clock, kind, &data).await;
         }
+        if look.is_multiple_of(LOOKS_PER_UPDATE) {
+            publish(&hub, &clock, STATUS_UPDATE, &json!(now.status)).await;
+        }
+        before = Some(now);
         tokio::time::sleep(LOOK).await;
     }
 }
@@ -71,56 +71,47 @@ async fn publish(hub: &Hub, clock: &Clock, kind: &str, data: &Json) {
 
 /// The answers of `cluster:status` and `cluster:latency` at one moment.
 struct ClusterState {
-    status: Json,
-    latency: Json,
+    status: ClusterStatus,
+    latency: LatencyReport,
 }
 
 impl ClusterState {
-    async fn read(administrator: &Administrator) -> Option<Self> {
-        let status = administrator.run(None, AdminRequest::Status).await.ok()?;
-        Some(Self { status, latency: administrator.run(None, AdminRequest::Latency).await.ok()? })
+    fn peer(&self, id: u64) -> Option<&ClusterPeer> {
+        self.status.peers.iter().find(|peer| peer.id == id)
     }
 
-    fn peers(&self) -> &[Json] {
-        self.status["peers"].as_array().map_or(&[], Vec::as_slice)
-    }
-
-    fn peer(&self, id: &Json) -> Option<&Json> {
-        self.peers().iter().find(|peer| peer["id"] == *id)
-    }
-
-    fn is_unreachable(&self, peer: &Json) -> bool {
-        self.latency["peers"][peer["name"].as_str().unwrap_or_default()]["reachable"] == false
+    fn is_unreachable(&self, peer: &ClusterPeer) -> bool {
+        self.latency.peers.get(&peer.name).is_some_and(|latency| !latency.reachable)
     }
 
     /// The events, each with its type. Without an earlier state, this node has just begun to lead.
     fn changes_since(&self, before: Option<&Self>) -> Vec<(&'static str, Json)> {
-        let peer_change = |peer: &Json, change: &str| {
-            ("peer_change", json!({ "change": change, "name": peer["name"], "address": peer["address"] }))
+        let peer_change = |peer: &ClusterPeer, change: &str| {
+            ("peer_change", json!({ "change": change, "name": peer.name, "address": peer.address }))
         };
         let Some(before) = before else {
-            let unreachable = self.peers().iter().filter(|peer| self.is_unreachable(peer));
+            let unreachable = self.status.peers.iter().filter(|peer| self.is_unreachable(peer));
             let unreachable = unreachable.map(|peer| peer_change(peer, "unreachable"));
-            return [("state_change", self.status["node"].clone())].into_iter().chain(unreachable).collect();
+            return [("state_change", json!(self.status.node))].into_iter().chain(unreachable).collect();
         };
-        let removed = before.peers().iter().filter(|peer| self.peer(&peer["id"]).is_none());
+        let removed = before.status.peers.iter().filter(|peer| self.peer(peer.id).is_none());
         let mut events: Vec<_> = removed.map(|peer| peer_change(peer, "removed")).collect();
-        for peer in self.peers() {
+        for peer in &self.status.peers {
             events.extend(self.changes_of(peer, before).map(|change| peer_change(peer, change)));
         }
-        if self.status["snapshot"] != before.status["snapshot"] {
-            events.push(("snapshot", self.status["snapshot"].clone()));
+        if self.status.snapshot != before.status.snapshot {
+            events.push(("snapshot", json!(self.status.snapshot)));
         }
         events
     }
 
-    fn changes_of(&self, peer: &Json, before: &Self) -> impl Iterator<Item = &'static str> {
-        let known = before.peer(&peer["id"]);
-        let voted = known.is_some_and(|known| known["votes"] == true);
+    fn changes_of(&self, peer: &ClusterPeer, before: &Self) -> impl Iterator<Item = &'static str> {
+        let known = before.peer(peer.id);
+        let voted = known.is_some_and(|known| known.votes);
         let (was_unreachable, is_unreachable) = (before.is_unreachable(peer), self.is_unreachable(peer));
         let changes = [
             (known.is_none(), "added"),
-            (peer["votes"] == true && !voted, "promoted"),
+            (peer.votes && !voted, "promoted"),
             (is_unreachable && !was_unreachable, "unreachable"),
             (was_unreachable && !is_unreachable, "reachable"),
         ];

@@ -3,43 +3,46 @@
 use std::collections::BTreeSet;
 
 use openraft::{ChangeMembers, Instant};
-use serde_json::{Value, json};
+use serde::Serialize;
 
 use crate::handler::error;
 use crate::node::RaftNode;
 use crate::raft_types::Member;
+use crate::reports::{
+    ClusterLeader, ClusterPeer, ClusterSnapshot, ClusterStatus, ClusterTlsStatus, LeaderTransferred,
+    LogIndices, NodeAdded, NodePromoted, NodeRemoved, NodeRole, SnapshotReport, SnapshotTaken,
+    StatisticsReset,
+};
 use crate::wire::{AdminRequest, Request, Response};
 
 impl RaftNode {
     /// Executes a request of the operator of the cluster.
     pub(crate) async fn administer(&self, request: AdminRequest) -> Response {
-        let done = match request {
-            AdminRequest::Status => return Response::Done(self.status()),
-            AdminRequest::Latency => return Response::Done(self.statistics.latency()),
-            AdminRequest::Uptime { events, sessions } => {
-                return Response::Done(self.statistics.uptime(events, sessions));
-            }
-            AdminRequest::Snapshots { events } => return Response::Done(self.snapshots(events)),
+        match request {
+            AdminRequest::Status => done(self.status()),
+            AdminRequest::Latency => done(self.statistics.latency()),
+            AdminRequest::Uptime { events, sessions } => done(self.statistics.uptime(events, sessions)),
+            AdminRequest::Snapshots { events } => done(self.snapshots(events)),
             AdminRequest::Reset { statistics } if self.statistics.reset(&statistics) => {
-                Ok(json!({ "reset": statistics }))
+                done(StatisticsReset { reset: statistics })
             }
             AdminRequest::Reset { statistics } => {
-                Err(format!("there are no statistics of {statistics}: latency, uptime or snapshots"))
+                error(format!("there are no statistics of {statistics}: latency, uptime or snapshots"))
             }
             AdminRequest::Snapshot => {
-                let taken = self.take_snapshot().await;
-                taken.map(|revision| json!({ "revision": revision })).map_err(|error| error.to_string())
+                self.take_snapshot().await.map_or_else(error, |revision| done(SnapshotTaken { revision }))
             }
             _ if !self.raft.is_leader() => {
                 let leader = self.leader().map(|(_, member)| member.address);
-                return Response::Error { text: "another node leads the cluster".to_owned(), leader };
+                Response::Error { text: "another node leads the cluster".to_owned(), leader }
             }
-            AdminRequest::Add { node, address } => self.add(node.as_deref(), &address).await,
-            AdminRequest::Promote { node } => self.promote(&node).await,
-            AdminRequest::Remove { node } => self.remove(&node).await,
-            AdminRequest::Transfer { node } => self.transfer(node.as_deref()).await,
-        };
-        done.map_or_else(error, Response::Done)
+            AdminRequest::Add { node, address } => {
+                self.add(node.as_deref(), &address).await.map_or_else(error, done)
+            }
+            AdminRequest::Promote { node } => self.promote(&node).await.map_or_else(error, done),
+            AdminRequest::Remove { node } => self.remove(&node).await.map_or_else(error, done),
+            AdminRequest::Transfer { node } => self.transfer(node.as_deref()).await.map_or_else(error, done),
+        }
     }
 
     /// Finds a node by its name or id.
@@ -51,7 +54,7 @@ impl RaftNode {
     }
 
     /// Invites a new node. It joins by itself, which may take a while.
-    async fn add(&self, name: Option<&str>, address: &str) -> Result<Value, String> {
+    async fn add(&self, name: Option<&str>, address: &str) -> Result<NodeAdded, String> {
         let silent = |error| format!("the node at {address} does not answer: {error}");
         let found = match self.ask(address, Request::Describe).await.map_err(silent)? {
             Response::Description(found) => found,
@@ -67,17 +70,17 @@ impl RaftNode {
                 return Err(text);
             }
         }
-        Ok(json!({ "added": known, "address": address }))
+        Ok(NodeAdded { added: known, address: address.to_owned() })
     }
 
-    async fn promote(&self, name: &str) -> Result<Value, String> {
+    async fn promote(&self, name: &str) -> Result<NodePromoted, String> {
         let (id, member) = self.find(name)?;
         let _changing = self.changing.lock().await;
         let changed = self.change(ChangeMembers::AddVoterIds(BTreeSet::from([id])), true).await;
-        changed.map(|()| json!({ "node": member.name, "votes": true })).map_err(|error| error.to_string())
+        changed.map(|()| NodePromoted { node: member.name, votes: true }).map_err(|error| error.to_string())
     }
 
-    async fn remove(&self, name: &str) -> Result<Value, String> {
+    async fn remove(&self, name: &str) -> Result<NodeRemoved, String> {
         let (id, member) = self.find(name)?;
         let _changing = self.changing.lock().await;
         let now = self.metrics().membership_config;
@@ -91,11 +94,11 @@ impl RaftNode {
             false => ChangeMembers::RemoveNodes(BTreeSet::from([id])),
         };
         let changed = self.change(change, false).await;
-        changed.map(|()| json!({ "removed": member.name })).map_err(|error| error.to_string())
+        changed.map(|()| NodeRemoved { removed: member.name }).map_err(|error| error.to_string())
     }
 
     /// Hands leadership over, and waits until another node leads.
-    async fn transfer(&self, name: Option<&str>) -> Result<Value, String> {
+    async fn transfer(&self, name: Option<&str>) -> Result<LeaderTransferred, String> {
         let id = match name {
             Some(name) => self.find(name)?.0,
             None => self.most_recent().ok_or("there is no other node that votes")?,
@@ -106,8 +109,7 @@ impl RaftNode {
             let took_over = self.raft.wait(Some(limit)).current_leader(id, "a transfer of leadership").await;
             took_over.map_err(|_| "the other node did not take over in time".to_owned())?;
         }
-        let member = self.leader().map(|(_, member)| member.name);
-        Ok(json!({ "leader": member }))
+        Ok(LeaderTransferred { leader: self.leader().map(|(_, member)| member.name) })
     }
 
     /// The other voter that has the most entries.
@@ -119,54 +121,71 @@ impl RaftNode {
         others.max_by_key(|(_, at)| at.map(|at| at.index)).map(|(id, _)| *id)
     }
 
-    fn snapshots(&self, events: usize) -> Value {
+    fn snapshots(&self, events: usize) -> SnapshotReport {
         let current = self.replica.snapshot_file().map(|file| file.meta);
-        let mut report = self.statistics.snapshots(current.as_ref(), events);
-        report["log_bytes"] = self.log.bytes().into();
-        report["threshold_bytes"] = self.options.log_bytes_max.0.into();
-        report
+        SnapshotReport {
+            log_bytes: self.log.bytes() as u64,
+            threshold_bytes: self.options.log_bytes_max.0 as u64,
+            ..self.statistics.snapshots(current.as_ref(), events)
+        }
     }
 
     /// Describes the node and what it knows of the others.
-    fn status(&self) -> Value {
+    pub(crate) fn status(&self) -> ClusterStatus {
+        let (now, peers, tls) = (self.metrics(), self.peers(), self.options.tls.enabled());
+        let leader = peers.iter().find(|peer| peer.leads).cloned();
+        let snapshot = self.replica.snapshot_file().map(|file| file.meta);
+        ClusterStatus {
+            node: NodeRole {
+                id: self.id(),
+                name: self.member.name.clone(),
+                term: now.current_term,
+                state: format!("{:?}", now.state).to_lowercase(),
+            },
+            leader: leader.map(|ClusterPeer { id, name, address, .. }| ClusterLeader {
+                id,
+                name,
+                address,
+                is_leader: id == self.id(),
+            }),
+            indices: LogIndices {
+                last_log: now.last_log_index,
+                commit_index: now.cluster_committed.or(now.local_committed).map(|at| at.index),
+                applied_index: now.last_applied.map(|at| at.index),
+            },
+            majority: self.has_majority(),
+            level: self.level(),
+            peers,
+            snapshot: snapshot.map(|meta| ClusterSnapshot {
+                revision: meta.revision,
+                index: meta.at.index,
+                term: meta.at.term,
+            }),
+            tls: ClusterTlsStatus { enabled: tls, verify_peer: tls },
+        }
+    }
+
+    fn peers(&self) -> Vec<ClusterPeer> {
         let now = self.metrics();
         let membership = now.membership_config.membership();
-        let voters: BTreeSet<u64> = membership.voter_ids().collect();
-        // Only the leader knows.
-        let contact = |id: &u64| {
-            let last = now.heartbeat.as_ref().and_then(|all| all.get(id)).copied().flatten();
-            last.map(|last| last.elapsed().as_millis() as u64)
-        };
-        let peers = membership.nodes().map(|(id, member)| {
+        let peer = |(id, member): (&u64, &Member)| {
             let matched = now.replication.as_ref().and_then(|all| all.get(id)).copied().flatten();
-            json!({
-                "id": id, "name": member.name, "address": member.address, "clients": member.clients,
-                "votes": voters.contains(id), "leads": now.current_leader == Some(*id),
-                "match_index": matched.map(|at| at.index), "contact_ms": contact(id),
-            })
-        });
-        let leader = now.current_leader.and_then(|id| Some((id, membership.get_node(&id)?)));
-        let snapshot = self.replica.snapshot_file().map(|file| file.meta);
-        json!({
-            "node": {
-                "id": self.id(), "name": self.member.name, "term": now.current_term,
-                "state": format!("{:?}", now.state).to_lowercase(),
-            },
-            "leader": leader.map(|(id, member)| json!({
-                "id": id, "name": member.name, "address": member.address, "is_leader": id == self.id(),
-            })),
-            "indices": {
-                "last_log": now.last_log_index,
-                "commit_index": now.cluster_committed.or(now.local_committed).map(|at| at.index),
-                "applied_index": now.last_applied.map(|at| at.index),
-            },
-            "majority": self.has_majority(),
-            "level": self.level(),
-            "peers": peers.collect::<Vec<_>>(),
-            "snapshot": snapshot.map(|meta| json!({
-                "revision": meta.revision, "index": meta.at.index, "term": meta.at.term,
-            })),
-            "tls": { "enabled": self.options.tls.enabled(), "verify_peer": self.options.tls.enabled() },
-        })
+            let contact = now.heartbeat.as_ref().and_then(|all| all.get(id)).copied().flatten();
+            ClusterPeer {
+                id: *id,
+                name: member.name.clone(),
+                address: member.address.clone(),
+                clients: member.clients.clone(),
+                votes: membership.voter_ids().any(|voter| voter == *id),
+                leads: now.current_leader == Some(*id),
+                match_index: matched.map(|at| at.index),
+                contact_ms: contact.map(|last| last.elapsed().as_millis() as u64),
+            }
+        };
+        membership.nodes().map(peer).collect()
     }
+}
+
+fn done(report: impl Serialize) -> Response {
+    serde_json::to_value(report).map_or_else(error, Response::Done)
 }

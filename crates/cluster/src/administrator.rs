@@ -4,12 +4,14 @@ use std::fmt::{self, Debug};
 use std::io;
 use std::sync::Arc;
 
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 use thiserror::Error;
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 
 use crate::node::RaftNode;
+use crate::reports::{ClusterStatus, LatencyReport};
 use crate::wire::{AdminRequest, Request, Response};
 
 /// How often a request follows the leader.
@@ -49,14 +51,29 @@ impl Debug for Administrator {
 }
 
 impl Administrator {
+    /// Returns this node and what it knows of the others.
+    pub fn status(&self) -> ClusterStatus {
+        self.node.status()
+    }
+
+    /// Returns how fast the other nodes answer this one.
+    pub fn latency(&self) -> LatencyReport {
+        self.node.statistics.latency()
+    }
+
     /// Executes a request on the named node, or on this one. What only the leader can do goes to it.
+    /// `T` is the type of its answer in [`reports`](crate::reports).
     ///
     /// # Errors
     /// If the request is refused, or the node that it concerns does not answer.
-    pub async fn run(&self, node: Option<&str>, request: AdminRequest) -> Result<Value, AdminError> {
-        self.spawn(node.map(str::to_owned), request)
-            .await
-            .unwrap_or_else(|error| Err(AdminError::Refused(error.to_string())))
+    pub async fn run<T: DeserializeOwned>(
+        &self,
+        node: Option<&str>,
+        request: AdminRequest,
+    ) -> Result<T, AdminError> {
+        let answer = self.spawn(node.map(str::to_owned), request).await;
+        let answer = answer.map_err(|error| AdminError::Refused(error.to_string()))??;
+        T::deserialize(answer).map_err(|error| AdminError::Refused(format!("an unexpected answer: {error}")))
     }
 
     /// No `async fn`: those are compiled again by each crate that awaits them.

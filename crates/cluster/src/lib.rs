@@ -25,6 +25,7 @@ mod pipe;
 mod proposer;
 mod raft_types;
 mod relay;
+pub mod reports;
 mod server;
 #[cfg(test)]
 mod simulation;

@@ -14,6 +14,9 @@ mod research;
 mod services;
 mod sessions;
 mod topics;
+mod universe_analysis;
+mod universe_benchmark;
+mod universe_operations;
 mod universes;
 
 pub(crate) use self::accounts::*;
@@ -31,4 +34,7 @@ pub(crate) use self::research::*;
 pub(crate) use self::services::*;
 pub(crate) use self::sessions::*;
 pub(crate) use self::topics::*;
+pub(crate) use self::universe_analysis::*;
+pub(crate) use self::universe_benchmark::*;
+pub(crate) use self::universe_operations::*;
 pub(crate) use self::universes::*;

@@ -1,5 +1,4 @@
-//! The answers of `universe:*`. Those of `analyze`, `benchmark`, `batch` and `operate` depend on
-//! what was asked for: they are JSON.
+//! The answers of `universe:*`.
 
 use std::collections::BTreeMap;
 

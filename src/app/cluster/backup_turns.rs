@@ -2,9 +2,8 @@
 
 use std::time::Duration;
 
-use serde_json::Value as Json;
-
-use ::cluster::{AdminRequest, Administrator};
+use ::cluster::Administrator;
+use ::cluster::reports::{ClusterPeer, ClusterStatus};
 use backup::BackupOptions;
 use store::Store;
 
@@ -22,10 +21,10 @@ pub(crate) async fn run_backup_turns(
         async move {
             let mut known = None;
             for _ in 0..LOOKS {
-                let status = administrator.run(None, AdminRequest::Status).await.unwrap_or_default();
+                let status = administrator.status();
                 known = place(&status);
                 // At the beginning, the first node leads itself alone, and the others follow soon.
-                if known.is_some() && status["peers"].as_array().is_some_and(|peers| peers.len() >= nodes) {
+                if known.is_some() && status.peers.len() >= nodes {
                     break;
                 }
                 tokio::time::sleep(LOOK_AGAIN).await;
@@ -44,27 +43,27 @@ const LOOK_AGAIN: Duration = Duration::from_millis(500);
 const LAST: u32 = 4;
 
 /// The place of this node in the queue: followers by their ids, then the leader. `None` while nobody leads.
-fn place(status: &Json) -> Option<u32> {
-    let own = &status["node"]["id"];
-    let peers = status["peers"].as_array().map(Vec::as_slice).unwrap_or_default();
-    peers.iter().find(|peer| peer["leads"] == true)?;
-    let order = |peer: &Json| (peer["leads"] == true, peer["id"].as_u64());
-    let mine = peers.iter().find(|peer| peer["id"] == *own).map(order);
-    Some(peers.iter().filter(|peer| Some(order(peer)) < mine).count() as u32)
+fn place(status: &ClusterStatus) -> Option<u32> {
+    status.peers.iter().find(|peer| peer.leads)?;
+    let order = |peer: &ClusterPeer| (peer.leads, peer.id);
+    let mine = status.peers.iter().find(|peer| peer.id == status.node.id).map(order);
+    Some(status.peers.iter().filter(|peer| Some(order(peer)) < mine).count() as u32)
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
-    use super::place;
+    use super::*;
 
     #[test]
     fn followers_come_before_the_leader() {
-        let peers =
-            json!([{ "id": 1, "leads": true }, { "id": 2, "leads": false }, { "id": 3, "leads": false }]);
-        let of = |id: u64| place(&json!({ "node": { "id": id }, "peers": peers }));
-        assert_eq!((of(2), of(3), of(1)), (Some(0), Some(1), Some(2)));
-        assert_eq!(place(&json!(null)), None);
+        let mut status = ClusterStatus::default();
+        assert_eq!(place(&status), None);
+        status.peers =
+            (1..=3).map(|id| ClusterPeer { id, leads: id == 1, ..ClusterPeer::default() }).collect();
+        let places = [2, 3, 1].map(|id| {
+            status.node.id = id;
+            place(&status)
+        });
+        assert_eq!(places, [0, 1, 2].map(Some));
     }
 }

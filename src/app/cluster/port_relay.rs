@@ -3,10 +3,12 @@
 use std::io;
 use std::net::SocketAddr;
 
+use ::cluster::reports::{ClusterPeer, ClusterStatus};
 use ::cluster::{AdminRequest, Administrator, ClientPort, ClusterNode, Relay};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use redis::{ClientRelay, ClientStream, Forwarding, PeerRequest};
+use serde::de::IgnoredAny;
 use serde_json::{Value as Json, json};
 use tokio_util::sync::CancellationToken;
 
@@ -40,7 +42,7 @@ impl ClientRelay for PortRelay {
 
     fn peers(&self, request: PeerRequest) -> BoxFuture<'_, Result<Json, String>> {
         let run = async move |request| {
-            self.administrator.run(None, request).await.map_err(|error| error.to_string())
+            self.administrator.run::<IgnoredAny>(None, request).await.map_err(|error| error.to_string())
         };
         async move {
             match request {
@@ -48,9 +50,11 @@ impl ClientRelay for PortRelay {
                 PeerRequest::Add { name, address } => {
                     run(AdminRequest::Add { node: Some(name), address }).await?;
                 }
-                PeerRequest::Remove { name } => drop(run(AdminRequest::Remove { node: name }).await?),
+                PeerRequest::Remove { name } => {
+                    run(AdminRequest::Remove { node: name }).await?;
+                }
             }
-            run(AdminRequest::Status).await.map(|status| peers(&status))
+            Ok(peers(&self.administrator.status()))
         }
         .boxed()
     }
@@ -69,15 +73,13 @@ pub(super) fn refusal(port: ClientPort, error: &io::Error) -> String {
 }
 
 /// For each node its address and its part in the cluster.
-fn peers(status: &Json) -> Json {
-    let state = |peer: &Json| match (peer["leads"] == true, peer["votes"] == true) {
+fn peers(status: &ClusterStatus) -> Json {
+    let state = |peer: &ClusterPeer| match (peer.leads, peer.votes) {
         (true, _) => "leader",
         (false, true) => "follower",
         (false, false) => "learner",
     };
-    let peer = |peer: &Json| {
-        let name = peer["name"].as_str().unwrap_or_default().to_owned();
-        (name, json!({ "address": peer["address"], "state": state(peer) }))
-    };
-    Json::Object(status["peers"].as_array().into_iter().flatten().map(peer).collect())
+    let peer =
+        |peer: &ClusterPeer| (peer.name.clone(), json!({ "address": peer.address, "state": state(peer) }));
+    status.peers.iter().map(peer).collect()
 }

@@ -22,9 +22,12 @@ pub(super) async fn metrics(gateway: Data<GatewayState>, request: HttpRequest) -
     let began = Instant::now();
     let stats = call(&gateway, &request, api::UNIVERSE_STATS.without_params()).await?;
     // Results of the last benchmark run; this request starts none.
-    let measured =
-        call(&gateway, &request, api::UNIVERSE_BENCHMARK.with(&UniverseBenchmarkParams { run: false }))
-            .await?;
+    let measured = call(
+        &gateway,
+        &request,
+        api::UNIVERSE_BENCHMARK.with(&UniverseBenchmarkParams { run: false }).untyped(),
+    )
+    .await?;
     let mut data = counters(&gateway, &stats);
     let more = json!({
         "helios": helios(&gateway, &stats, &measured),
@@ -159,5 +162,8 @@ fn universes(gateway: &GatewayState, stats: &UniverseStatistics) -> Value {
 
 /// `GET /api/benchmarks`: runs the benchmarks, or returns recent results.
 pub(super) async fn benchmarks(gateway: Data<GatewayState>, request: HttpRequest) -> ApiResult {
-    Ok(success(call(&gateway, &request, api::UNIVERSE_BENCHMARK.without_params()).await?, Map::new()))
+    Ok(success(
+        call(&gateway, &request, api::UNIVERSE_BENCHMARK.without_params().untyped()).await?,
+        Map::new(),
+    ))
 }

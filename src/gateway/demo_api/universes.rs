@@ -152,7 +152,7 @@ pub(super) async fn operate(
     }
     let params = body.remove("params").filter(|params| !params.is_null()).unwrap_or_else(|| json!({}));
     let params = json!({ "universe": id.into_inner(), "operation": operation, "params": params });
-    let data = call(&gateway, &request, api::UNIVERSE_OPERATE.with_json(params)).await?;
+    let data = call(&gateway, &request, api::UNIVERSE_OPERATE.with_json(params).untyped()).await?;
     let took = began.elapsed();
     let performance = json!({ "executionTime": format_ms(took), "executionTimeUs": took.as_micros() as u64 });
     Ok(success(data, Map::from_iter([("performance".to_owned(), performance)])))
@@ -175,5 +175,5 @@ pub(super) async fn batch(gateway: Data<GatewayState>, request: HttpRequest, bod
         }
     }
     let params = UniverseBatchParams { operations };
-    Ok(success(call(&gateway, &request, api::UNIVERSE_BATCH.with(&params)).await?, Map::new()))
+    Ok(success(call(&gateway, &request, api::UNIVERSE_BATCH.with(&params).untyped()).await?, Map::new()))
 }

@@ -4,6 +4,7 @@
 use actix_web::http::StatusCode;
 use actix_web::web::{self, Path, Payload, ServiceConfig};
 use serde::Deserialize;
+use serde::de::DeserializeOwned;
 use serde_json::{Value as Json, json};
 
 use super::answer::{RestError, RestResult, bare};
@@ -34,7 +35,10 @@ struct NodeQuery {
     max_sessions: Option<usize>,
 }
 
-async fn about(rest: &RestRequest, method: Signature<Option<AboutNode>, Json>) -> Result<Json, RestError> {
+async fn about<A: DeserializeOwned>(
+    rest: &RestRequest,
+    method: Signature<Option<AboutNode>, A>,
+) -> Result<A, RestError> {
     let NodeQuery { node, max_events: events, max_sessions: sessions } = body::query(&rest.request)?;
     rest.call(method.with(&AboutNode { node, events, sessions })).await
 }
@@ -56,7 +60,7 @@ pub(super) async fn status(rest: RestRequest) -> RestResult {
 )]
 pub(super) async fn peers(rest: RestRequest) -> RestResult {
     let status = about(&rest, api::CLUSTER_STATUS).await?;
-    Ok(bare(StatusCode::OK, &json!({ "peers": status["peers"] })))
+    Ok(bare(StatusCode::OK, &json!({ "peers": status.peers })))
 }
 
 /// Adds a running, empty node: `{"id": its name, "address": its address for other nodes}`.
@@ -102,7 +106,7 @@ pub(super) async fn latency(rest: RestRequest) -> RestResult {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn uptime(rest: RestRequest) -> RestResult {
-    let mut uptime = about(&rest, api::CLUSTER_UPTIME).await?;
+    let mut uptime = json!(about(&rest, api::CLUSTER_UPTIME).await?);
     without_history(&mut uptime);
     Ok(bare(StatusCode::OK, &uptime))
 }
@@ -119,7 +123,7 @@ pub(super) async fn uptime(rest: RestRequest) -> RestResult {
 )]
 pub(super) async fn uptime_history(rest: RestRequest) -> RestResult {
     let uptime = about(&rest, api::CLUSTER_UPTIME).await?;
-    Ok(bare(StatusCode::OK, &json!({ "events": uptime["events"], "sessions": uptime["sessions"] })))
+    Ok(bare(StatusCode::OK, &json!({ "events": uptime.events, "sessions": uptime.sessions })))
 }
 
 /// Returns the snapshots of a node: the last one, and how many there were.
@@ -129,7 +133,7 @@ pub(super) async fn uptime_history(rest: RestRequest) -> RestResult {
     responses((status = 200, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn snapshot(rest: RestRequest) -> RestResult {
-    let mut snapshots = about(&rest, api::CLUSTER_SNAPSHOTS).await?;
+    let mut snapshots = json!(about(&rest, api::CLUSTER_SNAPSHOTS).await?);
     without_history(&mut snapshots);
     Ok(bare(StatusCode::OK, &snapshots))
 }
@@ -145,7 +149,7 @@ pub(super) async fn snapshot(rest: RestRequest) -> RestResult {
 )]
 pub(super) async fn snapshot_history(rest: RestRequest) -> RestResult {
     let snapshots = about(&rest, api::CLUSTER_SNAPSHOTS).await?;
-    Ok(bare(StatusCode::OK, &json!({ "events": snapshots["history"] })))
+    Ok(bare(StatusCode::OK, &json!({ "events": snapshots.history })))
 }
 
 /// Resets statistics of a node: latency, uptime or snapshot.

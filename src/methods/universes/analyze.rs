@@ -4,13 +4,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use serde_json::{Value as Json, json};
-
 use super::super::errors;
 use super::{UniverseDeps, id};
 use crate::api::{
-    IgnoredParams, UniverseAnalyzeParams, UniverseCache, UniverseDistribution, UniverseObjects,
-    UniverseStatistics,
+    AccessPatterns, IgnoredParams, MemorySharing, OperationSpeed, StateComplexity, UniverseAnalysis,
+    UniverseAnalyzeParams, UniverseBasics, UniverseCache, UniverseDistribution, UniverseEfficiency,
+    UniverseHealth, UniverseIntegrity, UniverseObjects, UniverseRelatives, UniverseStatistics,
 };
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError};
@@ -20,16 +19,16 @@ pub(super) async fn analyze(
     _: Context,
     deps: UniverseDeps,
     params: UniverseAnalyzeParams,
-) -> Result<Json, MethodError> {
+) -> Result<UniverseAnalysis, MethodError> {
     analysis(&deps, id("universe", &params.universe)?).await
 }
 
 /// The maximum number of related universes to list.
 const LISTED_MAX: usize = 1_000;
 
-pub(super) async fn analysis(deps: &UniverseDeps, id: UniverseId) -> Result<Json, MethodError> {
+pub(super) async fn analysis(deps: &UniverseDeps, id: UniverseId) -> Result<UniverseAnalysis, MethodError> {
     let universe = deps.universes.get(id).map_err(|error| errors::universe(&error))?;
-    let (universes, counts) = (deps.universes.clone(), deps.counts(id));
+    let universes = deps.universes.clone();
     // An analysis reads a whole state from disk, so only one runs at a time.
     let analysis_slot = Arc::clone(&deps.analysis_slot).acquire_owned().await;
     let analysis_slot = analysis_slot.map_err(|_| MethodError::from(ErrorCode::ServerDraining))?;
@@ -47,51 +46,62 @@ pub(super) async fn analysis(deps: &UniverseDeps, id: UniverseId) -> Result<Json
     let head = &universe.head;
     let mean_ms = deps.universes.stats().mean_seconds.map(|seconds| seconds * 1_000.0);
     let advice = advice(&deps.universes, &universe, shape);
-    let own = universe.own_bytes();
-    let shared = 1.0 - own.min(head.sizes.bytes()) as f64 / head.sizes.bytes().max(1) as f64;
-    let common = counts.iter().max_by_key(|(_, count)| **count).map(|(operation, _)| operation.clone());
+    Ok(UniverseAnalysis {
+        basic: UniverseBasics {
+            id,
+            name: head.name.clone(),
+            r#type: head.kind.clone(),
+            created_at: head.created_at,
+            last_modified: head.last_modified,
+            snapshot_count: head.snapshots,
+            snapshot_id: head.root.to_string(),
+            compat_id: legacy_id.to_string(),
+        },
+        performance: UniverseEfficiency {
+            state_complexity: StateComplexity {
+                size: head.sizes.json_bytes,
+                depth: shape.depth,
+                keys: shape.keys,
+                complexity: complexity(shape.keys),
+            },
+            memory_efficiency: memory_sharing(&universe),
+            access_patterns: access_patterns(deps, &universe),
+            optimization_opportunities: advice.clone(),
+        },
+        relationships: relationships(&deps.universes, &universe),
+        health: UniverseHealth {
+            integrity: UniverseIntegrity { healthy: issue.is_none(), issues: issue.into_iter().collect() },
+            performance: OperationSpeed {
+                rating: mean_ms.map(|ms| rating(ms, [50.0, 100.0])),
+                mean_operation_ms: mean_ms,
+            },
+            recommendations: advice,
+        },
+    })
+}
+
+fn memory_sharing(universe: &Universe) -> MemorySharing {
+    let (all, own) = (universe.head.sizes.bytes(), universe.own_bytes());
+    let unshared = own.min(all) as f64 / all.max(1) as f64;
+    MemorySharing {
+        state_size: all,
+        base_memory: own,
+        efficiency: 1.0 - unshared,
+        rating: rating(unshared, [0.1, 0.5]),
+    }
+}
+
+fn access_patterns(deps: &UniverseDeps, universe: &Universe) -> AccessPatterns {
+    let counts = deps.counts(universe.head.id);
     let total: u64 = counts.values().sum();
     let uptime_ms = deps.universes.uptime().as_millis() as u64;
-    let since_ms = deps.universes.now_ms().saturating_sub(head.created_at).min(uptime_ms);
-    Ok(json!({
-        "basic": {
-            "id": id,
-            "name": head.name,
-            "type": head.kind,
-            "createdAt": head.created_at,
-            "lastModified": head.last_modified,
-            "snapshotCount": head.snapshots,
-            "snapshotId": head.root.to_string(),
-            "compatId": legacy_id.to_string(),
-        },
-        "performance": {
-            "stateComplexity": {
-                "size": head.sizes.json_bytes,
-                "depth": shape.depth,
-                "keys": shape.keys,
-                "complexity": complexity(shape.keys),
-            },
-            "memoryEfficiency": {
-                "stateSize": head.sizes.bytes(),
-                "baseMemory": own,
-                "efficiency": shared,
-                "rating": rating(1.0 - shared, [0.1, 0.5]),
-            },
-            "accessPatterns": {
-                "totalOperations": total,
-                "operationTypes": counts,
-                "averageTimeBetweenOperations": (total > 0).then(|| since_ms / total),
-                "mostCommonOperation": common,
-            },
-            "optimizationOpportunities": advice,
-        },
-        "relationships": relationships(&deps.universes, &universe),
-        "health": {
-            "integrity": { "healthy": issue.is_none(), "issues": issue.into_iter().collect::<Vec<_>>() },
-            "performance": { "rating": mean_ms.map(|ms| rating(ms, [50.0, 100.0])), "meanOperationMs": mean_ms },
-            "recommendations": advice,
-        },
-    }))
+    let since_ms = deps.universes.now_ms().saturating_sub(universe.head.created_at).min(uptime_ms);
+    AccessPatterns {
+        total_operations: total,
+        average_time_between_operations: since_ms.checked_div(total),
+        most_common_operation: counts.iter().max_by_key(|(_, count)| **count).map(|(name, _)| name.clone()),
+        operation_types: counts,
+    }
 }
 
 fn complexity(keys: usize) -> &'static str {
@@ -130,7 +140,7 @@ fn advice(universes: &Universes, universe: &Universe, shape: StateShape) -> Vec<
     all.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text).collect()
 }
 
-fn relationships(universes: &Universes, universe: &Universe) -> Json {
+fn relationships(universes: &Universes, universe: &Universe) -> UniverseRelatives {
     let head = &universe.head;
     let siblings = head.parent.map_or_else(Vec::new, |parent| universes.children(parent, LISTED_MAX).0);
     let siblings: Vec<_> = siblings.into_iter().filter(|id| *id != head.id).collect();
@@ -138,14 +148,14 @@ fn relationships(universes: &Universes, universe: &Universe) -> Json {
     let mut descendants = universes.descendants(head.id);
     let descendants_count = descendants.len();
     descendants.truncate(LISTED_MAX);
-    json!({
-        "parentId": head.parent,
-        "children": children,
-        "childrenCount": children_count,
-        "siblings": siblings,
-        "descendants": descendants,
-        "descendantsCount": descendants_count,
-    })
+    UniverseRelatives {
+        parent_id: head.parent,
+        children,
+        children_count,
+        siblings,
+        descendants,
+        descendants_count,
+    }
 }
 
 pub(super) async fn stats(

@@ -2,11 +2,11 @@
 
 use std::time::Instant;
 
-use serde_json::{Value as Json, json};
+use serde_json::Value as Json;
 
 use super::operate::operate;
 use super::{UniverseDeps, shapes};
-use crate::api::{UniverseBatchParams, UniverseOperateParams};
+use crate::api::{BatchOperationResult, UniverseBatchDone, UniverseBatchParams, UniverseOperateParams};
 use session::dispatch::{Context, MethodError};
 
 /// The maximum number of operations in one batch.
@@ -16,7 +16,7 @@ pub(super) async fn batch(
     ctx: Context,
     deps: UniverseDeps,
     params: UniverseBatchParams,
-) -> Result<Json, MethodError> {
+) -> Result<UniverseBatchDone, MethodError> {
     let began = Instant::now();
     let count = params.operations.len();
     if count > BATCH_MAX {
@@ -29,20 +29,16 @@ pub(super) async fn batch(
             Err(error) => Err(MethodError::invalid([error])),
         };
         results.push(match done {
-            Ok(data) => json!({ "success": true, "data": data }),
+            Ok(data) => BatchOperationResult::Done { success: true, data },
             Err(error) => {
                 let details: Json =
                     error.as_failure().details.and_then(|it| it.read().ok()).unwrap_or_default();
                 let (code, message) = (error.code().to_owned(), error.message().to_owned());
-                json!({ "success": false, "error": message, "code": code, "details": details })
+                BatchOperationResult::Failed { success: false, error: message, code, details }
             }
         });
     }
     deps.universes.count_batch(count);
-    Ok(json!({
-        "batchId": uuid::Uuid::new_v4(),
-        "operations": count,
-        "results": results,
-        "performance": shapes::performance(began.elapsed()),
-    }))
+    let (batch_id, performance) = (uuid::Uuid::new_v4().to_string(), shapes::performance(began.elapsed()));
+    Ok(UniverseBatchDone { batch_id, operations: count, results, performance })
 }

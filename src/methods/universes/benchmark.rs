@@ -8,10 +8,12 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
-use serde_json::{Value as Json, json};
 
 use super::UniverseDeps;
-use crate::api::UniverseBenchmarkParams;
+use crate::api::{
+    BenchmarkAdvice, BenchmarkResults, BenchmarkTrends, CommitBenchmark, CreationBenchmark,
+    ParallelBenchmark, SharingBenchmark, ThroughputBenchmark, UniverseBenchmark, UniverseBenchmarkParams,
+};
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError};
 use universes::measure::{
@@ -41,7 +43,7 @@ pub(super) struct Benchmarks(Arc<Mutex<State>>);
 #[derive(Debug, Default)]
 struct State {
     running: bool,
-    last: Option<(Instant, Json)>,
+    last: Option<(Instant, UniverseBenchmark)>,
     runs: VecDeque<Run>,
 }
 
@@ -58,7 +60,7 @@ pub(super) async fn benchmark(
     _: Context,
     deps: UniverseDeps,
     params: Option<UniverseBenchmarkParams>,
-) -> Result<Json, MethodError> {
+) -> Result<UniverseBenchmark, MethodError> {
     let run = params.is_none_or(|params| params.run);
     {
         let mut state = deps.benchmarks.0.lock();
@@ -66,7 +68,7 @@ pub(super) async fn benchmark(
             Some((at, last)) if !run || at.elapsed() < CACHE_LIFETIME || state.running => {
                 return Ok(last.clone());
             }
-            None if !run => return Ok(json!({ "grade": "not run" })),
+            None if !run => return Ok(UniverseBenchmark::NotRun { grade: "not run" }),
             None if state.running => return Err(ErrorCode::MethodBusy.into()),
             _ => state.running = true,
         }
@@ -76,8 +78,7 @@ pub(super) async fn benchmark(
     let directory = deps.universes.data_dir().to_owned();
     // Runs on a blocking thread because it keeps the CPU busy, and continues if the caller is gone.
     let measured = actix_rt::task::spawn_blocking(move || {
-        let (result, run) = all(now_ms, &directory)?;
-        Ok::<_, BenchmarkError>(ended.record_run(result, run))
+        all(now_ms, &directory).map(|result| ended.record_run(result))
     });
     match measured.await {
         Ok(Ok(result)) => Ok(result),
@@ -93,13 +94,19 @@ pub(super) async fn benchmark(
 struct RunGuard(Benchmarks);
 
 impl RunGuard {
-    fn record_run(&self, mut result: Json, run: Run) -> Json {
+    fn record_run(&self, mut result: BenchmarkResults) -> UniverseBenchmark {
         let mut state = self.0.0.lock();
-        state.runs.push_back(run);
+        state.runs.push_back(Run {
+            commit_us: result.vst_performance.spread.p50_us,
+            ratio: result.memory_efficiency.ratio,
+            updates: result.throughput_test.updates.operations_per_second,
+            speedup: result.parallelization_gains.computing.speedup,
+        });
         if state.runs.len() > RUNS_MAX {
             state.runs.pop_front();
         }
-        result["trends"] = trends(&state.runs);
+        result.trends = trends(&state.runs);
+        let result = UniverseBenchmark::Measured(Box::new(result));
         state.last = Some((Instant::now(), result.clone()));
         result
     }
@@ -111,70 +118,85 @@ impl Drop for RunGuard {
     }
 }
 
-/// Runs all measurements.
-fn all(now_ms: u64, directory: &Path) -> Result<(Json, Run), BenchmarkError> {
+const MET: &str = "met";
+
+fn status(is_met: bool) -> &'static str {
+    if is_met { MET } else { "not met" }
+}
+
+/// Runs all measurements. The trends are left to the caller.
+fn all(now_ms: u64, directory: &Path) -> Result<BenchmarkResults, BenchmarkError> {
     let began = Instant::now();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build();
     let runtime = runtime.map_err(|error| BenchmarkError(error.to_string()))?;
-    let cases = [(1, 1), (10, 1), (100, 1), (1_000, 1), (100, 100), (10_000, 1)];
-    let commits = cases.map(|(files, dirty)| measure::commit_latency(CommitCase { files, dirty }, 1_000));
-    let commits = commits.into_iter().collect::<Result<Vec<CommitLatency>, _>>()?;
-    let commit = commits[2].spread;
-    let forks = measure::fork_speed_up(8 << 20, 100, 3)?;
-    let mut shared = Vec::new();
-    for divergence in [0.0, 0.001, 0.01] {
-        shared.push(measure::sharing(1 << 20, 100, divergence)?.0);
-    }
-    let parallel = measure::parallel(64, 5_000)?;
-    let waiting = runtime.block_on(measure::waiting(500, Duration::from_millis(20)));
-    let scratch = ScratchUniverses::below(directory)?;
-    let universes = &scratch.universes;
-    let created = runtime.block_on(create(universes))?;
-    let updates = runtime.block_on(measure::throughput(universes, 32, Duration::from_millis(500)))?;
-    let stress = runtime.block_on(measure::stress(universes, 8, Duration::from_millis(300)))?;
-    let create_ms = created.p95_us / 1e3;
-    let met = [commit.p50_us < COMMIT_US, create_ms < CREATE_MS, updates.operations_per_second >= UPDATES];
-    let word = |met: bool| if met { "met" } else { "not met" };
-    let grade = ["D", "C", "B", "A"][met.iter().filter(|met| **met).count()];
-    let ratio = shared[0].ratio;
-    let run = Run {
-        commit_us: commit.p50_us,
-        ratio,
-        updates: updates.operations_per_second,
-        speedup: parallel.speedup,
+    let (commits, sharing) = (commits()?, sharing()?);
+    let parallel = ParallelBenchmark {
+        what: "CPU-bound tasks on all processors",
+        fork_speed_up: measure::fork_speed_up(8 << 20, 100, 3)?,
+        computing: measure::parallel(64, 5_000)?,
+        waiting: runtime.block_on(measure::waiting(500, Duration::from_millis(20))),
     };
-    let result = json!({
-        "vstPerformance": {
-            "p50Us": commit.p50_us, "p95Us": commit.p95_us, "p99Us": commit.p99_us, "maxUs": commit.max_us, "meanUs": commit.mean_us,
-            "samples": commit.samples, "targetUs": COMMIT_US, "status": word(met[0]),
-            "what": "a commit in memory: 100 files of 1 KiB, 1 of them changed",
-            "recent": [commit.p50_us, commit.p95_us, commit.p99_us], "cases": commits,
+    let scratch = ScratchUniverses::below(directory)?;
+    let throughput = runtime.block_on(throughput(&scratch.universes))?;
+    let met = [commits.status, throughput.create100.status, throughput.status].map(|status| status == MET);
+    Ok(BenchmarkResults {
+        vst_performance: commits,
+        memory_efficiency: sharing,
+        parallelization_gains: parallel,
+        throughput_test: throughput,
+        system_stress: runtime.block_on(measure::stress(
+            &scratch.universes,
+            8,
+            Duration::from_millis(300),
+        ))?,
+        grade: ["D", "C", "B", "A"][met.iter().filter(|met| **met).count()],
+        recommendations: recommendations(met),
+        trends: BenchmarkTrends::default(),
+        machine: Machine::with(directory),
+        optimized: !cfg!(debug_assertions),
+        timestamp: now_ms,
+        benchmark_duration: began.elapsed().as_secs_f64() * 1e3,
+    })
+}
+
+fn commits() -> Result<CommitBenchmark, BenchmarkError> {
+    let cases = [(1, 1), (10, 1), (100, 1), (1_000, 1), (100, 100), (10_000, 1)];
+    let cases = cases.map(|(files, dirty)| measure::commit_latency(CommitCase { files, dirty }, 1_000));
+    let cases = cases.into_iter().collect::<Result<Vec<CommitLatency>, _>>()?;
+    let spread = cases[2].spread;
+    Ok(CommitBenchmark {
+        what: "a commit in memory: 100 files of 1 KiB, 1 of them changed",
+        spread,
+        target_us: COMMIT_US,
+        status: status(spread.p50_us < COMMIT_US),
+        recent: vec![spread.p50_us, spread.p95_us, spread.p99_us],
+        cases,
+    })
+}
+
+fn sharing() -> Result<SharingBenchmark, BenchmarkError> {
+    let case = |divergence| measure::sharing(1 << 20, 100, divergence).map(|(result, _)| result);
+    let cases = [0.0, 0.001, 0.01].into_iter().map(case).collect::<Result<Vec<_>, _>>()?;
+    let what = "100 forks of 1 MiB: bytes of deep copies divided by bytes of all distinct nodes";
+    Ok(SharingBenchmark { what, ratio: cases[0].ratio, cases })
+}
+
+async fn throughput(universes: &Universes) -> Result<ThroughputBenchmark, BenchmarkError> {
+    let spread = create(universes).await?;
+    let updates = measure::throughput(universes, 32, Duration::from_millis(500)).await?;
+    let p95_ms = spread.p95_us / 1e3;
+    Ok(ThroughputBenchmark {
+        what: "updates written to disk, from 32 callers in this process",
+        updates,
+        target_per_second: UPDATES,
+        status: status(updates.operations_per_second >= UPDATES),
+        create100: CreationBenchmark {
+            spread,
+            p95_ms,
+            target_ms: CREATE_MS,
+            status: status(p95_ms < CREATE_MS),
         },
-        "memoryEfficiency": {
-            "what": "100 forks of 1 MiB: bytes of deep copies divided by bytes of all distinct nodes",
-            "ratio": ratio, "cases": shared,
-        },
-        "parallelizationGains": {
-            "what": "CPU-bound tasks on all processors",
-            "serialTime": parallel.serial_time, "parallelTime": parallel.parallel_time,
-            "speedup": parallel.speedup, "efficiency": parallel.efficiency, "concurrency": parallel.concurrency,
-            "forkSpeedUp": forks,
-            "waiting": waiting,
-        },
-        "throughputTest": {
-            "what": "updates written to disk, from 32 callers in this process",
-            "updates": updates, "targetPerSecond": UPDATES, "status": word(met[2]),
-            "create100": { "spread": created, "p95Ms": create_ms, "targetMs": CREATE_MS, "status": word(met[1]) },
-        },
-        "systemStress": stress,
-        "grade": grade,
-        "recommendations": recommendations(met),
-        "machine": Machine::with(directory),
-        "optimized": !cfg!(debug_assertions),
-        "timestamp": now_ms,
-        "benchmarkDuration": began.elapsed().as_secs_f64() * 1e3,
-    });
-    Ok((result, run))
+    })
 }
 
 /// Creates 100 universes in one request, 30 times.
@@ -193,14 +215,14 @@ async fn create(universes: &Universes) -> Result<LatencySummary, BenchmarkError>
     Ok(LatencySummary::of(&times))
 }
 
-fn recommendations(met: [bool; 3]) -> Vec<Json> {
+fn recommendations(met: [bool; 3]) -> Vec<BenchmarkAdvice> {
     let optimized = !cfg!(debug_assertions);
-    let advice = |category: &str, issue: &str| {
+    let advice = |category, issue| {
         let recommendation = match optimized {
             true => "the processor or the disk is too slow, or busy with other work",
             false => "this is a debug build: measure a release build",
         };
-        json!({ "category": category, "issue": issue, "recommendation": recommendation, "priority": "medium" })
+        BenchmarkAdvice { category, issue, recommendation, priority: "medium" }
     };
     let all = [
         (met[0], "commit", "a commit takes longer than 70 µs"),
@@ -211,7 +233,7 @@ fn recommendations(met: [bool; 3]) -> Vec<Json> {
 }
 
 /// Compares the latest runs with those before them. For times, an increase is a decline.
-fn trends(runs: &VecDeque<Run>) -> Json {
+fn trends(runs: &VecDeque<Run>) -> BenchmarkTrends {
     let half = RUNS_MAX / 2;
     let trend = |of: fn(&Run) -> f64, more_is_better: bool| {
         if runs.len() < RUNS_MAX {
@@ -226,12 +248,12 @@ fn trends(runs: &VecDeque<Run>) -> Json {
             () => "declining",
         }
     };
-    json!({
-        "vstLatency": trend(|run| run.commit_us, false),
-        "memoryEfficiency": trend(|run| run.ratio, true),
-        "throughput": trend(|run| run.updates, true),
-        "parallelization": trend(|run| run.speedup, true),
-    })
+    BenchmarkTrends {
+        vst_latency: trend(|run| run.commit_us, false),
+        memory_efficiency: trend(|run| run.ratio, true),
+        throughput: trend(|run| run.updates, true),
+        parallelization: trend(|run| run.speedup, true),
+    }
 }
 
 #[cfg(test)]
@@ -242,12 +264,10 @@ mod tests {
     fn trends_know_that_more_time_is_worse() {
         let run = |commit_us: f64, updates: f64| Run { commit_us, ratio: 1.0, updates, speedup: 1.0 };
         let mut runs: VecDeque<Run> = (0..10).map(|_| run(10.0, 100.0)).collect();
-        assert_eq!(trends(&runs)["vstLatency"], "insufficient-data");
+        assert_eq!(trends(&runs).vst_latency, "insufficient-data");
         runs.extend((0..10).map(|_| run(20.0, 200.0)));
         let found = trends(&runs);
-        let expected = json!({
-            "vstLatency": "declining", "memoryEfficiency": "stable", "throughput": "improving", "parallelization": "stable",
-        });
-        assert_eq!(found, expected);
+        let found = [found.vst_latency, found.memory_efficiency, found.throughput, found.parallelization];
+        assert_eq!(found, ["declining", "stable", "improving", "stable"]);
     }
 }

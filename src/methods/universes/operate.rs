@@ -11,7 +11,7 @@ use super::create::make;
 use super::history::state_ref;
 use super::params::{Analyze, Branch, Clone, Commit, Diff, Materialize, Merge, Restore, Snapshot, Update};
 use super::{ADMIN, UniverseDeps, analyze, id, merge, shapes, state};
-use crate::api::UniverseOperateParams;
+use crate::api::{OperationMetadata, UniverseOperateParams, UniverseOperated};
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError};
 use universes::{CommitNote, CreateRequest, FileFilter, MergeRequest, UniverseError, UniverseId};
@@ -23,7 +23,7 @@ pub(super) async fn operate(
     ctx: Context,
     deps: UniverseDeps,
     params: UniverseOperateParams,
-) -> Result<Json, MethodError> {
+) -> Result<UniverseOperated, MethodError> {
     let began = Instant::now();
     let universe = id("universe", &params.universe)?;
     let known = deps.universes.get(universe).map_err(|error| errors::universe(&error))?;
@@ -32,17 +32,17 @@ pub(super) async fn operate(
     let took = began.elapsed();
     deps.publish_operation(universe, &params.operation, &report, took).await;
     let index = deps.universes.get(universe).map_or(known.head.operations, |now| now.head.operations);
-    Ok(json!({
-        "operationId": uuid::Uuid::new_v4(),
-        "operation": params.operation,
-        "result": result,
-        "performance": shapes::performance(took),
-        "metadata": {
-            "universeId": universe,
-            "timestamp": deps.universes.now_ms(),
-            "operationIndex": index,
+    Ok(UniverseOperated {
+        operation_id: uuid::Uuid::new_v4().to_string(),
+        operation: params.operation,
+        result,
+        performance: shapes::performance(took),
+        metadata: OperationMetadata {
+            universe_id: universe,
+            timestamp: deps.universes.now_ms(),
+            operation_index: index,
         },
-    }))
+    })
 }
 
 /// The response of an operation, and the result that its event carries.

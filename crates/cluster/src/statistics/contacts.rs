@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use serde_json::{Value, json};
+use crate::reports::{LatencyReport, LatencyStatistics, PeerHealthSummary, PeerLatency};
 
 /// The samples that are kept for each node and kind of request.
 const SAMPLES_MAX: usize = 100;
@@ -88,16 +88,14 @@ impl Contacts {
         })
     }
 
-    pub(super) fn report(&self, now_ms: u64) -> Value {
-        let peers: serde_json::Map<String, Value> =
-            self.0.iter().map(|(name, contact)| (name.clone(), contact.report(now_ms))).collect();
+    pub(super) fn report(&self, now_ms: u64) -> LatencyReport {
         let all = self.0.values().flat_map(|contact| contact.samples.values());
         let healthy = self.0.values().filter(|contact| contact.is_healthy(now_ms)).count();
-        json!({
-            "peers": peers,
-            "aggregated": Samples::joined(all).report(),
-            "health_summary": { "healthy": healthy, "unhealthy": self.0.len() - healthy },
-        })
+        LatencyReport {
+            peers: self.0.iter().map(|(name, contact)| (name.clone(), contact.report(now_ms))).collect(),
+            aggregated: Samples::joined(all).report(),
+            health_summary: PeerHealthSummary { healthy, unhealthy: self.0.len() - healthy },
+        }
     }
 }
 
@@ -112,15 +110,19 @@ impl Contact {
         self.is_reachable() && self.answered_ms.is_some_and(lately)
     }
 
-    fn report(&self, now_ms: u64) -> Value {
-        let mut report = Samples::joined(self.samples.values()).report();
-        report["requests"] =
-            self.samples.iter().map(|(kind, samples)| (kind.name().to_owned(), samples.report())).collect();
-        report["last_contact_unix"] = self.answered_ms.map(|at| at / 1_000).into();
-        report["reachable"] = self.is_reachable().into();
-        report["connection_healthy"] = self.is_healthy(now_ms).into();
-        report["consecutive_errors"] = self.failures_in_a_row.into();
-        report
+    fn report(&self, now_ms: u64) -> PeerLatency {
+        PeerLatency {
+            all: Samples::joined(self.samples.values()).report(),
+            requests: self
+                .samples
+                .iter()
+                .map(|(kind, samples)| (kind.name().to_owned(), samples.report()))
+                .collect(),
+            last_contact_unix: self.answered_ms.map(|at| at / 1_000),
+            reachable: self.is_reachable(),
+            connection_healthy: self.is_healthy(now_ms),
+            consecutive_errors: self.failures_in_a_row,
+        }
     }
 }
 
@@ -134,21 +136,25 @@ impl Samples {
         })
     }
 
-    /// Times are in milliseconds.
-    fn report(&self) -> Value {
+    fn report(&self) -> LatencyStatistics {
         let mut sorted: Vec<f64> = self.latest.iter().copied().collect();
         sorted.sort_by(f64::total_cmp);
-        let share =
-            |share: f64| sorted.get(((sorted.len() as f64 * share) as usize).min(sorted.len().max(1) - 1));
+        let share = |share: f64| {
+            sorted.get(((sorted.len() as f64 * share) as usize).min(sorted.len().max(1) - 1)).copied()
+        };
         let average = sorted.iter().sum::<f64>() / sorted.len().max(1) as f64;
-        json!({
-            "avg": (!sorted.is_empty()).then_some(average),
-            "min": sorted.first(), "max": sorted.last(),
-            "p50": share(0.5), "p90": share(0.9), "p99": share(0.99),
-            "last": self.latest.back(),
-            "sample_count": self.total, "error_count": self.failures,
-            "error_rate": self.failures as f64 / self.total.max(1) as f64,
-        })
+        LatencyStatistics {
+            avg: (!sorted.is_empty()).then_some(average),
+            min: share(0.0),
+            max: share(1.0),
+            p50: share(0.5),
+            p90: share(0.9),
+            p99: share(0.99),
+            last: self.latest.back().copied(),
+            sample_count: self.total,
+            error_count: self.failures,
+            error_rate: self.failures as f64 / self.total.max(1) as f64,
+        }
     }
 }
 
@@ -159,15 +165,15 @@ fn a_node_is_unreachable_after_three_failures_and_healthy_after_an_answer() {
         contacts.add("node-2", RequestKind::AppendEntries, Some(Duration::from_millis(ms)), 1_000);
     }
     (0..3).for_each(|_| contacts.add("node-2", RequestKind::RequestVote, None, 2_000));
-    let node = &contacts.report(2_000)["peers"]["node-2"];
-    assert_eq!((&node["min"], &node["max"], &node["p50"]), (&json!(51.0), &json!(150.0), &json!(101.0)));
-    assert_eq!((&node["sample_count"], &node["error_count"]), (&json!(153), &json!(3)));
-    assert_eq!((&node["reachable"], &node["last_contact_unix"]), (&json!(false), &json!(1)));
+    let node = &contacts.report(2_000).peers["node-2"];
+    assert_eq!([node.all.min, node.all.max, node.all.p50], [51.0, 150.0, 101.0].map(Some));
+    assert_eq!((node.all.sample_count, node.all.error_count), (153, 3));
+    assert_eq!((node.reachable, node.last_contact_unix), (false, Some(1)));
     contacts.add("node-2", RequestKind::AppendEntries, Some(Duration::from_millis(1)), 3_000);
-    assert_eq!(contacts.report(3_000)["health_summary"], json!({ "healthy": 1, "unhealthy": 0 }));
+    assert_eq!(contacts.report(3_000).health_summary, PeerHealthSummary { healthy: 1, unhealthy: 0 });
     // Nobody has asked it since.
-    assert_eq!(contacts.report(40_000)["health_summary"], json!({ "healthy": 1, "unhealthy": 0 }));
+    assert_eq!(contacts.report(40_000).health_summary, PeerHealthSummary { healthy: 1, unhealthy: 0 });
     contacts.add("node-2", RequestKind::AppendEntries, None, 40_000);
-    assert_eq!(contacts.report(40_000)["health_summary"], json!({ "healthy": 0, "unhealthy": 1 }));
+    assert_eq!(contacts.report(40_000).health_summary, PeerHealthSummary { healthy: 0, unhealthy: 1 });
     assert_eq!(contacts.keep(&["node-1".to_owned()]), ["node-2"]);
 }

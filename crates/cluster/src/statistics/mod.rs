@@ -1,5 +1,5 @@
 //! What an operator needs to know of a node's past: how fast the others answer, how long it ran and in
-//! which role, and its snapshots. As JSON for `helios cluster` and `/admin/cluster/*`, and as metrics.
+//! which role, and its snapshots. As reports for `helios cluster` and `/admin/cluster/*`, and as metrics.
 
 mod contacts;
 mod metrics;
@@ -12,7 +12,6 @@ use base::Clock;
 use openraft::ServerState;
 use parking_lot::Mutex;
 use prometheus::Registry;
-use serde_json::Value;
 use store::SnapshotMeta;
 use tokio::time::Instant;
 
@@ -22,6 +21,7 @@ use self::metrics::ClusterMetrics;
 use self::snapshots::SnapshotHistory;
 pub(crate) use self::snapshots::SnapshotKind;
 use self::uptime::Uptime;
+use crate::reports::{LatencyReport, SnapshotReport, UptimeReport};
 
 /// What a node remembers about itself and the others.
 #[derive(Debug)]
@@ -92,15 +92,15 @@ impl Statistics {
         serde_json::to_vec(&*uptime).unwrap_or_default()
     }
 
-    pub(crate) fn latency(&self) -> Value {
+    pub(crate) fn latency(&self) -> LatencyReport {
         self.contacts.lock().report(self.clock.now_ms())
     }
 
-    pub(crate) fn uptime(&self, events: usize, runs: usize) -> Value {
+    pub(crate) fn uptime(&self, events: usize, runs: usize) -> UptimeReport {
         self.uptime.lock().report(events, runs)
     }
 
-    pub(crate) fn snapshots(&self, current: Option<&SnapshotMeta>, events: usize) -> Value {
+    pub(crate) fn snapshots(&self, current: Option<&SnapshotMeta>, events: usize) -> SnapshotReport {
         self.snapshots.lock().report(current, events, self.clock.now_ms())
     }
 

@@ -3,8 +3,9 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use serde_json::{Value, json};
 use store::SnapshotMeta;
+
+use crate::reports::{SnapshotEvent, SnapshotReport};
 
 /// The events that are kept.
 const EVENTS_MAX: usize = 1_000;
@@ -41,7 +42,7 @@ pub(super) struct SnapshotHistory {
     took: Duration,
     /// The last one: its size, and when it came into force.
     last: Option<(u64, u64)>,
-    events: VecDeque<Value>,
+    events: VecDeque<SnapshotEvent>,
 }
 
 impl SnapshotHistory {
@@ -60,11 +61,14 @@ impl SnapshotHistory {
         if self.events.len() == EVENTS_MAX {
             self.events.pop_front();
         }
-        self.events.push_back(json!({
-            "at": now_ms, "type": kind.name(), "duration_ms": took.as_millis() as u64,
-            "size": of.map(|(_, bytes)| bytes),
-            "index": of.map(|(meta, _)| meta.at.index), "term": of.map(|(meta, _)| meta.at.term),
-        }));
+        self.events.push_back(SnapshotEvent {
+            at: now_ms,
+            r#type: kind.name().to_owned(),
+            duration_ms: took.as_millis() as u64,
+            size: of.map(|(_, bytes)| bytes),
+            index: of.map(|(meta, _)| meta.at.index),
+            term: of.map(|(meta, _)| meta.at.term),
+        });
     }
 
     /// The size of the last snapshot, and its age in milliseconds.
@@ -72,17 +76,29 @@ impl SnapshotHistory {
         self.last.map(|(bytes, at)| (bytes, now_ms.saturating_sub(at)))
     }
 
-    pub(super) fn report(&self, current: Option<&SnapshotMeta>, events: usize, now_ms: u64) -> Value {
+    /// The sizes of the log are left to the caller.
+    pub(super) fn report(
+        &self,
+        current: Option<&SnapshotMeta>,
+        events: usize,
+        now_ms: u64,
+    ) -> SnapshotReport {
         let [created, received, restored, failed] = self.counts;
         let last = self.last(now_ms);
-        json!({
-            "id": current.map(|meta| format!("{}-{}", meta.at.term, meta.at.index)),
-            "index": current.map(|meta| meta.at.index), "term": current.map(|meta| meta.at.term),
-            "revision": current.map(|meta| meta.revision),
-            "size": last.map(|(bytes, _)| bytes), "age_seconds": last.map(|(_, age)| age / 1_000),
-            "created": created, "received": received, "restored": restored, "failures": failed,
-            "mean_duration_ms": self.took.as_millis() as u64 / created.max(1),
-            "history": self.events.iter().rev().take(events).collect::<Vec<_>>(),
-        })
+        SnapshotReport {
+            id: current.map(|meta| format!("{}-{}", meta.at.term, meta.at.index)),
+            index: current.map(|meta| meta.at.index),
+            term: current.map(|meta| meta.at.term),
+            revision: current.map(|meta| meta.revision),
+            size: last.map(|(bytes, _)| bytes),
+            age_seconds: last.map(|(_, age)| age / 1_000),
+            created,
+            received,
+            restored,
+            failures: failed,
+            mean_duration_ms: self.took.as_millis() as u64 / created.max(1),
+            history: self.events.iter().rev().take(events).cloned().collect(),
+            ..SnapshotReport::default()
+        }
     }
 }

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, VecDeque};
 
 use openraft::ServerState;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
 
 use super::RaftState;
+use crate::reports::{NodeEvent, NodeRun, UptimeReport};
 
 /// The runs and events that are kept.
 const KEPT_MAX: usize = 1_000;
@@ -22,36 +22,18 @@ const DAY_MS: u64 = 86_400_000;
 #[serde(default)]
 pub(super) struct Uptime {
     /// The current run is the last one.
-    runs: VecDeque<Run>,
+    runs: VecDeque<NodeRun>,
     /// Milliseconds in each role.
     roles: BTreeMap<String, u64>,
     elections: u64,
     terms_as_leader: u64,
     restarts: u64,
     crashes: u64,
-    events: VecDeque<Event>,
+    events: VecDeque<NodeEvent>,
     #[serde(skip)]
     role: Option<ServerState>,
     /// The last term in which this node wanted to lead.
     #[serde(skip)]
-    term: u64,
-}
-
-/// One run of the process, in milliseconds since the Unix epoch.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-struct Run {
-    began: u64,
-    /// When it was last known to run.
-    seen: u64,
-    /// Whether it was stopped in order.
-    stopped: bool,
-}
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-struct Event {
-    at: u64,
-    #[serde(rename = "type")]
-    kind: String,
     term: u64,
 }
 
@@ -62,7 +44,7 @@ fn push<T>(to: &mut VecDeque<T>, item: T) {
     to.push_back(item);
 }
 
-impl Run {
+impl NodeRun {
     fn lasted(&self) -> u64 {
         self.seen.saturating_sub(self.began)
     }
@@ -72,7 +54,7 @@ impl Uptime {
     /// Begins a run, after those that were saved.
     pub(super) fn begin(mut saved: Self, now_ms: u64) -> Self {
         let mut event =
-            |at, kind: &str| push(&mut saved.events, Event { at, kind: kind.to_owned(), term: 0 });
+            |at, kind: &str| push(&mut saved.events, NodeEvent { at, r#type: kind.to_owned(), term: 0 });
         if let Some(before) = saved.runs.back() {
             saved.restarts += 1;
             if !before.stopped {
@@ -81,7 +63,7 @@ impl Uptime {
             }
         }
         event(now_ms, "started");
-        push(&mut saved.runs, Run { began: now_ms, seen: now_ms, stopped: false });
+        push(&mut saved.runs, NodeRun { began: now_ms, seen: now_ms, stopped: false });
         saved
     }
 
@@ -103,7 +85,7 @@ impl Uptime {
         }
         self.terms_as_leader += u64::from(elected);
         if self.role.replace(state) != Some(state) {
-            push(&mut self.events, Event { at: now_ms, kind: name.clone(), term });
+            push(&mut self.events, NodeEvent { at: now_ms, r#type: name.clone(), term });
         }
         *self.roles.entry(name).or_default() += passed_ms;
     }
@@ -116,7 +98,7 @@ impl Uptime {
 
     /// The time of all runs, and between them.
     fn totals(&self) -> (u64, u64) {
-        let up = self.runs.iter().map(Run::lasted).sum();
+        let up = self.runs.iter().map(NodeRun::lasted).sum();
         let all = self
             .runs
             .front()
@@ -145,7 +127,7 @@ impl Uptime {
         let role = |name: &str| self.roles.get(name).copied().unwrap_or(0);
         let (up, down) = self.totals();
         [
-            seconds(self.runs.back().map_or(0, Run::lasted)),
+            seconds(self.runs.back().map_or(0, NodeRun::lasted)),
             seconds(up),
             seconds(down),
             (self.restarts + 1) as f64,
@@ -161,23 +143,28 @@ impl Uptime {
         ]
     }
 
-    pub(super) fn report(&self, events: usize, runs: usize) -> Value {
+    pub(super) fn report(&self, events: usize, runs: usize) -> UptimeReport {
         let lasted = || self.runs.iter().map(|run| run.lasted() / 1_000);
         let (up, down) = self.totals();
         let [.., mtbf, leadership, _, _] = self.values();
-        json!({
-            "current_seconds": self.runs.back().map_or(0, Run::lasted) / 1_000,
-            "total_uptime_seconds": up / 1_000, "total_downtime_seconds": down / 1_000,
-            "longest_session_seconds": lasted().max(), "shortest_session_seconds": lasted().min(),
-            "average_session_seconds": up / 1_000 / self.runs.len().max(1) as u64,
-            "uptime_percentage": self.shares().into_iter().map(|(name, share)| (name.to_owned(), share.into())).collect::<serde_json::Map<_, _>>(),
-            "role_seconds": self.roles.iter().map(|(role, ms)| (role.clone(), (ms / 1_000).into())).collect::<serde_json::Map<_, _>>(),
-            "leadership_ratio": leadership, "elections": self.elections,
-            "terms_as_leader": self.terms_as_leader, "restarts": self.restarts, "crashes": self.crashes,
-            "mtbf_seconds": mtbf,
-            "events": self.events.iter().rev().take(events).collect::<Vec<_>>(),
-            "sessions": self.runs.iter().rev().take(runs).collect::<Vec<_>>(),
-        })
+        UptimeReport {
+            current_seconds: self.runs.back().map_or(0, NodeRun::lasted) / 1_000,
+            total_uptime_seconds: up / 1_000,
+            total_downtime_seconds: down / 1_000,
+            longest_session_seconds: lasted().max(),
+            shortest_session_seconds: lasted().min(),
+            average_session_seconds: up / 1_000 / self.runs.len().max(1) as u64,
+            uptime_percentage: self.shares().map(|(name, share)| (name.to_owned(), share)).into(),
+            role_seconds: self.roles.iter().map(|(role, ms)| (role.clone(), ms / 1_000)).collect(),
+            leadership_ratio: leadership,
+            elections: self.elections,
+            terms_as_leader: self.terms_as_leader,
+            restarts: self.restarts,
+            crashes: self.crashes,
+            mtbf_seconds: mtbf,
+            events: self.events.iter().rev().take(events).cloned().collect(),
+            sessions: self.runs.iter().rev().take(runs).cloned().collect(),
+        }
     }
 }
 
@@ -194,18 +181,15 @@ fn a_run_without_an_end_is_a_crash_and_the_time_until_the_next_one_counts_as_dow
     let saved = serde_json::to_vec(&second).unwrap();
     let third = Uptime::begin(serde_json::from_slice(&saved).unwrap(), 4 * hour);
     let report = third.report(1, 10);
-    assert_eq!((&report["restarts"], &report["crashes"]), (&json!(2), &json!(1)));
+    assert_eq!((report.restarts, report.crashes), (2, 1));
+    assert_eq!((report.total_uptime_seconds, report.total_downtime_seconds), (10_800, 3_600));
+    assert_eq!(report.uptime_percentage["all"], 75.0);
     assert_eq!(
-        (&report["total_uptime_seconds"], &report["total_downtime_seconds"]),
-        (&json!(10_800), &json!(3_600))
+        report.role_seconds,
+        ["follower", "leader", "candidate"].map(|role| (role.to_owned(), 3_600)).into()
     );
-    assert_eq!(report["uptime_percentage"]["all"], json!(75.0));
-    assert_eq!(report["role_seconds"], json!({ "follower": 3_600, "leader": 3_600, "candidate": 3_600 }));
     assert_eq!(third.values()[4..7], [3_600.0; 3], "the gauges of the three roles");
-    assert_eq!(
-        (report["events"].as_array().unwrap().len(), report["sessions"].as_array().unwrap().len()),
-        (1, 3)
-    );
+    assert_eq!((report.events.len(), report.sessions.len()), (1, 3));
 }
 
 #[test]
@@ -217,8 +201,5 @@ fn a_clock_that_is_set_does_not_change_how_long_a_node_has_run() {
         uptime.tick(state, now * hour, hour);
     }
     let report = uptime.report(0, 1);
-    assert_eq!(
-        (&report["current_seconds"], &report["role_seconds"]["leader"]),
-        (&json!(14_400), &json!(14_400))
-    );
+    assert_eq!((report.current_seconds, report.role_seconds["leader"]), (14_400, 14_400));
 }

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::super::commit::{Commit, CommitNote};
@@ -14,7 +15,7 @@ use store::{Entry, Key, Value};
 use trie::{ContentId, Tree};
 
 /// The parameters of one measurement.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, JsonSchema)]
 pub struct CommitCase {
     /// The number of files of 1 KiB.
     pub files: usize,
@@ -23,7 +24,7 @@ pub struct CommitCase {
 }
 
 /// The result of one measurement.
-#[derive(Clone, Copy, PartialEq, Debug, Serialize)]
+#[derive(Clone, Copy, PartialEq, Debug, Serialize, JsonSchema)]
 pub struct CommitLatency {
     /// The parameters.
     #[serde(flatten)]

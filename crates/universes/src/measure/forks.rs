@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::super::path::FILE;
@@ -11,7 +12,7 @@ use store::{Entry, Value};
 use trie::Tree;
 
 /// The result of comparing forks with deep copies of the same state.
-#[derive(Clone, Copy, PartialEq, Debug, Serialize)]
+#[derive(Clone, Copy, PartialEq, Debug, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ForkResult {
     /// The size of the state in bytes.
@@ -91,7 +92,7 @@ pub fn fork_speed_up(bytes: usize, forks: usize, copies: usize) -> Result<ForkRe
 }
 
 /// How much memory many forks share.
-#[derive(Clone, Copy, PartialEq, Debug, Serialize)]
+#[derive(Clone, Copy, PartialEq, Debug, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct SharingResult {
     /// The number of forks.

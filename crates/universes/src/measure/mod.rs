@@ -8,6 +8,7 @@ mod workloads;
 
 use std::time::{Duration, Instant};
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 pub use commits::{CommitCase, CommitLatency, commit_latency};
@@ -18,7 +19,7 @@ pub use workloads::{
 };
 
 /// Latency percentiles in microseconds.
-#[derive(Clone, Copy, PartialEq, Debug, Default, Serialize)]
+#[derive(Clone, Copy, PartialEq, Debug, Default, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct LatencySummary {
     /// The number of samples.

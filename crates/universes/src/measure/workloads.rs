@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
+use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::json;
 
@@ -58,7 +59,7 @@ fn benchmark_error(error: impl std::fmt::Display) -> BenchmarkError {
 }
 
 /// The result of measuring updates from concurrent callers.
-#[derive(Clone, Copy, PartialEq, Debug, Serialize)]
+#[derive(Clone, Copy, PartialEq, Debug, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ThroughputResult {
     /// The number of acknowledged updates, which are on disk.
@@ -111,7 +112,7 @@ pub async fn throughput(
 }
 
 /// The same work done sequentially and in parallel.
-#[derive(Clone, Copy, PartialEq, Debug, Serialize)]
+#[derive(Clone, Copy, PartialEq, Debug, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ParallelResult {
     /// The number of tasks.
@@ -184,7 +185,7 @@ pub async fn waiting(tasks: usize, each: Duration) -> ParallelResult {
 }
 
 /// The result of a mixed workload.
-#[derive(Clone, Copy, PartialEq, Debug, Serialize)]
+#[derive(Clone, Copy, PartialEq, Debug, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct StressResult {
     /// The number of universes that were forked, changed, merged and deleted.

@@ -1,0 +1,103 @@
+//! The status of a cluster, as one node sees it.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// A node, and what it knows of the others.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, JsonSchema)]
+pub struct ClusterStatus {
+    /// The node that answers.
+    pub node: NodeRole,
+    /// The leader, if one is known.
+    pub leader: Option<ClusterLeader>,
+    /// How far the log of this node is.
+    pub indices: LogIndices,
+    /// False on a leader that a majority has not answered lately.
+    pub majority: bool,
+    /// The protocol level that all nodes understand.
+    pub level: u32,
+    /// All nodes, including this one.
+    pub peers: Vec<ClusterPeer>,
+    /// The current snapshot of this node.
+    pub snapshot: Option<ClusterSnapshot>,
+    /// How the nodes are connected.
+    pub tls: ClusterTlsStatus,
+}
+
+/// A node and its role.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, JsonSchema)]
+pub struct NodeRole {
+    /// Its id, which no other node ever gets.
+    pub id: u64,
+    /// Its name.
+    pub name: String,
+    /// Its current term.
+    pub term: u64,
+    /// leader, follower, candidate, learner or shutdown.
+    pub state: String,
+}
+
+/// The leader of a cluster.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, JsonSchema)]
+pub struct ClusterLeader {
+    /// Its id.
+    pub id: u64,
+    /// Its name.
+    pub name: String,
+    /// Its address for other nodes.
+    pub address: String,
+    /// Whether it is the node that answers.
+    pub is_leader: bool,
+}
+
+/// Positions in the Raft log.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, JsonSchema)]
+pub struct LogIndices {
+    /// The last entry.
+    pub last_log: Option<u64>,
+    /// The last entry that a majority has.
+    pub commit_index: Option<u64>,
+    /// The last entry that is in the store.
+    pub applied_index: Option<u64>,
+}
+
+/// A member of a cluster.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, JsonSchema)]
+pub struct ClusterPeer {
+    /// Its id.
+    pub id: u64,
+    /// Its name.
+    pub name: String,
+    /// Its address for other nodes.
+    pub address: String,
+    /// The address of its store's port; empty without one.
+    pub clients: String,
+    /// False for a learner.
+    pub votes: bool,
+    /// Whether it is the leader.
+    pub leads: bool,
+    /// The last entry that it has. Only the leader knows.
+    pub match_index: Option<u64>,
+    /// Milliseconds since its last answer. Only the leader knows.
+    pub contact_ms: Option<u64>,
+}
+
+/// The position of a snapshot.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, JsonSchema)]
+pub struct ClusterSnapshot {
+    /// The revision of the store in it.
+    pub revision: u64,
+    /// The last entry in it.
+    pub index: u64,
+    /// The term of that entry.
+    pub term: u64,
+}
+
+/// TLS between the nodes.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, JsonSchema)]
+pub struct ClusterTlsStatus {
+    /// Whether it is used.
+    pub enabled: bool,
+    /// Whether both sides show a certificate.
+    pub verify_peer: bool,
+}

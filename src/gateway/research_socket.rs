@@ -4,22 +4,29 @@
 use std::collections::HashMap;
 use std::net::IpAddr;
 use std::pin::pin;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant};
 
 use actix_http::{RequestHead, Response};
 use futures_util::StreamExt;
+use schemars::schema_for;
 use serde_json::{Value as Json, json};
 
 use super::handshake_rejection::HandshakeRejection;
 use super::other_protocol::{self, send_json};
-use super::rest::to_snake_case;
+use super::rest::RestShape;
 use super::state::GatewayState;
 use crate::api;
+use research::{Examination, Hypothesis, Leaderboard};
 use session::{Caller, ConnectionHandler, Feed, FeedItem, Link, SocketMessages};
 
 const STREAM: &str = "/stream";
 const LEADERBOARD: &str = "/ws/leaderboard";
+
+/// The schemas of what messages carry, for its REST shape.
+static BOARD: LazyLock<Json> = LazyLock::new(|| schema_for!(Leaderboard).to_value());
+static HYPOTHESIS: LazyLock<Json> = LazyLock::new(|| schema_for!(Hypothesis).to_value());
+static EXAMINATION: LazyLock<Json> = LazyLock::new(|| schema_for!(Examination).to_value());
 
 /// The channels that a client can follow.
 const CHANNELS: [&str; 3] = ["leaderboard", "hypotheses", "validations"];
@@ -99,7 +106,8 @@ async fn answer(caller: &Caller, link: &Link, text: &str, followed: &mut Vec<Str
 /// The whole leaderboard, for a client that begins.
 async fn send_leaderboard(caller: &Caller, link: &Link) {
     if let Ok(board) = caller.call(api::RESEARCH_LEADERBOARD.name, None).await {
-        send_json(link, &json!({ "type": "leaderboard_update", "data": to_snake_case(board) })).await;
+        send_json(link, &json!({ "type": "leaderboard_update", "data": RestShape::of(&BOARD).write(board) }))
+            .await;
     }
 }
 
@@ -179,7 +187,8 @@ async fn pass_on(caller: &Caller, link: &Link, event: &Json, closed: &mut Closed
     let message = match event["type"].as_str() {
         Some("leaderboard.updated") => return send_leaderboard(caller, link).await,
         Some("hypothesis.created") => {
-            hypothesis().await.map(|it| json!({ "type": "hypothesis_generated", "hypothesis": it }))
+            let hypothesis = hypothesis().await.map(|it| RestShape::of(&HYPOTHESIS).write(it));
+            hypothesis.map(|it| json!({ "type": "hypothesis_generated", "hypothesis": it }))
         }
         _ if is_whole => Some(completed(&data["id"], &data["status"], &data["result"])),
         _ => hypothesis().await.filter(|it| it["validationResult"].is_object()).map(|it| {
@@ -189,7 +198,7 @@ async fn pass_on(caller: &Caller, link: &Link, event: &Json, closed: &mut Closed
         }),
     };
     match (message, project) {
-        (Some(message), _) => send_json(link, &to_snake_case(message)).await,
+        (Some(message), _) => send_json(link, &message).await,
         (None, Some(project)) => drop(closed.insert(project.to_owned(), Instant::now())),
         (None, None) => {}
     }
@@ -198,6 +207,6 @@ async fn pass_on(caller: &Caller, link: &Link, event: &Json, closed: &mut Closed
 fn completed(id: &Json, status: &Json, result: &Json) -> Json {
     json!({
         "type": "validation_complete", "hypothesis_id": id, "score": result["overallScore"], "status": status,
-        "result": to_snake_case(result.clone()),
+        "result": RestShape::of(&EXAMINATION).write(result.clone()),
     })
 }

@@ -127,7 +127,19 @@ async fn dead_letters_and_schedules_are_looked_after_over_http() {
         assert_eq!((status, &answer["error"]["details"][0]["field"]), (400, &json!(field)), "{answer}");
     }
     let one = format!("/api/v1/jobs/{}", text(&leased["jobs"][0]["id"]));
-    assert_eq!(http.post(&format!("{one}/retry"), Value::Null).await.1["status"], "PENDING");
+    for path in [format!("{one}?_=1"), "/api/v1/jobs/stats?_=1".to_owned()] {
+        assert_eq!(http.get(&path).await.0, 200, "{path} has no use for a query");
+    }
+    let unset = json!({ "priority": null, "delay": 0.5, "payload": { "own_name": 1, "otherName": 2 } });
+    let (status, made) = http.post("/api/v1/jobs", unset.clone()).await;
+    let made_path = format!("/api/v1/jobs/{}", text(&made["job_id"]));
+    let job = http.get(&made_path).await.1;
+    assert_eq!((status, &job["type"], &job["payload"]), (201, &json!("default"), &unset["payload"]));
+    assert_eq!(http.post(&format!("{made_path}/cancel"), Value::Null).await.0, 200);
+    assert_eq!(
+        http.post(&format!("{one}/retry"), json!({ "reason": "is ignored" })).await.1["status"],
+        "PENDING"
+    );
     assert_eq!(http.post(&format!("{one}/cancel"), json!({ "reason": "no" })).await.1["status"], "CANCELLED");
     assert_eq!(http.post("/api/v1/jobs/dlq/replay", json!({ "limit": 1 })).await.1, json!({ "replayed": 1 }));
     assert_eq!(http.post("/api/v1/jobs/dlq/purge", Value::Null).await.1, json!({ "purged": 1 }));

@@ -39,15 +39,6 @@ pub(super) async fn read<T: DeserializeOwned>(request: &HttpRequest, body: Paylo
     typed(&bytes(request, body, BYTES_MAX).await?)
 }
 
-/// Reads a body of a known type, which may be missing.
-pub(super) async fn read_if_any<T: DeserializeOwned + Default>(
-    request: &HttpRequest,
-    body: Payload,
-) -> Result<T, RestError> {
-    let bytes = bytes(request, body, BYTES_MAX).await?;
-    if bytes.is_empty() { Ok(T::default()) } else { Ok(typed::<Option<T>>(&bytes)?.unwrap_or_default()) }
-}
-
 /// Reads a body of a known type with its own length limit.
 pub(super) async fn read_up_to<T: DeserializeOwned>(
     request: &HttpRequest,
@@ -95,14 +86,6 @@ pub(super) fn query<T: DeserializeOwned>(request: &HttpRequest) -> Result<T, Res
 pub(super) fn parse<T: DeserializeOwned>(field: &str, text: String) -> Result<T, RestError> {
     let invalid = |error| RestError::of(&MethodError::invalid([format!("/{field}: {error}")]), false);
     serde_json::from_value(text.into()).map_err(invalid)
-}
-
-/// Like [`parse`], for a text that may be missing.
-pub(super) fn parse_if_any<T: DeserializeOwned>(
-    field: &str,
-    text: Option<String>,
-) -> Result<Option<T>, RestError> {
-    text.map(|text| parse(field, text)).transpose()
 }
 
 /// An error with the path of the invalid field.

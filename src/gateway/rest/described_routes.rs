@@ -4,8 +4,8 @@ use utoipa::OpenApi;
 
 use super::shapes::{Envelope, ErrorAnswer};
 use super::{
-    admin, admin_cluster, admin_config, admin_metrics, admin_proxy, admin_roles, admin_users, auth,
-    job_leases, jobs, kv, publish, research, study_stream, topic_stream,
+    admin, admin_cluster, admin_config, admin_metrics, admin_proxy, admin_roles, admin_users, auth, kv,
+    publish, research, study_stream, topic_stream,
 };
 
 /// The routes with their own description.
@@ -31,24 +31,6 @@ use super::{
         kv::set,
         kv::post,
         kv::delete,
-        jobs::enqueue,
-        jobs::list,
-        jobs::dead,
-        jobs::job,
-        jobs::stats,
-        job_leases::lease,
-        job_leases::ack,
-        job_leases::nack,
-        job_leases::release,
-        job_leases::extend,
-        job_leases::progress,
-        jobs::cancel,
-        jobs::retry,
-        jobs::replay,
-        jobs::purge,
-        jobs::schedules,
-        jobs::set_schedule,
-        jobs::remove_schedule,
         publish::publish,
         research::export,
         research::stored_export,

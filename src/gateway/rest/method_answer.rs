@@ -5,14 +5,30 @@ use actix_web::http::StatusCode;
 use actix_web::http::header::{AGE, CACHE_CONTROL, ETAG, HeaderName, HeaderValue};
 use serde_json::{Value as Json, json};
 
-use super::answer::{meta, no_store};
-use super::method_route::MethodRoute;
+use super::answer::{bare, meta, no_store};
+use super::method_route::{AnswerForm, MethodRoute};
 use super::request::RestRequest;
 use crate::gateway::validators;
 
+/// Builds the response of a route from the answer of its method, which has the REST shape.
+pub(super) fn respond(route: &MethodRoute, rest: &RestRequest, mut answer: Json) -> HttpResponse {
+    match route.form {
+        AnswerForm::Envelope | AnswerForm::List(_) => envelope(route, rest, answer),
+        AnswerForm::Cached => fresh(route, rest, answer),
+        AnswerForm::Bare => bare(StatusCode::OK, &answer),
+        AnswerForm::Created(name) => {
+            if let Some(members) = answer.as_object_mut() {
+                let id = members.remove("id");
+                members.extend(id.map(|id| (name.to_owned(), id)));
+            }
+            bare(if answer["duplicate"] == true { StatusCode::OK } else { StatusCode::CREATED }, &answer)
+        }
+    }
+}
+
 /// An answer that clients may keep and ask about again: with an entity tag, its age, and whether it was computed
 /// for this request.
-pub(super) fn fresh(route: &MethodRoute, rest: &RestRequest, mut answer: Json) -> HttpResponse {
+fn fresh(route: &MethodRoute, rest: &RestRequest, mut answer: Json) -> HttpResponse {
     let mut taken =
         |name: &str| answer.as_object_mut().and_then(|answer| answer.remove(name)).unwrap_or_default();
     let (cached, made_at) = (taken("cached") == true, taken("made_at"));
@@ -56,9 +72,9 @@ fn page(rest: &RestRequest, items: &Json, total: Option<&Json>) -> Option<Json> 
 }
 
 /// The answer of a method as a response: `{status, data, meta}`.
-pub(super) fn envelope(route: &MethodRoute, rest: &RestRequest, mut answer: Json) -> HttpResponse {
+fn envelope(route: &MethodRoute, rest: &RestRequest, mut answer: Json) -> HttpResponse {
     let mut meta = meta(&rest.request);
-    if let Some(member) = route.data
+    if let AnswerForm::List(member) = route.form
         && let Json::Object(mut members) = answer
     {
         answer = members.remove(member).unwrap_or_default();

@@ -5,7 +5,7 @@
 //! `/api/v1/auth`, `/api/v1/kv`, `/api/v1/jobs` and `/admin` return bare objects; `/api/v1/rpc` and
 //! `/api/v1/publish` return `{status: "success", data, meta}`; every failure is `{status: "error",
 //! error: {code, message, details?}, meta}` with the status of the error table. `openapi` generates
-//! the description of the routes from their handlers.
+//! the description of the routes from their handlers, or from the types of their methods.
 
 mod admin;
 mod admin_cluster;
@@ -18,21 +18,21 @@ mod answer;
 mod auth;
 mod body;
 mod described_routes;
-mod job_leases;
-mod job_shapes;
 mod jobs;
 mod kv;
 mod limits;
 mod method_answer;
+mod method_params;
 mod method_route;
 mod openapi;
 mod plugins;
 mod publish;
 mod request;
 mod research;
+mod rest_shape;
+mod route_description;
 mod rpc;
 mod shapes;
-mod snake_case;
 mod stream;
 mod study_stream;
 mod topic_follower;
@@ -46,7 +46,7 @@ use actix_web::{HttpRequest, HttpResponse, Resource, Route};
 use self::answer::RestError;
 pub(super) use self::limits::limit;
 pub(super) use self::request::{begin_long_poll, disconnected};
-pub(super) use self::snake_case::to_snake_case;
+pub(super) use self::rest_shape::RestShape;
 pub(super) use self::stream::QUIET;
 use super::resource::{get_or_head, resource};
 use super::state::GatewayState;
@@ -64,7 +64,7 @@ pub(super) fn routes(config: &mut ServiceConfig, gateway: &GatewayState) {
         }
         kv::routes(config);
         if has_jobs {
-            jobs::routes(config);
+            method_route::add(config, jobs::ROUTES);
         }
         if has_research {
             research::routes(config);

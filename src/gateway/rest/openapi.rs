@@ -12,8 +12,7 @@ use utoipa_swagger_ui::Config;
 
 use super::described_routes::DescribedRoutes;
 use super::request::RestRequest;
-use super::snake_case::schema_to_snake_case;
-use super::{at, get_or_head, jobs, method_route, plugins, research};
+use super::{at, get_or_head, jobs, plugins, research, route_description};
 use crate::api;
 use crate::gateway::validators;
 use session::dispatch::{Method, Registry};
@@ -72,8 +71,8 @@ fn described(registry: &Registry) -> Json {
     if let Some(paths) = paths.as_object_mut() {
         // Routes of disabled features are left out.
         let has = |method: &str| registry.get(method).is_some();
-        for routes in [research::ROUTES, plugins::ROUTES] {
-            method_route::describe(routes, registry, paths, &mut schemas);
+        for routes in [jobs::ROUTES, research::ROUTES, plugins::ROUTES] {
+            route_description::describe(routes, registry, paths, &mut schemas);
         }
         let gone = [
             ("/api/v1/auth/", api::AUTH_LOGIN.name),
@@ -83,7 +82,6 @@ fn described(registry: &Registry) -> Json {
             ("/admin/proxy", api::PROXY_STATUS.name),
             ("/api/v1/kv", api::KV_GET.name),
             ("/api/v1/publish", api::TOPIC_PUBLISH.name),
-            ("/api/v1/jobs", api::JOBS_ENQUEUE.name),
             ("/api/v1/research", api::RESEARCH_DOMAINS.name),
             ("/api/v1/audit", api::AUDIT_LIST.name),
         ];
@@ -92,11 +90,6 @@ fn described(registry: &Registry) -> Json {
             for (verb, operation) in operations.as_object_mut().into_iter().flatten() {
                 let has_body = operation.get("requestBody").is_some();
                 add_failures(&mut operation["responses"], |status| can_fail(status, verb, path, has_body));
-                let method = jobs::method_of(verb, path).and_then(|method| registry.get(method));
-                if let Some((schema, parts)) = method.and_then(|method| answer_in_snake_case(&method)) {
-                    operation["responses"]["200"]["content"]["application/json"]["schema"] = schema;
-                    schemas.extend(parts);
-                }
             }
         }
         for method in registry.public().into_iter().filter(|method| !method.options().needs_session) {
@@ -140,15 +133,6 @@ pub(super) fn add_failures(responses: &mut Json, can_fail: impl Fn(&str) -> bool
             json!({ "description": about, "content": { "application/json": { "schema": schema } } });
         responses.entry(status).or_insert(failure);
     }
-}
-
-/// The answer of a method with the names of the REST routes, and the schemas that it refers to.
-fn answer_in_snake_case(method: &Method) -> Option<(Json, Map<String, Json>)> {
-    let mut parts = Map::new();
-    let mut schema = embed(method.options().answer.as_ref()?, &format!("rest:{}", method.name()), &mut parts);
-    schema_to_snake_case(&mut schema);
-    parts.values_mut().for_each(schema_to_snake_case);
-    Some((schema, parts))
 }
 
 /// The route of a method, and the schemas that it refers to.

@@ -11,7 +11,8 @@ use serde::de::DeserializeOwned;
 use serde_json::Value as Json;
 
 use super::answer::{RestError, RestResult, bare};
-use crate::api::MethodRequest;
+use super::rest_shape::RestShape;
+use crate::api::{self, MethodRequest};
 use crate::gateway::caller::{CallOutcome, MethodCaller};
 use crate::gateway::http_connections::{ActiveRequest, HttpConnection};
 use crate::gateway::http_peer::ProgressSender;
@@ -99,6 +100,24 @@ impl RestRequest {
         let caller = self.caller()?;
         let anonymous = caller.principal().name().is_none();
         self.answered(caller.call(method, payload, progress).await, anonymous)
+    }
+
+    /// Calls any method by its name. A call that waits for jobs is a long poll, and ends with its client, so
+    /// that they go to other workers.
+    pub(super) async fn call_waiting(&self, method: &str, payload: &Json) -> Result<Json, RestError> {
+        let waits = method == api::JOBS_LEASE.name && payload["waitMs"].as_u64().is_some_and(|ms| ms > 0);
+        let _long_poll = if waits { self.begin_long_poll()? } else { None };
+        tokio::select! {
+            answer = self.call_by_name(method, payload, None) => answer,
+            () = self.disconnected(), if waits => Err(RestError::plain(408, "CANCELLED", "the client has disconnected")),
+        }
+    }
+
+    /// Converts the answer of a method to its REST shape.
+    pub(super) fn in_rest_shape(&self, method: &str, answer: Json) -> Json {
+        let method = self.gateway.shared.registry.get(method);
+        RestShape::of(method.as_ref().and_then(|it| it.options().answer.as_ref()).unwrap_or(&Json::Null))
+            .write(answer)
     }
 
     /// Long polling: counts the connection separately, because its request waits for an event.

@@ -9,16 +9,17 @@ use actix_web::web::{self, Bytes, Path, ServiceConfig};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use futures_util::stream;
+use schemars::schema_for;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
 use super::answer::{RestError, RestResult, envelope, meta, no_store};
 use super::method_route::{self, MethodRoute, route};
 use super::request::RestRequest;
+use super::rest_shape::RestShape;
 use super::shapes::{Envelope, ErrorAnswer};
-use super::snake_case::{to_camel_case, to_snake_case};
 use super::{at, body, get_or_head, study_stream};
-use crate::api::{self, AuditListParams, ResearchExportPartParams, ResearchExportStatusParams};
+use crate::api::{self, AuditListParams, ExportParams, ResearchExportPartParams, ResearchExportStatusParams};
 use crate::gateway::health::iso_time;
 use accounts::AuditRecord;
 use research::ExportStatus;
@@ -79,7 +80,7 @@ pub(super) const ROUTES: &[MethodRoute] = &[
     route("patch", "/comments/{id}", api::RESEARCH_EDIT_COMMENT.name),
     route("delete", "/comments/{id}", api::RESEARCH_DELETE_COMMENT.name),
     route("put", "/comments/{id}/reactions/{emoji}", api::RESEARCH_REACT.name),
-    route("delete", "/comments/{id}/reactions/{emoji}", api::RESEARCH_REACT.name).with("remove"),
+    route("delete", "/comments/{id}/reactions/{emoji}", api::RESEARCH_REACT.name).with("remove", "true"),
     route("get", "/users/me/profile", api::RESEARCH_PROFILE.name),
     route("patch", "/users/me/profile", api::RESEARCH_UPDATE_PROFILE.name),
     route("get", "/users/me/recommendations", api::RESEARCH_RECOMMENDATIONS.name).list("algorithms"),
@@ -128,7 +129,7 @@ pub(super) async fn export(rest: RestRequest, kind: Path<String>, payload: web::
     rest.check(api::RESEARCH_EXPORT.name)?;
     let mut params = match body::json(&rest.request, payload).await? {
         Json::Null => json!({}),
-        params => to_camel_case(params),
+        params => RestShape::of(&schema_for!(ExportParams).to_value()).read(params),
     };
     if let Json::Object(params) = &mut params {
         for (name, text) in form_urlencoded::parse(rest.request.query_string().as_bytes()) {
@@ -188,7 +189,7 @@ pub(super) async fn stored_export(rest: RestRequest, id: Path<String>) -> RestRe
         ExportStatus::Pending => {
             let mut answer = no_store(StatusCode::ACCEPTED);
             answer.insert_header((RETRY_AFTER, "1"));
-            let data = to_snake_case(json!(export));
+            let data = rest.in_rest_shape(api::RESEARCH_EXPORT_STATUS.name, json!(export));
             return Ok(answer.json(json!({ "status": "success", "data": data, "meta": meta(&rest.request) })));
         }
     };

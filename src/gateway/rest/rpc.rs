@@ -8,7 +8,6 @@ use actix_web::web::{self, Path, Payload, ServiceConfig};
 use super::answer::{RestError, envelope};
 use super::request::RestRequest;
 use super::{at, body, stream};
-use crate::api;
 use crate::gateway::validators;
 
 pub(super) fn routes(config: &mut ServiceConfig) {
@@ -28,8 +27,6 @@ pub(super) async fn call(
     if wants(stream::EVENTS) > 0.0 && wants(stream::EVENTS) >= wants("application/json") {
         return stream::answer(rest, method, payload).await;
     }
-    let waits = method == api::JOBS_LEASE.name && payload["waitMs"].as_u64().is_some_and(|ms| ms > 0);
-    let _long_poll = if waits { rest.begin_long_poll()? } else { None };
-    let answer = rest.call_by_name(&method, &payload, None).await?;
+    let answer = rest.call_waiting(&method, &payload).await?;
     Ok(envelope(&rest.request, answer))
 }

@@ -9,7 +9,6 @@ use super::answer::RestResult;
 use super::body;
 use super::request::RestRequest;
 use super::shapes::ErrorAnswer;
-use super::snake_case::to_snake_case;
 use super::stream::{QUIET, ServerSentEvent, events};
 use crate::api::{self, OneStudy};
 use research::{Study, StudyStatus};
@@ -65,7 +64,8 @@ pub(super) async fn study_stream(rest: RestRequest, id: Path<String>) -> RestRes
             let (ends, now) = (has_ended(&study), place_of(&study));
             if now != seen || ends {
                 let name = if ends { "done" } else { "update" };
-                let text = format!("id: {now}\nevent: {name}\ndata: {}\n\n", to_snake_case(json!(study)));
+                let data = rest.in_rest_shape(api::RESEARCH_STUDY.name, json!(study));
+                let text = format!("id: {now}\nevent: {name}\ndata: {data}\n\n");
                 seen = now;
                 break (text, ends);
             }

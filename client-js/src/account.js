@@ -36,7 +36,7 @@ export class Account {
     this.used = new Set();
     /** Functions that release the locks of these tokens. @type {((value?: any) => void)[]} */
     this.locks = [];
-    /** Resolves the pending request to the other tabs. @type {(known: Promise<boolean>) => void} */
+    /** Resolves the pending request to the other tabs. @type {(known: Promise<boolean>) => void} @private */
     this.resolveTokens = () => {};
   }
 
@@ -132,6 +132,7 @@ export class Account {
    * Refreshes the tokens under a cross-tab lock, or requests them from the tab that holds it.
    * @param {() => Promise<boolean>} request
    * @returns {Promise<boolean>}
+   * @private
    */
   async refreshLocked(request) {
     const { refreshToken, userId } = this.login_ ?? {};
@@ -166,12 +167,13 @@ export class Account {
   /**
    * Keeps other tabs from using the refresh token again, as long as this one can share its replacement.
    * @param {any} lock
+   * @private
    */
   holdLock(lock) {
     return lock && this.channel && new Promise((resolve) => this.locks.push(resolve));
   }
 
-  /** Releases all locks: the tokens are no longer shared. */
+  /** Releases all locks: the tokens are no longer shared. @private */
   releaseLocks() {
     this.used.clear();
     for (const release of this.locks.splice(0)) release();
@@ -197,6 +199,7 @@ export class Account {
    * Requests the new tokens from the tab that has used the refresh token. Rejects if that tab is frozen.
    * @param {string} usedToken
    * @returns {Promise<boolean>}
+   * @private
    */
   requestTokens(usedToken) {
     this.channel.postMessage({ was: usedToken });
@@ -221,6 +224,7 @@ export class Account {
   /**
    * Logs out locally first, because that also works without a network.
    * @param {string} method
+   * @private
    */
   async endLogin(method) {
     const { connection, session } = this.client;
@@ -318,6 +322,7 @@ export class Account {
    * @param {string} method
    * @param {any} payload
    * @returns {Promise<boolean>}
+   * @private
    */
   async sendAuth(method, payload) {
     const { client } = this;
@@ -346,6 +351,7 @@ export class Account {
    * @param {string} method
    * @param {any} payload
    * @returns {Promise<any>}
+   * @private
    */
   async requestSeparately(method, payload) {
     const { connection, constructor, options } = /** @type {any} */ (this.client);
@@ -377,7 +383,7 @@ export class Account {
     return pending.promise;
   }
 
-  /** @param {any} response */
+  /** @param {any} response @private */
   setLogin({ accessToken, refreshToken, expiresIn, userId, username }) {
     this.identity = {};
     const previousId = this.login_?.userId;
@@ -390,7 +396,7 @@ export class Account {
     this.client.events.emit('account', { user: this.user, reason: null });
   }
 
-  /** @param {string} reason */
+  /** @param {string} reason @private */
   clearLogin(reason) {
     clearTimeout(this.timer);
     this.identity = {};
@@ -401,7 +407,7 @@ export class Account {
     if (previous) this.client.events.emit('account', { user: null, reason });
   }
 
-  /** Requests a session token that includes the new user. A pending request may still return the previous one. */
+  /** Requests a session token that includes the new user. A pending request may still return the previous one. @private */
   async refreshSession() {
     const { session } = this.client;
     await session?.refreshing?.catch(() => {});

@@ -19,7 +19,7 @@ import { ConnectionError } from './errors.js';
 /** A connection that lasted this long resets the backoff. */
 const STABLE_MS = 5_000;
 
-/** Opens one socket at a time, detects lost connections and reconnects with backoff. */
+/** Uses one socket at a time, detects lost connections and reconnects with backoff. */
 export class Connection {
   /**
    * @param {string | URL | (string | URL)[]} url one address, or those of all nodes of a cluster
@@ -31,7 +31,7 @@ export class Connection {
     if (!this.urls.length) throw new TypeError('no address');
     /** Which of them is in use. */
     this.turn = 0;
-    /** How many of them have refused this client in a row. */
+    /** How many of them have refused this client in a row. @private */
     this.refusals = 0;
     /** What the server is known by, in whatever order its addresses are. */
     this.url = [...this.urls].sort()[0];
@@ -40,10 +40,11 @@ export class Connection {
     this.backoff = new Backoff(options);
     /** @type {State} */
     this.state = 'disconnected';
-    /** The reconnect delay that the server has requested, in ms. @type {number | null} */
-    this.reconnectDelay = null;
+    /** The delays of the next attempts, in ms, if the server has requested them. @type {number[]} */
+    this.delays = [];
     /** @type {any} */
     this.socket = null;
+    /** @private */
     this.openedAt = 0;
     /** @type {any} */
     this.timer = null;
@@ -98,18 +99,49 @@ export class Connection {
     this.reconnect(1006, reason);
   }
 
-  open() {
+  /**
+   * Make before break: opens a socket to the next address while the current one still works, and then changes to it.
+   * @param {string[]} protocols
+   */
+  move(protocols, retries = 2) {
+    const { socket } = this;
+    const turn = (this.turn = (this.turn + 1) % this.urls.length);
+    const again = () => this.socket === socket && retries && this.move(protocols, retries - 1);
+    try {
+      const next = new this.options.WebSocket(this.address, protocols);
+      // A close event follows.
+      next.onerror = () => {};
+      next.onclose = again;
+      next.onopen = () => {
+        if (this.socket === socket) {
+          // The server closes it when the session is resumed.
+          this.release();
+          this.delays = [0];
+          this.reconnect(1012, 'moved');
+          this.turn = turn;
+          this.retryNow(next);
+        }
+        // The connection was lost meanwhile, or a listener has disconnected.
+        if (this.socket === next) this.handlers.opened();
+        else next.close();
+      };
+    } catch {
+      again();
+    }
+  }
+
+  /** @param {any} [socket] one that is open already */
+  open(socket) {
     this.timer = setTimeout(() => {
       this.release()?.close();
       this.reconnect(1006, 'connection timeout');
     }, this.options.connectTimeout);
     const { timer } = this;
-    let socket;
     try {
       const { url, protocols } = this.handlers.handshake();
       // A listener may have disconnected.
       if (this.state !== 'connecting' || this.timer !== timer) return clearTimeout(timer);
-      socket = new this.options.WebSocket(url, protocols);
+      socket ??= new this.options.WebSocket(url, protocols);
     } catch (error) {
       clearTimeout(this.timer);
       if ((this.refusals += 1) < this.urls.length) return this.reconnect(1006, /** @type {Error} */ (error).message);
@@ -134,7 +166,7 @@ export class Connection {
     clearTimeout(this.timer);
     this.openedAt = performance.now();
     this.refusals = 0;
-    this.reconnectDelay = null;
+    this.delays = [];
     const { socket, attempt } = this;
     this.attempt = null;
     this.state = 'connected';
@@ -146,11 +178,14 @@ export class Connection {
     else attempt?.reject(new ConnectionError('the client disconnected'));
   }
 
-  /** Retries now instead of after the backoff delay. */
-  retryNow() {
+  /**
+   * Retries now instead of after the backoff delay.
+   * @param {any} [socket] one that is open already
+   */
+  retryNow(socket) {
     if (this.state !== 'connecting' || this.socket) return;
     clearTimeout(this.timer);
-    this.open();
+    this.open(socket);
   }
 
   /** Detaches the socket, so that its late events are ignored. */
@@ -176,8 +211,7 @@ export class Connection {
     // If a server accepts connections and closes them at once, the backoff continues.
     if (this.openedAt && performance.now() - this.openedAt > STABLE_MS) this.backoff.reset();
     this.openedAt = 0;
-    const retryInMs = this.reconnectDelay ?? this.backoff.next();
-    this.reconnectDelay = null;
+    const retryInMs = this.delays.pop() ?? this.backoff.next();
     clearTimeout(this.timer);
     this.timer = setTimeout(() => this.open(), retryInMs);
     this.attempt ??= createAttempt();
@@ -200,7 +234,7 @@ export class Connection {
     attempt?.reject(error);
   }
 
-  /** @param {State} state */
+  /** @param {State} state @private */
   setState(state) {
     if (state === this.state) return;
     this.state = state;

@@ -127,7 +127,7 @@ export class Starling extends Core {
   handlePageHide() {
     this.account?.closeChannel();
     if (!this.connection.socket) return;
-    this.connection.reconnectDelay = 0x7fffffff;
+    this.connection.delays = [0x7fffffff];
     this.connection.drop(1000, 'page hidden');
   }
 

@@ -54,7 +54,7 @@ export class Session {
     this.handled = new Set();
     /** Incremented when the numbering restarts. */
     this.epoch = 0;
-    /** Sent messages that are not acknowledged. Any response acknowledges them, and the heartbeat requests one. @type {SentMessage[]} */
+    /** Sent messages that are not acknowledged. Any response acknowledges them, and the heartbeat requests one. @type {SentMessage[]} @private */
     this.unacked = [];
     /** The number of the last sent message. */
     this.sent = 0;
@@ -65,9 +65,9 @@ export class Session {
     this.id = this.saved?.session ?? null;
     /** @type {Promise<void> | null} */
     this.refreshing = null;
-    /** @type {any} */
+    /** @type {any} @private */
     this.ackTimer = null;
-    /** @type {any} */
+    /** @type {any} @private */
     this.refreshTimer = null;
   }
 
@@ -136,7 +136,7 @@ export class Session {
     this.reportUnconfirmed(lost.map(({ message }) => message));
   }
 
-  /** @param {object} event fields that differ from those of a lost session */
+  /** @param {object} event fields that differ from those of a lost session @private */
   emitRecovered(event) {
     this.client.events.emit('recovered', { session: null, same: false, recovered: false, replayed: 0, reason: null, restarted: false, ...event });
   }
@@ -175,7 +175,7 @@ export class Session {
     if (notifications.length) this.client.events.emit('unconfirmed', notifications);
   }
 
-  /** @param {number} number */
+  /** @param {number} number @private */
   renumber(number) {
     this.seen = this.position = this.acked = this.sequence = number;
     this.handled.clear();
@@ -190,6 +190,7 @@ export class Session {
    * @param {Recovery} recovery
    * @param {boolean} same
    * @returns {any[]} messages that may not have reached the server
+   * @private
    */
   resend({ recovered, received, restarted }, same) {
     const countKnown = same && received !== null;
@@ -292,6 +293,7 @@ export class Session {
     else this.ackTimer ??= setTimeout(() => this.sendAck(), ACK_DELAY_MS);
   }
 
+  /** @private */
   sendAck() {
     clearTimeout(this.ackTimer);
     this.ackTimer = null;
@@ -310,6 +312,7 @@ export class Session {
     return this.refreshing;
   }
 
+  /** @private */
   async requestToken() {
     clearTimeout(this.refreshTimer);
     const { recovering } = this;
@@ -348,7 +351,7 @@ export class Session {
     else this.refreshTimer = setTimeout(ask, wait);
   }
 
-  /** A server without the protocol extensions ignores an invalid token: it responds without `connection:recovered`. */
+  /** A server without the protocol extensions ignores an invalid token: it responds without `connection:recovered`. @private */
   resumeFailed() {
     this.recovering = false;
     const error = new ConnectionError('the session was lost');

@@ -22,7 +22,8 @@ import { Topics, isMethod, isTopic } from './topics.js';
  * @property {{ expiresIn: number }} token the client received a new session token
  * @property {{ user: { userId: string, username: string } | null, reason: string | null }} account a user logged in, or the login ended
  * @property {any} hello the server's `hello`
- * @property {{ reconnect_after_ms: number }} draining the server is shutting down
+ * @property {{ reconnect_after_ms: number, move?: boolean }} draining the server is shutting down, or with `move` the node of a cluster that
+ *   the client is connected to
  * @property {StarlingError} error an error reported by the server, an invalid message, or an error in a local method
  * @property {{ topic: string, data: any }} unhandled a notification without a handler
  * @property {{ direction: 'in' | 'out', data: string | ArrayBuffer | Uint8Array }} frame every frame, for debugging
@@ -226,7 +227,7 @@ export class Starling {
 
   // Internal
 
-  /** @param {'wait' | 'fail'} queue */
+  /** @param {'wait' | 'fail'} queue @private */
   checkQueue(queue) {
     if (this.state === 'connected') return;
     if (queue === 'fail') throw new ConnectionError('not connected');
@@ -249,7 +250,7 @@ export class Starling {
     pending.promise.then(remove, remove);
   }
 
-  /** @param {string | ArrayBuffer | Uint8Array} frame */
+  /** @param {string | ArrayBuffer | Uint8Array} frame @private */
   checkSize(frame) {
     const bytes = typeof frame === 'string' ? frame.length : frame.byteLength;
     const limit = this.hello?.limits?.messageBytes ?? 1048563;
@@ -267,6 +268,7 @@ export class Starling {
    * Sends or queues a message as it is now. Throws if it cannot be encoded.
    * @param {import('./message.js').Message} message
    * @param {AbortSignal} [signal] drops the queued message when aborted
+   * @private
    */
   sendOrQueue(message, signal) {
     const frame = this.encode(message);
@@ -276,7 +278,7 @@ export class Starling {
     this.queue.push({ send: () => void send(), keep: message.type === 'response', message });
   }
 
-  /** Drops queued messages, and reports the notifications among them. Requests are rejected separately. */
+  /** Drops queued messages, and reports the notifications among them. Requests are rejected separately. @private */
   dropQueued() {
     const { queue } = this;
     this.queue = queue.filter(({ keep }) => keep);
@@ -380,7 +382,7 @@ export class Starling {
     return true;
   }
 
-  /** Schedules the next heartbeat: a lost network does not close the socket. */
+  /** Schedules the next heartbeat: a lost network does not close the socket. @private */
   keepAlive() {
     const every = this.options.heartbeat;
     clearTimeout(this.heartbeat);
@@ -475,7 +477,13 @@ export class Starling {
     if (topic === 'auth:expired') this.account?.expired(/** @type {any} */ (data));
     if (topic === 'system:draining') {
       const advice = /** @type {Events['draining']} */ (data);
-      this.connection.reconnectDelay = Math.max(0, Number(advice?.reconnect_after_ms) || 0);
+      const { connection } = this;
+      const delay = Math.max(0, Number(advice?.reconnect_after_ms) || 0);
+      // One of the addresses is that of the server that stops.
+      connection.delays = connection.urls.map(() => delay);
+      if (advice?.move && this.session?.token && this.options.reconnect) {
+        connection.timer = setTimeout(() => connection.move([this.codec.subprotocol, 'helios-starling.resume']), delay);
+      }
       this.events.emit('draining', advice);
     }
     const work = this.subscriptions?.handle(notification);
@@ -521,7 +529,7 @@ export class Starling {
     else this.account.authenticate(next);
   }
 
-  /** @param {import('./message.js').Request} request */
+  /** @param {import('./message.js').Request} request @private */
   async handleRequest(request) {
     const { signal } = this.controller;
     const send = (/** @type {import('./message.js').Message} */ message) => {

@@ -167,7 +167,7 @@ export class Subscription {
     this.confirmed = false;
     /** A subscribe request is pending. */
     this.subscribing = false;
-    /** Why publications were lost while the request was pending. @type {string | null} */
+    /** Why publications were lost while the request was pending. @type {string | null} @private */
     this.gapReason = null;
     /** Distinguishes responses to the last request from earlier ones. */
     this.attempt = 0;
@@ -300,6 +300,7 @@ export class Subscription {
   /**
    * @param {any} error
    * @param {boolean} temporary whether to retry
+   * @private
    */
   handleFailure(error, temporary) {
     if (!temporary) return this.end(error, false);
@@ -350,7 +351,7 @@ export class Subscription {
     if (this.state === 'subscribed') this.setState('subscribing');
   }
 
-  /** Reports the current counts: members may have joined or left while the client was disconnected. */
+  /** Reports the current counts: members may have joined or left while the client was disconnected. @private */
   async reloadPresence() {
     const page = await this.parent.request('topic:presence', { topic: this.topic, limit: 0 }).catch(() => null);
     if (!page) return;

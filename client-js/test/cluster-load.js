@@ -7,6 +7,7 @@ import { Worker } from '../src/worker.js';
 import { until } from './helper.js';
 
 export const CONFIG = `
+demo.enabled = true
 kv.everyone = true
 jobs.everyone = true
 universes.everyone = true
@@ -25,7 +26,7 @@ export class Load {
   /** What must not happen. */
   violations = [];
 
-  counts = { requests: 0, deliveries: 0, jobs: 0, gaps: 0, resumes: 0, failures: {}, longestAwayMs: 0 };
+  counts = { requests: 0, deliveries: 0, jobs: 0, gaps: 0, resumes: 0, moves: 0, failures: {}, longestAwayMs: 0 };
 
   clients = [];
 
@@ -61,7 +62,10 @@ export class Load {
     const client = new Starling(this.urlsOf(this.clients.length), { timeout: 0, heartbeat: 3_000, backoffMin: 100, backoffMax: 2_000 });
     this.clients.push(client);
     let lostAt = null;
-    client.events.on('disconnected', () => (lostAt ??= performance.now()));
+    client.events.on('disconnected', ({ reason }) => {
+      lostAt ??= performance.now();
+      if (reason === 'moved') this.counts.moves += 1;
+    });
     client.events.on('recovered', (event) => {
       this.counts.resumes += 1;
       this.counts.longestAwayMs = Math.max(this.counts.longestAwayMs, Math.round(performance.now() - (lostAt ?? Infinity)));

@@ -6,8 +6,9 @@ import { connect, createServer } from 'node:net';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 
+import { Starling } from '../src/node.js';
 import { CONFIG, Load } from './cluster-load.js';
-import { startServer } from './helper.js';
+import { startServer, until } from './helper.js';
 import { Machines, skip } from './machines.js';
 import { chance } from './seeds.js';
 
@@ -99,13 +100,68 @@ test('no request fails in a rolling restart, for clients that come directly, thr
   const machines = await startMachines(t, 3);
   const ways = [await tcpBalancer(t, machines), await reverseProxy(t, machines)];
   const load = await startLoad(t, (number) => (number % 3 < 2 ? [ways[number % 3]] : spread(machines)(Math.floor(number / 3))));
-  for (const node of machines.numbers) {
+  // These speak as existing clients do: no subprotocol, and the token in the address.
+  const plain = ways.map((url) => new Starling(url, { extensions: false, backoffMin: 50, backoffMax: 500 }));
+  for (const client of plain) {
+    t.after(() => client.disconnect());
+    await Promise.all([client.events.once('token'), client.connect()]);
+    await client.request('starling:set', { name: 'kept', value: 7 });
+  }
+  // The leader last, as docs/cluster.md advises.
+  const leader = await machines.whole();
+  for (const node of [...machines.numbers.filter((node) => node !== leader), leader]) {
+    const { moves } = load.counts;
+    load.counts.longestAwayMs = 0;
     assert.equal(await machines.end(node, 'SIGTERM'), 0);
     machines.powerOn(node);
     await machines.whole();
     await load.settled();
+    console.log(`# ${node === leader ? 'the leader' : 'a follower'} has restarted: ${load.counts.moves - moves} clients moved, the longest resume took ${load.counts.longestAwayMs} ms`);
   }
+  assert.ok(load.counts.moves > 0);
+  for (const client of plain) assert.deepEqual(await client.request('starling:get', { name: 'kept' }), { value: 7 });
   await load.finish();
   console.log(`# ${JSON.stringify(load.counts)}`);
   assert.deepEqual(load.counts.failures, {});
+});
+
+/** A WebSocket class that records how many of its sockets are open, after each change. */
+function countingSockets(WebSocket, counts) {
+  return class extends WebSocket {
+    constructor(...args) {
+      super(...args);
+      const add = (change) => counts.push((counts.at(-1) ?? 0) + change);
+      let opened = false;
+      // The client replaces these handlers, and removes them from a socket that it has given up.
+      for (const [name, count] of [['onopen', () => (opened = add(1))], ['onclose', () => opened && add(-1)]]) {
+        let handler = null;
+        Object.defineProperty(this, name, { set: (next) => (handler = next), get: () => (event) => (count(), handler?.(event)) });
+      }
+    }
+  };
+}
+
+test('a client of a follower that stops opens its next socket before the old one is closed', { skip }, async (t) => {
+  const machines = await startMachines(t, 3);
+  const leader = await machines.whole();
+  const [stopping, staying] = machines.numbers.filter((node) => node !== leader);
+  const connect = async (nodes) => {
+    const [counts, losses] = [[], []];
+    const urls = nodes.map((node) => `ws://${machines.address(node)}/ws`);
+    const client = new Starling(urls, { WebSocket: countingSockets(new Starling(urls).options.WebSocket, counts) });
+    t.after(() => client.disconnect());
+    client.events.on('disconnected', ({ reason }) => losses.push(reason));
+    await Promise.all([client.events.once('token'), client.connect()]);
+    return { client, counts, losses };
+  };
+  // The address that it tries first is that of the same node.
+  const [moving, other] = [await connect([stopping, stopping, staying]), await connect([staying, leader])];
+  const recovered = moving.client.events.once('recovered');
+  const slow = moving.client.request('demo:slow', { ms: 500 });
+  assert.equal(await machines.end(stopping, 'SIGTERM'), 0);
+  assert.ok((await recovered).recovered);
+  await slow;
+  await until('the old socket is closed', () => moving.counts.length === 3);
+  assert.deepEqual([moving.counts, moving.losses], [[1, 2, 1], ['moved']]);
+  assert.deepEqual([other.counts, other.losses], [[1], []], 'clients of other nodes stay');
 });

@@ -7,6 +7,7 @@ use actix_server::ServerHandle;
 use futures_util::future::BoxFuture;
 use serde::Serialize;
 use tokio::io::AsyncWriteExt;
+use tokio::sync::broadcast;
 use tokio::task::JoinHandle;
 
 use super::domain::ServerDomain;
@@ -17,7 +18,7 @@ use crate::config::RunningConfig;
 use crate::gateway::{
     ConsolePort, ForwardedConnections, GatewayServer, GatewayState, MetricsPort, MountedRoutes,
 };
-use ::cluster::{ClientPort, Forwarded};
+use ::cluster::{ClientPort, Departure, Forwarded};
 use accounts::{Accounts, KeyRing};
 use hub::{Hub, PublishError, PublishReceipt, PublishRequest};
 use jobs::JobQueue;
@@ -278,14 +279,14 @@ impl RunningServer {
     }
 
     /// Starts the threads that serve clients of other nodes.
-    pub(super) fn accept_forwarded(&mut self) {
-        self.forwarded = Some(ForwardedConnections::start(&self.gateway));
+    pub(super) fn accept_forwarded(&mut self, departures: broadcast::Receiver<Departure>) {
+        self.forwarded = Some(ForwardedConnections::start(&self.gateway, departures));
     }
 
     /// Serves a client that another node has forwarded.
-    pub(super) fn serve_forwarded(&self, Forwarded { mut stream, client, port }: Forwarded) {
+    pub(super) fn serve_forwarded(&self, Forwarded { mut stream, client, port, via }: Forwarded) {
         match (port, &self.forwarded, &self.port) {
-            (ClientPort::Web, Some(forwarded), _) => forwarded.serve(stream, client),
+            (ClientPort::Web, Some(forwarded), _) => forwarded.serve((stream, client, via)),
             (ClientPort::Store, _, Some(port)) => port.serve(Box::new(stream), client),
             // The nodes have different options.
             _ => {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 use tracing::{info, warn};
 
-use crate::gateway::GatewayState;
+use crate::gateway::{GatewayOptions, GatewayState};
 use protocol::CloseCode;
 use session::DrainPhase;
 
@@ -32,6 +32,11 @@ const PER_CLIENT: Duration = Duration::from_millis(1);
 /// How long to wait for a moment without running requests before new requests are refused.
 const CALM: Duration = Duration::from_secs(1);
 
+/// The time over which so many clients reconnect, so that they do not all come at once.
+pub(super) fn reconnect_window(clients: usize, options: &GatewayOptions) -> Duration {
+    PER_CLIENT.saturating_mul(u32::try_from(clients).unwrap_or(u32::MAX)).min(options.drain_window.get())
+}
+
 /// Refuses new connections, announces the shutdown, waits for running requests and closes all
 /// connections with code 1012.
 pub(super) async fn drain(gateway: &GatewayState) -> DrainOutcome {
@@ -39,8 +44,7 @@ pub(super) async fn drain(gateway: &GatewayState) -> DrainOutcome {
     let started = Instant::now();
     let limit = started + gateway.options.get().drain_timeout.get();
     info!(peers = starlings.count(), "draining");
-    let window = PER_CLIENT.saturating_mul(u32::try_from(starlings.count()).unwrap_or(u32::MAX));
-    shared.begin_drain(window.min(gateway.options.get().drain_window.get()));
+    shared.begin_drain(reconnect_window(starlings.count(), &gateway.options.get()));
     starlings.announce_drain(shared);
     // At first, new requests are still answered. They are refused once no request is running, or
     // after one second (`CALM`), so that clients that keep sending cannot use up the time of the

@@ -135,8 +135,9 @@ pub(super) async fn start_in_cluster(
     place: ClusterPlace,
 ) -> Result<RunningServer, StartError> {
     let ClusterPlace { sockets, config, store, relay, administrator } = place;
+    let departures = relay.departures();
     let mut server = start_on(builder.config(config), sockets, Some((store, relay, administrator))).await?;
-    server.accept_forwarded();
+    server.accept_forwarded(departures);
     Ok(server)
 }
 

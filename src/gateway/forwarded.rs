@@ -1,28 +1,29 @@
 //! Serves clients whose connections end at another node of the cluster.
 
-use std::net::SocketAddr;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
 
 use actix_rt::Arbiter;
-use tokio::sync::mpsc;
+use tokio::sync::broadcast::error::RecvError;
+use tokio::sync::{broadcast, mpsc};
 
-use super::listen::{serve_connections, workers};
+use super::listen::{ForwardedConnection, serve_connections, workers};
 use super::state::GatewayState;
-use cluster::Stream;
-
-type Connection = (Box<dyn Stream>, SocketAddr);
+use cluster::Departure;
+use session::Starlings;
 
 /// The threads that serve forwarded connections.
 #[derive(Debug)]
 pub struct ForwardedConnections {
-    threads: Vec<(Arbiter, mpsc::UnboundedSender<Connection>)>,
+    threads: Vec<(Arbiter, mpsc::UnboundedSender<ForwardedConnection>)>,
     /// The thread that gets the next one.
     turn: AtomicUsize,
 }
 
 impl ForwardedConnections {
-    /// Starts the threads.
-    pub fn start(gateway: &GatewayState) -> Self {
+    /// Starts the threads. The clients of nodes in `departures` are asked to move.
+    pub fn start(gateway: &GatewayState, departures: broadcast::Receiver<Departure>) -> Self {
+        actix_rt::spawn(move_clients(gateway.starlings.clone(), departures));
         let thread = |_| {
             let (sender, arriving) = mpsc::unbounded_channel();
             let (arbiter, gateway) = (Arbiter::new(), gateway.clone());
@@ -34,11 +35,24 @@ impl ForwardedConnections {
     }
 
     /// Serves a client. It speaks HTTP, without TLS: the node that it is connected to has ended that.
-    pub fn serve(&self, stream: Box<dyn Stream>, client: SocketAddr) {
+    pub fn serve(&self, connection: ForwardedConnection) {
         let turn = self.turn.fetch_add(1, Ordering::Relaxed) % self.threads.len().max(1);
         if let Some((_, thread)) = self.threads.get(turn) {
             // If the server is stopping, the client sees the end of its connection.
-            let _ = thread.send((stream, client));
+            let _ = thread.send(connection);
+        }
+    }
+}
+
+async fn move_clients(starlings: Starlings, mut departures: broadcast::Receiver<Departure>) {
+    loop {
+        match departures.recv().await {
+            Ok(Departure { node, window_ms }) => {
+                starlings.announce_move(node, Duration::from_millis(window_ms))
+            }
+            // Their clients reconnect as after any lost connection.
+            Err(RecvError::Lagged(_)) => {}
+            Err(RecvError::Closed) => return,
         }
     }
 }

@@ -156,14 +156,18 @@ pub fn listen(gateway: &GatewayState, listener: TcpListener) -> Result<GatewaySe
     Ok(GatewayServer { address, handle: server.handle(), server })
 }
 
+/// A connection, the address of its client, and the id of the node that forwards it.
+pub(super) type ForwardedConnection = (Box<dyn cluster::Stream>, SocketAddr, Option<u64>);
+
 /// Serves connections that arrive in another way than through the listening socket: HTTP/1.1 without TLS.
 pub(super) async fn serve_connections(
     gateway: GatewayState,
-    mut arriving: mpsc::UnboundedReceiver<(Box<dyn cluster::Stream>, SocketAddr)>,
+    mut arriving: mpsc::UnboundedReceiver<ForwardedConnection>,
 ) {
     let placed = gateway.clone();
-    let connections = fn_service(move |(io, client): (Box<dyn cluster::Stream>, SocketAddr)| {
-        admit(placed.clone(), io, Protocol::Http1, Some(client))
+    let connections = fn_service(move |(io, client, via): ForwardedConnection| {
+        let admitted = admit(placed.clone(), io, Protocol::Http1, Some(client));
+        async move { admitted.await.map(|(stream, protocol, peer)| (stream.forwarded_by(via), protocol, peer)) }
     });
     let Ok(service) = connections.and_then(service!(gateway)).new_service(()).await else { return };
     while let Some(connection) = arriving.recv().await {

@@ -63,16 +63,20 @@ async fn open<T: SocketStream>(
         Ok(accepted) => accepted,
         Err(refused) => return refuse(&gateway, framed, (refused, id)).await,
     };
+    let via = framed.io_ref().via;
     match leave_http(&gateway, framed, response).await {
         Ok((io, early)) => {
             let shared = &gateway.shared;
-            Connection::start_on(
+            let link = Connection::start_on(
                 (io, address),
                 early,
                 session,
                 &shared.options.get(),
                 &shared.connection_metrics,
             );
+            if let Some(node) = via {
+                link.set_forwarding_node(node);
+            }
             Ok(())
         }
         Err(error) => {

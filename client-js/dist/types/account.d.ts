@@ -22,8 +22,8 @@ export class Account {
     used: Set<string>;
     /** Functions that release the locks of these tokens. @type {((value?: any) => void)[]} */
     locks: ((value?: any) => void)[];
-    /** Resolves the pending request to the other tabs. @type {(known: Promise<boolean>) => void} */
-    resolveTokens: (known: Promise<boolean>) => void;
+    /** Resolves the pending request to the other tabs. @type {(known: Promise<boolean>) => void} @private */
+    private resolveTokens;
     /** The logged-in user, or null. @type {{ userId: string, username: string } | null} */
     get user(): {
         userId: string;
@@ -82,8 +82,9 @@ export class Account {
      * Refreshes the tokens under a cross-tab lock, or requests them from the tab that holds it.
      * @param {() => Promise<boolean>} request
      * @returns {Promise<boolean>}
+     * @private
      */
-    refreshLocked(request: () => Promise<boolean>): Promise<boolean>;
+    private refreshLocked;
     /**
      * @param {string} refreshToken
      * @param {(lock: any) => unknown} callback
@@ -92,10 +93,11 @@ export class Account {
     /**
      * Keeps other tabs from using the refresh token again, as long as this one can share its replacement.
      * @param {any} lock
+     * @private
      */
-    holdLock(lock: any): any;
-    /** Releases all locks: the tokens are no longer shared. */
-    releaseLocks(): void;
+    private holdLock;
+    /** Releases all locks: the tokens are no longer shared. @private */
+    private releaseLocks;
     /** Opens the channel to duplicated tabs, which have the same refresh token. It works only once. */
     openChannel(): void;
     /** Closes the channel, because this page can no longer respond. */
@@ -104,8 +106,9 @@ export class Account {
      * Requests the new tokens from the tab that has used the refresh token. Rejects if that tab is frozen.
      * @param {string} usedToken
      * @returns {Promise<boolean>}
+     * @private
      */
-    requestTokens(usedToken: string): Promise<boolean>;
+    private requestTokens;
     /** @param {{ was: string, login?: Login }} message a used refresh token; without `login`, a request for its replacement */
     handleMessage({ was, login }: {
         was: string;
@@ -114,8 +117,9 @@ export class Account {
     /**
      * Logs out locally first, because that also works without a network.
      * @param {string} method
+     * @private
      */
-    endLogin(method: string): Promise<void>;
+    private endLogin;
     /**
      * Authenticates a new session before anything else is sent.
      * @param {() => void} next called in any case
@@ -149,27 +153,29 @@ export class Account {
      * @param {string} method
      * @param {any} payload
      * @returns {Promise<boolean>}
+     * @private
      */
-    sendAuth(method: string, payload: any): Promise<boolean>;
+    private sendAuth;
     /**
      * Sends a request over a separate connection. On this one it would count for the session that is about to resume.
      * @param {string} method
      * @param {any} payload
      * @returns {Promise<any>}
+     * @private
      */
-    requestSeparately(method: string, payload: any): Promise<any>;
+    private requestSeparately;
     /**
      * @param {string} method
      * @param {any} payload
      * @returns {Promise<any>}
      */
     send(method: string, payload: any): Promise<any>;
-    /** @param {any} response */
-    setLogin({ accessToken, refreshToken, expiresIn, userId, username }: any): void;
-    /** @param {string} reason */
-    clearLogin(reason: string): void;
-    /** Requests a session token that includes the new user. A pending request may still return the previous one. */
-    refreshSession(): Promise<void>;
+    /** @param {any} response @private */
+    private setLogin;
+    /** @param {string} reason @private */
+    private clearLogin;
+    /** Requests a session token that includes the new user. A pending request may still return the previous one. @private */
+    private refreshSession;
     schedule(): void;
     /** @returns {Login | null} */
     load(): Login | null;

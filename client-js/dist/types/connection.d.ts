@@ -1,4 +1,4 @@
-/** Opens one socket at a time, detects lost connections and reconnects with backoff. */
+/** Uses one socket at a time, detects lost connections and reconnects with backoff. */
 export class Connection {
     /**
      * @param {string | URL | (string | URL)[]} url one address, or those of all nodes of a cluster
@@ -9,8 +9,8 @@ export class Connection {
     urls: string[];
     /** Which of them is in use. */
     turn: number;
-    /** How many of them have refused this client in a row. */
-    refusals: number;
+    /** How many of them have refused this client in a row. @private */
+    private refusals;
     /** What the server is known by, in whatever order its addresses are. */
     url: string;
     options: import("./options.js").Options;
@@ -18,11 +18,12 @@ export class Connection {
     backoff: Backoff;
     /** @type {State} */
     state: State;
-    /** The reconnect delay that the server has requested, in ms. @type {number | null} */
-    reconnectDelay: number | null;
+    /** The delays of the next attempts, in ms, if the server has requested them. @type {number[]} */
+    delays: number[];
     /** @type {any} */
     socket: any;
-    openedAt: number;
+    /** @private */
+    private openedAt;
     /** @type {any} */
     timer: any;
     /** @type {Attempt | null} */
@@ -44,11 +45,20 @@ export class Connection {
      * @param {string} [reason]
      */
     drop(code?: number, reason?: string): void;
-    open(): void;
+    /**
+     * Make before break: opens a socket to the next address while the current one still works, and then changes to it.
+     * @param {string[]} protocols
+     */
+    move(protocols: string[], retries?: number): void;
+    /** @param {any} [socket] one that is open already */
+    open(socket?: any): void;
     /** Marks the connection as ready for application messages. */
     ready(): void;
-    /** Retries now instead of after the backoff delay. */
-    retryNow(): void;
+    /**
+     * Retries now instead of after the backoff delay.
+     * @param {any} [socket] one that is open already
+     */
+    retryNow(socket?: any): void;
     /** Detaches the socket, so that its late events are ignored. */
     release(): any;
     /**
@@ -63,8 +73,8 @@ export class Connection {
      * @param {string} reason
      */
     stop(error: ConnectionError, code: number, reason: string): void;
-    /** @param {State} state */
-    setState(state: State): void;
+    /** @param {State} state @private */
+    private setState;
 }
 export type Attempt = {
     promise: Promise<void>;

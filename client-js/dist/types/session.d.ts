@@ -28,8 +28,8 @@ export class Session {
     handled: Set<number>;
     /** Incremented when the numbering restarts. */
     epoch: number;
-    /** Sent messages that are not acknowledged. Any response acknowledges them, and the heartbeat requests one. @type {SentMessage[]} */
-    unacked: SentMessage[];
+    /** Sent messages that are not acknowledged. Any response acknowledges them, and the heartbeat requests one. @type {SentMessage[]} @private */
+    private unacked;
     /** The number of the last sent message. */
     sent: number;
     recovering: boolean;
@@ -39,10 +39,10 @@ export class Session {
     id: string | null;
     /** @type {Promise<void> | null} */
     refreshing: Promise<void> | null;
-    /** @type {any} */
-    ackTimer: any;
-    /** @type {any} */
-    refreshTimer: any;
+    /** @type {any} @private */
+    private ackTimer;
+    /** @type {any} @private */
+    private refreshTimer;
     /** The session token. Only the server decides whether it has expired. */
     get token(): string | null;
     /**
@@ -63,8 +63,8 @@ export class Session {
     recovered(): void;
     /** Starts a new session because there is no token. Unacknowledged messages of the previous one are lost. */
     reset(): void;
-    /** @param {object} event fields that differ from those of a lost session */
-    emitRecovered(event: object): void;
+    /** @param {object} event fields that differ from those of a lost session @private */
+    private emitRecovered;
     /**
      * Handles the server's `hello`.
      * @param {string | null} id
@@ -73,16 +73,17 @@ export class Session {
     handleHello(id: string | null, reported?: Recovery): void;
     /** @param {any[]} lost */
     reportUnconfirmed(lost: any[]): void;
-    /** @param {number} number */
-    renumber(number: number): void;
+    /** @param {number} number @private */
+    private renumber;
     /**
      * Resends messages that the server has not received. Responses to received requests follow by themselves, unless
      * they were lost with the session or the server: such requests are resent if that is safe, and otherwise fail.
      * @param {Recovery} recovery
      * @param {boolean} same
      * @returns {any[]} messages that may not have reached the server
+     * @private
      */
-    resend({ recovered, received, restarted }: Recovery, same: boolean): any[];
+    private resend;
     closed(): void;
     /**
      * Counts a sent message, and keeps it until it is acknowledged.
@@ -107,17 +108,19 @@ export class Session {
      * @param {number} epoch the epoch in which it was received
      */
     complete(number: number, epoch: number): void;
-    sendAck(): void;
+    /** @private */
+    private sendAck;
     /** Requests a new token; concurrent calls share one request. @returns {Promise<void>} */
     refresh(): Promise<void>;
-    requestToken(): Promise<void>;
+    /** @private */
+    private requestToken;
     /**
      * Schedules the next token refresh. A hidden page postpones it until it is visible.
      * @param {boolean} [now]
      */
     schedule(now?: boolean): void;
-    /** A server without the protocol extensions ignores an invalid token: it responds without `connection:recovered`. */
-    resumeFailed(): void;
+    /** A server without the protocol extensions ignores an invalid token: it responds without `connection:recovered`. @private */
+    private resumeFailed;
     /** Discards the session: the next connection starts a new one. */
     forget(): void;
     /** @returns {SavedSession | null} */

@@ -12,7 +12,8 @@
  * @property {{ expiresIn: number }} token the client received a new session token
  * @property {{ user: { userId: string, username: string } | null, reason: string | null }} account a user logged in, or the login ended
  * @property {any} hello the server's `hello`
- * @property {{ reconnect_after_ms: number }} draining the server is shutting down
+ * @property {{ reconnect_after_ms: number, move?: boolean }} draining the server is shutting down, or with `move` the node of a cluster that
+ *   the client is connected to
  * @property {StarlingError} error an error reported by the server, an invalid message, or an error in a local method
  * @property {{ topic: string, data: any }} unhandled a notification without a handler
  * @property {{ direction: 'in' | 'out', data: string | ArrayBuffer | Uint8Array }} frame every frame, for debugging
@@ -135,8 +136,8 @@ export class Starling<Own extends import("./builtin.js").MethodTypes = {}, Topic
      * @param {string | ArrayBuffer | Uint8Array} data
      */
     send(data: string | ArrayBuffer | Uint8Array): void;
-    /** @param {'wait' | 'fail'} queue */
-    checkQueue(queue: "wait" | "fail"): void;
+    /** @param {'wait' | 'fail'} queue @private */
+    private checkQueue;
     /**
      * Queues a call until there is a connection. A call that is cancelled or times out leaves the queue.
      * @param {{ send: () => void }} entry
@@ -147,18 +148,19 @@ export class Starling<Own extends import("./builtin.js").MethodTypes = {}, Topic
     }, pending: {
         promise: Promise<any>;
     }): void;
-    /** @param {string | ArrayBuffer | Uint8Array} frame */
-    checkSize(frame: string | ArrayBuffer | Uint8Array): void;
+    /** @param {string | ArrayBuffer | Uint8Array} frame @private */
+    private checkSize;
     /** @param {import('./message.js').Message} message */
     encode(message: import("./message.js").Message): string | Uint8Array<ArrayBufferLike>;
     /**
      * Sends or queues a message as it is now. Throws if it cannot be encoded.
      * @param {import('./message.js').Message} message
      * @param {AbortSignal} [signal] drops the queued message when aborted
+     * @private
      */
-    sendOrQueue(message: import("./message.js").Message, signal?: AbortSignal): void;
-    /** Drops queued messages, and reports the notifications among them. Requests are rejected separately. */
-    dropQueued(): void;
+    private sendOrQueue;
+    /** Drops queued messages, and reports the notifications among them. Requests are rejected separately. @private */
+    private dropQueued;
     /** @param {import('./message.js').Message} message */
     transmit(message: import("./message.js").Message): void;
     /**
@@ -187,8 +189,8 @@ export class Starling<Own extends import("./builtin.js").MethodTypes = {}, Topic
      * @returns {boolean} whether to reconnect
      */
     replaceSession(code: number): boolean;
-    /** Schedules the next heartbeat: a lost network does not close the socket. */
-    keepAlive(): void;
+    /** Schedules the next heartbeat: a lost network does not close the socket. @private */
+    private keepAlive;
     /** Pings the server. If nothing is received, drops the connection and returns true. */
     probe(): Promise<boolean>;
     /** @param {string | ArrayBuffer} data */
@@ -214,8 +216,8 @@ export class Starling<Own extends import("./builtin.js").MethodTypes = {}, Topic
     deliver(topic: string, data: unknown, work?: Promise<unknown>[] | null): Promise<unknown> | void;
     /** @param {any} hello */
     handleHello(hello: any): void;
-    /** @param {import('./message.js').Request} request */
-    handleRequest(request: import("./message.js").Request): Promise<void>;
+    /** @param {import('./message.js').Request} request @private */
+    private handleRequest;
 }
 /**
  * The events of a client.
@@ -279,10 +281,12 @@ export type Events = {
      */
     hello: any;
     /**
-     * the server is shutting down
+     * the server is shutting down, or with `move` the node of a cluster that
+     * the client is connected to
      */
     draining: {
         reconnect_after_ms: number;
+        move?: boolean;
     };
     /**
      * an error reported by the server, an invalid message, or an error in a local method

@@ -81,8 +81,8 @@ export class Subscription {
     confirmed: boolean;
     /** A subscribe request is pending. */
     subscribing: boolean;
-    /** Why publications were lost while the request was pending. @type {string | null} */
-    gapReason: string | null;
+    /** Why publications were lost while the request was pending. @type {string | null} @private */
+    private gapReason;
     /** Distinguishes responses to the last request from earlier ones. */
     attempt: number;
     failures: number;
@@ -152,8 +152,9 @@ export class Subscription {
     /**
      * @param {any} error
      * @param {boolean} temporary whether to retry
+     * @private
      */
-    handleFailure(error: any, temporary: boolean): void;
+    private handleFailure;
     /** @param {any} result the server's response, in order with the publications */
     subscribed(result: any): void;
     /**
@@ -162,8 +163,8 @@ export class Subscription {
      */
     connected(result: any, isNewSession: boolean): void;
     closed(): void;
-    /** Reports the current counts: members may have joined or left while the client was disconnected. */
-    reloadPresence(): Promise<void>;
+    /** Reports the current counts: members may have joined or left while the client was disconnected. @private */
+    private reloadPresence;
     /**
      * @param {string} reason
      * @param {number | null} missed

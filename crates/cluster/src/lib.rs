@@ -44,4 +44,4 @@ pub use relay::Relay;
 pub use server::Forwarded;
 pub use tcp::{Stream, call};
 pub use tls::NODE_NAME;
-pub use wire::{AdminRequest, ClientPort, Request, Response};
+pub use wire::{AdminRequest, ClientPort, Departure, Request, Response};

@@ -11,6 +11,7 @@ use openraft::raft::ReadPolicy;
 use openraft::{Config, Instant as _, Raft, SnapshotPolicy};
 use parking_lot::Mutex;
 use store::{FlushMode, Replica, ReplicaStart, ReplicatedLog, Store, StoreError};
+use tokio::sync::broadcast;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
@@ -23,6 +24,7 @@ use crate::options::{ClusterOptions, FollowerWrites, ReadConsistency};
 use crate::raft_types::{Member, RaftTypes};
 use crate::state_machine::{StateMachine, blocking};
 use crate::statistics::{RaftState, SnapshotKind, Statistics};
+use crate::wire::Departure;
 
 /// Time between looks at the size of the log and at requests without an outcome.
 pub(crate) const HOUSEKEEPING: Duration = Duration::from_millis(250);
@@ -44,6 +46,8 @@ pub(crate) struct RaftNode {
     pub(crate) changing: tokio::sync::Mutex<()>,
     /// When the leader was last heard.
     pub(crate) heard: Mutex<Option<Instant>>,
+    /// Nodes that have said that they stop.
+    pub(crate) departures: broadcast::Sender<Departure>,
     /// Whether a task is about to append a blank entry.
     pub(crate) resuming: AtomicBool,
     /// Addresses of nodes whose cluster this one was told to join.
@@ -111,6 +115,7 @@ impl RaftNode {
             arriving,
             changing,
             heard: Mutex::default(),
+            departures: broadcast::Sender::new(16),
             resuming,
             invited: Mutex::default(),
             ask: ask_anyone(&dial),

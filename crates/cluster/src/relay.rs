@@ -10,7 +10,7 @@ use std::time::Duration;
 use openraft::async_runtime::watch::WatchReceiver;
 use store::Tenure;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, copy, sink};
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, broadcast};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_util::sync::CancellationToken;
 
@@ -18,7 +18,7 @@ use crate::node::RaftNode;
 use crate::options::FollowerWrites;
 use crate::pipe::{self, FAREWELL};
 use crate::tcp::{Dialer, Stream, exchange};
-use crate::wire::{ClientPort, Request, Response};
+use crate::wire::{ClientPort, Departure, Request, Response};
 
 /// How long a new client waits for a leader: an election takes about a second.
 const LEADER_WAIT: Duration = Duration::from_secs(5);
@@ -26,6 +26,9 @@ const LEADER_WAIT: Duration = Duration::from_secs(5);
 /// Connections that a node opens to the leader at the same time. Their handshakes run on the threads that send the
 /// heartbeats: after a fail-over, all clients at once (a thundering herd) would delay those until the next election.
 pub(crate) const DIALS_MAX: usize = 16;
+
+/// How long a node that stops waits for the leader to take note of it.
+const NOTICE_WAIT: Duration = Duration::from_secs(1);
 
 /// Takes clients of this node to the leader.
 #[derive(Clone)]
@@ -58,6 +61,19 @@ impl Relay {
     /// The tenure in which this node leads: it changes whenever another one may have led meanwhile.
     pub fn tenure(&self) -> Option<Tenure> {
         self.node.replica.tenure().filter(|_| self.node.has_majority())
+    }
+
+    /// Before this node stops: makes the leader ask the clients that it forwards to move to another node, spread
+    /// over `window`. Returns whether they are asked.
+    pub async fn announce_departure(&self, window: Duration) -> bool {
+        let departure = Departure { node: self.node.id(), window_ms: window.as_millis() as u64 };
+        let asked = timeout(NOTICE_WAIT, self.ask_leader(Request::Leaving(departure))).await;
+        matches!(asked, Ok(Ok((_, Response::Done(heard)))) if heard == true)
+    }
+
+    /// The nodes that announce their departure to this one, from now on.
+    pub fn departures(&self) -> broadcast::Receiver<Departure> {
+        self.node.departures.subscribe()
     }
 
     /// Waits until the leader was silent for so long that there would be another one, if there were a
@@ -128,12 +144,18 @@ impl Relay {
     /// Opens a connection to a port of the leader.
     async fn connect(&self, client: SocketAddr, port: ClientPort) -> io::Result<Box<dyn Stream>> {
         let _place = self.dials.acquire().await.map_err(io::Error::other)?;
+        match self.ask_leader(Request::Client { address: client, port, via: Some(self.node.id()) }).await? {
+            (stream, Response::Done(_)) => Ok(stream),
+            (_, other) => Err(io::Error::other(format!("the leader refused the client: {other:?}"))),
+        }
+    }
+
+    /// Sends a request on a new connection to the leader.
+    async fn ask_leader(&self, request: Request) -> io::Result<(Box<dyn Stream>, Response)> {
         let leader = self.node.leader().filter(|(id, _)| *id != self.node.id());
         let (id, member) = leader.ok_or_else(|| io::Error::other("the cluster has no leader"))?;
         let mut stream = self.dialer.connect(&member.address, Some(id)).await?;
-        match exchange(&mut stream, &Request::Client { address: client, port }, &[]).await?.0 {
-            Response::Done(_) => Ok(stream),
-            other => Err(io::Error::other(format!("the leader refused the client: {other:?}"))),
-        }
+        let (response, _) = exchange(&mut stream, &request, &[]).await?;
+        Ok((stream, response))
     }
 }

@@ -28,6 +28,8 @@ pub struct Forwarded {
     pub client: SocketAddr,
     /// The port that it has connected to.
     pub port: ClientPort,
+    /// The id of the node that forwards it, if that is another one and has said so.
+    pub via: Option<u64>,
 }
 
 impl Debug for Forwarded {
@@ -115,11 +117,11 @@ impl Server {
         let mut next = tokio::time::timeout(FIRST_REQUEST, wire::receive(&mut stream)).await??;
         while let Some((request, bytes)) = next {
             let response = match request {
-                Request::Client { address: client, port } => match self.forward.reserve().await {
+                Request::Client { address: client, port, via } => match self.forward.reserve().await {
                     Ok(place) if self.node.leads() => {
                         wire::send(&mut stream, &Response::Done(true.into()), &[]).await?;
                         // It says nothing before this response: the buffer is empty.
-                        place.send(Forwarded { stream: stream.into_inner(), client, port });
+                        place.send(Forwarded { stream: stream.into_inner(), client, port, via });
                         return Ok(());
                     }
                     // The other node keeps the client until there is a leader.

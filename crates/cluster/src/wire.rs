@@ -93,7 +93,21 @@ pub enum Request {
         /// The port that it has connected to.
         #[serde(default)]
         port: ClientPort,
+        /// The id of the node that forwards it. Older versions do not say.
+        #[serde(default)]
+        via: Option<u64>,
     },
+    /// The caller stops: the clients that it forwards should move to another node.
+    Leaving(Departure),
+}
+
+/// A node that stops, and forwards clients until they have moved.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Departure {
+    /// Its id.
+    pub node: u64,
+    /// The milliseconds over which its clients are to be spread.
+    pub window_ms: u64,
 }
 
 /// A port for clients.

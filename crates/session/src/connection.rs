@@ -96,14 +96,14 @@ thread_local! {
 }
 
 impl<T: SocketStream, S: ConnectionHandler> Connection<T, S> {
-    /// Starts the actor on this thread. `unread` are bytes that came with the handshake.
+    /// Starts the actor on this thread, and returns its handle. `unread` are bytes that came with the handshake.
     pub fn start_on(
         (socket, address): (T, Option<IpAddr>),
         unread: BytesMut,
         handler: S,
         options: &ConnectionOptions,
         metrics: &Arc<ConnectionMetrics>,
-    ) {
+    ) -> Arc<Link> {
         let timing = Timing::of(options);
         let liveness = Liveness::starting(heartbeat::now());
         let link = Arc::new(Link::new(address, options.outbox_bytes_max.0, Arc::clone(metrics), liveness));
@@ -114,7 +114,7 @@ impl<T: SocketStream, S: ConnectionHandler> Connection<T, S> {
         let connection = Self {
             socket,
             handler,
-            link,
+            link: Arc::clone(&link),
             decoder: Decoder::new(limits),
             unread,
             writing: Bytes::new(),
@@ -128,6 +128,7 @@ impl<T: SocketStream, S: ConnectionHandler> Connection<T, S> {
             closed: false,
         };
         connection.start();
+        link
     }
 
     fn drive(&mut self, cx: &mut TaskContext<'_>) -> PollOutcome {

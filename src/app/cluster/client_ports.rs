@@ -14,9 +14,14 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::port_relay::refusal;
+use crate::app::shutdown::reconnect_window;
+use crate::gateway::GatewayOptions;
 
 /// How long a TLS handshake may take.
 const HANDSHAKE: Duration = Duration::from_secs(10);
+
+/// How long a client may take to move to another node.
+const MOVE: Duration = Duration::from_secs(1);
 
 /// Time until the next attempt after a connection could not be accepted.
 const PAUSE: Duration = Duration::from_millis(50);
@@ -79,11 +84,25 @@ pub(super) struct Clients {
     /// Takes those that arrive while this node becomes the leader.
     pub(super) here: mpsc::Sender<Forwarded>,
     pub(super) running: TaskTracker,
-    /// The node stops: they end once they have their answers.
-    pub(super) stop: CancellationToken,
+    /// Ends them, once they have their answers.
+    pub(super) end: CancellationToken,
 }
 
 impl Clients {
+    /// The graceful shutdown of a follower. Clients that can do so open a connection to another node while this one
+    /// still works (make before break). The others are disconnected when their time is over.
+    pub(super) async fn drain(self, options: GatewayOptions) {
+        self.running.close();
+        let window = reconnect_window(self.running.len(), &options);
+        if !self.running.is_empty() && self.relay.announce_departure(window).await {
+            tracing::info!(connections = self.running.len(), "clients are asked to move to other nodes");
+            // Those that are left are ended next.
+            let _ = tokio::time::timeout(window + MOVE, self.running.wait()).await;
+        }
+        self.end.cancel();
+        self.running.wait().await;
+    }
+
     async fn forward(
         self,
         stream: TcpStream,
@@ -97,9 +116,9 @@ impl Clients {
             Some(tls) => Box::new(tokio::time::timeout(HANDSHAKE, tls.accept(stream)).await??),
         };
         let refusal = |error: &io::Error| refusal(port, error);
-        match self.relay.forward((stream, address), port, &self.stop, refusal).await? {
+        match self.relay.forward((stream, address), port, &self.end, refusal).await? {
             Some(stream) => {
-                let client = Forwarded { stream, client: address, port };
+                let client = Forwarded { stream, client: address, port, via: None };
                 self.here.send(client).await.map_err(io::Error::other)
             }
             None => Ok(()),

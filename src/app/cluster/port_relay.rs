@@ -23,6 +23,10 @@ impl PortRelay {
     pub(crate) fn new(node: &ClusterNode) -> Self {
         Self { relay: node.relay(), administrator: node.administrator() }
     }
+
+    pub(crate) fn departures(&self) -> tokio::sync::broadcast::Receiver<::cluster::Departure> {
+        self.relay.departures()
+    }
 }
 
 impl ClientRelay for PortRelay {

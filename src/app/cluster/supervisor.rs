@@ -48,8 +48,8 @@ enum Next {
     Follow,
     /// It serves all clients, beginning with this one.
     Lead(Option<Forwarded>),
-    /// It was asked to stop. Clients that it has forwarded may still wait for their answers.
-    Stop(Option<TaskTracker>),
+    /// It was asked to stop. It may still forward clients.
+    Stop(Option<Clients>),
 }
 
 /// Clients for the server of this node.
@@ -88,7 +88,7 @@ impl Supervisor {
         // their balancers try the next node at once.
         drop((arriving, self.sockets));
         if let Ok(Some(forwarded)) = &ended {
-            forwarded.wait().await;
+            forwarded.clone().drain(self.config.gateway).await;
         }
         wait_for(&mut before).await;
         self.node.hand_over().await;
@@ -105,13 +105,8 @@ impl Supervisor {
         let (relay, store, closed) = (self.node.relay(), self.node.store(), CancellationToken::new());
         let _closed = closed.clone().drop_guard();
         let mut reloads = self.reloads();
-        let running = TaskTracker::new();
-        let clients = Clients {
-            relay: relay.clone(),
-            here: to_here.clone(),
-            running: running.clone(),
-            stop: self.stop.clone(),
-        };
+        let (running, end) = (TaskTracker::new(), CancellationToken::new());
+        let clients = Clients { relay: relay.clone(), here: to_here.clone(), running, end };
         for listener in self.client_ports()? {
             tokio::spawn(listener.open(clients.clone(), closed.clone()));
         }
@@ -132,9 +127,7 @@ impl Supervisor {
                 () = self.stop.cancelled() => break,
             }
         }
-        closed.cancel();
-        running.close();
-        Ok(Next::Stop(Some(running)))
+        Ok(Next::Stop(Some(clients)))
     }
 
     /// Serves all clients until another node leads.

@@ -27,6 +27,8 @@ enum Direction {
 pub(in super::super) struct HttpStream<T> {
     io: Option<T>,
     pub(in super::super) socket: Arc<HttpConnection>,
+    /// The id of the node of a cluster that forwards it.
+    pub(in super::super) via: Option<u64>,
     /// Set while the connection lingers: nothing more is written, and input is discarded until
     /// then.
     lingers: Option<Pin<Box<Sleep>>>,
@@ -38,7 +40,12 @@ const LINGER: Duration = Duration::from_secs(3);
 
 impl<T: AsyncRead + AsyncWrite + Unpin> HttpStream<T> {
     pub(in super::super) fn new(io: T, socket: Arc<HttpConnection>) -> Self {
-        Self { io: Some(io), socket, lingers: None }
+        Self { io: Some(io), socket, via: None, lingers: None }
+    }
+
+    pub(in super::super) fn forwarded_by(mut self, node: Option<u64>) -> Self {
+        self.via = node;
+        self
     }
 
     /// Takes the stream out of HTTP.

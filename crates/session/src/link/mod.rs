@@ -32,6 +32,8 @@ use protocol::CloseCode;
 pub struct Link {
     id: ConnectionId,
     address: Option<IpAddr>,
+    /// The id of the node of a cluster that forwards the connection, or [`DIRECT`].
+    via: AtomicU64,
     outbox_bytes_max: usize,
     metrics: Arc<ConnectionMetrics>,
     state: Mutex<State>,
@@ -41,6 +43,9 @@ pub struct Link {
     /// Whether somebody watches its frames.
     is_watched: AtomicBool,
 }
+
+/// No node has this id.
+const DIRECT: u64 = u64::MAX;
 
 /// The interval at which a task looks at what the peer has done.
 const PROBE_STEP: Duration = Duration::from_millis(10);
@@ -94,8 +99,8 @@ impl Link {
         let state = Mutex::default();
         let liveness = AtomicU64::new(now.pack());
         let (heard_count, is_watched) = (AtomicU32::new(0), AtomicBool::new(false));
-        let id = ConnectionId::next();
-        Self { id, address, outbox_bytes_max, metrics, state, liveness, heard_count, is_watched }
+        let (id, via) = (ConnectionId::next(), AtomicU64::new(DIRECT));
+        Self { id, address, via, outbox_bytes_max, metrics, state, liveness, heard_count, is_watched }
     }
 
     /// The number of the connection, for logs.
@@ -106,6 +111,16 @@ impl Link {
     /// The address of the peer, if it is known.
     pub fn address(&self) -> Option<IpAddr> {
         self.address
+    }
+
+    /// Notes that this node of a cluster forwards the connection.
+    pub fn set_forwarding_node(&self, node: u64) {
+        self.via.store(node, Ordering::Relaxed);
+    }
+
+    /// The node of a cluster that forwards the connection, if one does.
+    pub(crate) fn forwarding_node(&self) -> Option<u64> {
+        Some(self.via.load(Ordering::Relaxed)).filter(|node| *node != DIRECT)
     }
 
     /// The metrics of the server.

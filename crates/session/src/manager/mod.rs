@@ -7,6 +7,7 @@ mod table;
 
 use std::net::IpAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use actix::{Actor, Addr};
 use serde::Serialize;
@@ -193,6 +194,15 @@ impl Starlings {
         let mut random = Random::from_system();
         for session in self.sessions() {
             session.announce_drain(shared, &mut random);
+        }
+    }
+
+    /// Asks the peers whose connections a node of a cluster forwards to move to another one, each at a random
+    /// time within `window`.
+    pub fn announce_move(&self, node: u64, window: Duration) {
+        let mut random = Random::from_system();
+        for session in self.sessions() {
+            session.announce_move(node, random.up_to(window));
         }
     }
 

@@ -209,7 +209,7 @@ fn instance_name(server: &ServerArgs, instance: &str, problem: Option<&str>) -> 
     };
     let text = std::fs::read_to_string(&path).with_context(|| format!("{instance} cannot be read"))?;
     let name = path.file_stem().and_then(|name| name.to_str()).unwrap_or("instance").to_owned();
-    let new = NewInstance { name: name.clone(), problem: parse(problem)?, text, best_known: None };
+    let new = NewInstance { name: name.clone(), problem: parse("problem", problem)?, text, best_known: None };
     server.call(api::RESEARCH_ADD_INSTANCE.with(&new).untyped())?;
     Ok(name)
 }
@@ -220,8 +220,8 @@ const POLL: std::time::Duration = std::time::Duration::from_millis(100);
 fn export(server: &ServerArgs, kind: &str, file: &Path, domain: Option<String>) -> anyhow::Result<ExitCode> {
     let ending = file.extension().and_then(|ending| ending.to_str()).unwrap_or_default();
     let params = ExportParams {
-        kind: parse(kind)?,
-        format: parse(ending)?,
+        kind: parse("kind of export", kind)?,
+        format: parse("file ending", ending)?,
         include: Vec::new(),
         filters: ExportFilters { domain, ..Default::default() },
         options: ExportOptions { include_charts: true, ..Default::default() },

@@ -47,7 +47,7 @@ const LINES_MAX: usize = 1_000;
 
 pub(super) fn run(args: &StatusArgs) -> anyhow::Result<ExitCode> {
     if let Some(period) = &args.history {
-        let params = MetricsHistoryParams { period: parse(period)? };
+        let params = MetricsHistoryParams { period: parse("period", period)? };
         print_json_lines(&args.server.call(api::METRICS_HISTORY.with(&params))?.samples)?;
         return Ok(ExitCode::SUCCESS);
     }

@@ -1,5 +1,6 @@
 //! Typed calls of built-in methods, and their values as arguments and as output.
 
+use anyhow::Context;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -25,9 +26,10 @@ pub(super) fn read<A: DeserializeOwned>(data: &Value) -> Result<A, PayloadError>
     Payload::json(data)?.read()
 }
 
-/// Parses an argument as the type that a method takes, such as the name of a status.
-pub(super) fn parse<T: DeserializeOwned>(text: &str) -> anyhow::Result<T> {
-    Ok(serde_json::from_value(text.into())?)
+/// Parses an argument as the type that a method takes, such as the name of a status. `what` names it
+/// in the error.
+pub(super) fn parse<T: DeserializeOwned>(what: &str, text: &str) -> anyhow::Result<T> {
+    serde_json::from_value(text.into()).with_context(|| format!("the {what} \"{text}\" is invalid"))
 }
 
 /// The name that a variant of an enum has on the wire.

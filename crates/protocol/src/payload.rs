@@ -14,6 +14,14 @@ pub enum PayloadError {
     /// The JSON text does not match the type.
     #[error("{0}")]
     Json(#[from] serde_json::Error),
+    /// A part of the JSON text does not match its type.
+    #[error("{pointer}: {error}")]
+    JsonPart {
+        /// Its place, as a JSON Pointer.
+        pointer: String,
+        /// What is wrong with it.
+        error: serde_json::Error,
+    },
     /// The MessagePack bytes do not match the type.
     #[error("{0}")]
     MsgPackRead(#[from] rmp_serde::decode::Error),
@@ -142,18 +150,39 @@ impl Payload {
 /// Decodes JSON. Types that serde buffers first (`tag`, `flatten`, `untagged`) cannot read numbers
 /// that `serde_json` keeps as text. Decoding by way of a [`Value`] turns those that fit a double
 /// into plain numbers.
-fn read_json<T: DeserializeOwned>(text: &[u8]) -> Result<T, serde_json::Error> {
+fn read_json<T: DeserializeOwned>(text: &[u8]) -> Result<T, PayloadError> {
     serde_json::from_slice(text).or_else(|error| {
-        if !error.is_data() || error.to_string().starts_with("duplicate field") {
-            return Err(error);
+        let is_repeated = |error: &serde_json::Error| error.to_string().starts_with("duplicate field");
+        match (error.is_data() && !is_repeated(&error)).then(|| serde_json::from_slice::<Value>(text)) {
+            Some(Ok(value)) => serde_path_to_error::deserialize(value).map_err(|again| placed(error, again)),
+            _ => Err(error.into()),
         }
-        let value: Option<Value> = serde_json::from_slice(text).ok();
-        value.and_then(|value| T::deserialize(value).ok()).ok_or(error)
     })
+}
+
+/// The error of a second reading if that knows the place, or else that of the first.
+fn placed(first: serde_json::Error, again: serde_path_to_error::Error<serde_json::Error>) -> PayloadError {
+    match again
+        .path()
+        .iter()
+        .map(|segment| format!("/{}", segment.to_string().trim_matches(['[', ']'])))
+        .collect::<String>()
+    {
+        pointer if pointer.is_empty() => first.into(),
+        pointer => PayloadError::JsonPart { pointer, error: again.into_inner() },
+    }
 }
 
 #[cfg(test)]
 mod tests {
+    #[test]
+    fn an_error_names_the_place_that_does_not_match_its_type() {
+        type Hosts = std::collections::BTreeMap<String, Vec<std::net::IpAddr>>;
+        let error = |text| super::Raw::json(text).read::<Hosts>().unwrap_err().to_string();
+        assert_eq!(error(r#"{"a": [], "b": ["::1", "any"]}"#), "/b/1: invalid IP address syntax");
+        assert!(error("7").starts_with("invalid type"));
+    }
+
     #[derive(serde::Deserialize)]
     #[serde(tag = "kind")]
     enum Shape {

@@ -138,7 +138,7 @@ pub(super) fn run(args: &JobsArgs) -> anyhow::Result<ExitCode> {
             print(args, &server.call(api::JOBS_ENQUEUE.with(&params))?, |made| made.id.to_string())?;
         }
         Command::List { filter, status, search, limit } => {
-            let status = status.as_ref().map(|status| parse(&status.to_uppercase())).transpose()?;
+            let status = status.as_ref().map(|status| parse("status", &status.to_uppercase())).transpose()?;
             list(args, JobsListParams { status, search: search.clone(), ..filter.params()? }, *limit)?;
         }
         Command::Show { id } => return server.print(api::JOBS_GET.with(&OneJob { id: id.parse()? })),
@@ -187,7 +187,7 @@ fn each(
 ) -> anyhow::Result<()> {
     let mut failed = 0;
     for id in ids {
-        match parse(id).and_then(|id| server.call(request(id))) {
+        match parse("job id", id).and_then(|id| server.call(request(id))) {
             Ok(done) => out!("{id} {}", done.status),
             Err(error) => {
                 failed += 1;

@@ -37,7 +37,7 @@ pub(super) struct UniverseArgs {
 }
 
 fn choice<T: DeserializeOwned>(value: impl ValueEnum) -> anyhow::Result<T> {
-    parse(value.to_possible_value().unwrap_or_default().get_name())
+    parse("option", value.to_possible_value().unwrap_or_default().get_name())
 }
 
 /// The exit code for errors: 1 already means differences (diff) or conflicts (merge).

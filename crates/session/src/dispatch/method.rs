@@ -15,14 +15,11 @@ use super::error::MethodError;
 use super::limits::MethodPolicies;
 use super::method_options::MethodOptions;
 use super::options::MethodDefaults;
+use super::payload_errors;
 use super::reply::Reply;
 use identity::Principal;
 use protocol::{ErrorCode, MethodName, Raw};
 use telemetry::CallMetrics;
-
-/// Limits of a validation answer: the number of errors, and the characters of each.
-const ERRORS_MAX: usize = 16;
-const ERROR_CHARS_MAX: usize = 256;
 
 /// The payload is lent: most handlers decode it before they first wait, and need no copy.
 pub(super) type Handler =
@@ -172,13 +169,7 @@ impl Method {
                 Err(error) => return Err(MethodError::invalid([error])),
             };
             if !schema.is_valid(&value) {
-                let errors = schema.iter_errors(&value).take(ERRORS_MAX).map(|error| {
-                    let text = match self.options.secret_payload {
-                        true => shortened(&error.masked()),
-                        false => shortened(&error),
-                    };
-                    format!("{}: {text}", pointer(&error.instance_path().to_string()))
-                });
+                let errors = payload_errors::describe(schema, &value, self.options.secret_payload);
                 return Err(MethodError::invalid(errors));
             }
         }
@@ -211,19 +202,6 @@ impl Method {
     ) -> BoxFuture<Result<Reply, MethodError>> {
         (self.handler)(context, payload)
     }
-}
-
-/// Shortens the text of an error, which may quote the whole payload.
-fn shortened(error: &impl fmt::Display) -> String {
-    let text = error.to_string();
-    match text.char_indices().nth(ERROR_CHARS_MAX) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text,
-    }
-}
-
-fn pointer(path: &str) -> &str {
-    if path.is_empty() { "payload" } else { path }
 }
 
 impl fmt::Debug for Method {

@@ -16,6 +16,7 @@ mod limits;
 mod method;
 mod method_options;
 mod options;
+mod payload_errors;
 mod peer;
 mod registry;
 mod reply;

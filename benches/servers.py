@@ -60,9 +60,12 @@ class Server:
         self.process.wait()
         self.temporary.cleanup()
 
-    def start(self) -> None:
+    def spawn(self) -> None:
         with (self.directory / "output").open("w") as output:
             self.process = subprocess.Popen(self.command, env=self.environment, stdout=output, stderr=output)
+
+    def start(self) -> None:
+        self.spawn()
         until(f"{self.command} listens", self.listens)
 
     def listens(self) -> bool:

@@ -13,7 +13,7 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use helios::store::{Command, Done, Outcome, Store, StoreDeps, StoreOptions, SyncMode, Value, Work};
+use helios::store::{Command, Outcome, Store, StoreDeps, StoreOptions, SyncMode, Value, Work, WorkResult};
 
 #[cfg(feature = "jemalloc")]
 #[global_allocator]
@@ -38,7 +38,7 @@ fn set(number: u64) -> Work {
 fn write(store: &Store, number: u64) -> Duration {
     let begin = Instant::now();
     let done = store.run_all_blocking(vec![set(number)]).expect("it is written");
-    assert!(matches!(done[0], Done::One(Ok(Outcome::Written { done: true, .. }))));
+    assert!(matches!(done[0], WorkResult::One(Ok(Outcome::Written { done: true, .. }))));
     begin.elapsed()
 }
 

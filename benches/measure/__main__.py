@@ -1,4 +1,4 @@
-"""Measures the goals P1 to P15 and the cost of size, and writes the tables of docs/performance.md.
+"""Measures the goals P1 to P15, P19 and the cost of size, and writes the tables of docs/performance.md.
 
     LOADGEN=path/to/loadgen python3 -m benches.measure [NAME]...
 
@@ -13,11 +13,12 @@ import resource
 import shutil
 import sys
 
-from . import builds, connections, fanout, jobs, page, requests, scale, store, universes
+from . import builds, cluster, connections, fanout, jobs, page, requests, scale, store, universes
 
 GOALS = [
     builds.build, builds.start, builds.client, connections.idle, connections.storm, connections.churn, requests.latency,
     requests.echo, fanout.fanout, store.commands, store.million, store.watch, universes.commits, universes.forks, jobs.jobs,
+    cluster.followers,
 ]  # fmt: skip
 CURVES = [
     scale.connected_sessions, scale.disconnected_sessions, scale.topics, scale.keys, scale.waiting_jobs, scale.universes,

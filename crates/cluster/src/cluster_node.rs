@@ -16,7 +16,7 @@ use crate::error::ClusterError;
 use crate::node::RaftNode;
 use crate::options::{ClusterOptions, ReadConsistency};
 use crate::raft_types::{FEATURE_LEVEL, Member};
-use crate::relay::{DIALS_MAX, Relay};
+use crate::relay::{Relay, Uplink};
 use crate::server::{Forwarded, Server, bind};
 use crate::tcp::Dialer;
 use crate::tls;
@@ -30,7 +30,7 @@ const STACK_BYTES: usize = 8 << 20;
 pub struct ClusterNode {
     node: Arc<RaftNode>,
     dialer: Dialer,
-    dials: Arc<Semaphore>,
+    uplink: Arc<Uplink>,
     /// The address on which it listens for other nodes.
     address: SocketAddr,
     runtime: Option<Runtime>,
@@ -90,8 +90,8 @@ impl ClusterNode {
         let connections = Arc::new(Semaphore::new(options.connections_max));
         let server = Server { node: Arc::clone(&node), acceptor, forward, connections };
         spawn_server(&runtime, server, listener);
-        let (handle, dials) = (runtime.handle().clone(), Arc::new(Semaphore::new(DIALS_MAX)));
-        Ok((Self { node, dialer, dials, address, runtime: Some(runtime), handle }, forwarded))
+        let (handle, uplink) = (runtime.handle().clone(), Arc::default());
+        Ok((Self { node, dialer, uplink, address, runtime: Some(runtime), handle }, forwarded))
     }
 
     /// Returns a handle to the store.
@@ -134,7 +134,7 @@ impl ClusterNode {
         Relay {
             node: Arc::clone(&self.node),
             dialer: self.dialer.for_clients(),
-            dials: Arc::clone(&self.dials),
+            uplink: Arc::clone(&self.uplink),
         }
     }
 }

@@ -66,7 +66,7 @@ impl RaftNode {
             Request::Join { node, member } => self.admit(node, member).await,
             Request::Admin(request) => self.administer(request).await,
             Request::Leaving(departure) => Response::Done(self.departures.send(departure).is_ok().into()),
-            Request::Client { .. } => error("this node has no port for clients"),
+            Request::Client { .. } | Request::Link { .. } => error("this node has no port for clients"),
         }
     }
 

@@ -6,7 +6,7 @@
 //!
 //! Reading order: `options`, `raft_types`, `log_storage`, `state_machine` (what the consensus works
 //! on), `wire`, `append_stream`, `network`, `handler` (between nodes), `node`, `proposer`, `members`,
-//! `admin`, `statistics`; `tcp`, `server`, `relay`, `cluster_node` (sockets and threads).
+//! `admin`, `statistics`; `tcp`, `server`, `relay`, `multiplex`, `cluster_node` (sockets and threads).
 
 mod admin;
 mod administrator;
@@ -18,6 +18,7 @@ mod handler;
 mod log_compaction;
 mod log_storage;
 mod members;
+mod multiplex;
 mod network;
 mod node;
 mod options;

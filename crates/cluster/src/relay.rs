@@ -10,22 +10,24 @@ use std::time::Duration;
 use openraft::async_runtime::watch::WatchReceiver;
 use store::Tenure;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, copy, sink};
-use tokio::sync::{Semaphore, broadcast};
+use tokio::sync::{Mutex, Semaphore, broadcast};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_util::sync::CancellationToken;
 
+use crate::multiplex::MultiplexedLink;
 use crate::node::RaftNode;
 use crate::options::FollowerWrites;
 use crate::pipe::{self, FAREWELL};
+use crate::raft_types::Member;
 use crate::tcp::{Dialer, Stream, exchange};
 use crate::wire::{ClientPort, Departure, Request, Response};
 
 /// How long a new client waits for a leader: an election takes about a second.
 const LEADER_WAIT: Duration = Duration::from_secs(5);
 
-/// Connections that a node opens to the leader at the same time. Their handshakes run on the threads that send the
-/// heartbeats: after a fail-over, all clients at once (a thundering herd) would delay those until the next election.
-pub(crate) const DIALS_MAX: usize = 16;
+/// Clients that a node takes to the leader at the same time. After a fail-over, all of them at once (a thundering herd)
+/// would delay the heartbeats until the next election.
+const DIALS_MAX: usize = 16;
 
 /// How long a node that stops waits for the leader to take note of it.
 const NOTICE_WAIT: Duration = Duration::from_secs(1);
@@ -35,8 +37,22 @@ const NOTICE_WAIT: Duration = Duration::from_secs(1);
 pub struct Relay {
     pub(crate) node: Arc<RaftNode>,
     pub(crate) dialer: Dialer,
-    /// Places for connections to the leader that are being opened; all relays of a node share them.
-    pub(crate) dials: Arc<Semaphore>,
+    pub(crate) uplink: Arc<Uplink>,
+}
+
+/// What all relays of a node share.
+#[derive(Debug)]
+pub(crate) struct Uplink {
+    /// Places for connections to the leader that are being opened.
+    dials: Semaphore,
+    /// The link for web clients, and the id of the leader at its other end.
+    link: Mutex<Option<(u64, MultiplexedLink)>>,
+}
+
+impl Default for Uplink {
+    fn default() -> Self {
+        Self { dials: Semaphore::new(DIALS_MAX), link: Mutex::default() }
+    }
 }
 
 impl Debug for Relay {
@@ -67,8 +83,8 @@ impl Relay {
     /// over `window`. Returns whether they are asked.
     pub async fn announce_departure(&self, window: Duration) -> bool {
         let departure = Departure { node: self.node.id(), window_ms: window.as_millis() as u64 };
-        let asked = timeout(NOTICE_WAIT, self.ask_leader(Request::Leaving(departure))).await;
-        matches!(asked, Ok(Ok((_, Response::Done(heard)))) if heard == true)
+        let ask = async { exchange(&mut self.dial_leader().await?, &Request::Leaving(departure), &[]).await };
+        matches!(timeout(NOTICE_WAIT, ask).await, Ok(Ok((Response::Done(heard), _))) if heard == true)
     }
 
     /// The nodes that announce their departure to this one, from now on.
@@ -143,19 +159,48 @@ impl Relay {
 
     /// Opens a connection to a port of the leader.
     async fn connect(&self, client: SocketAddr, port: ClientPort) -> io::Result<Box<dyn Stream>> {
-        let _place = self.dials.acquire().await.map_err(io::Error::other)?;
-        match self.ask_leader(Request::Client { address: client, port, via: Some(self.node.id()) }).await? {
-            (stream, Response::Done(_)) => Ok(stream),
-            (_, other) => Err(io::Error::other(format!("the leader refused the client: {other:?}"))),
+        let _place = self.uplink.dials.acquire().await.map_err(io::Error::other)?;
+        if port == ClientPort::Web
+            && let Some(link) = self.link().await?
+        {
+            return Ok(Box::new(link.open(client).await?));
+        }
+        let mut stream = self.dial_leader().await?;
+        match exchange(&mut stream, &Request::Client { address: client, port }, &[]).await?.0 {
+            Response::Done(_) => Ok(stream),
+            other => Err(io::Error::other(format!("the leader refused the client: {other:?}"))),
         }
     }
 
-    /// Sends a request on a new connection to the leader.
-    async fn ask_leader(&self, request: Request) -> io::Result<(Box<dyn Stream>, Response)> {
+    /// The link to the leader, which is opened if there is none. `None` if its version has no links.
+    async fn link(&self) -> io::Result<Option<MultiplexedLink>> {
+        let mut known = self.uplink.link.lock().await;
+        let leader_changed = self.leader_changed();
+        let (leader, _) = self.leader()?;
+        if let Some((_, link)) = known.as_ref().filter(|(to, link)| *to == leader && !link.is_broken()) {
+            return Ok(Some(link.clone()));
+        }
+        let mut connection = self.dial_leader().await?;
+        let asked = exchange(&mut connection, &Request::Link { via: self.node.id() }, &[]).await;
+        let Ok((Response::Done(_), _)) = asked else { return Ok(None) };
+        let (link, run) = MultiplexedLink::start(connection, self.node.store().metrics().group(), |_, _| ());
+        tokio::spawn(async move {
+            tokio::select! {
+                ended = run => tracing::info!(error = ended.err().map(tracing::field::display), "the link to the leader has ended"),
+                () = leader_changed => {}
+            }
+        });
+        *known = Some((leader, link.clone()));
+        Ok(Some(link))
+    }
+
+    fn leader(&self) -> io::Result<(u64, Member)> {
         let leader = self.node.leader().filter(|(id, _)| *id != self.node.id());
-        let (id, member) = leader.ok_or_else(|| io::Error::other("the cluster has no leader"))?;
-        let mut stream = self.dialer.connect(&member.address, Some(id)).await?;
-        let (response, _) = exchange(&mut stream, &request, &[]).await?;
-        Ok((stream, response))
+        leader.ok_or_else(|| io::Error::other("the cluster has no leader"))
+    }
+
+    async fn dial_leader(&self) -> io::Result<Box<dyn Stream>> {
+        let (id, member) = self.leader()?;
+        self.dialer.connect(&member.address, Some(id)).await
     }
 }

@@ -16,6 +16,7 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio_rustls::TlsAcceptor;
 
 use crate::handler;
+use crate::multiplex::MultiplexedLink;
 use crate::node::RaftNode;
 use crate::tcp::{CONNECT, Stream};
 use crate::wire::{self, ClientPort, Request, Response};
@@ -28,7 +29,7 @@ pub struct Forwarded {
     pub client: SocketAddr,
     /// The port that it has connected to.
     pub port: ClientPort,
-    /// The id of the node that forwards it, if that is another one and has said so.
+    /// The id of the node that forwards it, if it comes over a link.
     pub via: Option<u64>,
 }
 
@@ -37,6 +38,9 @@ impl Debug for Forwarded {
         f.debug_struct("Forwarded").field("client", &self.client).field("port", &self.port).finish()
     }
 }
+
+/// Clients of one link that wait for the server.
+const OPENING_MAX: usize = 1_000;
 
 /// How long a new connection may take until its first request.
 const FIRST_REQUEST: Duration = Duration::from_secs(5);
@@ -117,16 +121,20 @@ impl Server {
         let mut next = tokio::time::timeout(FIRST_REQUEST, wire::receive(&mut stream)).await??;
         while let Some((request, bytes)) = next {
             let response = match request {
-                Request::Client { address: client, port, via } => match self.forward.reserve().await {
+                Request::Client { address: client, port } => match self.forward.reserve().await {
                     Ok(place) if self.node.leads() => {
                         wire::send(&mut stream, &Response::Done(true.into()), &[]).await?;
                         // It says nothing before this response: the buffer is empty.
-                        place.send(Forwarded { stream: stream.into_inner(), client, port, via });
+                        place.send(Forwarded { stream: stream.into_inner(), client, port, via: None });
                         return Ok(());
                     }
                     // The other node keeps the client until there is a leader.
                     _ => handler::error("this node does not serve clients now"),
                 },
+                Request::Link { via } => {
+                    wire::send(&mut stream, &Response::Done(true.into()), &[]).await?;
+                    return self.serve_link(stream.into_inner(), via).await;
+                }
                 Request::Join { member, .. } if !proves(&member.name) => {
                     handler::error(format!("the certificate is not that of {}", member.name))
                 }
@@ -136,5 +144,33 @@ impl Server {
             next = wire::receive(&mut stream).await?;
         }
         Ok(())
+    }
+
+    /// Passes on the clients that another node forwards over a link, until that ends.
+    async fn serve_link(&self, connection: Box<dyn Stream>, via: u64) -> io::Result<()> {
+        let (opened, mut arriving) = mpsc::channel(OPENING_MAX);
+        // A stream that is dropped is refused: the other node keeps its client, and tries again.
+        let opened = move |stream, client| drop(opened.try_send((stream, client)));
+        let (_, link) = MultiplexedLink::start(connection, self.node.store().metrics().group(), opened);
+        let admit = async {
+            while let Some((stream, client)) = arriving.recv().await {
+                if let Ok(place) = self.forward.reserve().await
+                    && self.node.leads()
+                {
+                    stream.accept();
+                    place.send(Forwarded {
+                        stream: Box::new(stream),
+                        client,
+                        port: ClientPort::Web,
+                        via: Some(via),
+                    });
+                }
+            }
+            Ok(())
+        };
+        tokio::select! {
+            ended = link => ended,
+            ended = admit => ended,
+        }
     }
 }

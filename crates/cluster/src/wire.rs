@@ -93,9 +93,11 @@ pub enum Request {
         /// The port that it has connected to.
         #[serde(default)]
         port: ClientPort,
-        /// The id of the node that forwards it. Older versions do not say.
-        #[serde(default)]
-        via: Option<u64>,
+    },
+    /// From here on it is a multiplexed link, which carries the web clients of the caller.
+    Link {
+        /// The id of the caller.
+        via: u64,
     },
     /// The caller stops: the clients that it forwards should move to another node.
     Leaving(Departure),

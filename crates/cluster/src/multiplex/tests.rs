@@ -1,0 +1,187 @@
+//! Both ends of a link on a simulated connection, with a clock that stands still.
+
+use base::Random;
+use futures_util::future::join_all;
+use tokio::io::{DuplexStream, duplex};
+use tokio::sync::mpsc;
+use tokio::task::JoinHandle;
+use tokio::time::sleep;
+
+use super::multiplexer::{OUTPUT_BYTES_MAX, WINDOW_BYTES};
+use super::*;
+use telemetry::Metrics;
+
+const CLIENT: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(std::net::Ipv4Addr::LOCALHOST), 7);
+
+/// Time stands still in these tests, so this passes only if all tasks wait for something else.
+const STUCK: Duration = Duration::from_millis(100);
+
+struct LinkEnd {
+    link: MultiplexedLink,
+    metrics: Arc<LinkMetrics>,
+    arriving: mpsc::UnboundedReceiver<LinkStream>,
+    task: JoinHandle<io::Result<()>>,
+}
+
+fn end(connection: DuplexStream) -> LinkEnd {
+    let ((opened, arriving), metrics) = (mpsc::unbounded_channel(), Metrics::new().group::<LinkMetrics>());
+    let opened = move |stream, client| {
+        assert_eq!(client, CLIENT);
+        drop(opened.send(stream));
+    };
+    let (link, run) = MultiplexedLink::start(connection, Arc::clone(&metrics), opened);
+    LinkEnd { link, metrics, arriving, task: tokio::spawn(run) }
+}
+
+/// A follower and a leader, with a connection that splits frames.
+fn ends() -> (LinkEnd, LinkEnd) {
+    let (one, other) = duplex(1_001);
+    (end(one), end(other))
+}
+
+async fn streams(follower: &LinkEnd, leader: &mut LinkEnd, count: usize) -> Vec<(LinkStream, LinkStream)> {
+    let mut streams = Vec::new();
+    for _ in 0..count {
+        let accept = async { leader.arriving.recv().await.inspect(LinkStream::accept).unwrap() };
+        let (opened, accepted) = tokio::join!(follower.link.open(CLIENT), accept);
+        streams.push((opened.unwrap(), accepted));
+    }
+    streams
+}
+
+/// Writes until it has to wait. Returns how many bytes that were.
+async fn fill(stream: &mut LinkStream, mut chunk: impl FnMut() -> Vec<u8>) -> usize {
+    let mut written = 0;
+    while let Ok(bytes) = timeout(STUCK, stream.write(&chunk())).await {
+        written += bytes.unwrap();
+    }
+    written
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_stream_gets_its_own_bytes_in_order_whatever_the_others_repeat() {
+    let (follower, mut leader) = ends();
+    let echo = async |(seed, (near, far)): (usize, (LinkStream, LinkStream))| {
+        let mut random = Random::seeded(seed as u64);
+        // Few enough kinds that they repeat, and too many to be remembered.
+        let mut piece = || {
+            vec![(random.next_u64() % 6) as u8; [1, 7, 300, 16_384, 40_000][(random.next_u64() % 5) as usize]]
+        };
+        let pieces: Vec<Vec<u8>> = (0..40).map(|_| piece()).collect();
+        let ((mut from_near, mut to_near), (mut from_far, mut to_far)) = (split(near), split(far));
+        let write = async {
+            for piece in &pieces {
+                to_near.write_all(piece).await?;
+                tokio::task::yield_now().await;
+            }
+            to_near.shutdown().await
+        };
+        let answer = async { tokio::io::copy(&mut from_far, &mut to_far).await.and(to_far.shutdown().await) };
+        let mut echoed = Vec::new();
+        tokio::try_join!(write, answer, from_near.read_to_end(&mut echoed)).unwrap();
+        assert!(echoed == pieces.concat(), "the stream with seed {seed} has other bytes");
+    };
+    join_all(streams(&follower, &mut leader, 20).await.into_iter().enumerate().map(echo)).await;
+    assert!(follower.metrics.deduplicated_bytes.get() > 0);
+    assert_eq!((follower.metrics.clients.get(), leader.metrics.clients.get()), (0, 0));
+}
+
+#[tokio::test(start_paused = true)]
+async fn what_many_streams_get_crosses_the_link_once() {
+    let (follower, mut leader) = ends();
+    let mut streams = streams(&follower, &mut leader, 100).await;
+    let publication: Vec<u8> = (0..40_000_u32).map(|at| (at % 251) as u8).collect();
+    for (_, far) in &mut streams {
+        far.write_all(&publication).await.unwrap();
+    }
+    for (near, _) in &mut streams {
+        let mut read = vec![0; publication.len()];
+        near.read_exact(&mut read).await.unwrap();
+        assert!(read == publication);
+    }
+    assert!(follower.metrics.received_bytes.get() < 45_000);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_slow_reader_holds_up_its_own_writer_only() {
+    let (follower, mut leader) = ends();
+    let mut streams = streams(&follower, &mut leader, 3).await;
+    assert!((WINDOW_BYTES / 2..=WINDOW_BYTES).contains(&fill(&mut streams[0].1, || vec![0; 1_000]).await));
+    assert!(fill(&mut streams[1].1, || vec![0]).await <= WINDOW_BYTES / 64, "a tiny chunk takes memory too");
+    streams[2].1.write_u8(7).await.unwrap();
+    assert_eq!(streams[2].0.read_u8().await.unwrap(), 7);
+    streams[0].0.read_exact(&mut [0; WINDOW_BYTES / 2]).await.unwrap();
+    assert!(fill(&mut streams[0].1, || vec![0; 1_000]).await > 0, "it goes on once its reader does");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_link_that_takes_nothing_holds_up_all_writers_until_it_does() {
+    let (connection, mut other) = duplex(100);
+    let mut leader = end(connection);
+    let mut opens = Vec::new();
+    (1..=30).for_each(|id| LinkFrame::Open(CLIENT).write(id, &mut opens));
+    other.write_all(&opens).await.unwrap();
+    let (mut random, mut written, mut streams) = (Random::seeded(1), 0, Vec::new());
+    for _ in 0..30 {
+        let mut stream = leader.arriving.recv().await.unwrap();
+        written += fill(&mut stream, || random.next_u64().to_le_bytes().repeat(1_000)).await;
+        streams.push(stream);
+    }
+    assert!(written < OUTPUT_BYTES_MAX + 2 * WINDOW_BYTES, "{written}");
+    tokio::spawn(async move { tokio::io::copy(&mut other, &mut tokio::io::sink()).await });
+    timeout(STUCK, streams[29].write_u8(1)).await.unwrap().unwrap();
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_last_bytes_of_a_closed_stream_are_read_and_a_refused_one_fails() {
+    let (follower, mut leader) = ends();
+    let (mut near, mut far) = streams(&follower, &mut leader, 1).await.remove(0);
+    far.write_all(b"bye").await.unwrap();
+    drop(far);
+    let mut read = String::new();
+    near.read_to_string(&mut read).await.unwrap();
+    assert_eq!((&*read, near.write_u8(1).await.unwrap_err().kind()), ("bye", io::ErrorKind::BrokenPipe));
+    let (refused, ()) =
+        tokio::join!(follower.link.open(CLIENT), async { drop(leader.arriving.recv().await) });
+    assert!(refused.is_err());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_quiet_link_stays_and_a_lost_one_is_no_end_of_file() {
+    let (follower, mut leader) = ends();
+    let (mut near, mut far) = streams(&follower, &mut leader, 1).await.remove(0);
+    sleep(10 * SILENCE_MAX).await;
+    far.write_u8(7).await.unwrap();
+    assert_eq!(near.read_u8().await.unwrap(), 7);
+    leader.task.abort();
+    for stream in [&mut near, &mut far] {
+        assert_eq!(stream.read_u8().await.unwrap_err().kind(), io::ErrorKind::ConnectionReset);
+    }
+    assert!(follower.link.is_broken() && follower.link.open(CLIENT).await.is_err());
+    assert_eq!((follower.metrics.links.get(), leader.metrics.links.get()), (0, 0));
+}
+
+#[tokio::test(start_paused = true)]
+async fn silence_and_invalid_frames_end_the_link() {
+    let frames = |frames: &[LinkFrame<'_>]| {
+        let mut bytes = Vec::new();
+        frames.iter().for_each(|frame| frame.write(1, &mut bytes));
+        bytes
+    };
+    let (open, big, again) = (LinkFrame::Open(CLIENT), LinkFrame::Data(&[0; 16_384]), LinkFrame::Repeat(0));
+    for (bytes, expected) in [
+        (Vec::new(), "timed out"),
+        (vec![9; 9], "kind 9"),
+        (vec![1; 9], "16843009 bytes"),
+        (frames(&[LinkFrame::Data(&[])]), "has 0 bytes"),
+        (frames(&[again]), "unknown chunk"),
+        (frames(&[open, open]), "opened twice"),
+        (frames(&[open, big, again, again, again]), "exceeds its window"),
+    ] {
+        let (connection, mut other) = duplex(100_000);
+        let leader = end(connection);
+        other.write_all(&bytes).await.unwrap();
+        let error = leader.task.await.unwrap().unwrap_err().to_string();
+        assert!(error.contains(expected), "{error}");
+    }
+}

@@ -193,6 +193,25 @@ fn files_are_short_and_long_ones_only_get_shorter() {
 }
 
 #[test]
+fn a_type_that_leaves_its_file_has_a_name_of_its_own() {
+    let mut homes = BTreeMap::<String, BTreeSet<String>>::new();
+    for path in sources().filter(|path| !["test", "simulation"].iter().any(|part| name(path).contains(part)))
+    {
+        for line in read(&path).lines().filter(|line| line.starts_with("pub")) {
+            let mut words = line.split(|letter: char| !letter.is_alphanumeric());
+            let is_type =
+                words.by_ref().take(4).any(|word| ["struct", "enum", "trait", "type"].contains(&word));
+            if let Some(name_of_type) = words.next().filter(|_| is_type) {
+                homes.entry(name_of_type.to_owned()).or_default().insert(name(&path));
+            }
+        }
+    }
+    assert!(homes.contains_key("SessionState"), "types are found");
+    homes.retain(|_, files| files.len() > 1);
+    assert!(homes.is_empty(), "give each its noun: {homes:#?}");
+}
+
+#[test]
 fn no_source_file_is_forgotten() {
     let parts = sources().chain(files("tests/behaviour", "rs"));
     for path in parts.filter(|path| !path.to_string_lossy().contains("/examples/")) {

@@ -3,7 +3,7 @@
 
 use base::DurationOption;
 use session::dispatch::{BucketState, RateLimitKey, RateLimiter};
-use store::{Command, Commit, CommitOutcome, Condition, Expiry, Store, Value};
+use store::{AtomicCommit, Command, CommitOutcome, Condition, Expiry, Store, Value};
 
 /// The prefix of the keys. The policy and the client follow, separated by a colon.
 const PREFIX: &str = "rate:";
@@ -67,7 +67,7 @@ impl RateLimitCheckpoints {
             self.limits.changed().into_iter().filter(fits).map(command).collect();
         while !commands.is_empty() {
             let rest = commands.split_off(commands.len().min(COMMIT_MAX));
-            let commit = Commit { commands, ..Commit::default() };
+            let commit = AtomicCommit { commands, ..AtomicCommit::default() };
             let problem = match self.store.commit(commit).await {
                 Ok(CommitOutcome::Refused { refusal, .. }) => Some(refusal.to_string()),
                 Ok(_) => None,

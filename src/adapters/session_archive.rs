@@ -22,7 +22,9 @@ use session::dispatch::BoxFuture;
 use session::{
     JournalEntry, SessionChange, SessionRecord, SessionStorage, SessionStorageError, StoredContents,
 };
-use store::{Command, Commit, CommitOutcome, Condition, Done, Entry, Expiry, Key, Store, Value, View, Work};
+use store::{
+    AtomicCommit, Command, CommitOutcome, Condition, Entry, Expiry, Key, Store, Value, View, Work, WorkResult,
+};
 
 /// A session archive in the key-value store.
 #[derive(Clone, Debug)]
@@ -70,7 +72,7 @@ impl SessionArchive {
     /// executed one by one.
     async fn commit_part(&self, commands: Vec<Command>) -> Result<(), SessionStorageError> {
         let again: Vec<Command> = commands.iter().filter_map(copy_command).collect();
-        match self.0.commit(Commit { checks: Vec::new(), commands, keep_going: false }).await {
+        match self.0.commit(AtomicCommit { checks: Vec::new(), commands, keep_going: false }).await {
             Ok(CommitOutcome::Done { .. }) => return Ok(()),
             Ok(_) => {}
             Err(error) => {
@@ -86,12 +88,12 @@ impl SessionArchive {
             .map_err(|_| SessionStorageError::Unavailable)?
         {
             match done {
-                Done::One(Ok(_)) | Done::Commit(_) => {}
-                Done::One(Err(refusal)) => {
+                WorkResult::One(Ok(_)) | WorkResult::Commit(_) => {}
+                WorkResult::One(Err(refusal)) => {
                     tracing::error!(%refusal, "the store rejected a change of a session");
                     written = Err(SessionStorageError::Refused);
                 }
-                Done::Failed(_) => return Err(SessionStorageError::Unavailable),
+                WorkResult::Failed(_) => return Err(SessionStorageError::Unavailable),
             }
         }
         written

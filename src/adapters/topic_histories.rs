@@ -14,8 +14,8 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use hub::{AppendFuture, HistoryStore, Hub, NotPersisted, StoredHistory};
 use store::{
-    Change, Command, Commit, CommitOutcome, Condition, Entry, Expiry, Key, Outcome, Store, StoreError, Value,
-    Watch, WatchError,
+    AtomicCommit, Change, Command, CommitOutcome, Condition, Entry, Expiry, Key, Outcome, Store, StoreError,
+    Value, Watch, WatchError,
 };
 
 /// The durable history of topics, kept in the store.
@@ -41,7 +41,7 @@ impl StoreHistories {
             condition: Condition::IfAbsent,
             expiry: Expiry::Never,
         };
-        store.commit(Commit { commands: vec![set], ..Commit::default() }).await?;
+        store.commit(AtomicCommit { commands: vec![set], ..AtomicCommit::default() }).await?;
         let found = store.view().get(EPOCH.as_bytes()).and_then(|entry| {
             let text = String::from_utf8_lossy(entry.value.as_bytes()).into_owned();
             u32::from_str_radix(&text, 16).ok()
@@ -155,7 +155,8 @@ impl HistoryStore for StoreHistories {
     fn append(&self, topic: &str, entry: Vec<u8>, keep: u64, age_ms: u64) -> AppendFuture {
         // Expiry is based on the clock of the store, which never goes back.
         let command = append_command(topic, entry, keep, self.store.now_ms().saturating_add(age_ms));
-        let (store, commit) = (self.store.clone(), Commit { commands: vec![command], ..Commit::default() });
+        let (store, commit) =
+            (self.store.clone(), AtomicCommit { commands: vec![command], ..AtomicCommit::default() });
         Box::pin(async move {
             match store.commit(commit).await {
                 Ok(CommitOutcome::Done { outcomes, .. }) => match outcomes.first() {

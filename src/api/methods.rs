@@ -15,9 +15,10 @@ use hub::PresencePage;
 use plugins::PluginStatus;
 use proxy::{ProxyConfig, ProxyStatus};
 use research::{
-    Comment, DomainStatistics, DomainSummary, Examination, Failure, Hypothesis, InstanceSummary, Invitation,
+    Comment, DomainStatistics, DomainSummary, Examination, Hypothesis, InstanceSummary, Invitation,
     Leaderboard, MonthlyReport, NewFailure, NewHypothesis, NewInstance, NewStudy, Opinion, Profile,
-    ProfileEdit, Project, ProjectEdit, Run, RunRequest, SimilarFailures, Study, Trends, Webhook,
+    ProfileEdit, Project, ProjectEdit, RecordedFailure, Run, RunRequest, SimilarFailures, Study, Trends,
+    Webhook,
 };
 use session::Capabilities;
 use session::dispatch::BucketState;
@@ -26,23 +27,23 @@ use universes::{Diff, MaterializeResult, SweepResult};
 
 signatures! {
     AUDIT_LIST = "audit:list": Option<AuditListParams> => AuditRecords;
-    AUDIT_VERIFY = "audit:verify": Option<NoParams> => AuditVerified;
+    AUDIT_VERIFY = "audit:verify": Option<EmptyParams> => AuditVerified;
 
     AUTH_AUTHENTICATE = "auth:authenticate": AuthAuthenticateParams => Me;
     AUTH_CHANGE_PASSWORD = "auth:changePassword": AuthChangePasswordParams => Tokens;
     AUTH_CREATE_KEY = "auth:createKey": AuthCreateKeyParams => NewApiKey;
     AUTH_EXPLAIN = "auth:explain": AuthExplainParams => Explanation;
-    AUTH_KEYS = "auth:keys": Option<NoParams> => ApiKeys;
+    AUTH_KEYS = "auth:keys": Option<EmptyParams> => ApiKeys;
     AUTH_LOGIN = "auth:login": Credentials => Tokens;
-    AUTH_LOGOUT = "auth:logout": Option<NoParams> => Done;
-    AUTH_LOGOUT_ALL = "auth:logoutAll": Option<NoParams> => Done;
-    AUTH_ME = "auth:me": Option<NoParams> => Me;
+    AUTH_LOGOUT = "auth:logout": Option<EmptyParams> => Done;
+    AUTH_LOGOUT_ALL = "auth:logoutAll": Option<EmptyParams> => Done;
+    AUTH_ME = "auth:me": Option<EmptyParams> => Me;
     AUTH_REFRESH = "auth:refresh": AuthRefreshParams => Tokens;
     AUTH_REGISTER = "auth:register": Credentials => Registered;
     AUTH_REVOKE_KEY = "auth:revokeKey": AuthRevokeKeyParams => Revoked;
     AUTH_SETUP = "auth:setup": AuthSetupParams => Done;
 
-    BACKUPS_CREATE = "backups:create": Option<NoParams> => BackupMade;
+    BACKUPS_CREATE = "backups:create": Option<EmptyParams> => BackupMade;
     BACKUPS_LIST = "backups:list": Option<PageParams> => BackupList;
     BACKUPS_VERIFY = "backups:verify": BackupsVerifyParams => BackupVerified;
 
@@ -60,9 +61,9 @@ signatures! {
     CONFIG_APPLY = "config:apply": Option<ConfigChange> => ConfigApplied;
     CONFIG_COMPARE = "config:compare": ConfigCompareParams => ConfigDiff;
     CONFIG_DIFF = "config:diff": Option<ConfigChange> => ConfigDiff;
-    CONFIG_GET = "config:get": Option<NoParams> => Json;
-    CONFIG_HISTORY = "config:history": Option<NoParams> => ConfigHistory;
-    CONFIG_OPTIONS = "config:options": Option<NoParams> => ConfigOptions;
+    CONFIG_GET = "config:get": Option<EmptyParams> => Json;
+    CONFIG_HISTORY = "config:history": Option<EmptyParams> => ConfigHistory;
+    CONFIG_OPTIONS = "config:options": Option<EmptyParams> => ConfigOptions;
     CONFIG_PURGE = "config:purge": ConfigPurgeParams => ConfigPurged;
     CONFIG_ROLLBACK = "config:rollback": ConfigRollbackParams => ConfigApplied;
 
@@ -86,7 +87,7 @@ signatures! {
     JOBS_RETRY = "jobs:retry": OneJob => JobStatus;
     JOBS_SCHEDULE = "jobs:schedule": JobsScheduleParams => JobSchedule;
     JOBS_SCHEDULES = "jobs:schedules": Option<JobsSchedulesParams> => JobSchedules;
-    JOBS_STATS = "jobs:stats": Option<NoParams> => JobStats;
+    JOBS_STATS = "jobs:stats": Option<EmptyParams> => JobStats;
     JOBS_UNSCHEDULE = "jobs:unschedule": JobsUnscheduleParams => JobScheduleRemoved;
     JOBS_WORK = "jobs:work": JobsWorkParams => JobWorker;
 
@@ -107,7 +108,7 @@ signatures! {
     LOGS_LIST = "logs:list": Option<LogsListParams> => LogLines;
 
     METRICS_DEFINE = "metrics:define": CustomMetric => Done;
-    METRICS_DEFINITIONS = "metrics:definitions": Option<NoParams> => MetricDefinitions;
+    METRICS_DEFINITIONS = "metrics:definitions": Option<EmptyParams> => MetricDefinitions;
     METRICS_HISTORY = "metrics:history": Option<MetricsHistoryParams> => ActivityHistory;
     METRICS_RECORD = "metrics:record": MetricsRecordParams => Done;
     METRICS_REMOVE = "metrics:remove": MetricsRemoveParams => Done;
@@ -116,14 +117,14 @@ signatures! {
     METRICS_UNSUBSCRIBE = "metrics:unsubscribe": Option<IgnoredParams> => Ended;
 
     PLUGINS_GET = "plugins:get": PluginsGetParams => PluginStatus;
-    PLUGINS_LIST = "plugins:list": Option<NoParams> => PluginList;
+    PLUGINS_LIST = "plugins:list": Option<EmptyParams> => PluginList;
     PLUGINS_RECORDED = "plugins:recorded": PluginsRecordedParams => PluginEntries;
-    PLUGINS_RELOAD = "plugins:reload": Option<NoParams> => PluginList;
+    PLUGINS_RELOAD = "plugins:reload": Option<EmptyParams> => PluginList;
     PLUGINS_SET = "plugins:set": PluginsSetParams => PluginStatus;
     PLUGINS_SET_EACH = "plugins:setEach": PluginsSetEachParams => PluginList;
 
     PROXY_BACKENDS = "proxy:backends": Option<PageParams> => BackendPage;
-    PROXY_CONFIG = "proxy:config": Option<NoParams> => ProxyConfig;
+    PROXY_CONFIG = "proxy:config": Option<EmptyParams> => ProxyConfig;
     PROXY_DELETE_BACKEND = "proxy:deleteBackend": OneProxyRecord => Deleted;
     PROXY_DELETE_ROUTE = "proxy:deleteRoute": OneProxyRecord => Deleted;
     PROXY_DRAIN_BACKEND = "proxy:drainBackend": ProxyDrainBackendParams => BackendDraining;
@@ -133,7 +134,7 @@ signatures! {
     PROXY_SET_BACKEND = "proxy:setBackend": ProxySetBackendParams => BackendRecord;
     PROXY_SET_CONFIG = "proxy:setConfig": ProxySetConfigParams => ProxyConfig;
     PROXY_SET_ROUTE = "proxy:setRoute": ProxySetRouteParams => RouteRecord;
-    PROXY_STATUS = "proxy:status": Option<NoParams> => ProxyStatus;
+    PROXY_STATUS = "proxy:status": Option<EmptyParams> => ProxyStatus;
     PROXY_TRY = "proxy:try": ProxyTryParams => ProxyAnswer;
 
     RESEARCH_ACTIVITY = "research:activity": ProjectPageParams => ResearchActivity;
@@ -159,11 +160,11 @@ signatures! {
     RESEARCH_DELIVERIES = "research:deliveries": ResearchDeliveriesParams => ResearchDeliveries;
     RESEARCH_DISMISS = "research:dismiss": ResearchDismissParams => ResearchDismissed;
     RESEARCH_DOMAIN = "research:domain": OneDomain => DomainSummary;
-    RESEARCH_DOMAINS = "research:domains": Option<NoParams> => ResearchDomains;
+    RESEARCH_DOMAINS = "research:domains": Option<EmptyParams> => ResearchDomains;
     RESEARCH_EDIT_COMMENT = "research:editComment": ResearchEditCommentParams => Comment;
     RESEARCH_EXAMINE = "research:examine": ResearchExamineParams => Hypothesis;
     RESEARCH_EXPORT = "research:export": ExportParams => ResearchExport;
-    RESEARCH_EXPORT_FORMATS = "research:exportFormats": Option<NoParams> => ResearchExportFormats;
+    RESEARCH_EXPORT_FORMATS = "research:exportFormats": Option<EmptyParams> => ResearchExportFormats;
     RESEARCH_EXPORT_PART = "research:exportPart": ResearchExportPartParams => ResearchExportPart;
     RESEARCH_EXPORT_STATUS = "research:exportStatus": ResearchExportStatusParams => ResearchStoredExport;
     RESEARCH_FAILURES = "research:failures": Option<ResearchPageParams> => ResearchFailures;
@@ -171,8 +172,8 @@ signatures! {
     RESEARCH_GET_RUN = "research:getRun": ResearchGetRunParams => Run;
     RESEARCH_HYPOTHESES = "research:hypotheses": Option<ResearchHypothesesParams> => ResearchHypotheses;
     RESEARCH_HYPOTHESIS = "research:hypothesis": OneHypothesis => Hypothesis;
-    RESEARCH_INSTANCES = "research:instances": Option<NoParams> => ResearchInstances;
-    RESEARCH_INVITATIONS = "research:invitations": Option<NoParams> => ResearchInvitations;
+    RESEARCH_INSTANCES = "research:instances": Option<EmptyParams> => ResearchInstances;
+    RESEARCH_INVITATIONS = "research:invitations": Option<EmptyParams> => ResearchInvitations;
     RESEARCH_INVITE = "research:invite": MemberParams => Invitation;
     RESEARCH_LEADERBOARD = "research:leaderboard": Option<ResearchLeaderboardParams> => Leaderboard;
     RESEARCH_MONTHLY = "research:monthly": Option<ResearchMonthlyParams> => MonthlyReport;
@@ -181,10 +182,10 @@ signatures! {
     RESEARCH_PROFILE = "research:profile": Option<ResearchProfileParams> => Profile;
     RESEARCH_PROJECT = "research:project": OneProject => Project;
     RESEARCH_PROJECTS = "research:projects": Option<ResearchPageParams> => ResearchProjects;
-    RESEARCH_QUESTIONS = "research:questions": Option<NoParams> => ResearchQuestions;
+    RESEARCH_QUESTIONS = "research:questions": Option<EmptyParams> => ResearchQuestions;
     RESEARCH_REACT = "research:react": ResearchReactParams => Comment;
-    RESEARCH_RECOMMENDATIONS = "research:recommendations": Option<NoParams> => ResearchRecommendations;
-    RESEARCH_RECORD_FAILURE = "research:recordFailure": NewFailure => Failure;
+    RESEARCH_RECOMMENDATIONS = "research:recommendations": Option<EmptyParams> => ResearchRecommendations;
+    RESEARCH_RECORD_FAILURE = "research:recordFailure": NewFailure => RecordedFailure;
     RESEARCH_REDELIVER = "research:redeliver": ResearchRedeliverParams => ResearchRedelivery;
     RESEARCH_REMOVE_INSTANCE = "research:removeInstance": ResearchRemoveInstanceParams => Done;
     RESEARCH_REMOVE_MEMBER = "research:removeMember": ResearchRemoveMemberParams => Project;
@@ -204,19 +205,19 @@ signatures! {
     RESEARCH_UPDATE_PROJECT = "research:updateProject": ResearchUpdateProjectParams => Project;
     RESEARCH_UPDATE_WEBHOOK = "research:updateWebhook": ResearchUpdateWebhookParams => Webhook;
     RESEARCH_VALIDATE = "research:validate": ResearchValidateParams => Examination;
-    RESEARCH_WEBHOOKS = "research:webhooks": Option<NoParams> => ResearchWebhooks;
+    RESEARCH_WEBHOOKS = "research:webhooks": Option<EmptyParams> => ResearchWebhooks;
 
     ROLES_DELETE = "roles:delete": OneRole => Deleted;
     ROLES_GET = "roles:get": OneRole => Role;
-    ROLES_LIST = "roles:list": Option<NoParams> => Roles;
+    ROLES_LIST = "roles:list": Option<EmptyParams> => Roles;
     ROLES_SET = "roles:set": RolesSetParams => Role;
 
-    SERVICES_LIST = "services:list": Option<NoParams> => Services;
+    SERVICES_LIST = "services:list": Option<EmptyParams> => Services;
     SERVICES_PROVIDE = "services:provide": ServicesProvideParams => MethodsProvided;
     SERVICES_WITHDRAW = "services:withdraw": ServicesWithdrawParams => MethodsWithdrawn;
 
     SESSIONS_DISCONNECT = "sessions:disconnect": SessionsDisconnectParams => SessionDisconnected;
-    SESSIONS_END_FRAMES = "sessions:endFrames": Option<NoParams> => Ended;
+    SESSIONS_END_FRAMES = "sessions:endFrames": Option<EmptyParams> => Ended;
     SESSIONS_FRAMES = "sessions:frames": SessionsFramesParams => SessionFrames;
     SESSIONS_GET = "sessions:get": SessionsGetParams => SessionDetails;
     SESSIONS_LIST = "sessions:list": Option<SessionsListParams> => SessionList;
@@ -229,19 +230,19 @@ signatures! {
     STARLING_STATE = "starling:state": StarlingStateParams => SessionToken;
 
     SYSTEM_CAPABILITIES = "system:capabilities": AnyParams => Capabilities;
-    SYSTEM_MEMORY = "system:memory": Option<NoParams> => ServerMemory;
+    SYSTEM_MEMORY = "system:memory": Option<EmptyParams> => ServerMemory;
     SYSTEM_METHODS = "system:methods": AnyParams => MethodList;
-    SYSTEM_METRICS = "system:metrics": Option<NoParams> => MetricsPage;
+    SYSTEM_METRICS = "system:metrics": Option<EmptyParams> => MetricsPage;
     SYSTEM_PING = "system:ping": AnyParams => Pong;
     SYSTEM_PROFILE = "system:profile": Option<SystemProfileParams> => ProcessorProfile;
-    SYSTEM_STATUS = "system:status": Option<NoParams> => ServerStatus;
+    SYSTEM_STATUS = "system:status": Option<EmptyParams> => ServerStatus;
 
     TOKEN_KEYS = "token:keys": AnyParams => TokenKeys;
     TOKEN_ROTATE = "token:rotate": AnyParams => TokenRotated;
 
     TOPIC_HISTORY = "topic:history": TopicHistoryParams => TopicHistory;
     TOPIC_LIST = "topic:list": TopicListParams => TopicList;
-    TOPIC_NAMESPACES = "topic:namespaces": Option<NoParams> => TopicNamespaces;
+    TOPIC_NAMESPACES = "topic:namespaces": Option<EmptyParams> => TopicNamespaces;
     TOPIC_PRESENCE = "topic:presence": TopicPresenceParams => PresencePage;
     TOPIC_PUBLISH = "topic:publish": TopicPublishParams => TopicPublished;
     TOPIC_STATS = "topic:stats": Option<TopicStatsParams> => TopicStats;

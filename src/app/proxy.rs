@@ -10,7 +10,7 @@ use tracing::info;
 use super::storage::Storage;
 use crate::config::{Config, FileWatcher};
 use crate::methods::ProxyRecords;
-use proxy::{InvalidConfig, Proxy, ProxyConfig, ProxySockets, StartError as ProxyStartError};
+use proxy::{InvalidConfig, Proxy, ProxyConfig, ProxySockets, ProxyStartError};
 
 /// Why the reverse proxy cannot start.
 #[derive(Debug, Error)]

@@ -23,7 +23,7 @@ use crate::config::{Config, RunningConfig};
 use crate::gateway::{self, ConsolePort, GatewayState};
 use crate::methods;
 use ::cluster::Administrator;
-use ::proxy::{CallError, ProxySockets};
+use ::proxy::{HttpCallError, ProxySockets};
 use accounts::{KeyRingError, OpenAccountsError};
 use hub::{Hub, SubscribeError};
 use identity::{Authenticator, StateTokens};
@@ -61,7 +61,7 @@ pub enum StartError {
     Job(String),
     /// The endpoint of the HTTP hooks cannot be used.
     #[error("hooks.url")]
-    Hooks(#[from] CallError),
+    Hooks(#[from] HttpCallError),
     /// The reverse proxy cannot be started.
     #[error("cannot start the reverse proxy")]
     Proxy(#[from] ProxyError),

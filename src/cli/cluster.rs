@@ -8,7 +8,7 @@ use clap::{Args, Subcommand};
 use serde_json::Value;
 
 use cluster::reports::{ClusterLeader, ClusterStatus, NodeRole};
-use cluster::{AdminRequest, ClusterTls, Request, Response};
+use cluster::{AdminRequest, ClusterTls, NodeRequest, NodeResponse};
 
 /// Shows and changes a cluster.
 #[derive(Args, Debug)]
@@ -165,11 +165,11 @@ impl ClusterArgs {
     async fn ask_at(&self, address: &str, request: AdminRequest) -> anyhow::Result<Value> {
         let mut address = address.to_owned();
         for _ in 0..3 {
-            let answer = cluster::call(&address, &self.tls(), Request::Admin(request.clone())).await;
+            let answer = cluster::call(&address, &self.tls(), NodeRequest::Admin(request.clone())).await;
             match answer.with_context(|| format!("the node at {address} does not answer"))? {
-                Response::Done(value) => return Ok(value),
-                Response::Error { leader: Some(leader), .. } if leader != address => address = leader,
-                Response::Error { text, .. } => bail!(text),
+                NodeResponse::Done(value) => return Ok(value),
+                NodeResponse::Error { leader: Some(leader), .. } if leader != address => address = leader,
+                NodeResponse::Error { text, .. } => bail!(text),
                 other => bail!("an unexpected response: {other:?}"),
             }
         }

@@ -20,7 +20,7 @@ use super::problems::upgrade_required;
 use super::rest::disconnected;
 use super::state::GatewayState;
 use super::{handshake, other_protocol};
-use ::socket_io::{Engine, EnginePacket, EngineSocket, Handshake, SUBPROTOCOL_EVENTS, SocketIo};
+use ::socket_io::{Engine, EnginePacket, EngineSocket, SUBPROTOCOL_EVENTS, SocketIo, SocketIoHandshake};
 use protocol::Dialect;
 use session::ConnectionHandler;
 
@@ -139,9 +139,9 @@ async fn admit(
     gateway: &GatewayState,
     request: &RequestHead,
     address: Option<IpAddr>,
-) -> Result<Handshake, HandshakeRejection> {
+) -> Result<SocketIoHandshake, HandshakeRejection> {
     let principal = handshake::principal_of(gateway, request).await?;
-    Ok(Handshake { principal, address, slot: Some(handshake::admit(gateway, address).await?) })
+    Ok(SocketIoHandshake { principal, address, slot: Some(handshake::admit(gateway, address).await?) })
 }
 
 /// Answers a request of a client that polls.

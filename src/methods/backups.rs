@@ -11,7 +11,7 @@ use super::accounts::audit;
 use super::namespace::MethodNamespace;
 use super::page::PageFilter;
 use crate::api::{
-    self, BackupEntry, BackupList, BackupMade, BackupVerified, BackupsVerifyParams, NoParams, PageParams,
+    self, BackupEntry, BackupList, BackupMade, BackupVerified, BackupsVerifyParams, EmptyParams, PageParams,
 };
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError, MethodOptions, RegistryBuilder};
@@ -86,7 +86,7 @@ async fn list(_: Context, deps: BackupDeps, params: Option<PageParams>) -> Resul
     })
 }
 
-async fn create(ctx: Context, deps: BackupDeps, _: Option<NoParams>) -> Result<BackupMade, MethodError> {
+async fn create(ctx: Context, deps: BackupDeps, _: Option<EmptyParams>) -> Result<BackupMade, MethodError> {
     let busy = || MethodError::of(ErrorCode::Conflict, "Another backup is being made or verified");
     let turn = Arc::clone(&deps.busy).try_lock_owned().map_err(|_| busy())?;
     audit(deps.accounts.as_ref(), &ctx, AuditEntry::done("backup.create", "backups")).await?;

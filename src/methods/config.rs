@@ -12,7 +12,7 @@ use super::errors;
 use super::namespace::MethodNamespace;
 use crate::api::{
     self, ConfigApplied, ConfigChange, ConfigCompareParams, ConfigDiff, ConfigHistory, ConfigOptions,
-    ConfigPurgeParams, ConfigPurged, ConfigRollbackParams, ConfigVersion, NoParams, OptionChange,
+    ConfigPurgeParams, ConfigPurged, ConfigRollbackParams, ConfigVersion, EmptyParams, OptionChange,
     OptionDescription,
 };
 use session::dispatch::{BoxFuture, Context, MethodError, MethodOptions, RegistryBuilder};
@@ -114,11 +114,11 @@ pub(super) fn add(to: &mut RegistryBuilder, running: Arc<dyn ConfigControl>, acc
     space.method(api::CONFIG_ROLLBACK, PERMISSION, about(text), rollback);
 }
 
-async fn get(_: Context, deps: ConfigDeps, _: Option<NoParams>) -> Result<Json, MethodError> {
+async fn get(_: Context, deps: ConfigDeps, _: Option<EmptyParams>) -> Result<Json, MethodError> {
     Ok(deps.running.redacted())
 }
 
-async fn options(_: Context, deps: ConfigDeps, _: Option<NoParams>) -> Result<ConfigOptions, MethodError> {
+async fn options(_: Context, deps: ConfigDeps, _: Option<EmptyParams>) -> Result<ConfigOptions, MethodError> {
     Ok(ConfigOptions { options: deps.running.options() })
 }
 
@@ -144,7 +144,7 @@ async fn rollback(
     deps.change(&ctx, NewConfig::Version(params.version), "rollback").await
 }
 
-async fn history(_: Context, deps: ConfigDeps, _: Option<NoParams>) -> Result<ConfigHistory, MethodError> {
+async fn history(_: Context, deps: ConfigDeps, _: Option<EmptyParams>) -> Result<ConfigHistory, MethodError> {
     let mut versions = deps.running.versions();
     versions.reverse();
     Ok(ConfigHistory { versions })

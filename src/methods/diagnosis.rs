@@ -6,7 +6,7 @@ use std::time::Duration;
 use prometheus::IntGauge;
 
 use super::namespace::MethodNamespace;
-use crate::api::{self, MetricsPage, NoParams, ProcessorProfile, ServerMemory, SystemProfileParams};
+use crate::api::{self, EmptyParams, MetricsPage, ProcessorProfile, ServerMemory, SystemProfileParams};
 use hub::TopicMetrics;
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError, MethodOptions, RegistryBuilder};
@@ -32,11 +32,15 @@ pub(super) fn add(to: &mut RegistryBuilder, metrics: &Arc<Metrics>) {
     space.method(api::SYSTEM_PROFILE, PERMISSION, options, profile);
 }
 
-async fn page(_: Context, metrics: Arc<Metrics>, _: Option<NoParams>) -> Result<MetricsPage, MethodError> {
+async fn page(_: Context, metrics: Arc<Metrics>, _: Option<EmptyParams>) -> Result<MetricsPage, MethodError> {
     Ok(MetricsPage { text: metrics.render() })
 }
 
-async fn memory(_: Context, metrics: Arc<Metrics>, _: Option<NoParams>) -> Result<ServerMemory, MethodError> {
+async fn memory(
+    _: Context,
+    metrics: Arc<Metrics>,
+    _: Option<EmptyParams>,
+) -> Result<ServerMemory, MethodError> {
     let bytes = |gauge: &IntGauge| gauge.get().max(0) as u64;
     let universes = metrics.group::<UniverseMetrics>();
     Ok(ServerMemory {

@@ -11,8 +11,8 @@ use super::accounts::audit;
 use super::errors;
 use super::namespace::MethodNamespace;
 use crate::api::{
-    self, DONE, Done, MetricDefinitions, MetricsRecordParams, MetricsRemoveParams, MetricsResetParams,
-    NoParams,
+    self, DONE, Done, EmptyParams, MetricDefinitions, MetricsRecordParams, MetricsRemoveParams,
+    MetricsResetParams,
 };
 use session::dispatch::{Context, MethodError, MethodOptions, RegistryBuilder};
 use store::{Command, Store, Value};
@@ -54,7 +54,7 @@ pub(super) fn add(
 async fn definitions(
     _: Context,
     deps: MetricDeps,
-    _: Option<NoParams>,
+    _: Option<EmptyParams>,
 ) -> Result<MetricDefinitions, MethodError> {
     Ok(MetricDefinitions { metrics: deps.metrics.custom().list() })
 }

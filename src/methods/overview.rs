@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::activity::{ActivitySamples, errors_by_code};
 use super::namespace::MethodNamespace;
 use crate::api::{
-    self, ActivityHistory, LogLine, LogLines, LogsListParams, MetricsHistoryParams, NoParams, ServerStatus,
+    self, ActivityHistory, EmptyParams, LogLine, LogLines, LogsListParams, MetricsHistoryParams, ServerStatus,
 };
 use backup::BackupOptions;
 use prometheus::IntGauge;
@@ -45,7 +45,7 @@ pub(super) fn add(to: &mut RegistryBuilder, metrics: &Arc<Metrics>, store: &Stor
     space.method(api::LOGS_LIST, "admin:logs", about(text), lines);
 }
 
-async fn status(_: Context, deps: OverviewDeps, _: Option<NoParams>) -> Result<ServerStatus, MethodError> {
+async fn status(_: Context, deps: OverviewDeps, _: Option<EmptyParams>) -> Result<ServerStatus, MethodError> {
     let OverviewDeps { metrics, store, .. } = &deps;
     let (atlas, view) = (store.atlas_metrics(), store.view());
     let sockets = metrics.group::<ConnectionMetrics>();

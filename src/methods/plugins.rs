@@ -8,8 +8,8 @@ use super::accounts::audit;
 use super::errors;
 use super::namespace::MethodNamespace;
 use crate::api::{
-    self, NoParams, PluginEntries, PluginList, PluginsGetParams, PluginsRecordedParams, PluginsSetEachParams,
-    PluginsSetParams,
+    self, EmptyParams, PluginEntries, PluginList, PluginsGetParams, PluginsRecordedParams,
+    PluginsSetEachParams, PluginsSetParams,
 };
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError, MethodOptions, RegistryBuilder};
@@ -44,7 +44,7 @@ pub(super) fn add(to: &mut RegistryBuilder, plugins: &Plugins, accounts: Option<
     space.method(api::PLUGINS_RECORDED, PERMISSION, about(text).read_only(), recorded);
 }
 
-async fn list(_: Context, deps: PluginDeps, _: Option<NoParams>) -> Result<PluginList, MethodError> {
+async fn list(_: Context, deps: PluginDeps, _: Option<EmptyParams>) -> Result<PluginList, MethodError> {
     Ok(PluginList { plugins: deps.plugins.list() })
 }
 
@@ -102,7 +102,7 @@ async fn set(ctx: Context, deps: PluginDeps, params: PluginsSetParams) -> Result
     deps.plugins.change(&name, enabled, settings).await.map_err(|error| refused(&error))
 }
 
-async fn reload(ctx: Context, deps: PluginDeps, _: Option<NoParams>) -> Result<PluginList, MethodError> {
+async fn reload(ctx: Context, deps: PluginDeps, _: Option<EmptyParams>) -> Result<PluginList, MethodError> {
     audit(deps.accounts.as_ref(), &ctx, AuditEntry::done("plugin.reload", "plugins")).await?;
     Ok(PluginList { plugins: deps.plugins.reload().await })
 }

@@ -7,7 +7,7 @@ use tokio_util::sync::CancellationToken;
 use super::accounts::audit;
 use super::namespace::Register;
 use super::sessions_admin::named;
-use crate::api::{self, Ended, NoParams, SessionFrames, SessionsFramesParams};
+use crate::api::{self, EmptyParams, Ended, SessionFrames, SessionsFramesParams};
 use protocol::{ErrorCode, msgpack};
 use session::WatchedFrame;
 use session::dispatch::{Context, MethodError, MethodOptions, Peer, RegistryBuilder, Starling};
@@ -38,10 +38,14 @@ pub(super) fn add(to: &mut RegistryBuilder, accounts: Option<&Accounts>) {
         },
     );
     let text = "Ends the notifications of sessions:frames.";
-    to.handle(api::SESSIONS_END_FRAMES, options(text).idempotent(), |ctx: Context, _: Option<NoParams>| {
-        let ended = replace(ctx.starling(), None);
-        async move { Ok::<_, MethodError>(Ended { ended }) }
-    });
+    to.handle(
+        api::SESSIONS_END_FRAMES,
+        options(text).idempotent(),
+        |ctx: Context, _: Option<EmptyParams>| {
+            let ended = replace(ctx.starling(), None);
+            async move { Ok::<_, MethodError>(Ended { ended }) }
+        },
+    );
 }
 
 /// Ends what the caller watches. Returns whether there was anything.

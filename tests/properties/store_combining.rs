@@ -9,7 +9,7 @@ use futures_util::FutureExt;
 use futures_util::future::join_all;
 use helios::base::{ByteSize, DurationOption};
 use helios::store::{
-    Command, Done, Outcome, ReadOp, Store, StoreDeps, StoreError, StoreOptions, SyncMode, Value, Work,
+    Command, Outcome, ReadOp, Store, StoreDeps, StoreError, StoreOptions, SyncMode, Value, Work, WorkResult,
 };
 use helios::testing::MemoryDisk;
 
@@ -69,7 +69,7 @@ fn threads_that_combine_and_the_writer_thread_run_each_request_once() {
             for _ in 0..200 {
                 let done =
                     if combined { store.run_combined(add()).await } else { store.run_all(add()).await };
-                let Some(Done::One(Ok(Outcome::Number(count)))) = done.unwrap().pop() else {
+                let Some(WorkResult::One(Ok(Outcome::Number(count)))) = done.unwrap().pop() else {
                     panic!("no number")
                 };
                 counts.push(count);

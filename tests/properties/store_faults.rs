@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 
 use helios::base::{ByteSize, Clock};
 use helios::store::{
-    Command, CommandError, Done, Health, OpenError, Outcome, Store, StoreDeps, StoreError, StoreOptions,
-    SyncMode, Value, Work,
+    Command, CommandError, Health, OpenError, Outcome, Store, StoreDeps, StoreError, StoreOptions, SyncMode,
+    Value, Work, WorkResult,
 };
 use helios::testing::MemoryDisk;
 
@@ -36,7 +36,7 @@ fn block_on<T>(work: impl Future<Output = T>) -> T {
 fn set(store: &Store, key: &str, value: &str) -> Result<(), StoreError> {
     let command = Command::set(key.as_bytes(), Value::bytes(value.as_bytes()));
     match store.run_all_blocking(vec![Work::One(command)])?.pop() {
-        Some(Done::Failed(error)) => Err(error),
+        Some(WorkResult::Failed(error)) => Err(error),
         _ => Ok(()),
     }
 }
@@ -250,7 +250,7 @@ fn limits_are_refused_by_name_and_nothing_is_written() {
     let run = |key: &str, value: &str| {
         let command = Command::set(key.as_bytes(), Value::bytes(value.as_bytes()));
         match store.run_all_blocking(vec![Work::One(command)]).unwrap().pop() {
-            Some(Done::One(outcome)) => outcome.map(drop),
+            Some(WorkResult::One(outcome)) => outcome.map(drop),
             other => panic!("{other:?}"),
         }
     };
@@ -266,7 +266,10 @@ fn limits_are_refused_by_name_and_nothing_is_written() {
     assert!(file(&disk, SEGMENT).starts_with(&before));
     let long = Command::Append { key: b"a"[..].into(), tail: vec![b'x'; 16] };
     let outcome = store.run_all_blocking(vec![Work::One(long)]).unwrap().pop();
-    assert!(matches!(outcome, Some(Done::One(Err(CommandError::ValueLength { bytes: 17, limit: 16 })))));
+    assert!(matches!(
+        outcome,
+        Some(WorkResult::One(Err(CommandError::ValueLength { bytes: 17, limit: 16 })))
+    ));
 }
 
 #[test]
@@ -290,7 +293,7 @@ fn nothing_comes_back_to_life_when_the_clock_goes_back() {
     let store = Store::open(&options(), at(500)).unwrap();
     assert_eq!((get(&store, "a"), store.view().len()), (None, 1));
     let outcome = store.run_all_blocking(vec![Work::One(ending(1_999))]).unwrap().pop();
-    assert!(matches!(outcome, Some(Done::One(Ok(Outcome::Written { .. })))));
+    assert!(matches!(outcome, Some(WorkResult::One(Ok(Outcome::Written { .. })))));
     assert_eq!(get(&store, "a"), None, "it is over already");
 }
 
@@ -514,14 +517,16 @@ fn a_log_without_its_manifest_is_never_taken_for_nothing() {
 
 #[test]
 fn one_commit_has_an_end() {
-    use helios::store::{Commit, CommitOutcome};
+    use helios::store::{AtomicCommit, CommitOutcome};
     let disk = MemoryDisk::new(1);
     let store = open(&disk).unwrap();
     let value = Value::bytes(vec![b'x'; 8 << 20]);
     let commands = (0..9).map(|number: u8| Command::set(&[number][..], value.clone())).collect();
-    let commit = Commit { commands, keep_going: true, ..Commit::default() };
+    let commit = AtomicCommit { commands, keep_going: true, ..AtomicCommit::default() };
     let done = store.run_all_blocking(vec![Work::Commit(commit)]).unwrap().pop();
-    let Some(Done::Commit(CommitOutcome::Refused { command: 7, refusal })) = done else { panic!("{done:?}") };
+    let Some(WorkResult::Commit(CommitOutcome::Refused { command: 7, refusal })) = done else {
+        panic!("{done:?}")
+    };
     assert_eq!(refusal, CommandError::CommitBytes { limit: 64 << 20 });
     assert!(store.view().is_empty());
 }

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use helios::base::{ByteSize, Clock, DurationOption, Random};
-use helios::store::{Done, Store, StoreDeps, StoreOptions, SyncMode};
+use helios::store::{Store, StoreDeps, StoreOptions, SyncMode, WorkResult};
 use helios::testing::MemoryDisk;
 
 use crate::seeds;
@@ -68,7 +68,7 @@ impl Run {
                 states.push(after.clone());
             }
             let done = store.run_all_blocking(wishes.iter().map(Wish::work).collect());
-            if !done.is_ok_and(|done| done.iter().all(|done| !matches!(done, Done::Failed(_)))) {
+            if !done.is_ok_and(|done| done.iter().all(|done| !matches!(done, WorkResult::Failed(_)))) {
                 return wishes.len();
             }
             assert_eq!(shown(&store.view()), visible(&after, self.clock.now_ms()), "after {wishes:?}");

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use helios::base::{Clock, Random};
 use helios::store::{
-    Change, Command, Commit, Done, Outcome, Store, StoreDeps, StoreOptions, StorePosition, SyncMode, Value,
-    Watch, WatchError, WatchEvent, Work,
+    AtomicCommit, Change, Command, Outcome, Store, StoreDeps, StoreOptions, StorePosition, SyncMode, Value,
+    Watch, WatchError, WatchEvent, Work, WorkResult,
 };
 use helios::testing::MemoryDisk;
 
@@ -95,7 +95,8 @@ fn one_commit_is_told_once_with_only_what_is_watched() {
     let mut watch = store.watch(b"a", None).unwrap();
     let commands = ["a1", "b1", "a2"].map(|key| Command::set(key.as_bytes(), Value::bytes(&b"x"[..])));
     let tell = Command::Emit { channel: b"a:told"[..].into(), data: Value::json(&b"1"[..]) };
-    let commit = Commit { commands: commands.into_iter().chain([tell]).collect(), ..Commit::default() };
+    let commit =
+        AtomicCommit { commands: commands.into_iter().chain([tell]).collect(), ..AtomicCommit::default() };
     store.run_all_blocking(vec![Work::Commit(commit)]).unwrap();
     let changes = watch.try_next().unwrap().unwrap();
     let keys: Vec<_> = changes.changes.iter().map(|change| change.key().unwrap().to_vec()).collect();
@@ -161,7 +162,9 @@ fn no_version_is_given_twice_whatever_a_power_cut_takes() {
                 let value = format!("{life}.{number}");
                 let command = Command::set(&b"a"[..], Value::bytes(value.as_bytes()));
                 let done = store.run_all_blocking(vec![Work::One(command)]).unwrap().pop();
-                let Some(Done::One(Ok(Outcome::Written { version, .. }))) = done else { panic!("{done:?}") };
+                let Some(WorkResult::One(Ok(Outcome::Written { version, .. }))) = done else {
+                    panic!("{done:?}")
+                };
                 assert_eq!(told.insert(version, value), None, "seed {seed}, life {life}: version {version}");
             }
             let after = disk.after_power_cut();

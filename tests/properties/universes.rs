@@ -6,7 +6,8 @@ use std::path::Path;
 
 use helios::base::{ByteSize, DurationOption, Random};
 use helios::store::{
-    Command, Commit, CommitOutcome, ObjectStore, Outcome, Store, StoreDeps, StoreOptions, Value as Bytes,
+    AtomicCommit, Command, CommitOutcome, ObjectStore, Outcome, Store, StoreDeps, StoreOptions,
+    Value as Bytes,
 };
 use helios::universes::{
     CommitNote, CreateRequest, FileChange, MergeRequest, MergeStrategy, RetentionPolicy, StateRef,
@@ -527,7 +528,7 @@ async fn no_version_of_a_key_is_told_of_two_values() {
                 let (universes, value) = (universes.clone(), format!("{life}.{number}"));
                 tokio::spawn(async move {
                     let set = Command::set(&b"kv:a"[..], Bytes::bytes(value.as_bytes()));
-                    let commit = Commit { commands: vec![set], ..Commit::default() };
+                    let commit = AtomicCommit { commands: vec![set], ..AtomicCommit::default() };
                     match universes.commit_keys(id, commit).await.unwrap() {
                         CommitOutcome::Done { outcomes, .. } => match outcomes.first() {
                             Some(Ok(Outcome::Written { version, .. })) => (*version, value),
@@ -618,7 +619,10 @@ async fn keys_whose_time_is_over_make_room_in_a_universe() {
             condition: Condition::Always,
             expiry: Expiry::At(clock.now_ms() + 500),
         };
-        universes.commit_keys(id, Commit { commands: vec![set], ..Commit::default() }).await.unwrap();
+        universes
+            .commit_keys(id, AtomicCommit { commands: vec![set], ..AtomicCommit::default() })
+            .await
+            .unwrap();
         clock.advance_ms(100);
     }
 }

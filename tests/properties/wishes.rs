@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use helios::base::Random;
 use helios::store::{
-    Check, Command, Commit, Condition, Expiry, Key, Transaction, Value, ValueKind, View, Work,
+    AtomicCommit, Check, Command, Condition, Expiry, Key, Transaction, Value, ValueKind, View, Work,
 };
 
 /// Value and end of each key.
@@ -98,7 +98,7 @@ impl Wish {
     /// What the store is asked.
     pub(crate) fn work(&self) -> Work {
         match self {
-            Self::Together(key, wishes) => Work::Commit(Commit {
+            Self::Together(key, wishes) => Work::Commit(AtomicCommit {
                 checks: vec![Check { key: key.as_slice().into(), condition: Condition::IfPresent }],
                 commands: wishes.iter().map(Self::command).collect(),
                 keep_going: false,

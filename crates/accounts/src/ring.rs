@@ -11,9 +11,9 @@ use super::options::TokenOptions;
 use base::{Clock, DurationOption, Secret};
 use identity::{
     AccessClaims, IssuedToken, StateClaims, StateToken, StateTokens, TokenError, TokenIssueError, TokenKey,
-    TokenKeySummary, TokenKeys,
+    TokenKeySet, TokenKeySummary,
 };
-use store::{Check, Command, Commit, CommitOutcome, Condition, Expiry, Key, Store, Value, View};
+use store::{AtomicCommit, Check, Command, CommitOutcome, Condition, Expiry, Key, Store, Value, View};
 
 /// The store key of the token keys.
 const KEY: &[u8] = b"auth:token-keys";
@@ -28,7 +28,7 @@ const TRIES: usize = 8;
 #[derive(Clone, Debug)]
 pub struct KeyRing {
     store: Store,
-    keys: Arc<ArcSwap<TokenKeys>>,
+    keys: Arc<ArcSwap<TokenKeySet>>,
     options: TokenOptions,
     /// The keys of the configuration, in front of those of the store.
     shared: Arc<[TokenKey]>,
@@ -166,13 +166,13 @@ async fn set_aside(store: &Store, error: &KeyRingError) -> Result<(), KeyRingErr
     tracing::error!(%error, "unreadable token keys were moved to auth:damaged-token-keys; all users must log in again");
     let Some(value) = store.view().value(KEY).cloned() else { return Ok(()) };
     let commands = vec![Command::set(DAMAGED_KEY, value), Command::delete(KEY)];
-    store.commit(Commit { commands, ..Commit::default() }).await?;
+    store.commit(AtomicCommit { commands, ..AtomicCommit::default() }).await?;
     Ok(())
 }
 
 /// Reads the keys from a version of the store, with the version of their entry.
-fn read(view: &View) -> Result<(TokenKeys, u64), KeyRingError> {
-    let Some(entry) = view.get(KEY) else { return Ok((TokenKeys::default(), 0)) };
+fn read(view: &View) -> Result<(TokenKeySet, u64), KeyRingError> {
+    let Some(entry) = view.get(KEY) else { return Ok((TokenKeySet::default(), 0)) };
     let keys = serde_json::from_slice(entry.value.as_bytes()).map_err(KeyRingError::Damaged)?;
     Ok((keys, entry.version))
 }
@@ -200,10 +200,10 @@ impl StateTokens for KeyRing {
 }
 
 /// The commit that writes the keys unless they have changed meanwhile (compare-and-swap).
-fn replacing(keys: &TokenKeys, version: u64) -> Result<Commit, KeyRingError> {
+fn replacing(keys: &TokenKeySet, version: u64) -> Result<AtomicCommit, KeyRingError> {
     let key: Key = KEY.into();
     let value = Value::json(serde_json::to_vec(keys).map_err(KeyRingError::Damaged)?);
     let checks = vec![Check { key: Arc::clone(&key), condition: Condition::IfVersion(version) }];
     let commands = vec![Command::Set { key, value, condition: Condition::Always, expiry: Expiry::Never }];
-    Ok(Commit { checks, commands, keep_going: false })
+    Ok(AtomicCommit { checks, commands, keep_going: false })
 }

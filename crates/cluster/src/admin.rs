@@ -13,11 +13,11 @@ use crate::reports::{
     LogIndices, NodeAdded, NodePromoted, NodeRemoved, NodeRole, SnapshotReport, SnapshotTaken,
     StatisticsReset,
 };
-use crate::wire::{AdminRequest, Request, Response};
+use crate::wire::{AdminRequest, NodeRequest, NodeResponse};
 
 impl RaftNode {
     /// Executes a request of the operator of the cluster.
-    pub(crate) async fn administer(&self, request: AdminRequest) -> Response {
+    pub(crate) async fn administer(&self, request: AdminRequest) -> NodeResponse {
         match request {
             AdminRequest::Status => done(self.status()),
             AdminRequest::Latency => done(self.statistics.latency()),
@@ -34,7 +34,7 @@ impl RaftNode {
             }
             _ if !self.raft.is_leader() => {
                 let leader = self.leader().map(|(_, member)| member.address);
-                Response::Error { text: "another node leads the cluster".to_owned(), leader }
+                NodeResponse::Error { text: "another node leads the cluster".to_owned(), leader }
             }
             AdminRequest::Add { node, address } => {
                 self.add(node.as_deref(), &address).await.map_or_else(error, done)
@@ -56,8 +56,8 @@ impl RaftNode {
     /// Invites a new node. It joins by itself, which may take a while.
     async fn add(&self, name: Option<&str>, address: &str) -> Result<NodeAdded, String> {
         let silent = |error| format!("the node at {address} does not answer: {error}");
-        let found = match self.ask(address, Request::Describe).await.map_err(silent)? {
-            Response::Description(found) => found,
+        let found = match self.ask(address, NodeRequest::Describe).await.map_err(silent)? {
+            NodeResponse::Description(found) => found,
             other => return Err(format!("the node at {address} cannot be added: {other:?}")),
         };
         let known = found.member.name;
@@ -65,8 +65,8 @@ impl RaftNode {
             return Err(format!("the node at {address} is named {known}, not {name}"));
         }
         if self.find(&found.node.to_string()).is_err() {
-            let invitation = Request::Invite { join: self.member.address.clone() };
-            if let Response::Error { text, .. } = self.ask(address, invitation).await.map_err(silent)? {
+            let invitation = NodeRequest::Invite { join: self.member.address.clone() };
+            if let NodeResponse::Error { text, .. } = self.ask(address, invitation).await.map_err(silent)? {
                 return Err(text);
             }
         }
@@ -186,6 +186,6 @@ impl RaftNode {
     }
 }
 
-fn done(report: impl Serialize) -> Response {
-    serde_json::to_value(report).map_or_else(error, Response::Done)
+fn done(report: impl Serialize) -> NodeResponse {
+    serde_json::to_value(report).map_or_else(error, NodeResponse::Done)
 }

@@ -12,7 +12,7 @@ use tokio::task::JoinHandle;
 
 use crate::node::RaftNode;
 use crate::reports::{ClusterStatus, LatencyReport};
-use crate::wire::{AdminRequest, Request, Response};
+use crate::wire::{AdminRequest, NodeRequest, NodeResponse};
 
 /// How often a request follows the leader.
 const REDIRECTS_MAX: usize = 3;
@@ -94,14 +94,14 @@ impl RaftNode {
             let response = match &address {
                 None => self.administer(request.clone()).await,
                 Some(address) => {
-                    let answer = self.ask(address, Request::Admin(request.clone())).await;
+                    let answer = self.ask(address, NodeRequest::Admin(request.clone())).await;
                     answer.map_err(|source| AdminError::Unreachable { address: address.clone(), source })?
                 }
             };
             match response {
-                Response::Done(value) => return Ok(value),
-                Response::Error { leader: Some(leader), .. } => address = Some(leader),
-                Response::Error { text, .. } => return Err(AdminError::Refused(text)),
+                NodeResponse::Done(value) => return Ok(value),
+                NodeResponse::Error { leader: Some(leader), .. } => address = Some(leader),
+                NodeResponse::Error { text, .. } => return Err(AdminError::Refused(text)),
                 other => return Err(AdminError::Refused(format!("an unexpected response: {other:?}"))),
             }
         }

@@ -20,7 +20,7 @@ use crate::relay::{Relay, Uplink};
 use crate::server::{Forwarded, Server, bind};
 use crate::tcp::Dialer;
 use crate::tls;
-use crate::wire::{AdminRequest, Response};
+use crate::wire::{AdminRequest, NodeResponse};
 
 /// Stack of the threads that execute requests: long keys and large commits need it. Unused stack
 /// takes no memory.
@@ -167,7 +167,8 @@ fn spawn_server(runtime: &Runtime, server: Server, listener: TcpListener) {
 fn spawn_hand_over(runtime: &Runtime, node: Arc<RaftNode>) -> JoinHandle<()> {
     runtime.spawn(async move {
         if node.replica.leads()
-            && let Response::Error { text, .. } = node.administer(AdminRequest::Transfer { node: None }).await
+            && let NodeResponse::Error { text, .. } =
+                node.administer(AdminRequest::Transfer { node: None }).await
         {
             tracing::info!(reason = text, "leadership was not handed over");
         }

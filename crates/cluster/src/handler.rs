@@ -13,22 +13,22 @@ use tokio::sync::Mutex;
 use crate::node::RaftNode;
 use crate::raft_types::{RaftTypes, log_id, position, raft_entry, raft_meta, raft_vote, vote};
 use crate::state_machine::blocking;
-use crate::wire::{Appended, Request, Response, VERSION, VoteRequest};
+use crate::wire::{Appended, NodeRequest, NodeResponse, VERSION, VoteRequest};
 
 /// The snapshot that is arriving.
 #[derive(Default, Debug)]
 pub(crate) struct ArrivingSnapshot(Mutex<Option<(SnapshotMeta, SnapshotWriter)>>);
 
 /// Why a request cannot be executed.
-pub(crate) fn error(text: impl ToString) -> Response {
-    Response::Error { text: text.to_string(), leader: None }
+pub(crate) fn error(text: impl ToString) -> NodeResponse {
+    NodeResponse::Error { text: text.to_string(), leader: None }
 }
 
-fn voted(result: Result<VoteResponse<RaftTypes>, RaftError<RaftTypes>>) -> Response {
+fn voted(result: Result<VoteResponse<RaftTypes>, RaftError<RaftTypes>>) -> NodeResponse {
     match result {
         Err(failed) => error(failed),
         Ok(VoteResponse { vote: own, vote_granted: granted, last_log_id }) => {
-            Response::Vote { vote: vote(&own), granted, last: last_log_id.map(position) }
+            NodeResponse::Vote { vote: vote(&own), granted, last: last_log_id.map(position) }
         }
     }
 }
@@ -41,32 +41,38 @@ fn vote_request(VoteRequest { vote, last, transfer }: VoteRequest) -> RaftVoteRe
 
 impl RaftNode {
     /// Executes a request.
-    pub(crate) async fn handle(&self, request: Request, bytes: Bytes) -> Response {
+    pub(crate) async fn handle(&self, request: NodeRequest, bytes: Bytes) -> NodeResponse {
         match request {
-            Request::Hello { node, .. } if node.is_some_and(|node| node != self.id()) => {
+            NodeRequest::Hello { node, .. } if node.is_some_and(|node| node != self.id()) => {
                 error("this is a new node: the one that had its address has lost its data")
             }
-            Request::Hello { version, .. } => Response::Hello { version: version.min(VERSION) },
-            Request::Append { vote, previous, commit } => self.append(vote, previous, commit, bytes).await,
-            Request::Vote(request) => voted(self.raft.vote(vote_request(request)).await),
-            Request::PreVote(request) => voted(self.raft.pre_vote(vote_request(request)).await),
-            Request::TransferLeader { vote, to, last } => {
+            NodeRequest::Hello { version, .. } => NodeResponse::Hello { version: version.min(VERSION) },
+            NodeRequest::Append { vote, previous, commit } => {
+                self.append(vote, previous, commit, bytes).await
+            }
+            NodeRequest::Vote(request) => voted(self.raft.vote(vote_request(request)).await),
+            NodeRequest::PreVote(request) => voted(self.raft.pre_vote(vote_request(request)).await),
+            NodeRequest::TransferLeader { vote, to, last } => {
                 let request = TransferLeaderRequest::new(raft_vote(vote), to, last.map(log_id));
                 match self.raft.handle_transfer_leader(request).await {
-                    Ok(taken) => Response::Transfer { accepted: taken.is_ok() },
+                    Ok(taken) => NodeResponse::Transfer { accepted: taken.is_ok() },
                     Err(failed) => error(failed),
                 }
             }
-            Request::Snapshot { vote, meta, offset, length } => {
+            NodeRequest::Snapshot { vote, meta, offset, length } => {
                 let received = self.receive_snapshot(vote, *meta, (offset, length), &bytes).await;
                 received.unwrap_or_else(error)
             }
-            Request::Describe => Response::Description(self.describe()),
-            Request::Invite { join } => self.invite(join),
-            Request::Join { node, member } => self.admit(node, member).await,
-            Request::Admin(request) => self.administer(request).await,
-            Request::Leaving(departure) => Response::Done(self.departures.send(departure).is_ok().into()),
-            Request::Client { .. } | Request::Link { .. } => error("this node has no port for clients"),
+            NodeRequest::Describe => NodeResponse::Description(self.describe()),
+            NodeRequest::Invite { join } => self.invite(join),
+            NodeRequest::Join { node, member } => self.admit(node, member).await,
+            NodeRequest::Admin(request) => self.administer(request).await,
+            NodeRequest::Leaving(departure) => {
+                NodeResponse::Done(self.departures.send(departure).is_ok().into())
+            }
+            NodeRequest::Client { .. } | NodeRequest::Link { .. } => {
+                error("this node has no port for clients")
+            }
         }
     }
 
@@ -76,7 +82,7 @@ impl RaftNode {
         previous: Option<LogPosition>,
         commit: Option<LogPosition>,
         bytes: Bytes,
-    ) -> Response {
+    ) -> NodeResponse {
         let entries = match decode_entries(bytes) {
             Ok(entries) => entries.into_iter().map(raft_entry).collect(),
             Err(wrong) => return error(wrong),
@@ -92,13 +98,13 @@ impl RaftNode {
             *self.heard.lock() = Some(tokio::time::Instant::now());
         }
         match answer {
-            Ok(AppendEntriesResponse::Success) => Response::Appended(Appended::All),
+            Ok(AppendEntriesResponse::Success) => NodeResponse::Appended(Appended::All),
             Ok(AppendEntriesResponse::PartialSuccess(at)) => {
-                Response::Appended(Appended::Upto(at.map(position)))
+                NodeResponse::Appended(Appended::Upto(at.map(position)))
             }
-            Ok(AppendEntriesResponse::Conflict) => Response::Appended(Appended::Conflict),
+            Ok(AppendEntriesResponse::Conflict) => NodeResponse::Appended(Appended::Conflict),
             Ok(AppendEntriesResponse::HigherVote(higher)) => {
-                Response::Appended(Appended::HigherVote(crate::raft_types::vote(&higher)))
+                NodeResponse::Appended(Appended::HigherVote(crate::raft_types::vote(&higher)))
             }
             Err(failed) => error(failed),
         }
@@ -111,7 +117,7 @@ impl RaftNode {
         meta: SnapshotMeta,
         (offset, length): (u64, u64),
         piece: &[u8],
-    ) -> std::io::Result<Response> {
+    ) -> std::io::Result<NodeResponse> {
         let mut arriving = self.arriving.0.lock().await;
         let known = arriving.take().filter(|(known, _)| *known == meta);
         let mut writer = match known {
@@ -124,13 +130,15 @@ impl RaftNode {
         let received = writer.received();
         if received < length {
             *arriving = Some((meta, writer));
-            return Ok(Response::SnapshotReceived { offset: received });
+            return Ok(NodeResponse::SnapshotReceived { offset: received });
         }
         let file = blocking(self.mode, move || writer.finish()).await?;
         let snapshot = SnapshotOf::<RaftTypes, SnapshotFile> { meta: raft_meta(&meta), snapshot: file };
         let installed = self.raft.install_full_snapshot(raft_vote(vote), snapshot).await;
         match installed {
-            Ok(response) => Ok(Response::SnapshotInstalled { vote: crate::raft_types::vote(&response.vote) }),
+            Ok(response) => {
+                Ok(NodeResponse::SnapshotInstalled { vote: crate::raft_types::vote(&response.vote) })
+            }
             Err(failed) => Err(std::io::Error::other(failed.to_string())),
         }
     }

@@ -45,4 +45,4 @@ pub use relay::Relay;
 pub use server::Forwarded;
 pub use tcp::{Stream, call};
 pub use tls::NODE_NAME;
-pub use wire::{AdminRequest, ClientPort, Departure, Request, Response};
+pub use wire::{AdminRequest, ClientPort, Departure, NodeRequest, NodeResponse};

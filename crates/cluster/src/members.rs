@@ -14,7 +14,7 @@ use crate::handler::error;
 use crate::network::{Dial, NodeLink};
 use crate::node::RaftNode;
 use crate::raft_types::{Member, RaftTypes};
-use crate::wire::{AdminRequest, Description, Request, Response};
+use crate::wire::{AdminRequest, Description, NodeRequest, NodeResponse};
 
 /// Time between attempts to find the others.
 const RETRY: Duration = Duration::from_millis(250);
@@ -36,7 +36,7 @@ type Changed = Result<(), RaftError<RaftTypes, ClientWriteError<RaftTypes>>>;
 
 /// Asks the node at an address.
 pub(crate) type AskAnyone =
-    Box<dyn Fn(String, Request) -> BoxFuture<'static, io::Result<Response>> + Send + Sync>;
+    Box<dyn Fn(String, NodeRequest) -> BoxFuture<'static, io::Result<NodeResponse>> + Send + Sync>;
 
 pub(crate) fn ask_anyone<D: Dial>(dial: &Arc<D>) -> AskAnyone {
     let dial = Arc::clone(dial);
@@ -73,7 +73,7 @@ impl RaftNode {
         if self.leads() {
             // Its address or its version has changed.
             return match self.admit(self.id(), self.member.clone()).await {
-                Response::Error { text, .. } => Some(text),
+                NodeResponse::Error { text, .. } => Some(text),
                 _ => None,
             };
         }
@@ -84,8 +84,10 @@ impl RaftNode {
             others.chain(&self.options.join).cloned().chain(self.invited.lock().clone()).chain(leader);
         let (known, mut missing) = (known.collect::<Vec<_>>(), Vec::new());
         for address in &known {
-            match self.ask(address, Request::Describe).await {
-                Ok(Response::Description(found)) if found.belongs => return self.join(address, found).await,
+            match self.ask(address, NodeRequest::Describe).await {
+                Ok(NodeResponse::Description(found)) if found.belongs => {
+                    return self.join(address, found).await;
+                }
                 Ok(_) => {}
                 Err(_) => missing.push(address.as_str()),
             }
@@ -114,7 +116,7 @@ impl RaftNode {
         self.begin().await.err()
     }
 
-    pub(crate) async fn ask(&self, address: &str, request: Request) -> io::Result<Response> {
+    pub(crate) async fn ask(&self, address: &str, request: NodeRequest) -> io::Result<NodeResponse> {
         (self.ask)(address.to_owned(), request).await
     }
 
@@ -134,22 +136,22 @@ impl RaftNode {
             );
         }
         let leader = found.leader.as_deref().unwrap_or(address);
-        let request = Request::Join { node: self.id(), member: self.member.clone() };
+        let request = NodeRequest::Join { node: self.id(), member: self.member.clone() };
         match self.ask(leader, request).await {
-            Ok(Response::Done(_)) => Some("it receives the data".to_owned()),
-            Ok(Response::Error { text, .. }) => Some(text),
+            Ok(NodeResponse::Done(_)) => Some("it receives the data".to_owned()),
+            Ok(NodeResponse::Error { text, .. }) => Some(text),
             Ok(_) | Err(_) => Some(format!("no answer from {leader}")),
         }
     }
 
     /// Another cluster wants this node. Only a new one follows.
-    pub(crate) fn invite(&self, join: String) -> Response {
+    pub(crate) fn invite(&self, join: String) -> NodeResponse {
         if self.belongs() {
             return error("this node belongs to a cluster already");
         }
         tracing::info!(join, "this node was invited to a cluster");
         *self.invited.lock() = vec![join];
-        Response::Done(true.into())
+        NodeResponse::Done(true.into())
     }
 
     /// The features that all nodes of the cluster have.
@@ -184,10 +186,10 @@ impl RaftNode {
 
     /// Gives another node a place: first it only receives the log, then it votes. It asks until it
     /// does, so each call is one step.
-    pub(crate) async fn admit(&self, node: u64, member: Member) -> Response {
+    pub(crate) async fn admit(&self, node: u64, member: Member) -> NodeResponse {
         if !self.raft.is_leader() {
             let leader = self.leader().map(|(_, member)| member.address);
-            return Response::Error { text: "another node leads the cluster".to_owned(), leader };
+            return NodeResponse::Error { text: "another node leads the cluster".to_owned(), leader };
         }
         let _changing = self.changing.lock().await;
         let changed = match self.next_step(node, &member).await {
@@ -195,7 +197,7 @@ impl RaftNode {
             Ok(None) => Ok(()),
             Err(problem) => return error(problem),
         };
-        changed.map_or_else(error, |()| Response::Done(true.into()))
+        changed.map_or_else(error, |()| NodeResponse::Done(true.into()))
     }
 
     async fn next_step(&self, node: u64, member: &Member) -> Result<Option<(Change, bool)>, String> {
@@ -264,9 +266,9 @@ impl RaftNode {
     }
 }
 
-async fn ask(link: &mut impl NodeLink, request: Request) -> io::Result<Response> {
+async fn ask(link: &mut impl NodeLink, request: NodeRequest) -> io::Result<NodeResponse> {
     // A snapshot takes as long as the data is large.
-    let limit = if matches!(request, Request::Admin(AdminRequest::Snapshot)) { SNAPSHOT } else { ANSWER };
+    let limit = if matches!(request, NodeRequest::Admin(AdminRequest::Snapshot)) { SNAPSHOT } else { ANSWER };
     let answer = tokio::time::timeout(limit, link.call(request, Vec::new())).await;
     answer.map_err(io::Error::from)?.map(|(response, _)| response)
 }

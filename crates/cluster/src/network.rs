@@ -23,7 +23,7 @@ use tokio::time::Instant;
 use crate::append_stream::join_commits;
 use crate::raft_types::{Member, RaftTypes, entry, log_id, position, raft_vote, vote};
 use crate::statistics::{RequestKind, Statistics};
-use crate::wire::{Appended, Request, Response, VoteRequest};
+use crate::wire::{Appended, NodeRequest, NodeResponse, VoteRequest};
 
 /// A snapshot is sent in pieces of this size.
 const PIECE_BYTES: usize = 1 << 20;
@@ -45,9 +45,9 @@ pub(crate) trait NodeLink: Send + Sync + 'static {
     /// Sends a request and waits for its response. After an error it may have been executed.
     fn call(
         &mut self,
-        request: Request,
+        request: NodeRequest,
         bytes: Vec<u8>,
-    ) -> impl Future<Output = io::Result<(Response, Bytes)>> + Send;
+    ) -> impl Future<Output = io::Result<(NodeResponse, Bytes)>> + Send;
 }
 
 /// Makes the ways to other nodes.
@@ -80,10 +80,10 @@ impl<L: NodeLink> RaftPeer<L> {
     async fn call(
         &mut self,
         action: RPCTypes,
-        request: Request,
+        request: NodeRequest,
         bytes: Vec<u8>,
         option: &RPCOption,
-    ) -> Result<Response, RPCError<RaftTypes>> {
+    ) -> Result<NodeResponse, RPCError<RaftTypes>> {
         let (timeout, began) = (option.soft_ttl(), Instant::now());
         let answered = tokio::time::timeout(timeout, self.link.call(request, bytes)).await;
         let kind = if action == RPCTypes::AppendEntries {
@@ -106,13 +106,13 @@ impl<L: NodeLink> RaftPeer<L> {
     async fn ask_vote(
         &mut self,
         rpc: &raft::VoteRequest<RaftTypes>,
-        wrap: fn(VoteRequest) -> Request,
+        wrap: fn(VoteRequest) -> NodeRequest,
         option: &RPCOption,
     ) -> Result<VoteResponse<RaftTypes>, RPCError<RaftTypes>> {
         let last = rpc.last_log_id.map(position);
         let request = VoteRequest { vote: vote(&rpc.vote), last, transfer: rpc.leadership_transfer };
         match self.call(RPCTypes::Vote, wrap(request), Vec::new(), option).await? {
-            Response::Vote { vote, granted, last } => {
+            NodeResponse::Vote { vote, granted, last } => {
                 Ok(VoteResponse::new(raft_vote(vote), last.map(log_id), granted))
             }
             other => Err(unexpected(other)),
@@ -129,13 +129,13 @@ impl<L: NodeLink> RaftPeer<L> {
         loop {
             let begins = offset.unwrap_or(0);
             let (vote, meta) = (vote(from), Box::new(file.meta.clone()));
-            let request = Request::Snapshot { vote, meta, offset: begins, length };
+            let request = NodeRequest::Snapshot { vote, meta, offset: begins, length };
             // After the last piece, the other node verifies and loads the snapshot: 10 MB in a second.
             let limit = PIECE_TIMEOUT + Duration::from_millis(length / 10_000);
             let call = self.link.call(request, std::mem::take(&mut piece));
             match tokio::time::timeout(limit, call).await??.0 {
-                Response::SnapshotInstalled { vote } => return Ok(raft_vote(vote)),
-                Response::SnapshotReceived { offset: next } => {
+                NodeResponse::SnapshotInstalled { vote } => return Ok(raft_vote(vote)),
+                NodeResponse::SnapshotReceived { offset: next } => {
                     if offset.is_none() {
                         io::copy(&mut reader.by_ref().take(next), &mut io::sink())?;
                     }
@@ -152,9 +152,9 @@ fn unreachable(error: &io::Error) -> RPCError<RaftTypes> {
     Unreachable::new(error).into()
 }
 
-fn unexpected(response: Response) -> RPCError<RaftTypes> {
+fn unexpected(response: NodeResponse) -> RPCError<RaftTypes> {
     let text = match response {
-        Response::Error { text, .. } => text,
+        NodeResponse::Error { text, .. } => text,
         other => format!("an unexpected response: {other:?}"),
     };
     unreachable(&io::Error::other(text))
@@ -175,14 +175,14 @@ impl<L: NodeLink> RaftNetworkV2<RaftTypes> for RaftPeer<L> {
         let mut bytes = Vec::new();
         encode_entries(&entries, &mut bytes);
         let (previous, commit) = (rpc.prev_log_id.map(position), rpc.leader_commit.map(position));
-        let request = Request::Append { vote: vote(&rpc.vote), previous, commit };
+        let request = NodeRequest::Append { vote: vote(&rpc.vote), previous, commit };
         match self.call(RPCTypes::AppendEntries, request, bytes, &option).await? {
-            Response::Appended(Appended::All) => Ok(AppendEntriesResponse::Success),
-            Response::Appended(Appended::Upto(at)) => {
+            NodeResponse::Appended(Appended::All) => Ok(AppendEntriesResponse::Success),
+            NodeResponse::Appended(Appended::Upto(at)) => {
                 Ok(AppendEntriesResponse::PartialSuccess(at.map(log_id)))
             }
-            Response::Appended(Appended::Conflict) => Ok(AppendEntriesResponse::Conflict),
-            Response::Appended(Appended::HigherVote(vote)) => {
+            NodeResponse::Appended(Appended::Conflict) => Ok(AppendEntriesResponse::Conflict),
+            NodeResponse::Appended(Appended::HigherVote(vote)) => {
                 Ok(AppendEntriesResponse::HigherVote(raft_vote(vote)))
             }
             other => Err(unexpected(other)),
@@ -205,7 +205,7 @@ impl<L: NodeLink> RaftNetworkV2<RaftTypes> for RaftPeer<L> {
         rpc: raft::VoteRequest<RaftTypes>,
         option: RPCOption,
     ) -> Result<VoteResponse<RaftTypes>, RPCError<RaftTypes>> {
-        self.ask_vote(&rpc, Request::Vote, &option).await
+        self.ask_vote(&rpc, NodeRequest::Vote, &option).await
     }
 
     async fn pre_vote(
@@ -213,7 +213,7 @@ impl<L: NodeLink> RaftNetworkV2<RaftTypes> for RaftPeer<L> {
         rpc: raft::VoteRequest<RaftTypes>,
         option: RPCOption,
     ) -> Result<VoteResponse<RaftTypes>, RPCError<RaftTypes>> {
-        self.ask_vote(&rpc, Request::PreVote, &option).await
+        self.ask_vote(&rpc, NodeRequest::PreVote, &option).await
     }
 
     async fn full_snapshot(
@@ -241,10 +241,11 @@ impl<L: NodeLink> RaftNetworkV2<RaftTypes> for RaftPeer<L> {
         option: RPCOption,
     ) -> Result<TransferLeaderResponse<RaftTypes>, RPCError<RaftTypes>> {
         let last = rpc.last_log_id().copied().map(position);
-        let request = Request::TransferLeader { vote: vote(rpc.from_leader()), to: *rpc.to_node_id(), last };
+        let request =
+            NodeRequest::TransferLeader { vote: vote(rpc.from_leader()), to: *rpc.to_node_id(), last };
         match self.call(RPCTypes::TransferLeader, request, Vec::new(), &option).await? {
-            Response::Transfer { accepted: true } => Ok(Ok(())),
-            Response::Transfer { accepted: false } => Ok(Err(TransferLeaderError::LogNotFlushed {
+            NodeResponse::Transfer { accepted: true } => Ok(Ok(())),
+            NodeResponse::Transfer { accepted: false } => Ok(Err(TransferLeaderError::LogNotFlushed {
                 expected: rpc.last_log_id().copied(),
                 actual: None,
             })),

@@ -20,7 +20,7 @@ use crate::options::FollowerWrites;
 use crate::pipe::{self, FAREWELL};
 use crate::raft_types::Member;
 use crate::tcp::{Dialer, Stream, exchange};
-use crate::wire::{ClientPort, Departure, Request, Response};
+use crate::wire::{ClientPort, Departure, NodeRequest, NodeResponse};
 
 /// How long a new client waits for a leader: an election takes about a second.
 const LEADER_WAIT: Duration = Duration::from_secs(5);
@@ -83,8 +83,9 @@ impl Relay {
     /// over `window`. Returns whether they are asked.
     pub async fn announce_departure(&self, window: Duration) -> bool {
         let departure = Departure { node: self.node.id(), window_ms: window.as_millis() as u64 };
-        let ask = async { exchange(&mut self.dial_leader().await?, &Request::Leaving(departure), &[]).await };
-        matches!(timeout(NOTICE_WAIT, ask).await, Ok(Ok((Response::Done(heard), _))) if heard == true)
+        let ask =
+            async { exchange(&mut self.dial_leader().await?, &NodeRequest::Leaving(departure), &[]).await };
+        matches!(timeout(NOTICE_WAIT, ask).await, Ok(Ok((NodeResponse::Done(heard), _))) if heard == true)
     }
 
     /// The nodes that announce their departure to this one, from now on.
@@ -166,8 +167,8 @@ impl Relay {
             return Ok(Box::new(link.open(client).await?));
         }
         let mut stream = self.dial_leader().await?;
-        match exchange(&mut stream, &Request::Client { address: client, port }, &[]).await?.0 {
-            Response::Done(_) => Ok(stream),
+        match exchange(&mut stream, &NodeRequest::Client { address: client, port }, &[]).await?.0 {
+            NodeResponse::Done(_) => Ok(stream),
             other => Err(io::Error::other(format!("the leader refused the client: {other:?}"))),
         }
     }
@@ -181,8 +182,8 @@ impl Relay {
             return Ok(Some(link.clone()));
         }
         let mut connection = self.dial_leader().await?;
-        let asked = exchange(&mut connection, &Request::Link { via: self.node.id() }, &[]).await;
-        let Ok((Response::Done(_), _)) = asked else { return Ok(None) };
+        let asked = exchange(&mut connection, &NodeRequest::Link { via: self.node.id() }, &[]).await;
+        let Ok((NodeResponse::Done(_), _)) = asked else { return Ok(None) };
         let (link, run) = MultiplexedLink::start(connection, self.node.store().metrics().group(), |_, _| ());
         tokio::spawn(async move {
             tokio::select! {

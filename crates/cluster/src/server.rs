@@ -19,7 +19,7 @@ use crate::handler;
 use crate::multiplex::MultiplexedLink;
 use crate::node::RaftNode;
 use crate::tcp::{CONNECT, Stream};
-use crate::wire::{self, ClientPort, Request, Response};
+use crate::wire::{self, ClientPort, NodeRequest, NodeResponse};
 
 /// A connection of a client that another node has forwarded.
 pub struct Forwarded {
@@ -121,9 +121,9 @@ impl Server {
         let mut next = tokio::time::timeout(FIRST_REQUEST, wire::receive(&mut stream)).await??;
         while let Some((request, bytes)) = next {
             let response = match request {
-                Request::Client { address: client, port } => match self.forward.reserve().await {
+                NodeRequest::Client { address: client, port } => match self.forward.reserve().await {
                     Ok(place) if self.node.leads() => {
-                        wire::send(&mut stream, &Response::Done(true.into()), &[]).await?;
+                        wire::send(&mut stream, &NodeResponse::Done(true.into()), &[]).await?;
                         // It says nothing before this response: the buffer is empty.
                         place.send(Forwarded { stream: stream.into_inner(), client, port, via: None });
                         return Ok(());
@@ -131,11 +131,11 @@ impl Server {
                     // The other node keeps the client until there is a leader.
                     _ => handler::error("this node does not serve clients now"),
                 },
-                Request::Link { via } => {
-                    wire::send(&mut stream, &Response::Done(true.into()), &[]).await?;
+                NodeRequest::Link { via } => {
+                    wire::send(&mut stream, &NodeResponse::Done(true.into()), &[]).await?;
                     return self.serve_link(stream.into_inner(), via).await;
                 }
-                Request::Join { member, .. } if !proves(&member.name) => {
+                NodeRequest::Join { member, .. } if !proves(&member.name) => {
                     handler::error(format!("the certificate is not that of {}", member.name))
                 }
                 request => self.node.handle(request, bytes).await,

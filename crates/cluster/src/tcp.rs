@@ -13,7 +13,7 @@ use tokio_rustls::TlsConnector;
 use crate::network::{Dial, NodeLink};
 use crate::options::ClusterTls;
 use crate::tls;
-use crate::wire::{self, Request, Response, VERSION};
+use crate::wire::{self, NodeRequest, NodeResponse, VERSION};
 
 /// How long a connection may take to open.
 pub(crate) const CONNECT: Duration = Duration::from_secs(2);
@@ -66,9 +66,9 @@ impl Dialer {
             None => Box::new(stream),
             Some(tls) => Box::new(tls.connect(tls::node_name(), stream).await?),
         };
-        match exchange(&mut stream, &Request::Hello { version: VERSION, node }, &[]).await?.0 {
-            Response::Hello { .. } => Ok(stream),
-            Response::Error { text, .. } => Err(io::Error::other(text)),
+        match exchange(&mut stream, &NodeRequest::Hello { version: VERSION, node }, &[]).await?.0 {
+            NodeResponse::Hello { .. } => Ok(stream),
+            NodeResponse::Error { text, .. } => Err(io::Error::other(text)),
             other => Err(io::Error::other(format!("an unexpected response: {other:?}"))),
         }
     }
@@ -76,9 +76,9 @@ impl Dialer {
 
 pub(crate) async fn exchange(
     stream: &mut impl Stream,
-    request: &Request,
+    request: &NodeRequest,
     bytes: &[u8],
-) -> io::Result<(Response, Bytes)> {
+) -> io::Result<(NodeResponse, Bytes)> {
     wire::send(stream, request, bytes).await?;
     wire::receive(stream).await?.ok_or_else(|| io::ErrorKind::UnexpectedEof.into())
 }
@@ -92,7 +92,7 @@ impl Dial for Dialer {
 }
 
 impl NodeLink for TcpLink {
-    async fn call(&mut self, request: Request, bytes: Vec<u8>) -> io::Result<(Response, Bytes)> {
+    async fn call(&mut self, request: NodeRequest, bytes: Vec<u8>) -> io::Result<(NodeResponse, Bytes)> {
         let mut stream = match self.stream.take() {
             Some(stream) => stream,
             None => BufReader::new(self.dialer.connect(&self.address, self.node).await?),
@@ -107,7 +107,7 @@ impl NodeLink for TcpLink {
 ///
 /// # Errors
 /// If the node cannot be reached.
-pub async fn call(address: &str, tls: &ClusterTls, request: Request) -> io::Result<Response> {
+pub async fn call(address: &str, tls: &ClusterTls, request: NodeRequest) -> io::Result<NodeResponse> {
     let dialer = Dialer::new(tls).map_err(io::Error::other)?;
     dialer.dial(None, address).call(request, Vec::new()).await.map(|(response, _)| response)
 }

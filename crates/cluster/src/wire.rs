@@ -5,7 +5,7 @@
 //! length of the head u32  length of the bytes u32  head  bytes      (numbers are little-endian)
 //! ```
 //!
-//! A connection begins with [`Request::Hello`]; then each request gets its response, in order.
+//! A connection begins with [`NodeRequest::Hello`]; then each request gets its response, in order.
 
 use std::io;
 
@@ -29,7 +29,7 @@ const BODY_BYTES_MAX: usize = 1 << 30;
 /// A request to another node.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Request {
+pub enum NodeRequest {
     /// Begins a connection.
     Hello {
         /// The newest version that the caller speaks.
@@ -188,7 +188,7 @@ pub enum AdminRequest {
 /// The response to a request.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Response {
+pub enum NodeResponse {
     /// The node is the one that was wanted.
     Hello {
         /// The version that both speak.

@@ -13,7 +13,7 @@ use tokio::sync::oneshot;
 
 use super::Hub;
 use super::filter::Tags;
-use super::history::TopicHistory;
+use super::history::HistoryBuffer;
 use super::notices::LAGGED;
 use super::position::Position;
 use super::publication::{About, Publication, PublicationKind};
@@ -198,7 +198,7 @@ impl Hub {
         for topic in self.0.table.select(|topic| topic.namespace.options().durable) {
             let mut state = topic.state.lock();
             self.history_changed(state.history.bytes(), 0);
-            state.history = TopicHistory::after(0);
+            state.history = HistoryBuffer::after(0);
             self.notify_gap(&topic, &state, 0, LAGGED);
         }
         self.notify_pattern_gaps();

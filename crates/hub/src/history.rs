@@ -11,7 +11,7 @@ use super::subscribe::PositionLost;
 
 /// The last publications of a topic, and its current offset.
 #[derive(Debug, Default)]
-pub(super) struct TopicHistory {
+pub(super) struct HistoryBuffer {
     entries: VecDeque<Arc<Publication>>,
     bytes: usize,
     /// The offset of the last publication.
@@ -20,7 +20,7 @@ pub(super) struct TopicHistory {
     lost: u64,
 }
 
-impl TopicHistory {
+impl HistoryBuffer {
     /// Creates an empty history that continues after `offset`.
     pub(super) fn after(offset: u64) -> Self {
         Self { offset, lost: offset, ..Self::default() }

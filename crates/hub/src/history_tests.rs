@@ -19,14 +19,14 @@ fn rules(size: usize) -> NamespaceOptions {
     NamespaceOptions { history_size: size, ..NamespaceOptions::default() }
 }
 
-fn offsets(history: &TopicHistory, since: u64) -> Result<Vec<u64>, PositionLost> {
+fn offsets(history: &HistoryBuffer, since: u64) -> Result<Vec<u64>, PositionLost> {
     let found = history.since(7, Position { epoch: 7, offset: since })?;
     Ok(found.iter().map(|it| it.position.offset).collect())
 }
 
 #[test]
 fn everything_behind_a_position_or_the_reason_why_not() {
-    let mut history = TopicHistory::after(10);
+    let mut history = HistoryBuffer::after(10);
     assert_eq!(offsets(&history, 10), Ok(vec![]));
     assert_eq!(offsets(&history, 9), Err(PositionLost::Expired), "publications before the start are unknown");
     (11..=15).for_each(|offset| history.push(publication(offset, offset), &rules(3), usize::MAX));
@@ -41,7 +41,7 @@ fn everything_behind_a_position_or_the_reason_why_not() {
 
 #[test]
 fn age_and_bytes_bound_it_and_what_goes_is_lost() {
-    let mut history = TopicHistory::after(0);
+    let mut history = HistoryBuffer::after(0);
     (1..=4).for_each(|offset| history.push(publication(offset, offset * 100), &rules(10), usize::MAX));
     assert_eq!(history.expire(1_150, 1_000), Some(1_200));
     assert_eq!(offsets(&history, 0), Err(PositionLost::Expired));

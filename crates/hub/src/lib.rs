@@ -53,7 +53,7 @@ pub use outlet::Outlet;
 pub use position::Position;
 pub use presence_page::{PresenceGrouping, PresenceMember, PresencePage};
 pub use publish::{PublishError, PublishReceipt, PublishRequest, Sender, StartedPublication};
-pub use queries::{HistoryEntry, TopicListEntry, TopicStats, TopicTotals};
+pub use queries::{HistoryEntry, TopicListEntry, TopicSummary, TopicTotals};
 pub use subscribe::{PositionLost, StartedSubscription, SubscribeError, SubscribeRequest};
 pub use subscription::Subscription;
 

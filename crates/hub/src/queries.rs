@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Hub;
 use super::filter::Tags;
-use super::history::TopicHistory;
+use super::history::HistoryBuffer;
 use super::position::Position;
 use super::presence_page::{PresenceGrouping, PresencePage};
 use super::publication::Publication;
@@ -22,7 +22,7 @@ use protocol::Payload;
 /// Counters of one topic.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "TopicCounts")]
-pub struct TopicStats {
+pub struct TopicSummary {
     /// Current subscribers, including those of matching patterns.
     pub subscribers: usize,
     /// The current position.
@@ -66,7 +66,7 @@ pub struct TopicListEntry {
     pub topic: String,
     /// The counters.
     #[serde(flatten)]
-    pub stats: TopicStats,
+    pub stats: TopicSummary,
 }
 
 /// A publication in a history.
@@ -159,13 +159,13 @@ impl Hub {
     ///
     /// # Errors
     /// If the topic is not available.
-    pub fn stats(&self, topic: &str) -> Result<TopicStats, SubscribeError> {
+    pub fn stats(&self, topic: &str) -> Result<TopicSummary, SubscribeError> {
         if let Some(topic) = self.find_topic(topic)? {
             return Ok(self.stats_of(&topic));
         }
         let present = self.require_namespace(topic)?.options().presence.then_some(0);
         let (position, _) = self.unused_topic(topic)?;
-        Ok(TopicStats {
+        Ok(TopicSummary {
             subscribers: 0,
             position,
             history: 0,
@@ -176,10 +176,10 @@ impl Hub {
     }
 
     /// Returns the start position and the empty history of a topic that is not in memory.
-    fn unused_topic(&self, topic: &str) -> Result<(Position, TopicHistory), SubscribeError> {
+    fn unused_topic(&self, topic: &str) -> Result<(Position, HistoryBuffer), SubscribeError> {
         let namespace = self.require_namespace(topic)?;
         let offset = namespace.floor.load(Ordering::Relaxed);
-        Ok((Position { epoch: namespace.epoch(), offset }, TopicHistory::after(offset)))
+        Ok((Position { epoch: namespace.epoch(), offset }, HistoryBuffer::after(offset)))
     }
 
     /// Counts the subscribers of a topic by its name, without those of patterns.
@@ -187,13 +187,13 @@ impl Hub {
         self.0.table.get(topic).map_or(0, |topic| topic.state.lock().subscribers())
     }
 
-    fn stats_of(&self, topic: &Arc<Topic>) -> TopicStats {
+    fn stats_of(&self, topic: &Arc<Topic>) -> TopicSummary {
         let state = self.lock_for_query(topic);
         let patterns = topic.namespace.patterns.matching(&topic.name);
         let by_pattern: usize = patterns.iter().map(|pattern| pattern.state.lock().subscribers()).sum();
         let present = topic.namespace.options().presence;
         let counts = state.presence.as_ref().map_or((0, 0, 0), |here| here.counts());
-        TopicStats {
+        TopicSummary {
             subscribers: state.subscribers() + by_pattern,
             position: topic.position(state.history.offset()),
             history: state.history.len(),

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-use super::history::TopicHistory;
+use super::history::HistoryBuffer;
 use super::namespace::TopicNamespace;
 use super::position::Position;
 use super::presence::Presence;
@@ -25,7 +25,7 @@ pub(super) struct Topic {
 /// The mutable state of a topic.
 #[derive(Debug, Default)]
 pub(super) struct TopicState {
-    pub(super) history: TopicHistory,
+    pub(super) history: HistoryBuffer,
     /// The shards with subscribers of this topic, and how many each has.
     pub(super) shards: Vec<(Arc<Shard>, usize)>,
     pub(super) presence: Option<Box<Presence>>,
@@ -48,7 +48,7 @@ impl Topic {
         pattern: Option<TopicPattern>,
         offset: u64,
     ) -> Self {
-        let state = TopicState { history: TopicHistory::after(offset), ..TopicState::default() };
+        let state = TopicState { history: HistoryBuffer::after(offset), ..TopicState::default() };
         Self { name, id, namespace, pattern, state: Mutex::new(state) }
     }
 

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::error::TokenError;
-use super::keys::TokenKeys;
+use super::keys::TokenKeySet;
 use super::signing;
 use base::UserId;
 
@@ -48,7 +48,7 @@ pub fn is_access_token(text: &str) -> bool {
 }
 
 /// Signs an access token with the current signing key.
-pub(super) fn issue(keys: &TokenKeys, claims: &AccessClaims) -> Option<String> {
+pub(super) fn issue(keys: &TokenKeySet, claims: &AccessClaims) -> Option<String> {
     let key = keys.signing()?;
     let mut head = Header::new(Algorithm::HS256);
     (head.typ, head.kid) = (Some(TYPE.to_owned()), Some(key.kid.clone()));
@@ -56,7 +56,7 @@ pub(super) fn issue(keys: &TokenKeys, claims: &AccessClaims) -> Option<String> {
 }
 
 /// Verifies an access token at `now_ms` and returns its claims.
-pub(super) fn verify(keys: &TokenKeys, token: &str, now_ms: u64) -> Result<AccessClaims, TokenError> {
+pub(super) fn verify(keys: &TokenKeySet, token: &str, now_ms: u64) -> Result<AccessClaims, TokenError> {
     if token.len() > BYTES_MAX {
         return Err(TokenError::Invalid);
     }

@@ -10,9 +10,9 @@ use base::StarlingId;
 
 const NOW: u64 = 1_700_000_000_000;
 
-fn keys() -> TokenKeys {
+fn keys() -> TokenKeySet {
     signing::install();
-    let mut keys = TokenKeys::default();
+    let mut keys = TokenKeySet::default();
     keys.rotate(TokenKey::new([9; 32], NOW), NOW, 0);
     keys
 }
@@ -32,7 +32,7 @@ fn claims() -> AccessClaims {
 
 /// A token with this header and these claims, signed with the secret that `secret` returns.
 fn signed(
-    keys: &TokenKeys,
+    keys: &TokenKeySet,
     head: &Value,
     claims: &Value,
     secret: impl Fn(&TokenKey) -> Option<[u8; 32]>,

@@ -10,7 +10,7 @@ use super::state_token::{IssuedToken, StateClaims, StateToken};
 use base::UserId;
 
 /// A future that runs on the thread that created it.
-pub type BoxFuture<T> = Pin<Box<dyn Future<Output = T>>>;
+pub type LocalBoxFuture<T> = Pin<Box<dyn Future<Output = T>>>;
 
 /// Authenticates callers.
 pub trait Authenticator: Send + Sync + Debug {
@@ -40,7 +40,7 @@ pub trait Authenticator: Send + Sync + Debug {
     fn grace_ms(&self) -> u64;
 
     /// Calls `notify` for each change that may affect open sessions, until the server stops.
-    fn watch_changes(&self, notify: Box<dyn Fn(AccountChange)>) -> BoxFuture<()>;
+    fn watch_changes(&self, notify: Box<dyn Fn(AccountChange)>) -> LocalBoxFuture<()>;
 }
 
 /// A change that may affect what open sessions are allowed to do.

@@ -44,7 +44,7 @@ pub struct TokenKeySummary {
 /// The signing keys, newest first. The first signs; the others only verify the tokens that they
 /// have signed, until they expire.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub struct TokenKeys {
+pub struct TokenKeySet {
     keys: Vec<TokenKey>,
 }
 
@@ -77,7 +77,7 @@ impl fmt::Debug for TokenKey {
     }
 }
 
-impl TokenKeys {
+impl TokenKeySet {
     /// Issues a state token at `now_ms` that is valid for `lifetime_s`.
     ///
     /// # Errors
@@ -174,7 +174,7 @@ mod tests {
 
     #[test]
     fn a_key_that_was_replaced_stays_good_for_a_while() {
-        let mut keys = TokenKeys::default();
+        let mut keys = TokenKeySet::default();
         assert!(keys.signing().is_none());
         keys.rotate(TokenKey::new([1; 32], 100), 100, 50);
         let first = keys.signing().unwrap().kid.clone();
@@ -188,10 +188,10 @@ mod tests {
 
     #[test]
     fn keys_are_kept_as_text_and_never_shown() {
-        let mut keys = TokenKeys::default();
+        let mut keys = TokenKeySet::default();
         keys.rotate(TokenKey::new([7; 32], 1), 1, 1);
         let text = serde_json::to_string(&keys).unwrap();
-        assert_eq!(serde_json::from_str::<TokenKeys>(&text).unwrap(), keys);
+        assert_eq!(serde_json::from_str::<TokenKeySet>(&text).unwrap(), keys);
         let secret = URL_SAFE_NO_PAD.encode([7; 32]);
         assert!(text.contains(&secret));
         assert!(!format!("{keys:?}").contains(&secret));

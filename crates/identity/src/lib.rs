@@ -16,9 +16,9 @@ mod signing;
 mod state_token;
 
 pub use access_token::{AccessClaims, is_access_token};
-pub use authenticator::{AccountChange, Authenticator, BoxFuture, StateTokens};
+pub use authenticator::{AccountChange, Authenticator, LocalBoxFuture, StateTokens};
 pub use error::{AccountError, AuthenticationError, TokenError, TokenIssueError};
-pub use keys::{TokenKey, TokenKeySummary, TokenKeys};
+pub use keys::{TokenKey, TokenKeySet, TokenKeySummary};
 pub use permission::{EVERYTHING, grants, is_grant};
 pub use principal::{Account, Principal, Proof};
 pub use signing::install as install_signatures;

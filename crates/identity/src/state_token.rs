@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
 use super::error::{TokenError, TokenIssueError};
-use super::keys::{TokenKey, TokenKeys};
+use super::keys::{TokenKey, TokenKeySet};
 use super::signing;
 use base::StarlingId;
 
@@ -76,7 +76,7 @@ const RESERVED: [&str; 10] =
 
 /// Signs a state token at `now_ms` that is valid for `lifetime_s`.
 pub(super) fn issue(
-    keys: &TokenKeys,
+    keys: &TokenKeySet,
     token: &StateToken,
     now_ms: u64,
     lifetime_s: u64,
@@ -110,7 +110,7 @@ pub(super) fn issue(
 }
 
 /// Verifies a state token at `now_ms` and returns its claims.
-pub(super) fn verify(keys: &TokenKeys, token: &str, now_ms: u64) -> Result<StateClaims, TokenError> {
+pub(super) fn verify(keys: &TokenKeySet, token: &str, now_ms: u64) -> Result<StateClaims, TokenError> {
     let head = decode_header(token).map_err(|_| TokenError::Invalid)?;
     if head.alg != Algorithm::HS256 {
         return Err(TokenError::Invalid);

@@ -6,9 +6,9 @@ use super::*;
 
 const NOW: u64 = 1_700_000_000_000;
 
-fn keys() -> TokenKeys {
+fn keys() -> TokenKeySet {
     signing::install();
-    let mut keys = TokenKeys::default();
+    let mut keys = TokenKeySet::default();
     keys.rotate(TokenKey::new([9; 32], NOW), NOW, 0);
     keys
 }
@@ -25,7 +25,7 @@ fn token() -> StateToken {
     }
 }
 
-fn issued(keys: &TokenKeys, token: &StateToken) -> String {
+fn issued(keys: &TokenKeySet, token: &StateToken) -> String {
     issue(keys, token, NOW, 3_600, 16_384).unwrap().token
 }
 
@@ -34,7 +34,7 @@ fn part(token: &str, at: usize) -> Value {
 }
 
 /// A token with another header or other claims, signed with the right key.
-fn resigned(keys: &TokenKeys, head: &Value, claims: &Value) -> String {
+fn resigned(keys: &TokenKeySet, head: &Value, claims: &Value) -> String {
     let text = |value: &Value| URL_SAFE_NO_PAD.encode(value.to_string());
     let message = format!("{}.{}", text(head), text(claims));
     let secret = signing::signing_secret(keys.signing().unwrap()).unwrap();
@@ -117,7 +117,10 @@ fn what_is_too_long_or_takes_a_reserved_name_is_not_made() {
     token.states.clear();
     token.claims.insert("exp".into(), json!(0));
     assert_eq!(issue(&keys, &token, NOW, 60, 16_384), Err(TokenIssueError::Reserved("exp".into())));
-    assert_eq!(issue(&TokenKeys::default(), &self::token(), NOW, 60, 16_384), Err(TokenIssueError::Unsigned));
+    assert_eq!(
+        issue(&TokenKeySet::default(), &self::token(), NOW, 60, 16_384),
+        Err(TokenIssueError::Unsigned)
+    );
 }
 
 proptest! {

@@ -8,7 +8,7 @@ use super::job::Status;
 use super::run_to_completion::run_to_completion;
 use super::step::{EventKind, JobEvent, JobStep};
 use super::{JobNotification, JobQueue};
-use store::{Command, Done, Transaction, Work};
+use store::{Command, Transaction, Work, WorkResult};
 
 impl JobQueue {
     /// Runs one step of the state machine in a commit of its own.
@@ -38,10 +38,10 @@ impl JobQueue {
     }
 
     /// Runs commands in order.
-    pub(super) async fn run(&self, commands: Vec<Command>) -> Vec<Done> {
+    pub(super) async fn run(&self, commands: Vec<Command>) -> Vec<WorkResult> {
         let asked = commands.len();
         let done = self.store().run_all(commands.into_iter().map(Work::One).collect()).await;
-        done.unwrap_or_else(|error| (0..asked).map(|_| Done::Failed(error.clone())).collect())
+        done.unwrap_or_else(|error| (0..asked).map(|_| WorkResult::Failed(error.clone())).collect())
     }
 
     pub(super) fn transaction<T: Send + 'static>(
@@ -118,14 +118,14 @@ impl<T> PendingTransaction<T> {
     }
 
     /// The result of the step and its events, or the reason why there was no commit.
-    pub(super) fn resolve(mut self, done: Done) -> Result<(T, Vec<JobEvent>), QueueError> {
+    pub(super) fn resolve(mut self, done: WorkResult) -> Result<(T, Vec<JobEvent>), QueueError> {
         match done {
-            Done::One(Ok(_)) => self.given.try_recv().map_err(|_| QueueError::Closed)?,
+            WorkResult::One(Ok(_)) => self.given.try_recv().map_err(|_| QueueError::Closed)?,
             // Either this step has failed and says why, or another part of the commit has.
-            Done::One(Err(refusal)) => Err(self.abort_reason().unwrap_or(QueueError::Refused(refusal))),
-            Done::Failed(error) => Err(error.into()),
+            WorkResult::One(Err(refusal)) => Err(self.abort_reason().unwrap_or(QueueError::Refused(refusal))),
+            WorkResult::Failed(error) => Err(error.into()),
             // Only returned for commits of several commands, which are not used here.
-            Done::Commit(_) => Err(QueueError::Closed),
+            WorkResult::Commit(_) => Err(QueueError::Closed),
         }
     }
 }
@@ -133,7 +133,7 @@ impl<T> PendingTransaction<T> {
 /// The results of several steps, and the events of those that were committed.
 pub(super) fn collect_results<T>(
     made: Vec<PendingTransaction<T>>,
-    done: Vec<Done>,
+    done: Vec<WorkResult>,
 ) -> (Vec<Result<T, QueueError>>, Vec<JobEvent>) {
     let mut events = Vec::with_capacity(made.len());
     let given = made.into_iter().zip(done).map(|(step, done)| {

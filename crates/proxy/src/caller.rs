@@ -45,7 +45,7 @@ struct Caller {
 
 /// Why a call has no response.
 #[derive(Debug, Error)]
-pub enum CallError {
+pub enum HttpCallError {
     /// The URL cannot be used.
     #[error("\"{url}\" cannot be called: {problem}")]
     Url {
@@ -85,8 +85,8 @@ impl HttpCaller {
     ///
     /// # Errors
     /// If the URL cannot be used, or its thread cannot be started.
-    pub fn new(url: &str) -> Result<Self, CallError> {
-        let wrong = |problem: String| CallError::Url { url: url.to_owned(), problem };
+    pub fn new(url: &str) -> Result<Self, HttpCallError> {
+        let wrong = |problem: String| HttpCallError::Url { url: url.to_owned(), problem };
         let parsed: Uri = url.parse().map_err(|error: http::uri::InvalidUri| wrong(error.to_string()))?;
         let tls = match parsed.scheme() {
             Some(scheme) if *scheme == Scheme::HTTP => None,
@@ -133,9 +133,9 @@ impl HttpCaller {
         body: Bytes,
         headers: Vec<(HeaderName, HeaderValue)>,
         timeout: Duration,
-    ) -> Result<(u16, Vec<u8>), CallError> {
+    ) -> Result<(u16, Vec<u8>), HttpCallError> {
         let call = self.spawn(body, headers, timeout);
-        call.await.unwrap_or_else(|error| Err(CallError::Failed(error.to_string())))
+        call.await.unwrap_or_else(|error| Err(HttpCallError::Failed(error.to_string())))
     }
 
     /// Calls on the runtime of the connections, and to the end even if nobody waits any more. No
@@ -145,7 +145,7 @@ impl HttpCaller {
         body: Bytes,
         headers: Vec<(HeaderName, HeaderValue)>,
         timeout: Duration,
-    ) -> JoinHandle<Result<(u16, Vec<u8>), CallError>> {
+    ) -> JoinHandle<Result<(u16, Vec<u8>), HttpCallError>> {
         let caller = Arc::clone(&self.0);
         self.0.background.spawn(async move { caller.call(body, headers, timeout).await })
     }
@@ -157,15 +157,15 @@ impl Caller {
         body: Bytes,
         headers: Vec<(HeaderName, HeaderValue)>,
         limit: Duration,
-    ) -> Result<(u16, Vec<u8>), CallError> {
+    ) -> Result<(u16, Vec<u8>), HttpCallError> {
         let _turn = self.turns.acquire().await;
         let endpoint = &self.endpoint;
         let closed = matches!(endpoint.availability(), Availability::Open | Availability::Down);
-        let mut permit = endpoint.admit(false).filter(|_| !closed).ok_or(CallError::Unavailable)?;
+        let mut permit = endpoint.admit(false).filter(|_| !closed).ok_or(HttpCallError::Unavailable)?;
         let started = Instant::now();
         let answered = match tokio::time::timeout(limit, self.exchange(body, headers)).await {
-            Ok(answered) => answered.map_err(|failure| CallError::Failed(failure.to_string())),
-            Err(_) => Err(CallError::Timeout(limit)),
+            Ok(answered) => answered.map_err(|failure| HttpCallError::Failed(failure.to_string())),
+            Err(_) => Err(HttpCallError::Timeout(limit)),
         };
         permit.report(match &answered {
             Ok((status, _)) => {

@@ -42,12 +42,12 @@ mod table;
 mod upstream;
 mod worker;
 
-pub use caller::{CallError, HttpCaller};
+pub use caller::{HttpCallError, HttpCaller};
 pub use config::{
-    Algorithm, Backend, ConfigProblem, HeaderEdits, HealthCheck, InvalidConfig, ProxyConfig, Route,
-    RouteLimit, UpstreamTls,
+    Backend, BalancingAlgorithm, HeaderEdits, HealthCheck, InvalidConfig, ProxyConfig, ProxyConfigProblem,
+    Route, RouteLimit, UpstreamTls,
 };
 pub use health::{CircuitState, FailureOptions};
 pub use options::{AccessLog, ProxyOptions};
-pub use proxy::{Proxy, ProxySockets, StartError};
+pub use proxy::{Proxy, ProxySockets, ProxyStartError};
 pub use status::{BackendState, BackendStatus, ProxyStatus, RouteStatus};

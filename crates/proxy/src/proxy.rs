@@ -12,7 +12,7 @@ use tokio::sync::Mutex;
 
 use listener::{CertificateStore, ListenError};
 
-use crate::config::{Backend, ConfigProblem, InvalidConfig, ProxyConfig, Route};
+use crate::config::{Backend, InvalidConfig, ProxyConfig, ProxyConfigProblem, Route};
 use crate::endpoint::BackendEndpoint;
 use crate::health::{keep_health, probe};
 use crate::metrics::ProxyMetrics;
@@ -46,7 +46,7 @@ pub struct Proxy {
 
 /// Why a proxy cannot start.
 #[derive(Debug, Error)]
-pub enum StartError {
+pub enum ProxyStartError {
     /// The threads cannot be started.
     #[error("the threads of the proxy cannot be started")]
     Threads(#[source] std::io::Error),
@@ -92,7 +92,7 @@ impl Proxy {
         sockets: ProxySockets,
         options: &ProxyOptions,
         registry: &Registry,
-    ) -> Result<Self, StartError> {
+    ) -> Result<Self, ProxyStartError> {
         let ProxySockets(listeners) = sockets;
         let has_http = listeners.first().is_some_and(|first| first.certificates.is_none());
         let shared = ProxyShared::new(options, ProxyMetrics::new(registry)?);
@@ -102,17 +102,19 @@ impl Proxy {
         };
         let addresses =
             listeners.iter().map(|listener| listener.socket.local_addr()).collect::<Result<_, _>>();
-        let runtime = Builder::new_current_thread().enable_all().build().map_err(StartError::Threads)?;
+        let runtime = Builder::new_current_thread().enable_all().build().map_err(ProxyStartError::Threads)?;
         let (background, resolver) = (runtime.handle().clone(), Arc::new(resolver(&options.resolvers)?));
         let health = Arc::clone(&shared);
         let mut threads = vec![spawn("proxy-health".into(), move || runtime.block_on(keep_health(health)))?];
         for index in 0..workers {
             let listeners = listeners.iter().map(ProxyListener::try_clone).collect::<Result<Vec<_>, _>>();
-            let (listeners, worker) =
-                (listeners.map_err(StartError::Threads)?, ProxyWorker { index, shared: Arc::clone(&shared) });
+            let (listeners, worker) = (
+                listeners.map_err(ProxyStartError::Threads)?,
+                ProxyWorker { index, shared: Arc::clone(&shared) },
+            );
             threads.push(spawn(format!("proxy-{index}"), move || Arc::new(worker).run(listeners))?);
         }
-        let addresses = addresses.map_err(StartError::Threads)?;
+        let addresses = addresses.map_err(ProxyStartError::Threads)?;
         Ok(Self {
             shared,
             addresses,
@@ -233,7 +235,11 @@ impl Proxy {
                     endpoints.insert(id.clone(), endpoint);
                 }
                 Err(text) => {
-                    problems.push(ConfigProblem { record: format!("backends.{id}"), field: "tls", text });
+                    problems.push(ProxyConfigProblem {
+                        record: format!("backends.{id}"),
+                        field: "tls",
+                        text,
+                    });
                 }
             }
         }
@@ -296,6 +302,6 @@ impl Drop for Proxy {
     }
 }
 
-fn spawn(name: String, work: impl FnOnce() + Send + 'static) -> Result<JoinHandle<()>, StartError> {
-    thread::Builder::new().name(name).spawn(work).map_err(StartError::Threads)
+fn spawn(name: String, work: impl FnOnce() + Send + 'static) -> Result<JoinHandle<()>, ProxyStartError> {
+    thread::Builder::new().name(name).spawn(work).map_err(ProxyStartError::Threads)
 }

@@ -10,7 +10,7 @@ use http::request::Parts;
 use http::{HeaderName, HeaderValue, Method};
 
 use crate::balance::{Pool, PoolMember};
-use crate::config::{Algorithm, HashKey, PathPattern, ProxyConfig, Route};
+use crate::config::{BalancingAlgorithm, HashKey, PathPattern, ProxyConfig, Route};
 use crate::endpoint::{BackendEndpoint, Generation};
 use crate::forward::{Edits, ProxyRefusal, RetryBudget};
 use crate::metrics::{ProxyMetrics, RequestCounters};
@@ -174,7 +174,7 @@ impl RouteEntry {
         let headers = route.headers.iter().filter_map(|(name, value)| {
             Some((HeaderName::from_bytes(name.as_bytes()).ok()?, HeaderValue::from_str(value).ok()?))
         });
-        let hashed = route.algorithm == Algorithm::ConsistentHash;
+        let hashed = route.algorithm == BalancingAlgorithm::ConsistentHash;
         let backends = pool.members().iter().map(|member| &*member.endpoint.id).chain([""]);
         Self {
             id: id.to_owned(),

@@ -10,7 +10,7 @@ use super::port::PortState;
 use super::request::{Args, OwnedArgs};
 use super::subscriptions;
 use plugins::StoreCommand;
-use store::{Command, CommitOutcome, Done, Keyspace, ReadOp, StoreError, Value, WEIGHT_BYTES, Work};
+use store::{Command, CommitOutcome, Keyspace, ReadOp, StoreError, Value, WEIGHT_BYTES, Work, WorkResult};
 
 /// Commands above this total weight are sent to the store before more are read.
 const WORK_MAX: usize = 1_024;
@@ -246,7 +246,7 @@ impl ResponseBatch {
         }
     }
 
-    fn write_responses(&mut self, mut done: impl Iterator<Item = Result<Done, StoreError>>) {
+    fn write_responses(&mut self, mut done: impl Iterator<Item = Result<WorkResult, StoreError>>) {
         for slot in self.slots.drain(..) {
             let start = self.answers.bytes.len();
             let command = match slot {
@@ -271,15 +271,18 @@ fn succeeded(answer: &[u8]) -> bool {
 }
 
 impl OutcomeFormat {
-    fn write(self, done: Result<Done, StoreError>, port: &PortState, to: &mut ResponseBuffer) {
+    fn write(self, done: Result<WorkResult, StoreError>, port: &PortState, to: &mut ResponseBuffer) {
         match (self, done) {
             (Self::JsonLine(format), done) => format.write(done, &mut to.bytes),
             (_, Err(error)) => to.store_error(&error),
-            (Self::Plan(render), Ok(Done::One(outcome))) => render.write([outcome], to),
-            (Self::Plan(render), Ok(Done::Commit(CommitOutcome::Done { outcomes, .. }))) => {
+            (Self::Plan(render), Ok(WorkResult::One(outcome))) => render.write([outcome], to),
+            (Self::Plan(render), Ok(WorkResult::Commit(CommitOutcome::Done { outcomes, .. }))) => {
                 render.write(outcomes, to);
             }
-            (Self::Exec(plans, publications), Ok(Done::Commit(CommitOutcome::Done { outcomes, .. }))) => {
+            (
+                Self::Exec(plans, publications),
+                Ok(WorkResult::Commit(CommitOutcome::Done { outcomes, .. })),
+            ) => {
                 let (mut outcomes, mut publications) = (outcomes.into_iter(), publications.iter());
                 to.array(plans.len());
                 for (count, render) in plans {
@@ -290,9 +293,9 @@ impl OutcomeFormat {
                     }
                 }
             }
-            (Self::Exec(..), Ok(Done::Commit(CommitOutcome::Conflict { .. }))) => to.nil_array(),
-            (_, Ok(Done::Commit(CommitOutcome::Refused { refusal, .. }))) => to.refusal(&refusal),
-            (_, Ok(Done::Failed(error))) => to.store_error(&error),
+            (Self::Exec(..), Ok(WorkResult::Commit(CommitOutcome::Conflict { .. }))) => to.nil_array(),
+            (_, Ok(WorkResult::Commit(CommitOutcome::Refused { refusal, .. }))) => to.refusal(&refusal),
+            (_, Ok(WorkResult::Failed(error))) => to.store_error(&error),
             (_, Ok(_)) => to.error("ERR internal error"),
         }
     }

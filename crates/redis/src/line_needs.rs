@@ -6,7 +6,7 @@ use blake3::Hasher;
 use super::lines::JsonLine;
 use super::relay::PeerRequest;
 use super::session::RedisSession;
-use store::{Check, Command, Commit, Condition, Expiry, Key, Keyspace, Value};
+use store::{AtomicCommit, Check, Command, Condition, Expiry, Key, Keyspace, Value};
 
 /// How long the id of a write is known.
 const ID_TTL_MS: u64 = 600_000;
@@ -60,8 +60,8 @@ impl JsonLine {
     }
 
     /// Makes a write one that is executed once: its id is written in the same commit.
-    pub(super) fn once(&self, commands: Vec<Command>, now: u64) -> Result<Commit, String> {
-        let mut commit = Commit { commands, ..Commit::default() };
+    pub(super) fn once(&self, commands: Vec<Command>, now: u64) -> Result<AtomicCommit, String> {
+        let mut commit = AtomicCommit { commands, ..AtomicCommit::default() };
         let Some(id) = &self.id else { return Ok(commit) };
         if id.is_empty() || id.len() > 256 {
             return Err("id must have 1 to 256 bytes".to_owned());

@@ -16,8 +16,8 @@ use super::request::Args;
 use super::session::RedisSession;
 use protocol::Raw;
 use store::{
-    Command, CommandError, CommitOutcome, Condition, Done, Expiry, Health, Key, Keyspace, Outcome, ReadOp,
-    StoreError, Value, View, Work,
+    Command, CommandError, CommitOutcome, Condition, Expiry, Health, Key, Keyspace, Outcome, ReadOp,
+    StoreError, Value, View, Work, WorkResult,
 };
 
 /// The longest line.
@@ -280,24 +280,24 @@ pub(super) fn error(text: &str, to: &mut Vec<u8>) {
 
 impl LineOutcomeFormat {
     /// Writes the response for an outcome.
-    pub(super) fn write(self, done: Result<Done, StoreError>, to: &mut Vec<u8>) {
+    pub(super) fn write(self, done: Result<WorkResult, StoreError>, to: &mut Vec<u8>) {
         let refused = |refusal: CommandError, to: &mut Vec<u8>| error(&refusal.to_string(), to);
         match (self, done) {
-            (_, Err(problem) | Ok(Done::Failed(problem))) => error(&problem.to_string(), to),
-            (_, Ok(Done::One(Err(refusal)))) => refused(refusal, to),
-            (_, Ok(Done::Commit(CommitOutcome::Refused { refusal, command }))) => {
+            (_, Err(problem) | Ok(WorkResult::Failed(problem))) => error(&problem.to_string(), to),
+            (_, Ok(WorkResult::One(Err(refusal)))) => refused(refusal, to),
+            (_, Ok(WorkResult::Commit(CommitOutcome::Refused { refusal, command }))) => {
                 error(&format!("ops[{command}]: {refusal}"), to);
             }
-            (Self::Read, Ok(Done::One(Ok(Outcome::Read(bytes))))) => to.extend_from_slice(&bytes),
-            (Self::Count(name), Ok(Done::One(Ok(Outcome::Written { done, .. })))) => {
+            (Self::Read, Ok(WorkResult::One(Ok(Outcome::Read(bytes))))) => to.extend_from_slice(&bytes),
+            (Self::Count(name), Ok(WorkResult::One(Ok(Outcome::Written { done, .. })))) => {
                 let extra: Map<String, Json> =
                     [(name.to_owned(), u8::from(done).into())].into_iter().collect();
                 write(&json!({ "ok": true, "extra": extra }), to);
             }
-            (_, Ok(Done::Commit(CommitOutcome::Conflict { .. }))) => {
+            (_, Ok(WorkResult::Commit(CommitOutcome::Conflict { .. }))) => {
                 write(&json!({ "ok": true, "extra": { "repeated": true } }), to);
             }
-            (_, Ok(Done::Commit(CommitOutcome::Done { revision, .. }))) => {
+            (_, Ok(WorkResult::Commit(CommitOutcome::Done { revision, .. }))) => {
                 write(&json!({ "ok": true, "extra": { "revision": revision } }), to);
             }
             (_, Ok(_)) => to.extend_from_slice(b"{\"ok\":true}\n"),

@@ -8,7 +8,7 @@ use super::port::PortState;
 use super::request::{Args, OwnedArgs};
 use super::session::RedisSession;
 use plugins::StoreCommand;
-use store::{Check, Command, Commit, Condition, ReadOp, Work};
+use store::{AtomicCommit, Check, Command, Condition, ReadOp, Work};
 
 /// Maximum number of commands in a transaction, and of their bytes.
 const QUEUED_MAX: usize = 100_000;
@@ -156,7 +156,7 @@ impl RedisSession {
             publications.extend(Some(args).filter(|_| render == Render::Publish));
         }
         transaction.shown.into_iter().for_each(|shown| batch.observe(shown));
-        let commit = Commit { checks, commands, keep_going: true };
+        let commit = AtomicCommit { checks, commands, keep_going: true };
         batch.ask(command, Work::Commit(commit), OutcomeFormat::Exec(plans, publications));
     }
 }

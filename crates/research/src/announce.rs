@@ -5,7 +5,7 @@ use serde_json::json;
 use store::{Change, StorePosition, Value, WatchError};
 
 use crate::Research;
-use crate::people::Notification;
+use crate::people::UserNotification;
 use crate::records;
 use crate::runs::Run;
 use crate::studies::Study;
@@ -16,7 +16,7 @@ const NEWS_MS: u64 = 60_000;
 impl Research {
     /// Calls webhooks, and announces runs and notifications, until the store is closed.
     pub async fn run_maintenance(self) {
-        let (runs, notifications) = (records::all::<Run>(), records::all::<Notification>());
+        let (runs, notifications) = (records::all::<Run>(), records::all::<UserNotification>());
         let studies = records::all::<Study>();
         tokio::select! {
             () = self.webhooks.clone().run() => {}
@@ -87,7 +87,7 @@ impl Research {
     fn announce_notifications(&self, added: &[(&[u8], &Value)]) {
         for (key, value) in added {
             let user = key.split(|byte| *byte == b':').next().and_then(records::unnamed);
-            let notification = self.people.records.decoded::<Notification>(value.as_bytes());
+            let notification = self.people.records.decoded::<UserNotification>(value.as_bytes());
             if let Some((user, notification)) = user.zip(notification) {
                 self.events.notify(user, json!(notification));
             }

@@ -6,7 +6,7 @@ use store::{Command, Condition, Expiry, Value};
 use crate::cipher::Cipher;
 use crate::error::ResearchError;
 use crate::records::{RecordStore, all};
-use crate::{Delivery, Failure, Hypothesis, Research, Study, Webhook};
+use crate::{Delivery, Hypothesis, RecordedFailure, Research, Study, Webhook};
 
 /// Records that are looked at before others have their turn, and changed in one commit at most.
 const VISITED_MAX: usize = 2_000;
@@ -54,8 +54,13 @@ async fn rotate(records: RecordStore) -> Result<(usize, usize), ResearchError> {
 impl RecordStore {
     /// The commands that encrypt the next records again, how many cannot be read, and the key at which to go on.
     fn renewed_from(&self, start: &[u8]) -> (Vec<Command>, usize, Option<Vec<u8>>) {
-        let sealed =
-            [all::<Hypothesis>(), all::<Failure>(), all::<Study>(), all::<Webhook>(), all::<Delivery>()];
+        let sealed = [
+            all::<Hypothesis>(),
+            all::<RecordedFailure>(),
+            all::<Study>(),
+            all::<Webhook>(),
+            all::<Delivery>(),
+        ];
         let Some(cipher) = &self.cipher else { return (Vec::new(), 0, None) };
         let (view, now_ms, mut commands, mut lost) = (self.view(), self.store.now_ms(), Vec::new(), 0);
         let below = view.range_from(start).take_while(|(key, _)| key.starts_with(RECORDS));

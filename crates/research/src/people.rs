@@ -78,7 +78,8 @@ pub enum NotificationKind {
 /// Something that a user is told.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub struct Notification {
+#[schemars(rename = "Notification")]
+pub struct UserNotification {
     /// Its id.
     pub id: RecordId<Self>,
     /// Why.
@@ -94,7 +95,7 @@ pub struct Notification {
     pub at: Time,
 }
 
-impl Record for Notification {
+impl Record for UserNotification {
     const KIND: &'static str = "notification";
     const PREFIX: &'static str = "note";
 }
@@ -135,7 +136,7 @@ pub(crate) async fn notify(
     let one = |user: String| {
         let id = RecordId::generate();
         let (text, about) = (text.to_owned(), about.to_owned());
-        let notification = Notification { id, kind, text, about, project, at: now };
+        let notification = UserNotification { id, kind, text, about, project, at: now };
         let key = format!("{}{}", notifications_of(&user), id.digits());
         records.put_until(key, &notification, now.0 + KEPT_MS)
     };
@@ -233,10 +234,10 @@ impl People {
         &self,
         actor: &Actor,
         (offset, limit): (usize, usize),
-    ) -> Result<(Vec<Notification>, usize), ResearchError> {
+    ) -> Result<(Vec<UserNotification>, usize), ResearchError> {
         let (view, prefix) = (self.records.view(), notifications_of(actor.user()?));
-        let page = records::newest::<Notification>(&view, &prefix, offset, limit);
-        let read = |id: &RecordId<Notification>| {
+        let page = records::newest::<UserNotification>(&view, &prefix, offset, limit);
+        let read = |id: &RecordId<UserNotification>| {
             self.records.read(format!("{prefix}{}", id.digits()).as_bytes(), &view).ok().flatten()
         };
         Ok((page.ids.iter().filter_map(read).collect(), page.total))
@@ -249,7 +250,7 @@ impl People {
     pub async fn dismiss(
         &self,
         actor: &Actor,
-        up_to: RecordId<Notification>,
+        up_to: RecordId<UserNotification>,
     ) -> Result<usize, ResearchError> {
         let (view, prefix) = (self.records.view(), notifications_of(actor.user()?));
         let last = format!("{prefix}{}", up_to.digits());

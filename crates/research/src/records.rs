@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use accounts::{AuditCaller, AuditEntry, AuditLog};
 use base64::Engine;
-use store::{Command, Commit, CommitOutcome, Expiry, Store, Transaction, Value, View};
+use store::{AtomicCommit, Command, CommitOutcome, Expiry, Store, Transaction, Value, View};
 use tokio::sync::oneshot;
 
 use crate::actor::Actor;
@@ -242,7 +242,7 @@ impl RecordStore {
             let RecordChange { entry, commands, result } = plan(&me, view)?;
             // The caller may have stopped waiting; the change is committed all the same.
             let _ = sender.send(result);
-            Ok::<_, ResearchError>((entry, Commit { commands, ..Commit::default() }))
+            Ok::<_, ResearchError>((entry, AtomicCommit { commands, ..AtomicCommit::default() }))
         };
         match self.audit.commit(caller, plan).await? {
             CommitOutcome::Done { .. } => {
@@ -257,7 +257,7 @@ impl RecordStore {
 
     /// Commits changes that are not worth a line in the audit log.
     pub(crate) async fn write(&self, commands: Vec<Command>) -> Result<(), ResearchError> {
-        match self.store.commit(Commit { commands, ..Commit::default() }).await? {
+        match self.store.commit(AtomicCommit { commands, ..AtomicCommit::default() }).await? {
             CommitOutcome::Refused { refusal, .. } => Err(ResearchError::Full(refusal.to_string())),
             _ => Ok(()),
         }

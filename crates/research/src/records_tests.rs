@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use accounts::AuditLog;
-use store::{Commit, Store, StoreDeps, StoreOptions};
+use store::{AtomicCommit, Store, StoreDeps, StoreOptions};
 use tempfile::TempDir;
 
 use super::*;
@@ -93,7 +93,7 @@ async fn two_hundred_thousand_hypotheses_do_not_slow_a_page_down() {
             commands.extend(index_of(new.domain, None).iter().map(|index| indexed(index, new.id)));
             commands
         });
-        let commit = Commit { commands: commands.collect(), ..Commit::default() };
+        let commit = AtomicCommit { commands: commands.collect(), ..AtomicCommit::default() };
         records.store.commit(commit).await.unwrap();
     }
     let began = Instant::now();

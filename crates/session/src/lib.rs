@@ -61,16 +61,16 @@ pub use hooks::{
 };
 pub use hub::DeliveryError;
 pub use link::{Link, WatchedFrame, wait_for_room};
-pub use listeners::{Listener, Listeners, ServerEvent};
+pub use listeners::{Listeners, ServerEvent, ServerListener};
 pub use mailbox::Mailbox;
 pub use manager::{AdmissionError, ConnectionSlot, ServerStopping, Starlings, StarlingsManager};
 pub use message_socket::{MessageSocket, SocketMessages};
 pub use metrics::SessionMetrics;
 pub use options::{ConnectionOptions, ProxyMode};
 pub use recovery::{
-    Ended, InvalidNamespace, JournalEntry, MessageCounts, OpenedSession, ResumeRefusal, ResumeRequest,
-    SessionChange, SessionEvent, SessionRecord, SessionStorage, SessionStorageError, StateProvider,
-    StoredContents, check_namespaces,
+    InvalidNamespace, JournalEntry, MessageCounts, OpenedSession, ResumeRefusal, ResumeRequest,
+    SessionChange, SessionEndReason, SessionEvent, SessionRecord, SessionStorage, SessionStorageError,
+    StateProvider, StoredContents, check_namespaces,
 };
 pub use session::write_message_frame;
 pub use session::{

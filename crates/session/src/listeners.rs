@@ -26,25 +26,28 @@ type Callback = dyn Fn(&Starling, ServerEvent<'_>) + Send + Sync;
 
 /// A registered listener. Needed to remove it.
 #[derive(Clone)]
-pub struct Listener(Arc<Callback>);
+pub struct ServerListener(Arc<Callback>);
 
 /// All listeners, called in the order of registration, on the thread of the connection, or that of the
 /// one before it if the client was back at once: they must be short, or hand their work on. They may be
 /// added and removed at any time.
 #[derive(Default)]
-pub struct Listeners(ArcSwap<Vec<Listener>>);
+pub struct Listeners(ArcSwap<Vec<ServerListener>>);
 
 impl Listeners {
     /// Calls `listener` for every event from now on.
-    pub fn add(&self, listener: impl Fn(&Starling, ServerEvent<'_>) + Send + Sync + 'static) -> Listener {
-        let new = Listener(Arc::new(listener));
+    pub fn add(
+        &self,
+        listener: impl Fn(&Starling, ServerEvent<'_>) + Send + Sync + 'static,
+    ) -> ServerListener {
+        let new = ServerListener(Arc::new(listener));
         self.0.rcu(|all| all.iter().chain([&new]).cloned().collect::<Vec<_>>());
         new
     }
 
     /// Removes a listener. Returns whether it was there.
-    pub fn remove(&self, listener: &Listener) -> bool {
-        let is_other = |it: &&Listener| !Arc::ptr_eq(&it.0, &listener.0);
+    pub fn remove(&self, listener: &ServerListener) -> bool {
+        let is_other = |it: &&ServerListener| !Arc::ptr_eq(&it.0, &listener.0);
         let before = self.0.rcu(|all| all.iter().filter(is_other).cloned().collect::<Vec<_>>());
         !before.iter().all(|it| is_other(&it))
     }
@@ -57,7 +60,7 @@ impl Listeners {
     }
 }
 
-impl fmt::Debug for Listener {
+impl fmt::Debug for ServerListener {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Listener")
     }

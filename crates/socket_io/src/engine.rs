@@ -15,7 +15,7 @@ use super::engine_packet::EnginePacket;
 use super::heartbeat;
 use super::packet::Packet;
 use super::polling_client::PollingClient;
-use super::server::{Handshake, SocketIo};
+use super::server::{SocketIo, SocketIoHandshake};
 use super::transport::{
     PAYLOAD_BYTES_MAX, PAYLOAD_PACKETS_MAX, PacketTransport, PollError, TransportState, write,
 };
@@ -62,11 +62,11 @@ impl Engine {
     pub(super) fn open(
         io: &SocketIo,
         id: String,
-        handshake: Handshake,
+        handshake: SocketIoHandshake,
         link: Option<Arc<Link>>,
         own: Option<Arc<PollingClient>>,
     ) -> Arc<Self> {
-        let Handshake { principal, address, slot } = handshake;
+        let SocketIoHandshake { principal, address, slot } = handshake;
         let options = io.options();
         let upgrades = if link.is_some() || own.is_some() { &[][..] } else { &["websocket"] };
         let hello = json!({

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::engine::Engine;
 use super::engine_packet::EnginePacket;
-use super::server::{Handshake, SocketIo};
+use super::server::{SocketIo, SocketIoHandshake};
 use protocol::CloseCode;
 use session::websocket::Opcode;
 use session::{ConnectionHandler, Link};
@@ -19,7 +19,7 @@ pub struct EngineSocket {
 #[derive(Debug)]
 enum Role {
     /// A new connection begins when the socket opens.
-    New(SocketIo, Option<Box<Handshake>>),
+    New(SocketIo, Option<Box<SocketIoHandshake>>),
     /// A connection that polls may go on over this socket.
     Probe(Arc<Engine>),
     /// The transport of a connection.
@@ -30,7 +30,7 @@ enum Role {
 
 impl EngineSocket {
     /// The socket of a new connection.
-    pub fn new(io: &SocketIo, handshake: Handshake) -> Self {
+    pub fn new(io: &SocketIo, handshake: SocketIoHandshake) -> Self {
         Self { role: Role::New(io.clone(), Some(Box::new(handshake))), link: None }
     }
 

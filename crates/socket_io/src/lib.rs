@@ -33,5 +33,5 @@ pub use engine_packet::EnginePacket;
 pub use engine_socket::EngineSocket;
 pub use event_client::SUBPROTOCOL_EVENTS;
 pub use options::{EventAction, EventRule, SocketIoOptions};
-pub use server::{Handshake, SocketIo};
+pub use server::{SocketIo, SocketIoHandshake};
 pub use transport::PollError;

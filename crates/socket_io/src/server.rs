@@ -41,7 +41,7 @@ struct Inner {
 
 /// A connection that was admitted.
 #[derive(Debug)]
-pub struct Handshake {
+pub struct SocketIoHandshake {
     /// Who has opened it.
     pub principal: Principal,
     /// The address of the client.
@@ -82,7 +82,7 @@ impl SocketIo {
     }
 
     /// Opens a connection, over a WebSocket or by long polling.
-    pub fn open(&self, handshake: Handshake, link: Option<Arc<Link>>) -> Arc<Engine> {
+    pub fn open(&self, handshake: SocketIoHandshake, link: Option<Arc<Link>>) -> Arc<Engine> {
         self.keep(Engine::open(self, random_id(), handshake, link, None))
     }
 
@@ -90,7 +90,7 @@ impl SocketIo {
     /// are those of `session`.
     pub fn open_polling(&self, session: ConnectionSession, address: Option<IpAddr>) -> Arc<Engine> {
         let client = Arc::new(PollingClient::default());
-        let handshake = Handshake { principal: Principal::default(), address, slot: None };
+        let handshake = SocketIoHandshake { principal: Principal::default(), address, slot: None };
         let engine = self.keep(Engine::open(self, random_id(), handshake, None, Some(Arc::clone(&client))));
         let connection = VirtualConnection::open(session, address, &self.0.shared);
         actix_rt::spawn(client.carry(Arc::clone(&engine), Box::new(connection)));

@@ -12,7 +12,7 @@ use super::Store;
 use super::command::Work;
 use super::error::StoreError;
 use super::options::SyncMode;
-use super::outcome::Done;
+use super::outcome::WorkResult;
 use super::queue::WriterQueue;
 use super::reply_batching::ReplyTo;
 
@@ -26,7 +26,7 @@ impl Store {
     ///
     /// # Errors
     /// If the disk fails or the store is closed.
-    pub async fn run_combined(&self, work: Vec<Work>) -> Result<Vec<Done>, StoreError> {
+    pub async fn run_combined(&self, work: Vec<Work>) -> Result<Vec<WorkResult>, StoreError> {
         let (answer, answered) = oneshot::channel();
         let queue = &self.0.shared.queue;
         queue.push_quietly(queue.admit(work, self.0.tenure, ReplyTo::batched(answer)).await?)?;

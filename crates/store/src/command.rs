@@ -135,7 +135,7 @@ pub struct Check {
 
 /// Several commands that are executed atomically.
 #[derive(Debug, Default)]
-pub struct Commit {
+pub struct AtomicCommit {
     /// Preconditions; if one does not hold, nothing happens.
     pub checks: Vec<Check>,
     /// The commands, in order. Each sees the effects of those before it.
@@ -151,7 +151,7 @@ pub enum Work {
     /// A single command, in its own commit.
     One(Command),
     /// Several commands in one commit.
-    Commit(Commit),
+    Commit(AtomicCommit),
 }
 
 /// Bytes of values that weigh as much as one more command in the queue.
@@ -220,7 +220,7 @@ impl Work {
     pub fn weight(&self) -> usize {
         match self {
             Self::One(command) => 1 + command.bytes() / WEIGHT_BYTES,
-            Self::Commit(Commit { commands, .. }) => {
+            Self::Commit(AtomicCommit { commands, .. }) => {
                 commands.len() + commands.iter().map(Command::bytes).sum::<usize>() / WEIGHT_BYTES
             }
         }

@@ -1,10 +1,10 @@
 //! Dry runs: executes commands on a copy of the data. Nothing is written, nobody is notified.
 
 use super::Store;
-use super::command::{Commit, Work};
+use super::command::{AtomicCommit, Work};
 use super::engine::CommandEngine;
 use super::limits::StoreLimits;
-use super::outcome::{CommitOutcome, Done, Outcome};
+use super::outcome::{CommitOutcome, Outcome, WorkResult};
 use super::state::View;
 use super::value::{Entry, Key};
 
@@ -12,15 +12,17 @@ impl Store {
     /// Executes a commit on a view, under the limits of the store, and returns the result and the
     /// new view. Each changed entry gets the revision after that of the view; setting an equal
     /// value keeps the version.
-    pub fn dry_run(&self, view: View, commit: Commit) -> (CommitOutcome, View) {
+    pub fn dry_run(&self, view: View, commit: AtomicCommit) -> (CommitOutcome, View) {
         let (now_ms, revision) = (view.now_ms(), view.revision());
         let keys: Vec<Option<Key>> = commit.commands.iter().map(|command| command.key().cloned()).collect();
         let before = view.into_state();
         let mut engine = CommandEngine::new(before.clone(), StoreLimits::of(self.options()));
         let mut outcome = match engine.apply(Work::Commit(commit), now_ms).0 {
-            Done::Commit(outcome) => outcome,
-            // The engine answers a commit with `Done::Commit`.
-            Done::One(_) | Done::Failed(_) => CommitOutcome::Done { revision, outcomes: Vec::new() },
+            WorkResult::Commit(outcome) => outcome,
+            // The engine answers a commit with `WorkResult::Commit`.
+            WorkResult::One(_) | WorkResult::Failed(_) => {
+                CommitOutcome::Done { revision, outcomes: Vec::new() }
+            }
         };
         if let CommitOutcome::Done { outcomes, .. } = &mut outcome {
             for (key, outcome) in keys.iter().zip(outcomes) {

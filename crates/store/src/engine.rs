@@ -2,10 +2,10 @@
 //! time give the same changes on every machine and in every test.
 
 use super::change::{Change, ChangeList, CommitRecord};
-use super::command::{Check, Command, Commit, Condition, Expiry, Work};
+use super::command::{AtomicCommit, Check, Command, Condition, Expiry, Work};
 use super::limits::StoreLimits;
 use super::lookup::KeyLookup;
-use super::outcome::{CommandError, CommitOutcome, Done, Outcome};
+use super::outcome::{CommandError, CommitOutcome, Outcome, WorkResult};
 use super::state::{StoreState, View};
 use super::transaction::TransactionDecision;
 use super::undo_log::UndoLog;
@@ -36,23 +36,23 @@ impl CommandEngine {
     }
 
     /// Executes a request at a given time. Returns its result, and the commit if anything changed.
-    pub(super) fn apply(&mut self, work: Work, at: u64) -> (Done, Option<CommitRecord>) {
+    pub(super) fn apply(&mut self, work: Work, at: u64) -> (WorkResult, Option<CommitRecord>) {
         // Time goes back only in a commit of its own (`correct_clock`): expired keys stay expired.
         let at = at.max(self.state.at);
         match work {
             // A transaction may run several commands, which succeed or fail together.
             Work::One(command @ Command::Transact(_)) => {
                 let (outcome, committed) =
-                    self.commit(Commit { commands: vec![command], ..Commit::default() }, at);
-                (Done::One(outcome.single()), committed)
+                    self.commit(AtomicCommit { commands: vec![command], ..AtomicCommit::default() }, at);
+                (WorkResult::One(outcome.single()), committed)
             }
             Work::One(command) => {
                 let outcome = self.command(command, at);
-                (Done::One(outcome), self.finish_commit(at))
+                (WorkResult::One(outcome), self.finish_commit(at))
             }
             Work::Commit(commit) => {
                 let (outcome, committed) = self.commit(commit, at);
-                (Done::Commit(outcome), committed)
+                (WorkResult::Commit(outcome), committed)
             }
         }
     }
@@ -94,7 +94,7 @@ impl CommandEngine {
         self.state.revision + 1
     }
 
-    fn commit(&mut self, commit: Commit, at: u64) -> (CommitOutcome, Option<CommitRecord>) {
+    fn commit(&mut self, commit: AtomicCommit, at: u64) -> (CommitOutcome, Option<CommitRecord>) {
         let commands = commit.commands.len();
         if commands > COMMIT_COMMANDS_MAX {
             let refusal = CommandError::CommitLength { commands, limit: COMMIT_COMMANDS_MAX };

@@ -17,7 +17,7 @@ fn set(key: &str, value: &str) -> Command {
 
 fn run(engine: &mut CommandEngine, command: Command, at: u64) -> Result<Outcome, CommandError> {
     match engine.apply(Work::One(command), at) {
-        (Done::One(outcome), _) => outcome,
+        (WorkResult::One(outcome), _) => outcome,
         (other, _) => panic!("{other:?}"),
     }
 }
@@ -46,13 +46,13 @@ fn a_commit_is_atomic() {
     let mut engine = engine();
     run(&mut engine, set("a", "x"), NOW).unwrap();
     let commands = || vec![set("b", "1"), Command::Increment { key: b"a"[..].into(), by: 1, json: false }];
-    let commit = Commit { commands: commands(), ..Commit::default() };
+    let commit = AtomicCommit { commands: commands(), ..AtomicCommit::default() };
     let (done, committed) = engine.apply(Work::Commit(commit), NOW);
     let refused = CommitOutcome::Refused { command: 1, refusal: CommandError::NotANumber };
-    assert_eq!(format!("{done:?}"), format!("{:?}", Done::Commit(refused)));
+    assert_eq!(format!("{done:?}"), format!("{:?}", WorkResult::Commit(refused)));
     assert_eq!((committed, text(&engine, "b"), engine.state.revision), (None, None, 1));
 
-    let commit = Commit { commands: commands(), keep_going: true, ..Commit::default() };
+    let commit = AtomicCommit { commands: commands(), keep_going: true, ..AtomicCommit::default() };
     let (_, committed) = engine.apply(Work::Commit(commit), NOW);
     assert_eq!(committed.map(|commit| commit.changes.len()), Some(1), "as in Redis");
     assert_eq!(text(&engine, "b").as_deref(), Some("1"));
@@ -109,8 +109,8 @@ fn a_read_operation_sees_earlier_commands_of_its_commit() {
     let mut engine = engine();
     let read = |view: &View| view.value(b"a").map_or_else(Vec::new, |value| value.as_bytes().to_vec());
     let commands = vec![set("a", "1"), Command::Read(super::super::ReadOp::new(read)), set("a", "2")];
-    let (done, _) = engine.apply(Work::Commit(Commit { commands, ..Commit::default() }), NOW);
-    let Done::Commit(CommitOutcome::Done { outcomes, revision: 1 }) = done else { panic!("{done:?}") };
+    let (done, _) = engine.apply(Work::Commit(AtomicCommit { commands, ..AtomicCommit::default() }), NOW);
+    let WorkResult::Commit(CommitOutcome::Done { outcomes, revision: 1 }) = done else { panic!("{done:?}") };
     assert!(matches!(&outcomes[1], Ok(Outcome::Read(bytes)) if bytes == b"1"), "{outcomes:?}");
     assert_eq!(text(&engine, "a").as_deref(), Some("2"));
 }
@@ -127,8 +127,9 @@ fn moves(from: &'static str, to: &'static str) -> Command {
 fn a_transaction_sees_earlier_commands_and_is_part_of_its_commit() {
     let mut engine = engine();
     let commands = vec![set("a", "1"), moves("a", "b"), moves("b", "c")];
-    let (done, committed) = engine.apply(Work::Commit(Commit { commands, ..Commit::default() }), NOW);
-    assert!(matches!(done, Done::Commit(CommitOutcome::Done { revision: 1, .. })), "{done:?}");
+    let (done, committed) =
+        engine.apply(Work::Commit(AtomicCommit { commands, ..AtomicCommit::default() }), NOW);
+    assert!(matches!(done, WorkResult::Commit(CommitOutcome::Done { revision: 1, .. })), "{done:?}");
     assert_eq!(committed.map(|commit| commit.changes.len()), Some(5), "the log has the changes");
     assert_eq!((text(&engine, "a"), text(&engine, "b")), (None, None));
     assert_eq!(text(&engine, "c").as_deref(), Some("1"));
@@ -178,9 +179,9 @@ fn an_aborted_panicking_or_oversized_transaction_rolls_back_its_commit() {
     for (transaction, keep_going) in [(moves("none", "b"), true), (panics(), false), (long(), true)] {
         let mut engine = engine();
         let commands = vec![set("a", "1"), transaction];
-        let commit = Commit { commands, keep_going, ..Commit::default() };
+        let commit = AtomicCommit { commands, keep_going, ..AtomicCommit::default() };
         let (done, committed) = engine.apply(Work::Commit(commit), NOW);
-        assert!(matches!(done, Done::Commit(CommitOutcome::Refused { command: 1, .. })), "{done:?}");
+        assert!(matches!(done, WorkResult::Commit(CommitOutcome::Refused { command: 1, .. })), "{done:?}");
         assert_eq!((committed, text(&engine, "a"), text(&engine, "b")), (None, None, None));
         assert_eq!(
             run(&mut engine, long(), NOW).unwrap_err(),
@@ -233,12 +234,13 @@ fn a_refused_commit_is_rolled_back_completely() {
         if refused {
             commands.push(Command::Transact(Transaction::new(|_| None)));
         }
-        let (done, committed) = engine.apply(Work::Commit(Commit { commands, ..Commit::default() }), NOW);
+        let (done, committed) =
+            engine.apply(Work::Commit(AtomicCommit { commands, ..AtomicCommit::default() }), NOW);
         match done {
-            Done::Commit(CommitOutcome::Refused { .. }) if refused => {
+            WorkResult::Commit(CommitOutcome::Refused { .. }) if refused => {
                 assert_eq!((whole(&engine), committed), (before, None), "round {round}");
             }
-            Done::Commit(CommitOutcome::Done { .. }) if !refused => {}
+            WorkResult::Commit(CommitOutcome::Done { .. }) if !refused => {}
             other => panic!("round {round}: {other:?}"),
         }
     }

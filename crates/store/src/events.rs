@@ -7,7 +7,7 @@ use std::time::Duration;
 use tracing::{error, info, warn};
 
 use super::metrics::AtlasMetrics;
-use super::outcome::{CommandError, CommitOutcome, Done};
+use super::outcome::{CommandError, CommitOutcome, WorkResult};
 use super::recovery::RecoveredStore;
 use super::replicated::LogContent;
 
@@ -64,9 +64,9 @@ pub(super) fn rotation_failed(reason: &str) {
 }
 
 /// A request was executed. Counts it if a limit refused it.
-pub(super) fn refused(metrics: &AtlasMetrics, done: &Done) {
+pub(super) fn refused(metrics: &AtlasMetrics, done: &WorkResult) {
     let refusal = match done {
-        Done::One(Err(refusal)) | Done::Commit(CommitOutcome::Refused { refusal, .. }) => refusal,
+        WorkResult::One(Err(refusal)) | WorkResult::Commit(CommitOutcome::Refused { refusal, .. }) => refusal,
         _ => return,
     };
     let limit = match refusal {

@@ -68,14 +68,14 @@ use tokio::sync::oneshot;
 
 pub use archive::ArchiveFiles;
 pub use change::{Change, ChangeList, CommitRecord};
-pub use command::{Check, Command, Commit, Condition, Expiry, WEIGHT_BYTES, Work};
+pub use command::{AtomicCommit, Check, Command, Condition, Expiry, WEIGHT_BYTES, Work};
 pub use deps::StoreDeps;
 pub use error::{OpenError, StoreError};
 pub use health::Health;
 pub use metrics::AtlasMetrics;
 pub use objects::{CacheStats, ObjectStore, ObjectStoreError, ObjectStoreStats, ObjectTotals};
 pub use options::{StoreOptions, SyncMode};
-pub use outcome::{CommandError, CommitOutcome, Done, Outcome};
+pub use outcome::{CommandError, CommitOutcome, Outcome, WorkResult};
 pub use position::StorePosition;
 pub use replicated::*;
 pub use reply_batching::deliver_replies;
@@ -168,8 +168,8 @@ impl Store {
     /// If the disk fails or the store is closed.
     pub async fn run(&self, command: Command) -> Result<Result<Outcome, CommandError>, StoreError> {
         match self.run_all(vec![Work::One(command)]).await?.pop() {
-            Some(Done::One(outcome)) => Ok(outcome),
-            Some(Done::Failed(error)) => Err(error),
+            Some(WorkResult::One(outcome)) => Ok(outcome),
+            Some(WorkResult::Failed(error)) => Err(error),
             _ => Err(StoreError::Closed),
         }
     }
@@ -178,10 +178,10 @@ impl Store {
     ///
     /// # Errors
     /// If the disk fails or the store is closed.
-    pub async fn commit(&self, commit: Commit) -> Result<CommitOutcome, StoreError> {
+    pub async fn commit(&self, commit: AtomicCommit) -> Result<CommitOutcome, StoreError> {
         match self.run_all(vec![Work::Commit(commit)]).await?.pop() {
-            Some(Done::Commit(outcome)) => Ok(outcome),
-            Some(Done::Failed(error)) => Err(error),
+            Some(WorkResult::Commit(outcome)) => Ok(outcome),
+            Some(WorkResult::Failed(error)) => Err(error),
             _ => Err(StoreError::Closed),
         }
     }
@@ -190,7 +190,7 @@ impl Store {
     ///
     /// # Errors
     /// If the disk fails or the store is closed.
-    pub async fn run_all(&self, work: Vec<Work>) -> Result<Vec<Done>, StoreError> {
+    pub async fn run_all(&self, work: Vec<Work>) -> Result<Vec<WorkResult>, StoreError> {
         let (answer, answered) = oneshot::channel();
         let queue = &self.0.shared.queue;
         queue.push(queue.admit(work, self.0.tenure, ReplyTo::batched(answer)).await?)?;
@@ -201,7 +201,7 @@ impl Store {
     ///
     /// # Errors
     /// If the disk fails or the store is closed.
-    pub fn run_all_blocking(&self, work: Vec<Work>) -> Result<Vec<Done>, StoreError> {
+    pub fn run_all_blocking(&self, work: Vec<Work>) -> Result<Vec<WorkResult>, StoreError> {
         let (answer, answered) = oneshot::channel();
         self.0.shared.queue.push(WriterMessage::Work {
             work,

@@ -60,7 +60,7 @@ impl CommitOutcome {
 
 /// The result of a unit of work.
 #[derive(Debug)]
-pub enum Done {
+pub enum WorkResult {
     /// Of a single command.
     One(Result<Outcome, CommandError>),
     /// Of a commit.

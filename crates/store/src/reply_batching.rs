@@ -12,11 +12,11 @@ use std::time::Instant;
 use tokio::sync::{mpsc, oneshot};
 
 use super::error::StoreError;
-use super::outcome::Done;
+use super::outcome::WorkResult;
 use telemetry::{EndedSpan, Span, SpanKind, TraceContext};
 
 /// The results of a request.
-pub(super) type WorkReply = Result<Vec<Done>, StoreError>;
+pub(super) type WorkReply = Result<Vec<WorkResult>, StoreError>;
 
 /// A reply and the channel of its caller.
 type Delivery = (oneshot::Sender<WorkReply>, WorkReply);
@@ -78,8 +78,8 @@ pub fn deliver_replies() -> impl Future<Output = ()> {
 
 /// Why the store could not do its part, such as a full disk. A refused command is an answer.
 fn failure_of(reply: &WorkReply) -> Option<String> {
-    let of_one = |done: &Done| match done {
-        Done::Failed(error) => Some(error.to_string()),
+    let of_one = |done: &WorkResult| match done {
+        WorkResult::Failed(error) => Some(error.to_string()),
         _ => None,
     };
     match reply {
@@ -156,7 +156,7 @@ mod tests {
 
     #[tokio::test]
     async fn replies_arrive_singly_in_batches_and_after_the_batch_task_ended() {
-        let reply = || Ok(vec![Done::Failed(StoreError::Closed)]);
+        let reply = || Ok(vec![WorkResult::Failed(StoreError::Closed)]);
         let reply_len = async |answered: oneshot::Receiver<WorkReply>| answered.await.unwrap().unwrap().len();
         let (alone, answered) = ask();
         send_replies([(alone, reply())].into_iter());

@@ -16,7 +16,7 @@ use super::health::Health;
 use super::log;
 use super::log_writer::{LogWriteError, LogWriter};
 use super::options::{StoreOptions, SyncMode};
-use super::outcome::Done;
+use super::outcome::WorkResult;
 use super::publisher::Publisher;
 use super::queue::WriterMessage;
 use super::reply_batching::{self, ReplyTo};
@@ -35,7 +35,7 @@ pub(super) const SWEEP_INTERVAL: Duration = Duration::from_millis(100);
 /// Time between maintenance runs.
 pub(super) const MAINTENANCE_INTERVAL: Duration = Duration::from_secs(1);
 
-type Answer = (ReplyTo, Vec<Done>);
+type Answer = (ReplyTo, Vec<WorkResult>);
 type CloseAnswer = oneshot::Sender<Result<(), StoreError>>;
 
 /// The only owner of the log and the next version.
@@ -135,7 +135,7 @@ impl StoreWriter {
         let mut done = Vec::with_capacity(work.len());
         for work in work {
             if let (Err(error), false) = (&health, work.is_read()) {
-                done.push(Done::Failed(error.clone()));
+                done.push(WorkResult::Failed(error.clone()));
                 continue;
             }
             let (result, committed) = self.engine.apply(work, at);

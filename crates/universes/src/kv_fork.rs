@@ -128,7 +128,7 @@ impl Universes {
     pub async fn commit_keys(
         &self,
         id: UniverseId,
-        commit: store::Commit,
+        commit: store::AtomicCommit,
     ) -> Result<CommitOutcome, UniverseError> {
         let store = self.shared().store.clone();
         let bytes = commit.commands.iter().map(Command::bytes).sum();

@@ -7,7 +7,7 @@ use super::checkpoint::Checkpoint;
 use super::error::UniverseError;
 use super::journal;
 use super::writer::{TICK_INTERVAL, UniverseWriter};
-use store::{Command, Commit, CommitOutcome, Done, Work};
+use store::{AtomicCommit, Command, CommitOutcome, Work, WorkResult};
 
 /// The number of journal entries that are deleted in one commit.
 const JOURNAL_DELETIONS_MAX: usize = 10_000;
@@ -98,11 +98,13 @@ impl UniverseWriter {
                 (self.truncated + 1..=last).map(journal::log_key).filter(|key| !unreadable.contains(key));
             let commands = keys.map(Command::delete).collect();
             drop(unreadable);
-            let commit = Commit { commands, ..Commit::default() };
+            let commit = AtomicCommit { commands, ..AtomicCommit::default() };
             match self.shared.store.run_all_blocking(vec![Work::Commit(commit)])?.pop() {
-                Some(Done::Commit(CommitOutcome::Done { .. })) => self.truncated = last,
-                Some(Done::Commit(CommitOutcome::Refused { refusal, .. })) => return Err(refusal.into()),
-                Some(Done::Failed(error)) => return Err(error.into()),
+                Some(WorkResult::Commit(CommitOutcome::Done { .. })) => self.truncated = last,
+                Some(WorkResult::Commit(CommitOutcome::Refused { refusal, .. })) => {
+                    return Err(refusal.into());
+                }
+                Some(WorkResult::Failed(error)) => return Err(error.into()),
                 _ => return Err(UniverseError::Closed),
             }
         }

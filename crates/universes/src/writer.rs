@@ -16,7 +16,7 @@ use super::queue::{CompletedOperation, QueuedOperation, UniverseMessage};
 use super::shared::UniversesShared;
 use super::universe::UniverseId;
 use super::write_batch::WriteBatch;
-use store::{Check, Command, Commit, CommitOutcome, Done, Work};
+use store::{AtomicCommit, Check, Command, CommitOutcome, Work, WorkResult};
 
 /// The maximum number of operations in one group commit.
 const BATCH_MAX: usize = 64;
@@ -170,19 +170,21 @@ impl UniverseWriter {
             return Ok(());
         }
         let checked: Vec<_> = checks.iter().map(|check| check.key.clone()).collect();
-        let commit = Commit { checks, commands, keep_going: false };
+        let commit = AtomicCommit { checks, commands, keep_going: false };
         let mut done = self.shared.store.run_all_blocking(vec![Work::Commit(commit)])?;
         match done.pop() {
-            Some(Done::Commit(CommitOutcome::Done { .. })) => {}
-            Some(Done::Commit(CommitOutcome::Conflict { check, version })) => {
+            Some(WorkResult::Commit(CommitOutcome::Done { .. })) => {}
+            Some(WorkResult::Commit(CommitOutcome::Conflict { check, version })) => {
                 let key = checked.get(check).map(|key| display_path(key)).unwrap_or_default();
                 return Err(UniverseError::VersionMismatch { check, key, version });
             }
-            Some(Done::Commit(CommitOutcome::Refused { refusal, .. }) | Done::One(Err(refusal))) => {
+            Some(
+                WorkResult::Commit(CommitOutcome::Refused { refusal, .. }) | WorkResult::One(Err(refusal)),
+            ) => {
                 return Err(refusal.into());
             }
-            Some(Done::Failed(error)) => return Err(error.into()),
-            Some(Done::One(Ok(_))) | None => return Err(UniverseError::Closed),
+            Some(WorkResult::Failed(error)) => return Err(error.into()),
+            Some(WorkResult::One(Ok(_))) | None => return Err(UniverseError::Closed),
         }
         if journaled && !batch.objects.is_empty() {
             self.number = number;

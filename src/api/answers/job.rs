@@ -23,7 +23,8 @@ answers! {
     }
     /// An earlier attempt.
     #[derive(Deserialize)]
-    JobAttempt {
+    #[schemars(rename = "JobAttempt")]
+    JobAttemptShape {
         attempt: u32,
         worker_id: String,
         started_at: u64,
@@ -64,7 +65,7 @@ answers! {
         schedule?: Option<String>,
         backoff: JobBackoff,
         retention: u64,
-        history: Vec<JobAttempt>,
+        history: Vec<JobAttemptShape>,
         /// What its handlers have logged, the oldest line first; not in lists.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         log: Vec<JobLogLine>,
@@ -105,7 +106,7 @@ impl JobShape {
         let bytes = |text: &Option<Box<RawValue>>| text.as_ref().map_or(0, |text| text.get().len());
         let bytes = bytes(&job.payload) + bytes(&job.result);
         let fits = bytes <= ANSWER_BYTES_MAX;
-        let attempt = |attempt: jobs::JobAttempt| JobAttempt {
+        let attempt = |attempt: jobs::JobAttempt| JobAttemptShape {
             attempt: attempt.attempt,
             worker_id: attempt.worker_id,
             started_at: attempt.started_at,

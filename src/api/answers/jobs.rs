@@ -29,14 +29,15 @@ answers! {
         status: Status,
     }
     /// Why one part of a batch failed.
-    JobFailure {
+    #[schemars(rename = "JobFailure")]
+    BatchPartFailure {
         code: String,
         message: String,
         details: Value,
     }
     /// A part of a batch that failed.
     JobFailed {
-        error: JobFailure,
+        error: BatchPartFailure,
     }
     /// In the order of the request.
     JobsEnqueued {

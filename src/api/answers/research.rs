@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 
 use research::{
-    AlgorithmType, BoardEntry, Comment, Comparison, Delivery, Domain, DomainSummary, Failure, Hypothesis,
-    InstanceSummary, Invitation, Notification, ProblemKind, Project, ProjectActivity, Proposal, Run,
-    Selected, StoredExport, Study, Time, Webhook,
+    AlgorithmType, BoardEntry, Comment, Comparison, Delivery, Domain, DomainSummary, Hypothesis,
+    HypothesisProposal, InstanceSummary, Invitation, ProblemKind, Project, ProjectActivity, RecordedFailure,
+    Run, Selected, StoredExport, Study, Time, UserNotification, Webhook,
 };
 
 answers! {
@@ -62,7 +62,7 @@ answers! {
     }
     #[derive(Deserialize)]
     ResearchProposals {
-        proposals: Vec<Proposal>,
+        proposals: Vec<HypothesisProposal>,
         /// The same seed gives the same proposals.
         seed: u64,
     }
@@ -87,7 +87,7 @@ answers! {
         total: usize,
     }
     ResearchFailures {
-        failures: Vec<Failure>,
+        failures: Vec<RecordedFailure>,
         total: usize,
     }
     ResearchInvitations {
@@ -111,7 +111,7 @@ answers! {
     }
     /// New ones are also published on `topic`.
     ResearchNotifications {
-        notifications: Vec<Notification>,
+        notifications: Vec<UserNotification>,
         total: usize,
         topic: Option<String>,
     }

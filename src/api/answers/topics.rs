@@ -144,6 +144,6 @@ pub(crate) enum TopicEnded {
 #[derive(Serialize, JsonSchema)]
 #[serde(untagged)]
 pub(crate) enum TopicStats {
-    One(hub::TopicStats),
+    One(hub::TopicSummary),
     All(TopicTotals),
 }

@@ -12,7 +12,8 @@ use universes::{CommitInsight, FileEntry, UniverseId};
 /// for more it has only its id and name.
 #[derive(Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Universe {
+#[schemars(rename = "Universe")]
+pub(crate) struct UniverseShape {
     #[schemars(with = "String")]
     pub(crate) id: UniverseId,
     pub(crate) name: Option<String>,
@@ -57,7 +58,7 @@ answers! {
     /// Universes that were made.
     #[derive(Deserialize)]
     UniversesMade {
-        universes: Vec<Universe>,
+        universes: Vec<UniverseShape>,
         performance: Performance,
         /// There are too many for one message: only ids and names.
         shortened?: Option<bool>,
@@ -67,7 +68,7 @@ answers! {
     UniverseState {
         #[schemars(with = "String")]
         id: UniverseId,
-        metadata: Universe,
+        metadata: UniverseShape,
         #[schemars(with = "Vec<String>")]
         children: Vec<UniverseId>,
         /// Any JSON; missing if it was not asked for.
@@ -75,7 +76,7 @@ answers! {
     }
     #[derive(Deserialize)]
     UniverseList {
-        universes: Vec<Universe>,
+        universes: Vec<UniverseShape>,
         cursor: Option<String>,
         total: u64,
     }

@@ -9,7 +9,8 @@ pub(crate) type AnyParams = session::dispatch::NoParams;
 /// No parameters: an empty object or null.
 #[derive(Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct NoParams {}
+#[schemars(rename = "NoParams")]
+pub(crate) struct EmptyParams {}
 
 /// No parameters. Clients of older servers send some, which are ignored.
 #[derive(Serialize, Deserialize, JsonSchema)]

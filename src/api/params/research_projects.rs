@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use research::{Comment, Delivery, Notification, Project, ProjectRole, RecordId, Visibility, Webhook};
+use research::{Comment, Delivery, Project, ProjectRole, RecordId, UserNotification, Visibility, Webhook};
 
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "camelCase", deny_unknown_fields)]
@@ -16,7 +16,7 @@ pub(crate) struct ResearchProfileParams {
 #[serde(deny_unknown_fields)]
 pub(crate) struct ResearchDismissParams {
     /// The newest notification that was read.
-    pub(crate) id: RecordId<Notification>,
+    pub(crate) id: RecordId<UserNotification>,
 }
 
 #[derive(Serialize, Deserialize, JsonSchema)]

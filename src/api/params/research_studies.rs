@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use research::{Failure, Hypothesis, Mode, Project, RecordId, Run, Science, Strategy, Study};
+use research::{Hypothesis, Mode, Project, RecordId, RecordedFailure, Run, Science, Strategy, Study};
 
 /// Parameters of `research:examine`: a claim, and how to examine it.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
@@ -138,5 +138,5 @@ pub(crate) struct OneStudy {
 #[serde(deny_unknown_fields)]
 pub(crate) struct ResearchDeleteFailureParams {
     /// Its id.
-    pub(crate) id: RecordId<Failure>,
+    pub(crate) id: RecordId<RecordedFailure>,
 }

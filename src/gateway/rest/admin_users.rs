@@ -8,7 +8,7 @@ use utoipa::ToSchema;
 
 use super::answer::{RestResult, bare};
 use super::request::RestRequest;
-use super::shapes::{Done, ErrorAnswer};
+use super::shapes::{DoneBody, ErrorAnswer};
 use super::{at, body, get_or_head};
 use crate::api::{
     self, AuthExplainParams, OneUser, UserAndRole, UsersCreateParams, UsersListParams, UsersRevokeKeyParams,
@@ -46,7 +46,8 @@ pub(super) async fn users(rest: RestRequest) -> RestResult {
 /// An account to create.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub(super) struct NewUser {
+#[schema(as = NewUser)]
+pub(super) struct NewUserBody {
     /// 3 to 64 letters, digits, ".", "_" and "-".
     username: String,
     /// 8 to 72 bytes.
@@ -58,12 +59,12 @@ pub(super) struct NewUser {
 
 /// Creates an account.
 #[utoipa::path(
-    post, path = "/admin/users", tag = "admin", request_body = NewUser, security(("bearer" = []), ("key" = [])),
+    post, path = "/admin/users", tag = "admin", request_body = NewUserBody, security(("bearer" = []), ("key" = [])),
     responses((status = 201, body = Json), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn create_user(rest: RestRequest, payload: Payload) -> RestResult {
     rest.check(api::USERS_CREATE.name)?;
-    let NewUser { username, password, roles } = body::read(&rest.request, payload).await?;
+    let NewUserBody { username, password, roles } = body::read(&rest.request, payload).await?;
     let request = api::USERS_CREATE.with(&UsersCreateParams { username, password, roles });
     Ok(bare(StatusCode::CREATED, &rest.call(request).await?))
 }
@@ -119,7 +120,7 @@ pub(super) async fn delete_user(rest: RestRequest, user: Path<String>) -> RestRe
 #[utoipa::path(
     post, path = "/admin/users/{user}/logout", tag = "admin", security(("bearer" = []), ("key" = [])),
     params(("user" = String, Path, description = "Id or name")),
-    responses((status = 200, body = Done), (status = "default", body = ErrorAnswer))
+    responses((status = 200, body = DoneBody), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn logout_user(rest: RestRequest, user: Path<String>) -> RestResult {
     rest.forward(api::USERS_LOGOUT.with(&one(user))).await

@@ -7,7 +7,9 @@ use serde_json::Value as Json;
 
 use super::answer::{RestResult, bare};
 use super::request::RestRequest;
-use super::shapes::{Credentials, Done, ErrorAnswer, LoggedIn, Me, NewKey, Passwords, Refresh, Registered};
+use super::shapes::{
+    CredentialsBody, DoneBody, ErrorAnswer, LoggedIn, MeBody, NewKey, Passwords, Refresh, RegisteredBody,
+};
 use super::{at, body, get_or_head};
 use crate::api::{
     self, AuthChangePasswordParams, AuthCreateKeyParams, AuthRefreshParams, AuthRevokeKeyParams, Tokens,
@@ -28,23 +30,23 @@ pub(super) fn routes(config: &mut ServiceConfig) {
 
 /// Creates an account with the role that every new account gets.
 #[utoipa::path(
-    post, path = "/api/v1/auth/register", tag = "auth", request_body = Credentials,
-    responses((status = 201, body = Registered), (status = "default", body = ErrorAnswer))
+    post, path = "/api/v1/auth/register", tag = "auth", request_body = CredentialsBody,
+    responses((status = 201, body = RegisteredBody), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn register(rest: RestRequest, payload: Payload) -> RestResult {
-    let Credentials { username, password } = body::read_short(&rest.request, payload).await?;
+    let CredentialsBody { username, password } = body::read_short(&rest.request, payload).await?;
     let request = api::AUTH_REGISTER.with(&api::Credentials { username, password });
     let api::Registered { user_id, username } = rest.call_anonymously(request).await?;
-    Ok(bare(StatusCode::CREATED, &Registered { user_id, username }))
+    Ok(bare(StatusCode::CREATED, &RegisteredBody { user_id, username }))
 }
 
 /// Logs in with user name and password.
 #[utoipa::path(
-    post, path = "/api/v1/auth/login", tag = "auth", request_body = Credentials,
+    post, path = "/api/v1/auth/login", tag = "auth", request_body = CredentialsBody,
     responses((status = 200, body = LoggedIn), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn login(rest: RestRequest, payload: Payload) -> RestResult {
-    let Credentials { username, password } = body::read_short(&rest.request, payload).await?;
+    let CredentialsBody { username, password } = body::read_short(&rest.request, payload).await?;
     let request = api::AUTH_LOGIN.with(&api::Credentials { username, password });
     Ok(logged_in(rest.call_anonymously(request).await?))
 }
@@ -62,7 +64,7 @@ pub(super) async fn refresh(rest: RestRequest, payload: Payload) -> RestResult {
 /// Logs out: ends this login.
 #[utoipa::path(
     post, path = "/api/v1/auth/logout", tag = "auth", security(("bearer" = [])),
-    responses((status = 200, body = Done), (status = "default", body = ErrorAnswer))
+    responses((status = 200, body = DoneBody), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn logout(rest: RestRequest) -> RestResult {
     rest.forward(api::AUTH_LOGOUT.without_params()).await
@@ -71,7 +73,7 @@ pub(super) async fn logout(rest: RestRequest) -> RestResult {
 /// Ends all logins of the caller.
 #[utoipa::path(
     post, path = "/api/v1/auth/logout-all", tag = "auth", security(("bearer" = [])),
-    responses((status = 200, body = Done), (status = "default", body = ErrorAnswer))
+    responses((status = 200, body = DoneBody), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn logout_all(rest: RestRequest) -> RestResult {
     rest.forward(api::AUTH_LOGOUT_ALL.without_params()).await
@@ -80,12 +82,12 @@ pub(super) async fn logout_all(rest: RestRequest) -> RestResult {
 /// Returns the caller and its permissions.
 #[utoipa::path(
     get, path = "/api/v1/auth/me", tag = "auth", security(("bearer" = []), ("key" = [])),
-    responses((status = 200, body = Me), (status = "default", body = ErrorAnswer))
+    responses((status = 200, body = MeBody), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn me(rest: RestRequest) -> RestResult {
     let api::Me { user_id, username, roles, permissions, scopes, .. } =
         rest.call(api::AUTH_ME.without_params()).await?;
-    Ok(bare(StatusCode::OK, &Me { user_id, username, roles, permissions, scopes }))
+    Ok(bare(StatusCode::OK, &MeBody { user_id, username, roles, permissions, scopes }))
 }
 
 /// Changes the password of the caller, and ends all other logins.

@@ -7,7 +7,7 @@ use serde::Deserialize;
 
 use super::answer::{RestError, RestResult, bare, no_store};
 use super::request::RestRequest;
-use super::shapes::{Deleted, ErrorAnswer, KeyAndValue, Keys, SetValue};
+use super::shapes::{DeletedBody, ErrorAnswer, KeyAndValue, Keys, SetValue};
 use super::{at, body, get_or_head};
 use crate::api::{
     self, Encoding, KvDeleteParams, KvDeleted, KvEntry, KvPage, KvScanParams, KvSetParams, KvWritten, OneKey,
@@ -123,7 +123,7 @@ pub(super) async fn post(rest: RestRequest, key: Path<String>, payload: Payload)
         ("key" = String, Path, description = "The key; it may contain slashes"),
         ("If-Match" = Option<String>, Header, description = "A version: only if the key has it; \"*\": only if the key exists"),
     ),
-    responses((status = 200, body = Deleted), (status = "default", body = ErrorAnswer))
+    responses((status = 200, body = DeletedBody), (status = "default", body = ErrorAnswer))
 )]
 pub(super) async fn delete(rest: RestRequest, key: Path<String>) -> RestResult {
     let precondition = Precondition::of(&rest)?;
@@ -134,7 +134,7 @@ pub(super) async fn delete(rest: RestRequest, key: Path<String>) -> RestResult {
         Ok((deleted, version))
     };
     let (deleted, _) = change(&rest, precondition, delete).await?;
-    Ok(bare(StatusCode::OK, &Deleted { deleted }))
+    Ok(bare(StatusCode::OK, &DeletedBody { deleted }))
 }
 
 fn checked_key(rest: &RestRequest, key: Path<String>) -> Result<String, RestError> {

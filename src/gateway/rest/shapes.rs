@@ -65,7 +65,8 @@ pub(super) struct Envelope {
 /// User name and password.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Credentials {
+#[schema(as = Credentials)]
+pub(super) struct CredentialsBody {
     /// 3 to 64 letters, digits, ".", "_" and "-". Upper and lower case are the same.
     pub(super) username: String,
     /// 8 to 72 bytes, and not the user name.
@@ -75,7 +76,8 @@ pub(super) struct Credentials {
 
 /// The new account.
 #[derive(Serialize, ToSchema)]
-pub(super) struct Registered {
+#[schema(as = Registered)]
+pub(super) struct RegisteredBody {
     pub(super) user_id: String,
     pub(super) username: String,
 }
@@ -118,7 +120,8 @@ pub(super) struct Passwords {
 
 /// The caller.
 #[derive(Serialize, ToSchema)]
-pub(super) struct Me {
+#[schema(as = Me)]
+pub(super) struct MeBody {
     pub(super) user_id: String,
     pub(super) username: String,
     pub(super) roles: Vec<String>,
@@ -143,7 +146,8 @@ pub(super) struct NewKey {
 
 /// Confirms that an operation was done.
 #[derive(Serialize, ToSchema)]
-pub(super) struct Done {
+#[schema(as = Done)]
+pub(super) struct DoneBody {
     pub(super) ok: bool,
 }
 
@@ -194,14 +198,16 @@ pub(super) struct Keys {
 
 /// The result of deleting a key.
 #[derive(Serialize, ToSchema)]
-pub(super) struct Deleted {
+#[schema(as = Deleted)]
+pub(super) struct DeletedBody {
     pub(super) deleted: bool,
 }
 
 /// A message to publish.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Publication {
+#[schema(as = Publication)]
+pub(super) struct PublicationBody {
     /// The topic, such as "room:1".
     pub(super) topic: String,
     /// Any JSON.

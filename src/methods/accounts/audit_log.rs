@@ -2,7 +2,7 @@
 
 use super::admin::{LIMIT, LIMIT_MAX};
 use super::{AccountDeps, AccountMethods};
-use crate::api::{self, AuditListParams, AuditRecords, AuditVerified, NoParams};
+use crate::api::{self, AuditListParams, AuditRecords, AuditVerified, EmptyParams};
 use accounts::AuditRecord;
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError, MethodOptions};
@@ -59,7 +59,7 @@ fn is_action(action: &str, wanted: &str) -> bool {
     action.starts_with(wanted) || action.rsplit('.').next() == Some(wanted)
 }
 
-async fn verify(_: Context, deps: AccountDeps, _: Option<NoParams>) -> Result<AuditVerified, MethodError> {
+async fn verify(_: Context, deps: AccountDeps, _: Option<EmptyParams>) -> Result<AuditVerified, MethodError> {
     let audit = deps.accounts.audit().clone();
     let verified = actix_rt::task::spawn_blocking(move || audit.verify()).await;
     Ok(verified.map_err(|_| MethodError::from(ErrorCode::InternalError))?.into())

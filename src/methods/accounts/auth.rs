@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::{AccountDeps, AccountMethods, account_of, caller_of, login_of, permissions_of};
 use crate::api::{
     self, AuthAuthenticateParams, AuthChangePasswordParams, AuthExplainParams, AuthRefreshParams,
-    AuthSetupParams, Credentials, DONE, Done, Explanation, Me, NoParams, Registered, Tokens,
+    AuthSetupParams, Credentials, DONE, Done, EmptyParams, Explanation, Me, Registered, Tokens,
 };
 use accounts::LoginResult;
 use identity::{AccountError, Principal};
@@ -92,18 +92,18 @@ async fn authenticate(
     about(&principal)
 }
 
-async fn me(ctx: Context, _: AccountDeps, _: Option<NoParams>) -> Result<Me, MethodError> {
+async fn me(ctx: Context, _: AccountDeps, _: Option<EmptyParams>) -> Result<Me, MethodError> {
     about(&ctx.principal())
 }
 
-async fn logout(ctx: Context, deps: AccountDeps, _: Option<NoParams>) -> Result<Done, MethodError> {
+async fn logout(ctx: Context, deps: AccountDeps, _: Option<EmptyParams>) -> Result<Done, MethodError> {
     let (caller, account) = (caller_of(&ctx), login_of(&ctx)?);
     let before = detach_owner(&ctx, &deps);
     let done = deps.accounts.logout(&caller, &account).await;
     finish_logout(&ctx, &before, done)
 }
 
-async fn logout_all(ctx: Context, deps: AccountDeps, _: Option<NoParams>) -> Result<Done, MethodError> {
+async fn logout_all(ctx: Context, deps: AccountDeps, _: Option<EmptyParams>) -> Result<Done, MethodError> {
     let (caller, account) = (caller_of(&ctx), login_of(&ctx)?);
     let before = detach_owner(&ctx, &deps);
     let done = deps.accounts.logout_everywhere(&caller, account.user).await;

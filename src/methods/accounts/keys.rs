@@ -3,7 +3,7 @@
 use uuid::Uuid;
 
 use super::{AccountDeps, AccountMethods, caller_of, login_of};
-use crate::api::{self, ApiKeys, AuthCreateKeyParams, AuthRevokeKeyParams, NewApiKey, NoParams, Revoked};
+use crate::api::{self, ApiKeys, AuthCreateKeyParams, AuthRevokeKeyParams, EmptyParams, NewApiKey, Revoked};
 use accounts::ApiKey;
 use session::dispatch::{Context, MethodError, MethodOptions};
 
@@ -15,7 +15,7 @@ pub(super) fn add(to: &mut AccountMethods<'_>) {
     to.method(api::AUTH_REVOKE_KEY, about("Revokes an API key of the caller."), revoke_api_key);
 }
 
-async fn keys(ctx: Context, deps: AccountDeps, _: Option<NoParams>) -> Result<ApiKeys, MethodError> {
+async fn keys(ctx: Context, deps: AccountDeps, _: Option<EmptyParams>) -> Result<ApiKeys, MethodError> {
     let keys = deps.accounts.user_api_keys(login_of(&ctx)?.user)?;
     Ok(ApiKeys { keys: keys.iter().map(ApiKey::about).collect() })
 }

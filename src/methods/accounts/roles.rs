@@ -1,7 +1,7 @@
 //! `roles:*`: roles and the permissions they grant.
 
 use super::{AccountDeps, AccountMethods, caller_of, check_can_grant};
-use crate::api::{self, Deleted, NoParams, OneRole, Roles, RolesSetParams};
+use crate::api::{self, Deleted, EmptyParams, OneRole, Roles, RolesSetParams};
 use accounts::Role;
 use session::dispatch::{Context, MethodError, MethodOptions};
 
@@ -15,7 +15,7 @@ pub(super) fn add(to: &mut AccountMethods<'_>) {
     to.permission = None;
 }
 
-async fn list(_: Context, deps: AccountDeps, _: Option<NoParams>) -> Result<Roles, MethodError> {
+async fn list(_: Context, deps: AccountDeps, _: Option<EmptyParams>) -> Result<Roles, MethodError> {
     Ok(Roles { roles: deps.accounts.roles()? })
 }
 

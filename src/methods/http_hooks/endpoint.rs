@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use ::proxy::{CallError, HttpCaller};
+use ::proxy::{HttpCallError, HttpCaller};
 use http::header::{HeaderName, HeaderValue};
 use ring::hmac;
 use serde::Deserialize;
@@ -47,7 +47,7 @@ struct AnswerError {
 }
 
 impl HookEndpoint {
-    pub(super) fn new(options: &HookOptions) -> Result<Self, CallError> {
+    pub(super) fn new(options: &HookOptions) -> Result<Self, HttpCallError> {
         let (methods, decisions) = (HttpCaller::new(&options.url)?, HttpCaller::new(&options.url)?);
         let url: Option<http::Uri> = options.url.parse().ok();
         let server = url.and_then(|url| url.host().map(str::to_owned)).unwrap_or_default();
@@ -69,7 +69,7 @@ impl HookEndpoint {
         let http = if event == "method" { &self.methods } else { &self.decisions };
         let (span, started) = (Span::begin(telemetry::current_trace()), Instant::now());
         let mut response = http.post(body.clone().into(), self.headers(&body, span), timeout).await;
-        if safe && !matches!(response, Ok((..500, _)) | Err(CallError::Unavailable)) {
+        if safe && !matches!(response, Ok((..500, _)) | Err(HttpCallError::Unavailable)) {
             response = http.post(body.clone().into(), self.headers(&body, span), timeout).await;
         }
         let fault = match &response {

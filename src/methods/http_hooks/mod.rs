@@ -11,7 +11,7 @@ use serde_json::{Value as Json, json};
 
 use self::endpoint::HookEndpoint;
 pub use self::options::HookOptions;
-use ::proxy::CallError;
+use ::proxy::HttpCallError;
 use identity::Principal;
 use protocol::{ErrorCode, Payload};
 use session::dispatch::{Context, MethodError, MethodOptions, RegistryBuilder, Reply, Starling};
@@ -25,7 +25,7 @@ pub fn add_http_hooks(
     to: &mut RegistryBuilder,
     hooks: &mut Hooks,
     options: &HookOptions,
-) -> Result<(), CallError> {
+) -> Result<(), HttpCallError> {
     if options.url.is_empty() {
         return Ok(());
     }

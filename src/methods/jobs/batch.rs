@@ -4,7 +4,7 @@
 use std::future::Future;
 
 use super::super::errors;
-use crate::api::{EachAnswer, JobFailed, JobFailure};
+use crate::api::{BatchPartFailure, EachAnswer, JobFailed};
 use jobs::QueueError;
 use protocol::ErrorCode;
 use session::dispatch::MethodError;
@@ -45,7 +45,7 @@ pub(super) fn answer<B, T>(done: Vec<Result<B, MethodError>>, shape: impl Fn(B) 
         let failure = error.as_failure();
         let (code, message) = (failure.code.into_owned(), failure.message.into_owned());
         let details = failure.details.and_then(|details| details.read().ok()).unwrap_or_default();
-        EachAnswer::Failed(JobFailed { error: JobFailure { code, message, details } })
+        EachAnswer::Failed(JobFailed { error: BatchPartFailure { code, message, details } })
     };
     done.into_iter().map(|done| done.map_or_else(failed, |done| EachAnswer::Done(shape(done)))).collect()
 }

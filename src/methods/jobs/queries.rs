@@ -4,7 +4,7 @@ use super::super::errors;
 use super::ownership::{accessible_job, owner_filter};
 use super::{JobDeps, VIEW};
 use crate::api::{
-    ANSWER_BYTES_MAX, JobList, JobShape, JobStats, JobsListParams, NoParams, OneJob, json_bytes,
+    ANSWER_BYTES_MAX, EmptyParams, JobList, JobShape, JobStats, JobsListParams, OneJob, json_bytes,
 };
 use jobs::{Job, JobFilter, JobQueue, QueueError};
 use protocol::ErrorCode;
@@ -66,7 +66,11 @@ fn page(
     Ok(JobList { jobs, cursor: page.next })
 }
 
-pub(super) async fn stats(_: Context, deps: JobDeps, _: Option<NoParams>) -> Result<JobStats, MethodError> {
+pub(super) async fn stats(
+    _: Context,
+    deps: JobDeps,
+    _: Option<EmptyParams>,
+) -> Result<JobStats, MethodError> {
     let (counts, types) = deps.queue.counts();
     Ok(JobStats { counts, types, paused: deps.queue.paused(), workers: deps.queue.workers() })
 }

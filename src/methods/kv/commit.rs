@@ -16,7 +16,7 @@ use ::jobs::{Enqueued, PendingTransaction};
 use identity::Principal;
 use plugins::{Plugins, StoreCommand};
 use session::dispatch::{Context, MethodError};
-use store::{Check, Command, Commit, CommitOutcome, Condition};
+use store::{AtomicCommit, Check, Command, CommitOutcome, Condition};
 
 impl KvOperation {
     /// Returns an error if the operation is not allowed in this commit.
@@ -233,7 +233,7 @@ pub(super) async fn commit(
     let check =
         |check: &KvCheck| Check { key: stored(&check.key), condition: Condition::IfVersion(check.version) };
     let checks = params.checks.iter().map(check).collect();
-    let commit = Commit { checks, commands, keep_going: false };
+    let commit = AtomicCommit { checks, commands, keep_going: false };
     let outcome = target.commit(commit).await;
     let committed = matches!(outcome, Ok(CommitOutcome::Done { .. }));
     shown.iter().for_each(|shown| deps.plugins.command_executed(shown, committed));

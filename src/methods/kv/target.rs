@@ -9,7 +9,7 @@ use identity::Principal;
 use plugins::Plugins;
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError};
-use store::{Command, Commit, CommitOutcome, Outcome, Store, View};
+use store::{AtomicCommit, Command, CommitOutcome, Outcome, Store, View};
 use universes::{UniverseId, Universes};
 
 /// The permissions for the keys of a universe.
@@ -135,7 +135,7 @@ impl KvTarget {
     }
 
     /// Executes several commands atomically.
-    pub(super) async fn commit(&self, commit: Commit) -> Result<CommitOutcome, MethodError> {
+    pub(super) async fn commit(&self, commit: AtomicCommit) -> Result<CommitOutcome, MethodError> {
         match self {
             Self::Main(store) => store.commit(commit).await.map_err(|error| errors::store(&error)),
             Self::Universe(universes, id) => {
@@ -150,7 +150,7 @@ impl KvTarget {
             let outcome = store.run(command).await.map_err(|error| errors::store(&error))?;
             return outcome.map_err(|refusal| errors::refusal("payload", &refusal));
         }
-        let commit = Commit { commands: vec![command], ..Commit::default() };
+        let commit = AtomicCommit { commands: vec![command], ..AtomicCommit::default() };
         match self.commit(commit).await? {
             CommitOutcome::Done { mut outcomes, .. } => match outcomes.pop() {
                 Some(outcome) => outcome.map_err(|refusal| errors::refusal("payload", &refusal)),

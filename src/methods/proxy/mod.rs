@@ -13,7 +13,7 @@ use serde_json::{Value as Json, json};
 pub use self::records::ProxyRecords;
 use super::accounts::audit;
 use super::namespace::MethodNamespace;
-use crate::api::{self, NoParams, ProxySetConfigParams};
+use crate::api::{self, EmptyParams, ProxySetConfigParams};
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError, MethodOptions, RegistryBuilder};
 
@@ -42,11 +42,11 @@ pub(super) fn add(to: &mut RegistryBuilder, records: &ProxyRecords, accounts: Op
     routes::add(&mut space);
 }
 
-async fn status(_: Context, deps: ProxyDeps, _: Option<NoParams>) -> Result<ProxyStatus, MethodError> {
+async fn status(_: Context, deps: ProxyDeps, _: Option<EmptyParams>) -> Result<ProxyStatus, MethodError> {
     Ok(deps.records.proxy().status())
 }
 
-async fn config(_: Context, deps: ProxyDeps, _: Option<NoParams>) -> Result<ProxyConfig, MethodError> {
+async fn config(_: Context, deps: ProxyDeps, _: Option<EmptyParams>) -> Result<ProxyConfig, MethodError> {
     Ok(deps.records.proxy().config())
 }
 

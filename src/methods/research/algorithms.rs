@@ -3,7 +3,7 @@
 use super::super::errors;
 use super::{Methods, READ, ResearchDeps, page, reads};
 use crate::api::{
-    self, AlgorithmOrder, NoParams, OneDomain, ResearchAlgorithm, ResearchAlgorithmDetails,
+    self, AlgorithmOrder, EmptyParams, OneDomain, ResearchAlgorithm, ResearchAlgorithmDetails,
     ResearchAlgorithmParams, ResearchAlgorithms, ResearchAlgorithmsParams, ResearchDomains,
     ResearchLeaderboardParams,
 };
@@ -40,7 +40,7 @@ pub(super) fn named(text: &str) -> Result<Domain, MethodError> {
 async fn domains(
     _: Context,
     deps: ResearchDeps,
-    _: Option<NoParams>,
+    _: Option<EmptyParams>,
 ) -> Result<ResearchDomains, MethodError> {
     Ok(ResearchDomains { domains: deps.research.analytics.domains() })
 }

@@ -7,7 +7,7 @@ use super::super::errors;
 use super::super::namespace::MethodNamespace;
 use super::{Methods, READ, ResearchDeps, actor_of, reads, writes};
 use crate::api::{
-    self, ExportParams, NoParams, ResearchExport, ResearchExportFormats, ResearchExportPart,
+    self, EmptyParams, ExportParams, ResearchExport, ResearchExportFormats, ResearchExportPart,
     ResearchExportPartParams, ResearchExportStatusParams, ResearchStoredExport, SortOrder,
 };
 use protocol::ErrorCode;
@@ -95,7 +95,7 @@ async fn part(
 async fn formats(
     _: Context,
     deps: ResearchDeps,
-    _: Option<NoParams>,
+    _: Option<EmptyParams>,
 ) -> Result<ResearchExportFormats, MethodError> {
     Ok(ResearchExportFormats {
         status: "ready",

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::super::errors;
 use super::{Methods, READ, ResearchDeps, WRITE, actor_of, page, reads, sealed, writes};
 use crate::api::{
-    self, DONE, Done, NoParams, OneHypothesis, ResearchExamineParams, ResearchGenerateParams,
+    self, DONE, Done, EmptyParams, OneHypothesis, ResearchExamineParams, ResearchGenerateParams,
     ResearchHypotheses, ResearchHypothesesParams, ResearchProposals, ResearchQuestions,
     ResearchValidateParams,
 };
@@ -110,7 +110,7 @@ async fn propose(
 async fn all_questions(
     _: Context,
     _: ResearchDeps,
-    _: Option<NoParams>,
+    _: Option<EmptyParams>,
 ) -> Result<ResearchQuestions, MethodError> {
     let categories: BTreeMap<_, _> = questions().collect();
     Ok(ResearchQuestions { categories })

@@ -5,7 +5,7 @@ use super::projects::recheck;
 use super::topics::topic_of_user;
 use super::{Methods, READ, ResearchDeps, WRITE, actor_of, page, reads, writes};
 use crate::api::{
-    self, NoParams, ResearchDismissParams, ResearchDismissed, ResearchNotifications, ResearchPageParams,
+    self, EmptyParams, ResearchDismissParams, ResearchDismissed, ResearchNotifications, ResearchPageParams,
     ResearchProfileParams, ResearchRecommendations,
 };
 use research::{Profile, ProfileEdit, ResearchError};
@@ -72,7 +72,7 @@ async fn dismiss(
 async fn recommendations(
     ctx: Context,
     deps: ResearchDeps,
-    _: Option<NoParams>,
+    _: Option<EmptyParams>,
 ) -> Result<ResearchRecommendations, MethodError> {
     let (actor, research) = (actor_of(&ctx), &deps.research);
     let Some(user) = &actor.subject else { return Err(errors::research(&ResearchError::Anonymous)) };

@@ -3,7 +3,7 @@
 use super::super::{errors, topics as subscriptions};
 use super::{Methods, READ, ResearchDeps, WRITE, actor_of, page, reads, writes};
 use crate::api::{
-    self, DONE, Done, MemberParams, NoParams, OneProject, ProjectPageParams, ResearchActivity,
+    self, DONE, Done, EmptyParams, MemberParams, OneProject, ProjectPageParams, ResearchActivity,
     ResearchAnswerInvitationParams, ResearchCommentParams, ResearchComments, ResearchDeleteCommentParams,
     ResearchEditCommentParams, ResearchInvitations, ResearchInvited, ResearchPageParams, ResearchProjects,
     ResearchReactParams, ResearchRemoveMemberParams, ResearchShareParams, ResearchUpdateProjectParams,
@@ -137,7 +137,7 @@ async fn invite(ctx: Context, deps: ResearchDeps, it: MemberParams) -> Result<In
 async fn invitations(
     ctx: Context,
     deps: ResearchDeps,
-    _: Option<NoParams>,
+    _: Option<EmptyParams>,
 ) -> Result<ResearchInvitations, MethodError> {
     let invitations = deps.research.projects.invitations(&actor_of(&ctx));
     Ok(ResearchInvitations { invitations: invitations.map_err(|error| errors::research(&error))? })

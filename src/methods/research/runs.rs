@@ -3,7 +3,7 @@
 use super::super::errors;
 use super::{ADMIN, Methods, READ, ResearchDeps, WRITE, actor_of, page, reads, writes};
 use crate::api::{
-    self, DONE, Done, NoParams, OneDomain, ResearchBenchmarkRequested, ResearchGetRunParams,
+    self, DONE, Done, EmptyParams, OneDomain, ResearchBenchmarkRequested, ResearchGetRunParams,
     ResearchInstances, ResearchRemoveInstanceParams, ResearchRunRequested, ResearchRuns, ResearchRunsParams,
 };
 use research::{InstanceSummary, NewInstance, Run, RunRequest};
@@ -66,7 +66,7 @@ async fn get(_: Context, deps: ResearchDeps, it: ResearchGetRunParams) -> Result
 async fn instances(
     _: Context,
     deps: ResearchDeps,
-    _: Option<NoParams>,
+    _: Option<EmptyParams>,
 ) -> Result<ResearchInstances, MethodError> {
     Ok(ResearchInstances { instances: deps.research.runs.instances() })
 }

@@ -6,7 +6,7 @@ use crate::api::{
     self, DONE, Done, OneStudy, ResearchDeleteFailureParams, ResearchFailures, ResearchPageParams,
     ResearchStudies,
 };
-use research::{Failure, NewFailure, NewStudy, SimilarFailures, Study};
+use research::{NewFailure, NewStudy, RecordedFailure, SimilarFailures, Study};
 use session::dispatch::{Context, MethodError};
 
 pub(super) fn add(to: &mut Methods<'_>) {
@@ -54,7 +54,7 @@ async fn list(
     Ok(ResearchStudies { studies, total })
 }
 
-async fn record(ctx: Context, deps: ResearchDeps, new: NewFailure) -> Result<Failure, MethodError> {
+async fn record(ctx: Context, deps: ResearchDeps, new: NewFailure) -> Result<RecordedFailure, MethodError> {
     let recorded = deps.research.failures.record(&actor_of(&ctx), new).await;
     recorded.map_err(|error| errors::research(&error))
 }

@@ -3,9 +3,9 @@
 use super::super::errors;
 use super::{Methods, ResearchDeps, WRITE, actor_of, page, reads, writes};
 use crate::api::{
-    self, DONE, Done, NoParams, ResearchCreateWebhookParams, ResearchDeleteWebhookParams, ResearchDeliveries,
-    ResearchDeliveriesParams, ResearchRedeliverParams, ResearchRedelivery, ResearchUpdateWebhookParams,
-    ResearchWebhooks,
+    self, DONE, Done, EmptyParams, ResearchCreateWebhookParams, ResearchDeleteWebhookParams,
+    ResearchDeliveries, ResearchDeliveriesParams, ResearchRedeliverParams, ResearchRedelivery,
+    ResearchUpdateWebhookParams, ResearchWebhooks,
 };
 use research::Webhook;
 use session::dispatch::{Context, MethodError};
@@ -39,7 +39,7 @@ async fn create(
 async fn list(
     ctx: Context,
     deps: ResearchDeps,
-    _: Option<NoParams>,
+    _: Option<EmptyParams>,
 ) -> Result<ResearchWebhooks, MethodError> {
     Ok(ResearchWebhooks { webhooks: deps.research.webhooks.list(&actor_of(&ctx)) })
 }

@@ -9,7 +9,7 @@ use self::directory::ServiceDirectory;
 use super::namespace::Register;
 use super::options::ServiceOptions;
 use crate::api::{
-    self, MethodsProvided, MethodsWithdrawn, NoParams, Services, ServicesProvideParams,
+    self, EmptyParams, MethodsProvided, MethodsWithdrawn, Services, ServicesProvideParams,
     ServicesWithdrawParams,
 };
 use protocol::{ErrorCode, MethodName};
@@ -68,7 +68,7 @@ pub(super) fn add(to: &mut RegistryBuilder, options: &ServiceOptions) {
         permission: Some("admin:services".into()),
         ..about("Lists the methods that clients provide, with their providers and running calls.")
     };
-    to.handle(api::SERVICES_LIST, options.read_only(), move |_: Context, _: Option<NoParams>| {
+    to.handle(api::SERVICES_LIST, options.read_only(), move |_: Context, _: Option<EmptyParams>| {
         let services = directory.list();
         async move { Ok::<_, MethodError>(Services { services }) }
     });

@@ -7,7 +7,7 @@ use super::super::errors;
 use super::TopicDeps;
 use super::access::{self, Action};
 use crate::api::{
-    NoParams, TopicHistory, TopicHistoryParams, TopicList, TopicListParams, TopicNamespaceInfo,
+    EmptyParams, TopicHistory, TopicHistoryParams, TopicList, TopicListParams, TopicNamespaceInfo,
     TopicNamespaces, TopicPresenceParams, TopicPublication, TopicStats, TopicStatsParams,
 };
 use base::StarlingId;
@@ -121,7 +121,7 @@ pub(super) async fn stats(
 pub(super) async fn namespaces(
     ctx: Context,
     deps: TopicDeps,
-    _: Option<NoParams>,
+    _: Option<EmptyParams>,
 ) -> Result<TopicNamespaces, MethodError> {
     if !ctx.principal().has_permission(SEE_ALL) {
         return Err(MethodError::permission(SEE_ALL));

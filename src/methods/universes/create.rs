@@ -105,7 +105,7 @@ async fn publish_and_respond(
         return Ok(UniversesMade { universes: report, performance, shortened: None });
     }
     // The universes exist, and their metadata can be requested one by one.
-    let universes = report.iter().map(crate::api::Universe::shortened).collect();
+    let universes = report.iter().map(crate::api::UniverseShape::shortened).collect();
     Ok(UniversesMade { universes, performance, shortened: Some(true) })
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde_json::{Value as Json, json};
 
 use super::UniverseDeps;
-use crate::api::Universe;
+use crate::api::UniverseShape;
 use hub::PublishRequest;
 use protocol::Payload;
 use universes::UniverseId;
@@ -24,10 +24,10 @@ pub(super) fn topic_of(id: UniverseId) -> String {
 
 impl UniverseDeps {
     /// Publishes that universes were created.
-    pub(super) async fn publish_created(&self, universes: &[Universe], took: Duration) {
+    pub(super) async fn publish_created(&self, universes: &[UniverseShape], took: Duration) {
         let limit = self.bytes_max(CREATED);
         let report = || {
-            let report = |universes: &[Universe]| {
+            let report = |universes: &[UniverseShape]| {
                 json!({
                     "count": universes.len(),
                     "executionTime": took.as_secs_f64() * 1_000.0,
@@ -40,7 +40,7 @@ impl UniverseDeps {
                 return whole;
             }
             // Subscribers can request what does not fit into a message.
-            let shortened: Vec<_> = universes.iter().map(Universe::shortened).collect();
+            let shortened: Vec<_> = universes.iter().map(UniverseShape::shortened).collect();
             let mut short = report(&shortened);
             short["shortened"] = true.into();
             short

@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use serde_json::{Value as Json, json};
 
-use crate::api::{Performance, Universe, UniverseCommit, UniverseDetails};
+use crate::api::{Performance, UniverseCommit, UniverseDetails, UniverseShape};
 use base::format_ms;
 use trie::ContentId;
 use universes::{Commit, UniverseId, Universes, alias};
 
-impl Universe {
+impl UniverseShape {
     /// The same with only its id and name, for answers without room for more.
     pub(super) fn shortened(&self) -> Self {
         Self { id: self.id, name: self.name.clone(), details: None }
@@ -39,7 +39,7 @@ const KNOWN: [&str; 17] = [
 ];
 
 /// Describes a universe, with the names that existing front ends expect, and further ones.
-pub(super) fn metadata(universes: &Universes, universe: &universes::Universe) -> Universe {
+pub(super) fn metadata(universes: &Universes, universe: &universes::Universe) -> UniverseShape {
     let head = &universe.head;
     let mut metadata = head.metadata.clone();
     metadata.retain(|name, _| !KNOWN.contains(&name.as_str()));
@@ -61,7 +61,7 @@ pub(super) fn metadata(universes: &Universes, universe: &universes::Universe) ->
         operations: head.operations,
         metadata,
     };
-    Universe { id: head.id, name: head.name.clone(), details: Some(Box::new(details)) }
+    UniverseShape { id: head.id, name: head.name.clone(), details: Some(Box::new(details)) }
 }
 
 /// Describes a commit.

@@ -11,7 +11,8 @@ use super::secret;
 use base::UserId;
 use identity::TokenError;
 use identity::{
-    Account, AccountChange, AccountError, AuthenticationError, Authenticator, BoxFuture, Principal, Proof,
+    Account, AccountChange, AccountError, AuthenticationError, Authenticator, LocalBoxFuture, Principal,
+    Proof,
 };
 use store::View;
 
@@ -127,7 +128,7 @@ impl Authenticator for Accounts {
         self.options().grace.as_ms()
     }
 
-    fn watch_changes(&self, notify: Box<dyn Fn(AccountChange)>) -> BoxFuture<()> {
+    fn watch_changes(&self, notify: Box<dyn Fn(AccountChange)>) -> LocalBoxFuture<()> {
         Box::pin(self.clone().watch_changes(notify))
     }
 }

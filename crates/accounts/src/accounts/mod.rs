@@ -46,7 +46,7 @@ use self::throttle::LoginThrottle;
 use super::KeyRing;
 use super::audit::{AuditCaller, AuditEntry, AuditLog};
 use identity::Principal;
-use store::{Command, Commit, CommitOutcome, Store, View};
+use store::{AtomicCommit, Command, CommitOutcome, Store, View};
 
 /// The accounts of a server. Clones share them.
 #[derive(Clone, Debug)]
@@ -158,7 +158,7 @@ impl Accounts {
             let PlannedChange { entry, commands, result } = plan(&me, view)?;
             // The caller may have stopped waiting; the change is committed all the same.
             let _ = sender.send((result, commands.is_empty()));
-            let commit = Commit { commands, ..Commit::default() };
+            let commit = AtomicCommit { commands, ..AtomicCommit::default() };
             Ok::<_, AccountError>((entry, commit))
         };
         match self.0.audit.commit(caller, plan).await? {

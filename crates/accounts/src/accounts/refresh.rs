@@ -13,7 +13,7 @@ use crate::error::StoreFailure;
 use base::{UserId, network};
 use identity::TokenError;
 use identity::{AccountError, AuthenticationError};
-use store::{Check, Command, Commit, CommitOutcome, Condition, Expiry};
+use store::{AtomicCommit, Check, Command, CommitOutcome, Condition, Expiry};
 
 /// How often a refresh is tried if concurrent changes conflict.
 const TRIES: usize = 8;
@@ -86,7 +86,7 @@ impl Accounts {
             let next = LoginRecord { hash, refreshed, refreshed_from: from, ..login };
             let check =
                 |key: Vec<u8>, version| Check { key: key.into(), condition: Condition::IfVersion(version) };
-            let commit = Commit {
+            let commit = AtomicCommit {
                 checks: vec![check(login_key(sid), version), check(user_key(user.id), seen)],
                 commands: vec![self.login_record(sid, &next)],
                 keep_going: false,

@@ -13,7 +13,7 @@ use super::segments::{SegmentReader, Segments};
 use super::verify::{AuditVerification, AuditVerifyError, verify};
 use super::{HEAD, key_of};
 use crate::error::StoreFailure;
-use store::{Check, Command, Commit, CommitOutcome, Condition, Store, StoreError, Value, View};
+use store::{AtomicCommit, Check, Command, CommitOutcome, Condition, Store, StoreError, Value, View};
 
 /// The audit log of a store. Clones share it.
 #[derive(Clone, Debug)]
@@ -114,7 +114,7 @@ impl AuditLog {
     /// # Errors
     /// If the record cannot be written.
     pub async fn record(&self, caller: &AuditCaller, entry: AuditEntry) -> Result<(), StoreError> {
-        let plan = |_: &View| Ok((entry, Commit::default()));
+        let plan = |_: &View| Ok((entry, AtomicCommit::default()));
         match self.commit(caller, plan).await {
             Ok(CommitOutcome::Done { .. }) => Ok(()),
             Ok(_) => Err(StoreError::Broken("another process writes to the audit log".to_owned())),
@@ -140,7 +140,7 @@ impl AuditLog {
             };
             let entry = AuditEntry::done("config.change", "config").with_change(Some(was), Some(is));
             let command = Command::set(CONFIG, Value::json(config.to_string().into_bytes()));
-            Ok::<_, StoreError>((entry, Commit { commands: vec![command], ..Commit::default() }))
+            Ok::<_, StoreError>((entry, AtomicCommit { commands: vec![command], ..AtomicCommit::default() }))
         };
         self.commit(&AuditCaller::server(), plan).await.map(drop)
     }
@@ -154,7 +154,7 @@ impl AuditLog {
     pub async fn commit<E: From<StoreFailure> + Send + 'static>(
         &self,
         caller: &AuditCaller,
-        plan: impl FnOnce(&View) -> Result<(AuditEntry, Commit), E> + Send + 'static,
+        plan: impl FnOnce(&View) -> Result<(AuditEntry, AtomicCommit), E> + Send + 'static,
     ) -> Result<CommitOutcome, E> {
         let (audit, caller) = (self.clone(), caller.clone());
         let write_lock = self.write_lock().await;
@@ -173,8 +173,8 @@ impl AuditLog {
         view: &View,
         caller: &AuditCaller,
         entry: AuditEntry,
-        mut commit: Commit,
-    ) -> Commit {
+        mut commit: AtomicCommit,
+    ) -> AtomicCommit {
         let (head, version) = AuditHead::of(view);
         let number = head.number + 1;
         let AuditEntry { action, target, before, after, done } = entry;

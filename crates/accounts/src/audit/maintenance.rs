@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::chain::{AuditHead, AuditLog};
 use super::segments::{AuditSegment, SEGMENT};
 use super::{HEAD, key_of};
-use store::{Check, Command, Commit, CommitOutcome, Condition, StoreError, Value, View};
+use store::{AtomicCommit, Check, Command, CommitOutcome, Condition, StoreError, Value, View};
 
 /// The interval between two checks for records to seal.
 const LOOK_EVERY: Duration = Duration::from_secs(5);
@@ -96,7 +96,7 @@ impl AuditLog {
         let bytes = serde_json::to_vec(head).unwrap_or_default();
         commands.push(Command::set(HEAD, Value::json(bytes)));
         let checks = vec![Check { key: HEAD.into(), condition: Condition::IfVersion(version) }];
-        let done = self.store().commit(Commit { checks, commands, ..Commit::default() }).await;
+        let done = self.store().commit(AtomicCommit { checks, commands, ..AtomicCommit::default() }).await;
         match done {
             Ok(CommitOutcome::Done { .. }) => Ok(true),
             Ok(_) | Err(StoreError::Closed) => Ok(false),

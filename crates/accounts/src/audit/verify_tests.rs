@@ -3,7 +3,7 @@ use serde_json::json;
 use super::super::{AuditCaller, AuditEntry, AuditLog};
 use super::*;
 use store::{
-    Check, Command, Commit, CommitOutcome, Condition, Store, StoreDeps, StoreError, StoreOptions, Value,
+    AtomicCommit, Check, Command, CommitOutcome, Condition, Store, StoreDeps, StoreError, StoreOptions, Value,
 };
 
 fn store() -> (tempfile::TempDir, Store) {
@@ -168,7 +168,7 @@ async fn every_touch_is_found() {
         assert_eq!(verify(&store.view(), &store.archive()), Err(expected));
         store.run(Command::delete(key(9))).await.unwrap().unwrap();
         let commands = good.iter().map(|(key, value)| Command::set(key.clone(), value.clone())).collect();
-        store.commit(Commit { commands, ..Commit::default() }).await.unwrap();
+        store.commit(AtomicCommit { commands, ..AtomicCommit::default() }).await.unwrap();
         verify(&store.view(), &store.archive()).unwrap();
     }
 }
@@ -181,7 +181,7 @@ async fn a_change_that_is_refused_is_not_recorded() {
     let caller = AuditCaller::cli();
     let refused = audit.commit::<StoreError>(&caller, move |_| {
         let commands = vec![Command::set(*b"kv:b", Value::bytes(*b"1"))];
-        let commit = Commit { checks: vec![check], commands, keep_going: false };
+        let commit = AtomicCommit { checks: vec![check], commands, keep_going: false };
         Ok((AuditEntry::done("user.create", "user:ann"), commit))
     });
     let refused = refused.await.unwrap();

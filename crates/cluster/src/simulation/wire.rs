@@ -10,7 +10,7 @@ use tokio::time::sleep;
 use super::world::{Rule, World};
 use crate::network::{Dial, NodeLink};
 use crate::node::RaftNode;
-use crate::wire::{Request, Response};
+use crate::wire::{NodeRequest, NodeResponse};
 
 /// The longest that a message usually takes.
 const DELAY: Duration = Duration::from_millis(20);
@@ -46,7 +46,7 @@ impl WireTo {
 }
 
 impl NodeLink for WireTo {
-    async fn call(&mut self, request: Request, bytes: Vec<u8>) -> io::Result<(Response, Bytes)> {
+    async fn call(&mut self, request: NodeRequest, bytes: Vec<u8>) -> io::Result<(NodeResponse, Bytes)> {
         let (world, from, to) = (Arc::clone(&self.wire.world), self.wire.from, self.to);
         sleep(world.delay(DELAY)).await;
         if !world.passes(from, to) {
@@ -55,7 +55,7 @@ impl NodeLink for WireTo {
         }
         let (target, bytes) = (self.target()?, Bytes::from(bytes));
         let twice = world.doubles();
-        if twice && !matches!(request, Request::Snapshot { .. }) {
+        if twice && !matches!(request, NodeRequest::Snapshot { .. }) {
             let (target, request, bytes) = (Arc::clone(&target), request.clone(), bytes.clone());
             let late = world.delay(LATE);
             tokio::spawn(async move {
@@ -63,9 +63,9 @@ impl NodeLink for WireTo {
                 target.handle(request, bytes).await
             });
         }
-        let wanted = if let Request::Vote(wanted) = &request { Some(wanted.vote) } else { None };
+        let wanted = if let NodeRequest::Vote(wanted) = &request { Some(wanted.vote) } else { None };
         let mut response = target.handle(request, bytes).await;
-        if let Response::Vote { vote, granted, .. } = &mut response {
+        if let NodeResponse::Vote { vote, granted, .. } = &mut response {
             if world.breaks(Rule::OneVote) {
                 (*vote, *granted) = (wanted.unwrap_or(*vote), true);
             } else if *granted && wanted.is_some() {

@@ -12,7 +12,7 @@ use arc_swap::ArcSwap;
 use self::ring::Ring;
 pub(crate) use self::ring::hash;
 use self::selection::Selection;
-use crate::config::Algorithm;
+use crate::config::BalancingAlgorithm;
 use crate::endpoint::{BackendEndpoint, Generation, Permit};
 use base::Random;
 
@@ -20,7 +20,7 @@ use base::Random;
 #[derive(Debug)]
 pub(crate) struct Pool {
     members: Vec<PoolMember>,
-    algorithm: Algorithm,
+    algorithm: BalancingAlgorithm,
     ring: Ring,
     /// Those that get requests now.
     selection: ArcSwap<Selection>,
@@ -50,8 +50,12 @@ pub(crate) struct Choice<'a> {
 }
 
 impl Pool {
-    pub(crate) fn new(members: Vec<PoolMember>, algorithm: Algorithm, generation: &Generation) -> Self {
-        let hashed = algorithm == Algorithm::ConsistentHash;
+    pub(crate) fn new(
+        members: Vec<PoolMember>,
+        algorithm: BalancingAlgorithm,
+        generation: &Generation,
+    ) -> Self {
+        let hashed = algorithm == BalancingAlgorithm::ConsistentHash;
         let ring = if hashed { Ring::new(&members) } else { Ring::default() };
         let now = generation.load(Ordering::Acquire);
         let selection = ArcSwap::from_pointee(Selection::new(&members, algorithm, now));
@@ -110,17 +114,21 @@ impl Pool {
     fn candidate(&self, selection: &Selection, turn: u64, hash: u64, refused: &[usize]) -> Option<usize> {
         let free = |index: &usize| !refused.contains(index);
         match self.algorithm {
-            Algorithm::RoundRobin | Algorithm::Weighted => selection.rotation.from(turn).find(free),
-            Algorithm::LeastConn => {
+            BalancingAlgorithm::RoundRobin | BalancingAlgorithm::Weighted => {
+                selection.rotation.from(turn).find(free)
+            }
+            BalancingAlgorithm::LeastConn => {
                 let free = selection.available.iter().copied().filter(free);
                 free.min_by(|one, other| self.load(*one).total_cmp(&self.load(*other)))
             }
-            Algorithm::PowerOfTwo => self.better_of_two(selection, turn, refused, |index| self.load(index)),
-            Algorithm::PeakEwma => self.better_of_two(selection, turn, refused, |index| {
+            BalancingAlgorithm::PowerOfTwo => {
+                self.better_of_two(selection, turn, refused, |index| self.load(index))
+            }
+            BalancingAlgorithm::PeakEwma => self.better_of_two(selection, turn, refused, |index| {
                 let endpoint = &self.members[index].endpoint;
                 (endpoint.expected_latency() + 1.0) * (self.load(index) + 1.0)
             }),
-            Algorithm::ConsistentHash => {
+            BalancingAlgorithm::ConsistentHash => {
                 let running: u32 =
                     selection.available.iter().map(|index| self.members[*index].endpoint.running()).sum();
                 let roomy = |index: &usize| {

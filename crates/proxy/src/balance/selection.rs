@@ -2,7 +2,7 @@
 
 use super::PoolMember;
 use super::rotation::Rotation;
-use crate::config::Algorithm;
+use crate::config::BalancingAlgorithm;
 use crate::health::Availability;
 
 #[derive(Debug)]
@@ -19,13 +19,13 @@ pub(super) struct Selection {
 }
 
 impl Selection {
-    pub(super) fn new(members: &[PoolMember], algorithm: Algorithm, generation: u64) -> Self {
+    pub(super) fn new(members: &[PoolMember], algorithm: BalancingAlgorithm, generation: u64) -> Self {
         let states: Vec<Option<Availability>> =
             members.iter().map(|member| (!member.draining).then(|| member.endpoint.availability())).collect();
         let local: Vec<bool> = members.iter().map(|member| member.local).collect();
         let (available, desperate) = select(&states, &local);
         let weight_of = |index: &usize| match algorithm {
-            Algorithm::RoundRobin => 1,
+            BalancingAlgorithm::RoundRobin => 1,
             _ => members[*index].weight,
         };
         let weighted: Vec<(usize, u32)> = available.iter().map(|index| (*index, weight_of(index))).collect();

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 pub use backend::{Backend, HealthCheck, UpstreamTls};
-pub use route::{Algorithm, HeaderEdits, Route, RouteLimit};
+pub use route::{BalancingAlgorithm, HeaderEdits, Route, RouteLimit};
 pub(crate) use route::{HashKey, PathPattern};
 
 /// All backends and routes, by id.
@@ -28,7 +28,7 @@ pub struct ProxyConfig {
 
 /// A value that cannot be used, and where it is.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct ConfigProblem {
+pub struct ProxyConfigProblem {
     /// The record, such as `routes.site`.
     pub record: String,
     /// The field, such as `backend_pool`.
@@ -39,9 +39,9 @@ pub struct ConfigProblem {
 
 /// All problems of a configuration that was not accepted.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
-pub struct InvalidConfig(pub Vec<ConfigProblem>);
+pub struct InvalidConfig(pub Vec<ProxyConfigProblem>);
 
-impl fmt::Display for ConfigProblem {
+impl fmt::Display for ProxyConfigProblem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}.{}: {}", self.record, self.field, self.text)
     }
@@ -49,7 +49,7 @@ impl fmt::Display for ConfigProblem {
 
 impl fmt::Display for InvalidConfig {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let texts: Vec<String> = self.0.iter().map(ConfigProblem::to_string).collect();
+        let texts: Vec<String> = self.0.iter().map(ProxyConfigProblem::to_string).collect();
         f.write_str(&texts.join("; "))
     }
 }
@@ -77,7 +77,11 @@ impl ProxyConfig {
         let mut add = |kind: &str, id: &str, found: Vec<(&'static str, String)>| {
             let found = valid_id(id).map(|text| ("id", text)).into_iter().chain(found);
             let record = format!("{kind}.{id}");
-            problems.extend(found.map(|(field, text)| ConfigProblem { record: record.clone(), field, text }));
+            problems.extend(found.map(|(field, text)| ProxyConfigProblem {
+                record: record.clone(),
+                field,
+                text,
+            }));
         };
         for (id, backend) in &self.backends {
             add("backends", id, backend.problems());
@@ -131,7 +135,7 @@ mod tests {
 
     #[test]
     fn an_unknown_algorithm_is_refused() {
-        let error = serde_json::from_str::<Algorithm>("\"fastest\"").unwrap_err().to_string();
+        let error = serde_json::from_str::<BalancingAlgorithm>("\"fastest\"").unwrap_err().to_string();
         assert!(error.contains("fastest") && error.contains("least-conn"), "{error}");
     }
 }

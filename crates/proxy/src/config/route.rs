@@ -26,7 +26,7 @@ pub struct Route {
     /// The ids of the backends.
     pub backend_pool: Vec<String>,
     /// How a backend is chosen.
-    pub algorithm: Algorithm,
+    pub algorithm: BalancingAlgorithm,
     /// What "consistent-hash" goes by: "address", "path", "header:NAME" or "cookie:NAME".
     pub hash_by: String,
     /// Session affinity: the name of a cookie that keeps a client on its backend; "" is none.
@@ -82,7 +82,8 @@ pub struct RouteLimit {
 /// How a backend is chosen for a request (load balancing).
 #[derive(Clone, Copy, Default, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-pub enum Algorithm {
+#[schemars(rename = "Algorithm")]
+pub enum BalancingAlgorithm {
     /// One after the other.
     #[default]
     RoundRobin,
@@ -132,7 +133,7 @@ impl Default for Route {
             headers: BTreeMap::new(),
             priority: 0,
             backend_pool: Vec::new(),
-            algorithm: Algorithm::default(),
+            algorithm: BalancingAlgorithm::default(),
             hash_by: address(),
             sticky_cookie: String::new(),
             replace_prefix: None,

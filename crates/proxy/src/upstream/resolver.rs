@@ -10,7 +10,7 @@ use hickory_resolver::{ResolverBuilder, TokioResolver};
 
 use crate::endpoint::BackendEndpoint;
 use crate::options::resolver_address;
-use crate::proxy::StartError;
+use crate::proxy::ProxyStartError;
 
 pub(crate) type Resolver = TokioResolver;
 
@@ -53,8 +53,8 @@ pub(crate) async fn follow_name(endpoint: Arc<BackendEndpoint>, resolver: Arc<Re
 }
 
 /// Resolves names by these servers, or by those of the system.
-pub(crate) fn resolver(servers: &[String]) -> Result<Resolver, StartError> {
-    let wrong = |error: &dyn std::fmt::Display| StartError::Resolver(error.to_string());
+pub(crate) fn resolver(servers: &[String]) -> Result<Resolver, ProxyStartError> {
+    let wrong = |error: &dyn std::fmt::Display| ProxyStartError::Resolver(error.to_string());
     if servers.is_empty() {
         return Resolver::builder_tokio().and_then(ResolverBuilder::build).map_err(|error| wrong(&error));
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use proxy::{Algorithm, ProxyOptions, Route};
+use proxy::{BalancingAlgorithm, ProxyOptions, Route};
 
 use super::backend::Backend;
 use super::setup::{Server, config, options, start, start_with};
@@ -30,7 +30,7 @@ fn backends_take_turns_as_their_weights_say() {
     let server = start(&[one, two, three]);
     assert_eq!(counts(&answers(&server, 9, plain)), [("one", 3), ("three", 3), ("two", 3)].into());
     let mut weighted =
-        config(&[one, two, three], Route { algorithm: Algorithm::Weighted, ..Route::default() });
+        config(&[one, two, three], Route { algorithm: BalancingAlgorithm::Weighted, ..Route::default() });
     weighted.backends.get_mut("b0").unwrap().weight = 5;
     server.apply(weighted);
     assert_eq!(answers(&server, 7, plain), ["one", "one", "two", "one", "three", "one", "one"]);
@@ -39,12 +39,14 @@ fn backends_take_turns_as_their_weights_say() {
 #[test]
 fn busy_backends_get_less() {
     let backends = ["one", "two"].map(Backend::start);
-    for algorithm in [Algorithm::LeastConn, Algorithm::PowerOfTwo, Algorithm::PeakEwma] {
+    for algorithm in
+        [BalancingAlgorithm::LeastConn, BalancingAlgorithm::PowerOfTwo, BalancingAlgorithm::PeakEwma]
+    {
         let server =
             start_with(&options(), &[&backends[0], &backends[1]], Route { algorithm, ..Route::default() });
         let address = server.address;
         // Long enough that a moment without the processor is not taken for a slow backend.
-        let delay = if algorithm == Algorithm::PeakEwma { 100 } else { 0 };
+        let delay = if algorithm == BalancingAlgorithm::PeakEwma { 100 } else { 0 };
         backends.iter().for_each(|backend| backend.set_delay(delay));
         // Both have been measured, then one of them is busy.
         answers(&server, 4, plain);
@@ -66,7 +68,7 @@ fn busy_backends_get_less() {
 #[test]
 fn new_backends_share_the_requests_if_all_are_new() {
     let backends = ["one", "two"].map(Backend::start);
-    let route = || Route { algorithm: Algorithm::LeastConn, ..Route::default() };
+    let route = || Route { algorithm: BalancingAlgorithm::LeastConn, ..Route::default() };
     let server = start_with(&options(), &[&backends[0], &backends[1]], route());
     let mut changed = server.proxy.config();
     changed.backends.values_mut().for_each(|backend| backend.health.up = 1);
@@ -79,8 +81,11 @@ fn new_backends_share_the_requests_if_all_are_new() {
 fn the_same_key_leads_to_the_same_backend() {
     let backends = ["one", "two", "three"].map(Backend::start);
     let [one, two, three] = &backends;
-    let route =
-        Route { algorithm: Algorithm::ConsistentHash, hash_by: "header:x-user".into(), ..Route::default() };
+    let route = Route {
+        algorithm: BalancingAlgorithm::ConsistentHash,
+        hash_by: "header:x-user".into(),
+        ..Route::default()
+    };
     let server = start_with(&options(), &[one, two, three], route);
     let of =
         |user: usize| format!("GET / HTTP/1.1\r\nHost: a\r\nX-User: {user}\r\nConnection: close\r\n\r\n");

@@ -2,7 +2,7 @@
 
 use super::super::answer::ResponseBuffer;
 use super::super::request::Args;
-use store::{Command, CommandError, Commit, Entry, Outcome, Transaction, View, Work};
+use store::{AtomicCommit, Command, CommandError, Entry, Outcome, Transaction, View, Work};
 
 /// Work for the store, and how its outcome is written.
 #[derive(Debug)]
@@ -40,7 +40,7 @@ impl PlannedWork {
     }
 
     pub(crate) fn all(commands: Vec<Command>, render: Render) -> Self {
-        Self { work: Work::Commit(Commit { commands, ..Commit::default() }), render, gap: 0 }
+        Self { work: Work::Commit(AtomicCommit { commands, ..AtomicCommit::default() }), render, gap: 0 }
     }
 
     /// Whether it may write an existing value again, which can be much longer than the request.

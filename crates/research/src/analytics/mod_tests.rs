@@ -2,7 +2,7 @@
 
 use accounts::AuditLog;
 use base::{Clock, DurationOption};
-use store::{Commit, Store, StoreDeps, StoreOptions};
+use store::{AtomicCommit, Store, StoreDeps, StoreOptions};
 use tempfile::TempDir;
 
 use super::*;
@@ -30,7 +30,7 @@ async fn examined(analytics: &Analytics, all: &[(&str, f64, u64)]) {
         let validation = Validation { at, domain, quality, confidence: 1.0, refuted: false, duration_us };
         records.put(RecordId::first_at(at.0), &validation)
     });
-    let commit = Commit { commands: commands.collect(), ..Commit::default() };
+    let commit = AtomicCommit { commands: commands.collect(), ..AtomicCommit::default() };
     records.store.commit(commit).await.unwrap();
 }
 

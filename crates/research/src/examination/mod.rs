@@ -121,7 +121,8 @@ pub struct StrategyResult {
 /// What to do with a hypothesis, by its strength.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-pub enum Verdict {
+#[schemars(rename = "Verdict")]
+pub enum ExaminationVerdict {
     /// 81 and more: test it by experiments.
     Strong,
     /// 61 and more: answer the findings before expensive experiments.
@@ -161,7 +162,7 @@ pub struct Examination {
     /// How sure all strategies are together.
     pub confidence: Confidence,
     /// What to do with it.
-    pub verdict: Verdict,
+    pub verdict: ExaminationVerdict,
     /// Strategies that it has passed.
     pub strategies_passed: usize,
     /// The result of each strategy.

@@ -1,7 +1,7 @@
 //! From the results of the strategies to scores and a verdict.
 
 use super::questions::Interrogation;
-use super::{Confidence, Examination, Mode, Science, Strategy, StrategyResult, Verdict};
+use super::{Confidence, Examination, ExaminationVerdict, Mode, Science, Strategy, StrategyResult};
 
 /// The most that one failure takes away from the strength.
 const PENALTY_MAX: f64 = 20.0;
@@ -56,7 +56,7 @@ impl StrategyResult {
     }
 }
 
-impl Verdict {
+impl ExaminationVerdict {
     fn of(strength: f64) -> Self {
         match strength {
             81.0.. => Self::Strong,
@@ -99,7 +99,7 @@ pub(super) fn examination(
         mechanism_score: score(Strategy::MechanismImplausibility),
         refuted: failures.clone().any(is_severe) || failures.count() >= FAILURES,
         confidence: Confidence::of_all(&strategies),
-        verdict: Verdict::of(strength_score),
+        verdict: ExaminationVerdict::of(strength_score),
         strategies_passed: strategies.iter().filter(|result| result.passed).count(),
         weaknesses: strategies.iter().flat_map(|it| &it.findings).map(|it| it.problem.clone()).collect(),
         strategies,
@@ -140,16 +140,22 @@ mod tests {
         ]);
         assert_eq!((result.empirical_score, result.boundary_score), (Some(50.0), Some(40.0)));
         assert_eq!(result.overall_score, 20.0 + 15.0 + 15.0 + 6.0 + 20.0);
-        assert_eq!((result.strength_score, result.verdict), (60.0 - 10.0 - 12.0, Verdict::MajorIssues));
+        assert_eq!(
+            (result.strength_score, result.verdict),
+            (60.0 - 10.0 - 12.0, ExaminationVerdict::MajorIssues)
+        );
         assert_eq!((result.confidence, result.confidence.fraction()), (Confidence::High, 0.75));
     }
 
     #[test]
     fn each_band_begins_at_its_score() {
-        use Verdict::{MajorIssues, MinorConcerns, ModerateConcerns, Reject, Strong};
+        use ExaminationVerdict::{MajorIssues, MinorConcerns, ModerateConcerns, Reject, Strong};
         let scores = [81.0, 61.0, 41.0, 21.0];
-        assert_eq!(scores.map(Verdict::of), [Strong, MinorConcerns, ModerateConcerns, MajorIssues]);
-        let below = scores.map(|score| Verdict::of(score - 0.01));
+        assert_eq!(
+            scores.map(ExaminationVerdict::of),
+            [Strong, MinorConcerns, ModerateConcerns, MajorIssues]
+        );
+        let below = scores.map(|score| ExaminationVerdict::of(score - 0.01));
         assert_eq!(below, [MinorConcerns, ModerateConcerns, MajorIssues, Reject]);
     }
 }

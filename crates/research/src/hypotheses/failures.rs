@@ -30,7 +30,8 @@ pub enum FailureKind {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 #[allow(missing_docs, reason = "the names say it")]
-pub enum Severity {
+#[schemars(rename = "Severity")]
+pub enum FailureSeverity {
     Critical,
     #[default]
     Major,
@@ -48,7 +49,7 @@ pub struct NewFailure {
     pub failure_type: FailureKind,
     /// How bad it was.
     #[serde(default)]
-    pub severity: Severity,
+    pub severity: FailureSeverity,
     /// What has happened.
     #[serde(default)]
     pub description: String,
@@ -101,11 +102,12 @@ impl NewFailure {
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[allow(missing_docs, reason = "as in the failure that was recorded")]
-pub struct Failure {
+#[schemars(rename = "Failure")]
+pub struct RecordedFailure {
     pub id: RecordId<Self>,
     pub hypothesis: String,
     pub failure_type: FailureKind,
-    pub severity: Severity,
+    pub severity: FailureSeverity,
     pub description: String,
     pub context: String,
     pub lessons_learned: Vec<String>,
@@ -120,7 +122,7 @@ pub struct Failure {
     pub owner_id: Option<String>,
 }
 
-impl Record for Failure {
+impl Record for RecordedFailure {
     const KIND: &'static str = "failure";
     const PREFIX: &'static str = "fail";
     const SEALED: bool = true;
@@ -142,7 +144,7 @@ pub struct SimilarFailure {
     /// From 0.3 to 1.
     pub similarity: f64,
     /// The failure.
-    pub failure: Failure,
+    pub failure: RecordedFailure,
 }
 
 /// Failures that resemble a hypothesis, the most similar one first.
@@ -179,9 +181,9 @@ impl Failures {
     ///
     /// # Errors
     /// If it is invalid, or there are too many.
-    pub async fn record(&self, actor: &Actor, new: NewFailure) -> Result<Failure, ResearchError> {
+    pub async fn record(&self, actor: &Actor, new: NewFailure) -> Result<RecordedFailure, ResearchError> {
         new.check()?;
-        let failure = Failure {
+        let failure = RecordedFailure {
             id: RecordId::generate(),
             similarity_hash: hash(&new.hypothesis),
             hypothesis: new.hypothesis,
@@ -197,7 +199,7 @@ impl Failures {
             owner_id: actor.subject.clone(),
         };
         let plan = move |records: &RecordStore, view: &View| {
-            if view.count(records::all::<Failure>().as_bytes()) >= FAILURES_MAX {
+            if view.count(records::all::<RecordedFailure>().as_bytes()) >= FAILURES_MAX {
                 return Err(ResearchError::Full(format!(
                     "there are {FAILURES_MAX} failures: delete old ones"
                 )));
@@ -205,15 +207,16 @@ impl Failures {
             let entry = AuditEntry::done("failure.create", format!("failure:{}", failure.id));
             Ok(RecordChange { entry, commands: vec![records.put(failure.id, &failure)], result: failure })
         };
-        let failure: Failure = self.records.change(&actor.caller, plan).await?;
+        let failure: RecordedFailure = self.records.change(&actor.caller, plan).await?;
         self.events.emit("failure.recorded", json!({ "id": failure.id }), None);
         Ok(failure)
     }
 
     /// Lists failures, newest first, and returns how many there are.
-    pub fn list(&self, (offset, limit): (usize, usize)) -> (Vec<Failure>, usize) {
+    pub fn list(&self, (offset, limit): (usize, usize)) -> (Vec<RecordedFailure>, usize) {
         let view = self.records.view();
-        let page = records::newest::<Failure>(&view, &records::all::<Failure>(), offset, limit);
+        let page =
+            records::newest::<RecordedFailure>(&view, &records::all::<RecordedFailure>(), offset, limit);
         (self.records.get_all(&view, &page.ids).into_iter().map(|(_, failure)| failure).collect(), page.total)
     }
 
@@ -221,8 +224,8 @@ impl Failures {
     ///
     /// # Errors
     /// If there is none, or somebody else has recorded it.
-    pub async fn delete(&self, actor: &Actor, id: RecordId<Failure>) -> Result<(), ResearchError> {
-        let failure = self.records.get::<Failure>(&self.records.view(), id)?;
+    pub async fn delete(&self, actor: &Actor, id: RecordId<RecordedFailure>) -> Result<(), ResearchError> {
+        let failure = self.records.get::<RecordedFailure>(&self.records.view(), id)?;
         if !actor.owns(failure.owner_id.as_ref()) {
             return Err(ResearchError::Denied("only who has recorded a failure may delete it".to_owned()));
         }
@@ -247,8 +250,11 @@ impl Failures {
 
     fn compare(&self, to: &NewFailure) -> SimilarFailures {
         let view = self.records.view();
-        let ids = records::newest::<Failure>(&view, &records::all::<Failure>(), 0, FAILURES_MAX).ids;
-        let known: Vec<Failure> = self.records.get_all(&view, &ids).into_iter().map(|(_, it)| it).collect();
+        let ids =
+            records::newest::<RecordedFailure>(&view, &records::all::<RecordedFailure>(), 0, FAILURES_MAX)
+                .ids;
+        let known: Vec<RecordedFailure> =
+            self.records.get_all(&view, &ids).into_iter().map(|(_, it)| it).collect();
         let texts: Vec<Vec<String>> = known.iter().map(|it| words(&it.hypothesis)).collect();
         let (corpus, mine, hash) = (Corpus::new(&texts), words(&to.hypothesis), hash(&to.hypothesis));
         let weights = corpus.weights(&mine);
@@ -284,7 +290,7 @@ impl Failures {
 }
 
 /// How much the circumstances are alike: the type, the severity and the causes.
-fn same_context(to: &NewFailure, failure: &Failure) -> f64 {
+fn same_context(to: &NewFailure, failure: &RecordedFailure) -> f64 {
     let causes = |list: &[String]| words(&list.join(" "));
     0.5 * f64::from(u8::from(to.failure_type == failure.failure_type))
         + 0.2 * f64::from(u8::from(to.severity == failure.severity))

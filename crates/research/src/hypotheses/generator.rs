@@ -13,7 +13,8 @@ use base::Random;
 
 /// A hypothesis that could be stated.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
-pub struct Proposal {
+#[schemars(rename = "Proposal")]
+pub struct HypothesisProposal {
     /// The claim.
     pub text: String,
     /// The topic that it was made for, and how.
@@ -47,9 +48,9 @@ const REASONS: [&str; 5] = [
 ];
 
 /// Proposes up to `count` different hypotheses. The same seed gives the same ones.
-pub fn generate(topic: &str, domain: Domain, count: usize, seed: u64) -> Vec<Proposal> {
+pub fn generate(topic: &str, domain: Domain, count: usize, seed: u64) -> Vec<HypothesisProposal> {
     let mut random = Random::seeded(seed ^ u64::from(domain as u32) << 32);
-    let mut proposals: Vec<Proposal> = Vec::with_capacity(count);
+    let mut proposals: Vec<HypothesisProposal> = Vec::with_capacity(count);
     // There are only so many combinations: at some point chance finds no new one.
     for _ in 0..count * 20 {
         let proposal =
@@ -69,14 +70,14 @@ fn pick<'a, T>(of: &'a [T], random: &mut Random) -> Option<&'a T> {
 }
 
 /// One algorithm against another, if the domain has any.
-fn comparison(topic: &str, domain: Domain, random: &mut Random) -> Option<Proposal> {
+fn comparison(topic: &str, domain: Domain, random: &mut Random) -> Option<HypothesisProposal> {
     let (name, kind, _) = pick(standard_instances().get(&domain)?, random)?;
     let fits: Vec<&Algorithm> = ALGORITHMS.iter().filter(|it| it.solves.contains(kind)).collect();
     let one = pick(&fits, random)?;
     let others: Vec<&Algorithm> = fits.iter().filter(|it| it.id != one.id).copied().collect();
     let other = pick(&others, random)?;
     let problem = problem_name(*kind);
-    Some(Proposal {
+    Some(HypothesisProposal {
         text: format!(
             "{} finds better solutions than {} for {problem} when both have the same time, because of how it works: {}",
             one.name,
@@ -103,13 +104,13 @@ fn comparison(topic: &str, domain: Domain, random: &mut Random) -> Option<Propos
 }
 
 /// One method that changes a measure of the domain.
-fn effect(topic: &str, domain: Domain, random: &mut Random) -> Proposal {
+fn effect(topic: &str, domain: Domain, random: &mut Random) -> HypothesisProposal {
     let about = domain.about();
     let (subject, measure) = (pick(&about.subjects, random), pick(&about.measures, random));
     let (method, reason) = (pick(&about.methods, random), pick(&REASONS, random));
     let word = |word: Option<&&'static str>| word.copied().unwrap_or_default();
     let (subject, measure, method, reason) = (word(subject), word(measure), word(method), word(reason));
-    Proposal {
+    HypothesisProposal {
         text: format!("For {subject}, {measure} is lower with {method} than without, because {reason}"),
         context: format!("Proposed from a template for the topic \"{topic}\""),
         assumptions: vec![

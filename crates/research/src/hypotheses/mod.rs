@@ -14,9 +14,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 pub use failures::{
-    Failure, FailureKind, FailureRisk, Failures, NewFailure, Severity, SimilarFailure, SimilarFailures,
+    FailureKind, FailureRisk, FailureSeverity, Failures, NewFailure, RecordedFailure, SimilarFailure,
+    SimilarFailures,
 };
-pub use generator::{Experiment, Proposal, generate};
+pub use generator::{Experiment, HypothesisProposal, generate};
 pub use hypothesis::{ExaminationOptions, Hypothesis, NewHypothesis};
 
 use crate::actor::Actor;

@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::{Hypotheses, Hypothesis};
-use crate::examination::{Examination, Verdict};
+use crate::examination::{Examination, ExaminationVerdict};
 
 impl Hypotheses {
     /// Adds what plugins find. Their findings do not change the scores, but one may refute.
@@ -17,7 +17,7 @@ impl Hypotheses {
         for finding in examined.plugins.iter().flat_map(|review| &review.findings) {
             examined.weaknesses.push(finding.problem.clone());
             if finding.refutes {
-                (examined.refuted, examined.verdict) = (true, Verdict::Reject);
+                (examined.refuted, examined.verdict) = (true, ExaminationVerdict::Reject);
             }
         }
         examined

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use crate::domains::Domain;
-use crate::examination::{Strategy, Verdict};
+use crate::examination::{ExaminationVerdict, Strategy};
 use crate::hypotheses::{Experiment, Hypothesis};
 use crate::id::{Record, RecordId, Time};
 use universes::UniverseId;
@@ -36,7 +36,7 @@ pub struct StudyHypothesis {
     /// The overall score of its examination.
     pub score: f64,
     /// What the examination recommends.
-    pub verdict: Verdict,
+    pub verdict: ExaminationVerdict,
     /// The experiment that tests it; null if there is none.
     pub experiment: Option<Experiment>,
     /// Its branch of the study's universe.

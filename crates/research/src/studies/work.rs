@@ -11,7 +11,7 @@ use crate::domains::Domain;
 use crate::error::ResearchError;
 use crate::examination::Strategy;
 use crate::hypotheses::{
-    ExaminationOptions, Experiment, Hypothesis, NewFailure, NewHypothesis, Proposal, generate,
+    ExaminationOptions, Experiment, Hypothesis, HypothesisProposal, NewFailure, NewHypothesis, generate,
 };
 use crate::id::{RecordId, Time};
 use crate::runs::{median, objectives};
@@ -110,7 +110,7 @@ impl Studies {
         &self,
         author: &Actor,
         domain: Domain,
-        proposal: &Proposal,
+        proposal: &HypothesisProposal,
         options: &ExaminationOptions,
     ) -> Result<StudyHypothesis, JobFailure> {
         let new = NewHypothesis {

@@ -21,7 +21,7 @@ pub(super) use table::SessionTable;
 use self::messages::Admit;
 use self::slots::ConnectionSlots;
 use super::account_sessions;
-use super::recovery::{Ended, SessionEvent, emit};
+use super::recovery::{SessionEndReason, SessionEvent, emit};
 use super::session::Session;
 use super::shared::{DrainPhase, ServerState};
 use crate::dispatch::{Peer, SendError, Starling};
@@ -223,7 +223,7 @@ impl Starlings {
                 tracing::error!("the sessions could not be persisted; their clients must start new ones");
             }
         } else {
-            sessions.iter().for_each(|session| session.end(Ended::Stopped));
+            sessions.iter().for_each(|session| session.end(SessionEndReason::Stopped));
         }
         journal.close();
     }
@@ -231,7 +231,7 @@ impl Starlings {
     /// Ends all sessions in this process only. Nothing is written: another server has them now.
     pub fn abandon_all(&self) {
         self.shared.journal.close();
-        self.take_sessions().iter().for_each(|session| session.end(Ended::Moved));
+        self.take_sessions().iter().for_each(|session| session.end(SessionEndReason::Moved));
     }
 
     /// Empties the table. Clients that still come to resume are sent away, not told that their session has ended.

@@ -56,13 +56,13 @@ pub enum SessionEvent {
     /// The session has ended. Emitted exactly once for each session.
     Closed {
         /// The reason.
-        reason: Ended,
+        reason: SessionEndReason,
     },
 }
 
 /// Why a session has ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Ended {
+pub enum SessionEndReason {
     /// Its connection was closed, and no token was issued to resume it.
     Left,
     /// It was not resumed in time.
@@ -77,7 +77,7 @@ pub enum Ended {
     Moved,
 }
 
-impl Ended {
+impl SessionEndReason {
     /// The name of the reason in metrics and logs.
     pub fn as_str(self) -> &'static str {
         match self {

@@ -14,7 +14,7 @@ use std::sync::Arc;
 use serde_json::{Map, Value, json};
 
 pub(super) use events::emit;
-pub use events::{Ended, SessionEvent};
+pub use events::{SessionEndReason, SessionEvent};
 pub(super) use journal::SessionJournal;
 pub use providers::{InvalidNamespace, StateProvider, check_namespaces};
 pub use refusal::ResumeRefusal;
@@ -93,7 +93,7 @@ impl OpenedSession {
                 self.session.clear_reservation();
                 self.session.wait_for_resume();
             }
-            _ => self.session.end(Ended::Left),
+            _ => self.session.end(SessionEndReason::Left),
         }
     }
 }

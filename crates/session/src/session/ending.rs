@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use super::Session;
-use super::state_machine::{LifecycleEvent, Tokens};
+use super::state_machine::{LifecycleEvent, ResumeTokens};
 use crate::dispatch::Peer;
-use crate::recovery::{Ended, SessionChange, SessionEvent};
+use crate::recovery::{SessionChange, SessionEndReason, SessionEvent};
 use protocol::CloseCode;
 
 impl Session {
@@ -34,18 +34,18 @@ impl Session {
         if self.is_disconnected()
             && let Some(me) = self.me()
         {
-            me.end(Ended::Closed);
+            me.end(SessionEndReason::Closed);
         }
     }
 
     /// Ends the session, whatever it does at the moment.
-    pub(crate) fn end(self: &Arc<Self>, reason: Ended) {
+    pub(crate) fn end(self: &Arc<Self>, reason: SessionEndReason) {
         let effects = self.step(&mut self.state.lock(), LifecycleEvent::End(reason));
         self.complete(effects);
     }
 
     /// Releases what a session that has ended still holds, and reports its end.
-    pub(super) fn release(self: &Arc<Self>, reason: Ended) {
+    pub(super) fn release(self: &Arc<Self>, reason: SessionEndReason) {
         let shared = &self.shared;
         shared.account_sessions.leave(self.id, &self.principal());
         shared.table.write().remove(self.id);
@@ -57,7 +57,7 @@ impl Session {
         if self.is_kept() && !self.is_revoked() {
             self.persist_end();
         }
-        if reason != Ended::Moved {
+        if reason != SessionEndReason::Moved {
             self.state.lock().events.push(SessionEvent::Closed { reason });
             self.emit_events();
         }
@@ -66,6 +66,6 @@ impl Session {
     /// Whether the tokens of the session are revoked. A session that the application has closed
     /// cannot be resumed either.
     pub(crate) fn is_revoked(&self) -> bool {
-        matches!(self.tokens.get(), Tokens::Revoked { .. })
+        matches!(self.tokens.get(), ResumeTokens::Revoked { .. })
     }
 }

@@ -48,7 +48,7 @@ pub(super) use subscriptions::ResumePositions;
 
 use self::in_flight::InFlightRequests;
 use self::state::SessionState;
-use self::state_machine::{TokenState, Tokens};
+use self::state_machine::{ResumeTokens, TokenState};
 use self::subscriptions::Subscriptions;
 use super::link::Link;
 use super::pending::PendingRequests;
@@ -180,7 +180,7 @@ impl Session {
 
     /// Whether a token was issued.
     pub(super) fn is_resumable(&self) -> bool {
-        matches!(self.tokens.get(), Tokens::Issued | Tokens::Revoked { issued: true })
+        matches!(self.tokens.get(), ResumeTokens::Issued | ResumeTokens::Revoked { issued: true })
     }
 
     /// Takes the lock.

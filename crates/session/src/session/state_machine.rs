@@ -11,7 +11,7 @@
 
 use std::sync::atomic::{AtomicU8, Ordering};
 
-use crate::recovery::Ended;
+use crate::recovery::SessionEndReason;
 
 /// The phase of a session, and its transitions. `L` is the connection; tests use a number.
 #[derive(Debug)]
@@ -39,13 +39,13 @@ pub(super) enum LifecycleEvent<L> {
     /// A connection takes the session.
     Attach(L),
     /// The connection is closed. `full`: as many sessions wait for a resume as the options allow.
-    Closed { tokens: Tokens, full: bool },
+    Closed { tokens: ResumeTokens, full: bool },
     /// A session of the previous process begins to wait for a resume.
     Wait { full: bool },
     /// The session was not resumed in time after this disconnect.
     TimedOut { disconnect: u32 },
     /// The session is ended, whatever its phase.
-    End(Ended),
+    End(SessionEndReason),
 }
 
 /// What must be done about it, in this order.
@@ -62,7 +62,7 @@ pub(super) enum Effect<L> {
     /// Close the connection: the session is over.
     CloseLast(L),
     /// Release what the session holds, and report its end.
-    Release(Ended),
+    Release(SessionEndReason),
 }
 
 impl<L> Default for Lifecycle<L> {
@@ -97,9 +97,9 @@ impl<L> Lifecycle<L> {
                 self.phase = SessionPhase::Idle;
                 let mut effects = vec![Effect::ReportPresence(false)];
                 effects.extend(match tokens {
-                    Tokens::None => self.end(Ended::Left),
-                    Tokens::Issued => self.wait(full),
-                    Tokens::Revoked { .. } => self.end(Ended::Closed),
+                    ResumeTokens::None => self.end(SessionEndReason::Left),
+                    ResumeTokens::Issued => self.wait(full),
+                    ResumeTokens::Revoked { .. } => self.end(SessionEndReason::Closed),
                 });
                 effects
             }
@@ -107,7 +107,7 @@ impl<L> Lifecycle<L> {
             (SessionPhase::Waiting, LifecycleEvent::TimedOut { disconnect })
                 if disconnect == self.disconnects =>
             {
-                self.end(Ended::TimedOut)
+                self.end(SessionEndReason::TimedOut)
             }
             (_, LifecycleEvent::End(reason)) => self.end(reason),
             (
@@ -129,14 +129,14 @@ impl<L> Lifecycle<L> {
 
     fn wait(&mut self, full: bool) -> Vec<Effect<L>> {
         if full {
-            return self.end(Ended::Crowded);
+            return self.end(SessionEndReason::Crowded);
         }
         self.phase = SessionPhase::Waiting;
         self.disconnects = self.disconnects.wrapping_add(1);
         vec![Effect::StartWaiting { disconnect: self.disconnects }]
     }
 
-    fn end(&mut self, reason: Ended) -> Vec<Effect<L>> {
+    fn end(&mut self, reason: SessionEndReason) -> Vec<Effect<L>> {
         let mut effects = Vec::new();
         match std::mem::replace(&mut self.phase, SessionPhase::Ended) {
             SessionPhase::Attached(link) => effects.push(Effect::CloseLast(link)),
@@ -150,7 +150,7 @@ impl<L> Lifecycle<L> {
 
 /// Whether a peer can resume the session by a token.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Tokens {
+pub(super) enum ResumeTokens {
     /// None was issued: the session ends with its connection.
     None,
     /// A token was issued.
@@ -162,7 +162,7 @@ pub(super) enum Tokens {
     },
 }
 
-/// The [`Tokens`] of a session. Every request reads them, so they need no lock.
+/// The [`ResumeTokens`] of a session. Every request reads them, so they need no lock.
 #[derive(Debug, Default)]
 pub(super) struct TokenState(AtomicU8);
 
@@ -170,11 +170,11 @@ const ISSUED: u8 = 1;
 const REVOKED: u8 = 2;
 
 impl TokenState {
-    pub(super) fn get(&self) -> Tokens {
+    pub(super) fn get(&self) -> ResumeTokens {
         match self.0.load(Ordering::SeqCst) {
-            0 => Tokens::None,
-            ISSUED => Tokens::Issued,
-            bits => Tokens::Revoked { issued: bits & ISSUED != 0 },
+            0 => ResumeTokens::None,
+            ISSUED => ResumeTokens::Issued,
+            bits => ResumeTokens::Revoked { issued: bits & ISSUED != 0 },
         }
     }
 

@@ -1,6 +1,6 @@
 use super::*;
 
-const CLOSED: LifecycleEvent<u8> = LifecycleEvent::Closed { tokens: Tokens::Issued, full: false };
+const CLOSED: LifecycleEvent<u8> = LifecycleEvent::Closed { tokens: ResumeTokens::Issued, full: false };
 
 /// A session in each phase: with connection 1, and after its second disconnect.
 fn sessions() -> [(&'static str, Lifecycle<u8>); 4] {
@@ -49,10 +49,10 @@ fn a_session_whose_connection_is_closed_waits_only_if_it_can_be_resumed() {
     };
     let ended = |reason| Some((SessionPhase::Ended, vec![away.clone(), Effect::Release(reason)]));
     let waiting = vec![away.clone(), Effect::StartWaiting { disconnect: 3 }];
-    assert_eq!(closed(Tokens::Issued, false), Some((SessionPhase::Waiting, waiting)));
-    assert_eq!(closed(Tokens::Issued, true), ended(Ended::Crowded));
-    assert_eq!(closed(Tokens::None, false), ended(Ended::Left));
-    assert_eq!(closed(Tokens::Revoked { issued: true }, false), ended(Ended::Closed));
+    assert_eq!(closed(ResumeTokens::Issued, false), Some((SessionPhase::Waiting, waiting)));
+    assert_eq!(closed(ResumeTokens::Issued, true), ended(SessionEndReason::Crowded));
+    assert_eq!(closed(ResumeTokens::None, false), ended(SessionEndReason::Left));
+    assert_eq!(closed(ResumeTokens::Revoked { issued: true }, false), ended(SessionEndReason::Closed));
 }
 
 #[test]
@@ -62,7 +62,7 @@ fn a_timeout_ends_the_wait_that_it_was_started_for() {
             transitions(&LifecycleEvent::TimedOut { disconnect }).iter().all(|(.., none)| none.is_empty())
         );
     }
-    let ended = vec![Effect::StopWaiting, Effect::Release(Ended::TimedOut)];
+    let ended = vec![Effect::StopWaiting, Effect::Release(SessionEndReason::TimedOut)];
     let after = transitions(&LifecycleEvent::TimedOut { disconnect: 2 });
     assert_eq!(after[2], ("waiting", SessionPhase::Ended, ended));
     assert!([0, 1, 3].iter().all(|at| after[*at].2.is_empty()), "{after:?}");
@@ -74,19 +74,19 @@ fn only_an_idle_session_begins_to_wait_by_itself() {
     assert_eq!(after[0], ("idle", SessionPhase::Waiting, vec![Effect::StartWaiting { disconnect: 3 }]));
     assert!(after[1..].iter().all(|(.., none)| none.is_empty()), "{after:?}");
     let full = transitions(&LifecycleEvent::Wait { full: true });
-    assert_eq!(full[0], ("idle", SessionPhase::Ended, vec![Effect::Release(Ended::Crowded)]));
+    assert_eq!(full[0], ("idle", SessionPhase::Ended, vec![Effect::Release(SessionEndReason::Crowded)]));
 }
 
 #[test]
 fn a_session_ends_once_and_in_any_phase() {
-    let release = Effect::Release(Ended::Stopped);
+    let release = Effect::Release(SessionEndReason::Stopped);
     let expected = vec![
         ("idle", SessionPhase::Ended, vec![release.clone()]),
         ("attached", SessionPhase::Ended, vec![Effect::CloseLast(1), release.clone()]),
         ("waiting", SessionPhase::Ended, vec![Effect::StopWaiting, release]),
         ("ended", SessionPhase::Ended, vec![]),
     ];
-    assert_eq!(transitions(&LifecycleEvent::End(Ended::Stopped)), expected);
+    assert_eq!(transitions(&LifecycleEvent::End(SessionEndReason::Stopped)), expected);
 }
 
 #[test]
@@ -101,10 +101,10 @@ fn disconnects_are_told_apart() {
 #[test]
 fn tokens_that_are_revoked_stay_so() {
     let tokens = TokenState::default();
-    assert_eq!(tokens.get(), Tokens::None);
+    assert_eq!(tokens.get(), ResumeTokens::None);
     assert!(tokens.issue() && !tokens.issue());
-    assert_eq!(tokens.get(), Tokens::Issued);
+    assert_eq!(tokens.get(), ResumeTokens::Issued);
     assert!(tokens.revoke() && !tokens.revoke());
     tokens.issue();
-    assert_eq!(tokens.get(), Tokens::Revoked { issued: true });
+    assert_eq!(tokens.get(), ResumeTokens::Revoked { issued: true });
 }

@@ -17,7 +17,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use super::pack::{pack, unpack_verified};
 use super::{Contents, ObjectStoreError, ObjectStoreStats, ObjectTotals};
 use crate::limits::StoreLimits;
-use crate::{Command, Commit, CommitOutcome, Done, Store, StoreError, Value, View, Work};
+use crate::{AtomicCommit, Command, CommitOutcome, Store, StoreError, Value, View, Work, WorkResult};
 use trie::ContentId;
 
 /// The prefix of the keys of objects.
@@ -241,10 +241,13 @@ impl BoundedCommits<'_> {
 
 /// Executes commands atomically. Blocks.
 pub(super) fn commit(store: &Store, commands: Vec<Command>) -> Result<(), ObjectStoreError> {
-    match store.run_all_blocking(vec![Work::Commit(Commit { commands, ..Commit::default() })])?.pop() {
-        Some(Done::Commit(CommitOutcome::Done { .. })) => Ok(()),
-        Some(Done::Commit(CommitOutcome::Refused { refusal, .. })) => Err(refusal.into()),
-        Some(Done::Failed(error)) => Err(error.into()),
+    match store
+        .run_all_blocking(vec![Work::Commit(AtomicCommit { commands, ..AtomicCommit::default() })])?
+        .pop()
+    {
+        Some(WorkResult::Commit(CommitOutcome::Done { .. })) => Ok(()),
+        Some(WorkResult::Commit(CommitOutcome::Refused { refusal, .. })) => Err(refusal.into()),
+        Some(WorkResult::Failed(error)) => Err(error.into()),
         _ => Err(StoreError::Closed.into()),
     }
 }

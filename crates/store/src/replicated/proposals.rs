@@ -15,7 +15,7 @@ use crate::change::CommitRecord;
 use crate::clock_correction::is_correction;
 use crate::command::Work;
 use crate::error::StoreError;
-use crate::outcome::Done;
+use crate::outcome::WorkResult;
 use crate::queue::WriterMessage;
 use crate::reply_batching::{self, ReplyTo};
 use crate::state::StoreState;
@@ -50,14 +50,14 @@ pub(super) struct InFlightBatch {
     /// The version after the batch.
     pub(super) state: StoreState,
     pub(super) commits: Vec<CommitRecord>,
-    pub(super) answers: Vec<(ReplyTo, Vec<Done>)>,
+    pub(super) answers: Vec<(ReplyTo, Vec<WorkResult>)>,
     /// Replies to requests that changed nothing, but may have seen the effects of the batch.
-    pub(super) seen: Vec<(ReplyTo, Vec<Done>)>,
+    pub(super) seen: Vec<(ReplyTo, Vec<WorkResult>)>,
     since: Instant,
 }
 
 impl InFlightBatch {
-    pub(super) fn into_answers(self) -> Vec<(ReplyTo, Vec<Done>)> {
+    pub(super) fn into_answers(self) -> Vec<(ReplyTo, Vec<WorkResult>)> {
         self.answers.into_iter().chain(self.seen).collect()
     }
 
@@ -72,7 +72,7 @@ impl InFlightBatch {
 struct Batch {
     records: Vec<u8>,
     commits: Vec<CommitRecord>,
-    answers: Vec<(ReplyTo, Vec<Done>)>,
+    answers: Vec<(ReplyTo, Vec<WorkResult>)>,
 }
 
 impl Batch {
@@ -225,7 +225,7 @@ impl ReplicaState {
         tenure: Option<Tenure>,
         replica: &Replica,
         batch: &mut Batch,
-    ) -> Vec<Done> {
+    ) -> Vec<WorkResult> {
         let shared = &replica.0.shared;
         let refused = match shared.health.get().check() {
             Ok(()) if self.leads() && (tenure.is_none() || tenure == self.tenure()) => None,
@@ -239,7 +239,7 @@ impl ReplicaState {
         let at = shared.clock.now_ms();
         let mut execute = |work: Work| {
             if let (Some(error), false) = (&refused, work.is_read()) {
-                return Done::Failed(error.clone());
+                return WorkResult::Failed(error.clone());
             }
             let (done, commit) = self.engine.apply(work, at);
             events::refused(&shared.atlas, &done);
@@ -255,8 +255,9 @@ impl ReplicaState {
         let Batch { records, commits, mut answers } = batch;
         if commits.is_empty() {
             // What failed has seen nothing.
-            let failed =
-                |(_, done): &mut (_, Vec<Done>)| done.iter().all(|done| matches!(done, Done::Failed(_)));
+            let failed = |(_, done): &mut (_, Vec<WorkResult>)| {
+                done.iter().all(|done| matches!(done, WorkResult::Failed(_)))
+            };
             let failed = answers.extract_if(.., failed).map(|(answer, done)| (answer, Ok(done)));
             reply_batching::send_replies(failed);
             match (self.in_flight.back_mut().filter(|_| self.elected == self.barrier), reads) {

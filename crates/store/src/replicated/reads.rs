@@ -9,7 +9,7 @@ use tokio::sync::{Notify, oneshot};
 
 use super::Replica;
 use crate::error::StoreError;
-use crate::outcome::Done;
+use crate::outcome::WorkResult;
 use crate::reply_batching::{self, ReplyTo};
 
 /// A read that waits.
@@ -26,7 +26,7 @@ enum Waiting {
 #[derive(Debug)]
 pub(super) struct HeldReplies {
     pub(super) term: u64,
-    pub(super) replies: Vec<(ReplyTo, Vec<Done>)>,
+    pub(super) replies: Vec<(ReplyTo, Vec<WorkResult>)>,
 }
 
 /// Reads that wait until the version of this node is recent enough.

@@ -44,7 +44,7 @@ impl UniverseEngine {
     pub(in super::super) fn commit_keys(
         &mut self,
         id: UniverseId,
-        commit: store::Commit,
+        commit: store::AtomicCommit,
         store: &Store,
     ) -> Result<CommitOutcome, UniverseError> {
         let universe = self.universe(id)?;

@@ -81,6 +81,9 @@ async fn the_described_methods_are_those_that_the_server_has() {
     let listed = server.peer().await.request("system:methods", &json!(null)).await.unwrap();
     let mut namespaces: BTreeMap<&str, Vec<&Value>> = BTreeMap::new();
     for method in listed["methods"].as_array().unwrap() {
+        for schema in ["schema", "answer"].iter().filter_map(|part| method.get(part)) {
+            jsonschema::validator_for(schema).unwrap_or_else(|error| panic!("{}: {error}", method["name"]));
+        }
         let namespace = method["name"].as_str().unwrap().split(':').next().unwrap();
         namespaces.entry(namespace).or_default().push(method);
     }

@@ -29,7 +29,7 @@ pub(super) struct PasswordHasher(Arc<Handle>);
 struct Handle {
     shared: Arc<Shared>,
     cost: u32,
-    /// The hash of a random password. It is verified if a user does not exist, so that the answer
+    /// A hash of no known password. It is verified if a user does not exist, so that the answer
     /// takes as long.
     decoy: String,
 }
@@ -86,8 +86,8 @@ impl PasswordHasher {
             let builder = thread::Builder::new().name(format!("passwords-{number}"));
             builder.spawn(move || serve(&shared))?;
         }
-        let decoy = bcrypt::hash(uuid::Uuid::new_v4().to_string(), cost);
-        let decoy = decoy.map_err(|error| std::io::Error::other(error.to_string()))?;
+        // Salt and digest are zeros. To compute a hash would delay each start and fail-over.
+        let decoy = format!("$2b${cost:02}${}", ".".repeat(53));
         Ok(Self(Arc::new(Handle { shared, cost, decoy })))
     }
 
@@ -225,6 +225,13 @@ impl Drop for Handle {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_decoy_is_verified_like_any_hash_of_its_cost() {
+        let hasher = PasswordHasher::start(1, 1, 5).unwrap();
+        assert!(!bcrypt::verify("any password", &hasher.0.decoy).unwrap());
+        assert_eq!(cost_of(&hasher.0.decoy), Some(5));
+    }
 
     #[tokio::test]
     async fn a_password_fits_its_own_hash_only() {

@@ -157,8 +157,8 @@ impl DynamicMethods {
             names.measured.insert(name.as_str().into());
         }
         let metrics = shared.metrics.call(label);
-        let mut method = Method::new(name.clone(), options, &shared.defaults, handler, metrics)
-            .map_err(|problem| RegistryError::Schema { method: name.clone(), problem })?;
+        let mut method = Method::new(name.clone(), options, &shared.defaults, handler, metrics);
+        method.compile()?;
         method.limits = shared.limits.rules(name.as_str());
         methods.insert(name.as_str().into(), Arc::new(method));
         shared.methods.store(Arc::new(methods));

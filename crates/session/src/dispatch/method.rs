@@ -1,6 +1,7 @@
 //! A registered method: its name, its rules, and its handler.
 
 use std::fmt;
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
@@ -16,6 +17,7 @@ use super::limits::MethodPolicies;
 use super::method_options::MethodOptions;
 use super::options::MethodDefaults;
 use super::payload_errors;
+use super::registry::RegistryError;
 use super::reply::Reply;
 use identity::Principal;
 use protocol::{ErrorCode, MethodName, Raw};
@@ -62,9 +64,10 @@ pub struct Method {
     timeout: Duration,
     concurrency: usize,
     running: AtomicUsize,
-    schema: Option<SchemaValidator>,
+    /// Schemas are compiled when they are first needed: those of all methods would delay each start.
+    schema: OnceLock<Result<SchemaValidator, String>>,
     #[cfg(feature = "testing")]
-    answer: Option<SchemaValidator>,
+    answer: OnceLock<Option<SchemaValidator>>,
     handler: Handler,
     pub(super) metrics: CallMetrics,
     pub(super) limits: MethodPolicies,
@@ -72,18 +75,14 @@ pub struct Method {
 
 impl Method {
     /// Creates a method.
-    ///
-    /// # Errors
-    /// If its schema is not a valid JSON Schema.
     pub(super) fn new(
         name: MethodName,
         options: MethodOptions,
         defaults: &MethodDefaults,
         handler: Handler,
         metrics: CallMetrics,
-    ) -> Result<Self, String> {
-        let schema = options.schema.as_ref().map(jsonschema::validator_for).transpose();
-        Ok(Self {
+    ) -> Self {
+        Self {
             timeout: options.timeout.unwrap_or(defaults.timeout.get()),
             concurrency: match options.concurrency.unwrap_or(defaults.concurrency) {
                 0 => usize::MAX,
@@ -91,14 +90,30 @@ impl Method {
             },
             running: AtomicUsize::new(0),
             #[cfg(feature = "testing")]
-            answer: options.answer.as_ref().and_then(|answer| jsonschema::validator_for(answer).ok()),
-            schema: schema.map_err(|error| error.to_string())?.filter(|_| !options.validates_itself),
+            answer: OnceLock::new(),
+            schema: OnceLock::new(),
             limits: MethodPolicies::default(),
             name,
             options,
             handler,
             metrics,
-        })
+        }
+    }
+
+    /// Compiles the schema of the parameters now, for a method whose schema may be invalid.
+    pub(super) fn compile(&self) -> Result<(), RegistryError> {
+        let invalid =
+            |problem: &String| RegistryError::Schema { method: self.name.clone(), problem: problem.clone() };
+        self.validator().map(drop).map_err(invalid)
+    }
+
+    fn validator(&self) -> Result<Option<&SchemaValidator>, &String> {
+        let compile = |schema| jsonschema::validator_for(schema).map_err(|error| error.to_string());
+        self.options
+            .schema
+            .as_ref()
+            .map(|schema| self.schema.get_or_init(|| compile(schema)).as_ref())
+            .transpose()
     }
 
     /// Returns the name.
@@ -163,7 +178,9 @@ impl Method {
     }
 
     pub(super) fn check(&self, payload: Option<Raw<'_>>) -> Result<(), MethodError> {
-        if let Some(schema) = &self.schema {
+        if !self.options.validates_itself
+            && let Some(schema) = self.validator().map_err(|_| ErrorCode::InternalError)?
+        {
             let value: Value = match payload.map(Raw::read).transpose() {
                 Ok(value) => value.unwrap_or(Value::Null),
                 Err(error) => return Err(MethodError::invalid([error])),
@@ -182,7 +199,8 @@ impl Method {
     /// Fails a call whose answer is not as it is described.
     #[cfg(feature = "testing")]
     pub(super) fn check_answer(&self, answer: super::MethodResult) -> super::MethodResult {
-        let (Some(schema), Ok(reply)) = (&self.answer, &answer) else { return answer };
+        let compile = || jsonschema::validator_for(self.options.answer.as_ref()?).ok();
+        let (Some(schema), Ok(reply)) = (self.answer.get_or_init(compile), &answer) else { return answer };
         let payload = reply.clone().into_payload();
         let value = payload.and_then(|payload| payload.as_raw().read::<Value>().ok()).unwrap_or_default();
         match schema.iter_errors(&value).next() {

@@ -128,7 +128,7 @@ impl RegistryBuilder {
         F: Fn(Context, P) -> Fut + Send + Sync + 'static,
         Fut: Future<Output = Result<R, MethodError>> + Send + 'static,
     {
-        self.insert(MethodName::new(name), options, handler::typed(handler))
+        self.insert(name, options, handler::typed(handler))
     }
 
     /// Adds a method that takes and returns encoded payloads: `async fn(Context, Option<Payload>)
@@ -138,7 +138,7 @@ impl RegistryBuilder {
         F: Fn(Context, Option<Payload>) -> Fut + Send + Sync + 'static,
         Fut: Future<Output = Result<Reply, MethodError>> + Send + 'static,
     {
-        self.insert(MethodName::new(name), options, handler::passing(handler))
+        self.insert(name, options, handler::passing(handler))
     }
 
     /// Adds a method that answers through a [`Responder`]: `async fn(Context, Option<Payload>,
@@ -148,7 +148,7 @@ impl RegistryBuilder {
         F: Fn(Context, Option<Payload>, Responder) -> Fut + Send + Sync + 'static,
         Fut: Future<Output = ()> + Send + 'static,
     {
-        self.insert(MethodName::new(name), options, handler::raw(handler))
+        self.insert(name, options, handler::raw(handler))
     }
 
     /// Adds a method that comes with the server; it may use a reserved namespace. The type of its
@@ -160,7 +160,8 @@ impl RegistryBuilder {
         F: Fn(Context, P) -> Fut + Send + Sync + 'static,
         Fut: Future<Output = Result<R, MethodError>> + Send + 'static,
     {
-        self.insert(MethodName::built_in(name), options.with_answer_of::<R>(), handler::typed(handler))
+        // Tests have checked its schema.
+        self.add(MethodName::built_in(name), options.with_answer_of::<R>(), handler::typed(handler))
     }
 
     /// Calls `handler` for each notification from a peer whose topic matches `pattern`.
@@ -185,19 +186,28 @@ impl RegistryBuilder {
         }
     }
 
-    fn insert(
-        &mut self,
-        name: Result<MethodName, InvalidName>,
-        options: MethodOptions,
-        handler: Handler,
-    ) -> &mut Self {
-        if let Err(mistake) = self.try_insert(name, options, handler) {
+    /// Adds a method of the application, and checks its schema.
+    fn insert(&mut self, name: &str, options: MethodOptions, handler: Handler) -> &mut Self {
+        self.add(MethodName::new(name), options, handler);
+        if let Some(Err(mistake)) = self.registry.methods.get(name).map(|method| method.compile()) {
             self.mistake.get_or_insert(mistake);
         }
         self
     }
 
-    fn try_insert(
+    fn add(
+        &mut self,
+        name: Result<MethodName, InvalidName>,
+        options: MethodOptions,
+        handler: Handler,
+    ) -> &mut Self {
+        if let Err(mistake) = self.try_add(name, options, handler) {
+            self.mistake.get_or_insert(mistake);
+        }
+        self
+    }
+
+    fn try_add(
         &mut self,
         name: Result<MethodName, InvalidName>,
         options: MethodOptions,
@@ -205,8 +215,7 @@ impl RegistryBuilder {
     ) -> Result<(), RegistryError> {
         let name = name?;
         let metrics = self.metrics.call(name.as_str());
-        let mut method = Method::new(name.clone(), options, &self.defaults, handler, metrics)
-            .map_err(|problem| RegistryError::Schema { method: name.clone(), problem })?;
+        let mut method = Method::new(name.clone(), options, &self.defaults, handler, metrics);
         method.limits = self.registry.limits.rules(name.as_str());
         self.registry.dynamic.reserve(name.as_str());
         if self.registry.methods.insert(name.as_str().into(), Arc::new(method)).is_some() {

@@ -36,9 +36,9 @@ pub(crate) async fn join(
         let up = copy(&mut from_client, &mut to_leader, || *last.lock() = (true, Instant::now()));
         let down = copy(&mut from_leader, &mut to_client, || *last.lock() = (false, Instant::now()));
         pin!(up, down);
-        // After an error, nobody is there for the other direction.
+        // After an error, nobody is there for the other direction. But a leader that reads no more may have answered.
         tokio::select! {
-            ended = &mut up => if ended.is_ok() {
+            ended = &mut up => if ended.err().is_none_or(|error| error.kind() == io::ErrorKind::BrokenPipe) {
                 drop(down.await);
             },
             ended = &mut down => if ended.is_ok() {
@@ -99,6 +99,18 @@ mod tests {
         let ((_client, here), (there, mut leader)) = (duplex(100), duplex(100));
         tokio::spawn(async move { leader.write_all(&[0; 10_000]).await });
         timeout(Duration::from_secs(70), join(here, there, std::future::pending())).await.unwrap();
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_answer_of_a_leader_that_reads_no_more_arrives() {
+        let ((mut client, here), (there, mut leader)) = (duplex(1), duplex(100));
+        client.write_all(b"?").await.unwrap();
+        leader.write_all(b"refused").await.unwrap();
+        drop(leader);
+        let mut answer = String::new();
+        let ((), read) =
+            tokio::join!(join(here, there, std::future::pending()), client.read_to_string(&mut answer));
+        assert_eq!((read.unwrap(), &*answer), (7, "refused"));
     }
 
     #[tokio::test(start_paused = true)]

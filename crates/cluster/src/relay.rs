@@ -46,7 +46,14 @@ pub(crate) struct Uplink {
     /// Places for connections to the leader that are being opened.
     dials: Semaphore,
     /// The link for web clients, and the id of the leader at its other end.
-    link: Mutex<Option<(u64, MultiplexedLink)>>,
+    link: Mutex<Option<(u64, LinkAttempt)>>,
+}
+
+#[derive(Debug)]
+enum LinkAttempt {
+    Opened(MultiplexedLink),
+    /// The version of the leader has no links. It is asked again after a while.
+    Refused(Instant),
 }
 
 impl Default for Uplink {
@@ -178,12 +185,17 @@ impl Relay {
         let mut known = self.uplink.link.lock().await;
         let leader_changed = self.leader_changed();
         let (leader, _) = self.leader()?;
-        if let Some((_, link)) = known.as_ref().filter(|(to, link)| *to == leader && !link.is_broken()) {
-            return Ok(Some(link.clone()));
+        match known.as_ref().filter(|(to, _)| *to == leader).map(|(_, attempt)| attempt) {
+            Some(LinkAttempt::Opened(link)) if !link.is_broken() => return Ok(Some(link.clone())),
+            Some(LinkAttempt::Refused(at)) if at.elapsed() < LEADER_WAIT => return Ok(None),
+            _ => {}
         }
         let mut connection = self.dial_leader().await?;
         let asked = exchange(&mut connection, &NodeRequest::Link { via: self.node.id() }, &[]).await;
-        let Ok((NodeResponse::Done(_), _)) = asked else { return Ok(None) };
+        if !matches!(asked, Ok((NodeResponse::Done(_), _))) {
+            *known = Some((leader, LinkAttempt::Refused(Instant::now())));
+            return Ok(None);
+        }
         let (link, run) = MultiplexedLink::start(connection, self.node.store().metrics().group(), |_, _| ());
         tokio::spawn(async move {
             tokio::select! {
@@ -191,7 +203,7 @@ impl Relay {
                 () = leader_changed => {}
             }
         });
-        *known = Some((leader, link.clone()));
+        *known = Some((leader, LinkAttempt::Opened(link.clone())));
         Ok(Some(link))
     }
 

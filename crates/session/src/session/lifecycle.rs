@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
+use parking_lot::MutexGuard;
 use serde_json::{Map, Value, json};
 use tokio::sync::mpsc;
 
@@ -198,21 +199,24 @@ impl Session {
         let closed = LifecycleEvent::Closed { tokens: self.tokens.get(), full: self.too_many_wait() };
         let effects = self.step(&mut state, closed);
         state.events.push(SessionEvent::Disconnected { code, reason: link.close_reason() });
-        // The next connection must find them paused.
-        if self.dialect.extensions {
-            self.pause_subscriptions();
-        }
-        drop(state);
-        if !self.dialect.extensions {
-            // Publications are delivered under this lock, so it must be free. If the peer has
-            // reconnected already, they are resumed again.
-            self.pause_subscriptions();
-            if !self.is_disconnected() {
-                self.resume_subscriptions();
-            }
-        }
+        self.pause_and_unlock(state);
         self.emit_events();
         self.complete(effects);
+    }
+
+    /// Pauses the subscriptions of a session that is disconnected, and releases its lock.
+    pub(super) fn pause_and_unlock(&self, state: MutexGuard<'_, SessionState>) {
+        if self.dialect.extensions {
+            // The next connection must find them paused.
+            return self.pause_subscriptions();
+        }
+        // Publications to this peer are delivered under the lock, so it must be free. If the peer has
+        // reconnected already, they are resumed again.
+        drop(state);
+        self.pause_subscriptions();
+        if !self.is_disconnected() {
+            self.resume_subscriptions();
+        }
     }
 
     /// Starts to wait for a resume, for `sessions.disconnection_ttl`, unless there was a connection

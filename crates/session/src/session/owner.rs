@@ -46,9 +46,8 @@ impl Session {
             let state = self.state.lock();
             // A disconnected session stays so under its new owner.
             if state.lifecycle.link().is_none() {
-                self.pause_subscriptions();
+                self.pause_and_unlock(state);
             }
-            drop(state);
         }
         if let Some(hook) = &self.shared.hooks.on_identity {
             hook.call(self);

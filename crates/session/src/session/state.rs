@@ -1,8 +1,9 @@
 //! The mutable state of a session, under one lock: lifecycle, delivery, idempotency and intake.
 //!
 //! A takeover changes all four, and nobody sees it half done. Lock order: this lock, then those of
-//! the subscriptions, the link, the journal or the index of accounts. Listeners and hooks run
-//! without it.
+//! the link, the journal or the index of accounts. That of the subscriptions follows it for a peer
+//! with our extensions; for any other it comes first, because publications pass through this state.
+//! Listeners and hooks run without it.
 
 use std::net::IpAddr;
 use std::sync::Arc;

@@ -260,11 +260,10 @@ impl RunningServer {
             self.gateway.starlings.close_all(CloseCode::Restart, "the server restarts");
             self.gateway.starlings.persist_or_end_all().await;
             self.gateway.shared.hub.close();
-            tokio::select! {
-                () = self.handle.stop(true) => {}
-                // Otherwise it waits for clients that only keep their connections.
-                () = self.gateway.close_idle_connections() => {}
-            }
+            // Not the graceful stop of the HTTP server: it looks only once a second, and on a cluster all clients wait.
+            self.handle.pause().await;
+            self.gateway.close_idle_connections().await;
+            self.handle.stop(false).await;
             if let Ok(Err(error)) = self.server.await {
                 tracing::error!(%error, "the server ended with an error");
             }

@@ -114,9 +114,7 @@ pub fn listen(gateway: &GatewayState, listener: TcpListener) -> Result<GatewaySe
     let bind = |source| ListenError::Bind { address: options.listen, source };
     let address = listener.local_addr().map_err(bind)?;
     let workers = workers(&options);
-    // Responses may still be on their way after the handlers have finished.
-    let shutdown = options.drain_timeout.get().as_secs().max(1);
-    let builder = Server::build().disable_signals().shutdown_timeout(shutdown).workers(workers);
+    let builder = Server::build().disable_signals().workers(workers);
     let builder =
         builder.max_concurrent_connections(HttpConnections::accepted_max(&options).div_ceil(workers));
     let gateway = gateway.clone();

@@ -1,6 +1,7 @@
 //! What HTTP routes and the WebSocket handshake share.
 
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use super::console_options::ConsoleOptions;
 use super::graphql_schema::GraphQl;
@@ -74,9 +75,12 @@ const ROUTES: [&str; 9] =
     ["/health", "/livez", "/ready", "/readyz", "/metrics", "/live", "/universes", "/jobs", "/console"];
 
 impl GatewayState {
-    /// Closes HTTP connections on which no request runs, and goes on until it is cancelled.
+    /// Closes HTTP connections on which no request runs, until none is left or `gateway.drain_timeout` is over.
     pub async fn close_idle_connections(&self) {
-        self.http.close_idle().await;
+        // Responses may still be on their way after the handlers have finished.
+        let limit = self.options.get().drain_timeout.get().max(Duration::from_secs(1));
+        // Those that are left end with their workers.
+        let _ = tokio::time::timeout(limit, self.http.close_idle()).await;
     }
 
     /// Creates the state with empty connection and rate limit tables.

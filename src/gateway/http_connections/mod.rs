@@ -230,19 +230,22 @@ impl HttpConnections {
         true
     }
 
-    /// Closes connections on which no request runs, until it is cancelled.
+    /// Closes connections on which no request runs, until none is left.
     pub(super) async fn close_idle(&self) {
-        loop {
-            {
-                let (now_ms, mut table) = (self.now_ms(), self.0.table.lock());
-                let idle = table.sockets.iter().filter(|(_, it)| it.is_quiet(now_ms));
-                for socket in idle.map(|(_, it)| Arc::clone(it)).collect::<Vec<_>>() {
-                    table.remove(&socket);
-                    socket.close();
-                }
-            }
-            tokio::time::sleep(IDLE_CHECK_INTERVAL).await;
+        while self.close_quiet() > 0 {
+            tokio::time::sleep(Duration::from_millis(10)).await;
         }
+    }
+
+    /// Returns how many connections are left.
+    fn close_quiet(&self) -> usize {
+        let (now_ms, mut table) = (self.now_ms(), self.0.table.lock());
+        let idle = table.sockets.iter().filter(|(_, it)| it.is_quiet(now_ms));
+        for socket in idle.map(|(_, it)| Arc::clone(it)).collect::<Vec<_>>() {
+            table.remove(&socket);
+            socket.close();
+        }
+        table.sockets.len()
     }
 
     /// Enforces the write timeout: closes connections whose clients do not read their responses.

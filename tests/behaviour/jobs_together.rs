@@ -156,3 +156,41 @@ async fn a_job_is_brought_whose_enqueuer_has_hung_up_before_its_answer() {
         until("it is brought", brought).await;
     }
 }
+
+#[tokio::test]
+async fn acknowledgements_their_effects_and_the_next_leases_are_one_commit_and_one_that_fails_is_left_out() {
+    let server = TestServer::start();
+    let (mut boss, mut worker) = (server.peer().await, server.peer().await);
+    ask(&mut boss, "kv:set", json!({ "key": "text", "value": "no number" })).await;
+    let ids = ask(&mut boss, "jobs:enqueueEach", json!({ "jobs": vec![json!({ "type": "a" }); 4] })).await;
+    ask(&mut worker, "jobs:work", json!({ "worker": "w", "concurrency": 3, "together": true })).await;
+    let mut leases = Vec::new();
+    while leases.len() < 3 {
+        leases.extend(some_leases(&mut worker).await);
+    }
+    let counting =
+        |(lease, key)| with(held(lease), json!({ "effects": [{ "op": "increment", "key": key }] }));
+    let acks: Value = leases.iter().zip(["count", "text", "count"]).map(counting).collect();
+    let acks = ask(&mut worker, "jobs:ackEach", json!({ "acks": acks })).await["acks"].clone();
+    assert_eq!([0, 1, 2].map(|at| acks[at]["status"] == "DONE"), [true, false, true], "{acks}");
+
+    let count = ask(&mut boss, "kv:get", json!({ "key": "count" })).await;
+    assert_eq!(count["value"], 2);
+    let view = server.store().view();
+    let record = |at: usize| view.get(format!("job:{}", ids["jobs"][at]["id"].as_str().unwrap()).as_bytes());
+    let in_that_commit = [0, 1, 2, 3].map(|at| count["version"] == record(at).unwrap().version);
+    assert_eq!(in_that_commit, [true, false, true, true]);
+}
+
+#[tokio::test]
+async fn large_effects_of_several_acknowledgements_are_not_joined_for_those_who_watch() {
+    let server = TestServer::start();
+    let mut peer = server.peer().await;
+    ask(&mut peer, "jobs:enqueueEach", json!({ "jobs": vec![json!({ "type": "a" }); 2] })).await;
+    let leases = ask(&mut peer, "jobs:lease", json!({ "worker": "w", "max": 2 })).await["jobs"].clone();
+    let effects = json!({ "effects": [{ "op": "set", "key": "large", "value": "x".repeat(40_000) }] });
+    let mut watch = server.store().watch(b"kv:large", None).unwrap();
+    let acks = [0, 1].map(|at| with(held(&leases[at]), effects.clone()));
+    ask(&mut peer, "jobs:ackEach", json!({ "acks": acks })).await;
+    assert_eq!(watch.next().await.unwrap().changes.len(), 1);
+}

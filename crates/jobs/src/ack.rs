@@ -24,6 +24,17 @@ pub struct Ack {
     pub effects: Vec<Command>,
 }
 
+/// What an effect counts beside its key and value.
+const EFFECT_BYTES: usize = 64;
+
+impl Ack {
+    /// The size of its result and its effects.
+    pub(super) fn bytes(&self) -> usize {
+        let effects: usize = self.effects.iter().map(|effect| EFFECT_BYTES + effect.bytes()).sum();
+        effects + self.result.as_ref().map_or(0, |result| result.get().len())
+    }
+}
+
 /// The state of a job after its worker has acknowledged, failed or released it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AckOutcome {

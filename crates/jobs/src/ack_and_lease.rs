@@ -1,4 +1,4 @@
-//! Acknowledges jobs and leases the next ones in the same flush (group commit): a worker that has
+//! Acknowledges jobs and leases the next ones in the same record of the log: a worker that has
 //! finished a job has a free slot. To wait for the acknowledgement first would cost one more flush
 //! for each job.
 
@@ -41,7 +41,7 @@ impl JobQueue {
             .into_iter()
             .zip(worker_index)
             .map(|(ack, worker_index)| self.acking(ack, worker_index, &freed));
-        let (mut commands, made): (Vec<_>, Vec<_>) = steps.map(|step| self.transaction(step)).unzip();
+        let (mut commands, made): (Vec<_>, Vec<_>) = steps.unzip();
         let next = self.following(demands, freed);
         let (next, reserved) = next.map_or((None, Reserved::default()), |(command, next, reserved)| {
             commands.push(command);
@@ -53,8 +53,7 @@ impl JobQueue {
             let leased = next.and_then(|next| Some((next, done.pop()?)));
             let (given, mut events) = collect_results(made, done);
             if let Some((next, leased)) = leased {
-                // If this cannot be written, neither could the acknowledgements, and they report
-                // it.
+                // If this is refused, the dispatcher tries again and reports it.
                 let (leases, its) = next.resolve(leased).unwrap_or_default();
                 queue.0.rate_limits.confirm(queue.options(), reserved, &leases);
                 events.extend(its);
@@ -81,7 +80,7 @@ impl JobQueue {
         let reserved = self.0.rate_limits.reserve(self.options(), most, self.store().now_ms());
         let allowed = reserved.clone();
         let step = move |step: &mut JobStep<'_>| Ok(step.lease(with_room(demands, &freed), &allowed));
-        let (command, next) = self.transaction(step);
+        let (command, next) = self.transaction(0, step);
         Some((command, next, reserved))
     }
 
@@ -90,9 +89,9 @@ impl JobQueue {
         ack: Ack,
         worker_index: Option<usize>,
         freed: &Freed,
-    ) -> impl FnOnce(&mut JobStep<'_>) -> Result<AckOutcome, QueueError> + Send + 'static {
+    ) -> (Command, PendingTransaction<AckOutcome>) {
         let (checked, freed) = (self.check_result(ack.result.as_deref()), Arc::clone(freed));
-        move |step| {
+        self.transaction(ack.bytes(), move |step| {
             checked?;
             let Ack { id, token, result, effects } = ack;
             let settled = step.ack(id, token, result, effects)?;
@@ -100,7 +99,7 @@ impl JobQueue {
                 freed[worker_index].fetch_add(1, Ordering::Relaxed);
             }
             Ok(settled)
-        }
+        })
     }
 }
 

@@ -76,7 +76,6 @@ use self::events::EventRecorder;
 use self::heads::Heads;
 use self::progress::ProgressTable;
 use self::rate_limits::RateLimits;
-use self::step::JobStep;
 use self::worker_registry::WorkerRegistry;
 use base::Random;
 use store::{Command, Store, Value};
@@ -184,16 +183,18 @@ impl JobQueue {
     /// If the job is invalid, it is a duplicate that is to be rejected, the queue is full, or the
     /// store cannot write.
     pub async fn enqueue(&self, new: NewJob) -> Result<Enqueued, QueueError> {
-        new.check(self.options())?;
-        self.transact(move |step| step.enqueue(new)).await
+        let step = self.enqueue_in_commit(new)?;
+        self.transact_each([step]).await.pop().unwrap_or(Err(QueueError::Closed))
     }
 
     /// Enqueues several jobs in order, each independent of the others. They are on disk, with one
     /// flush for all (group commit), before this returns.
     pub async fn enqueue_each(&self, all: Vec<NewJob>) -> Vec<Result<Enqueued, QueueError>> {
-        let checked = |new: NewJob| new.check(self.options()).map(|()| new);
-        let steps = all.into_iter().map(checked);
-        self.transact_each(steps.map(|new| move |step: &mut JobStep<'_>| step.enqueue(new?))).await
+        self.transact_each(all.into_iter().map(|new| {
+            let checked = new.check(self.options());
+            self.transaction(new.payload.get().len(), move |step| checked.and_then(|()| step.enqueue(new)))
+        }))
+        .await
     }
 
     /// Prepares a job that is enqueued as part of another commit. Returns its command, and a handle
@@ -206,7 +207,7 @@ impl JobQueue {
         new: NewJob,
     ) -> Result<(Command, PendingTransaction<Enqueued>), QueueError> {
         new.check(self.options())?;
-        Ok(self.transaction(move |step| step.enqueue(new)))
+        Ok(self.transaction(new.payload.get().len(), move |step| step.enqueue(new)))
     }
 
     fn check_result(&self, result: Option<&RawValue>) -> Result<(), QueueError> {

@@ -50,7 +50,7 @@ impl JobQueue {
             finished_keys(&self.store().view(), &which, limit).into_iter().filter_map(keys::id_of).collect();
         let (mut replayed, mut refused) = (0, None);
         for part in ids.chunks(BATCH) {
-            let steps = part.iter().copied().map(|id| move |step: &mut JobStep<'_>| step.retry(id));
+            let steps = part.iter().copied().map(|id| self.transaction(0, move |step| step.retry(id)));
             for done in self.transact_each(steps).await {
                 match done {
                     Ok(_) => replayed += 1,

@@ -8,7 +8,15 @@ use super::job::Status;
 use super::run_to_completion::run_to_completion;
 use super::step::{EventKind, JobEvent, JobStep};
 use super::{JobNotification, JobQueue};
-use store::{Command, Transaction, Work, WorkResult};
+use store::{Command, CommandError, CommitOutcome, StoreError, Transaction, Work, WorkResult};
+
+/// A commit takes no more steps once it has this many, or their payloads, results and effects this many bytes: its
+/// changes are one message to those who watch them.
+const COMMIT_STEPS_MAX: usize = 128;
+const COMMIT_BYTES_MAX: usize = 64 * 1024;
+
+/// What the store has done with the command of a step.
+pub(super) type StepOutcome = Result<Result<(), CommandError>, StoreError>;
 
 impl JobQueue {
     /// Runs one step of the state machine in a commit of its own.
@@ -16,17 +24,16 @@ impl JobQueue {
         &self,
         transact: impl FnOnce(&mut JobStep<'_>) -> Result<T, QueueError> + Send + 'static,
     ) -> Result<T, QueueError> {
-        self.transact_each([transact]).await.pop().unwrap_or(Err(QueueError::Closed))
+        self.transact_each([self.transaction(0, transact)]).await.pop().unwrap_or(Err(QueueError::Closed))
     }
 
-    /// Runs several steps in order, each in a commit of its own, with one flush for all (group
+    /// Runs several steps in order, each independent of the others, with one flush for all (group
     /// commit).
     pub(super) async fn transact_each<T: Send + 'static>(
         &self,
-        steps: impl IntoIterator<Item = impl FnOnce(&mut JobStep<'_>) -> Result<T, QueueError> + Send + 'static>,
+        steps: impl IntoIterator<Item = (Command, PendingTransaction<T>)>,
     ) -> Vec<Result<T, QueueError>> {
-        let steps = steps.into_iter().map(|transact| self.transaction(transact));
-        let (commands, made): (Vec<_>, Vec<_>) = steps.unzip();
+        let (commands, made): (Vec<_>, Vec<_>) = steps.into_iter().unzip();
         let queue = self.clone();
         run_to_completion(async move {
             let done = queue.run(commands).await;
@@ -37,15 +44,21 @@ impl JobQueue {
         .await
     }
 
-    /// Runs commands in order.
-    pub(super) async fn run(&self, commands: Vec<Command>) -> Vec<WorkResult> {
-        let asked = commands.len();
-        let done = self.store().run_all(commands.into_iter().map(Work::One).collect()).await;
-        done.unwrap_or_else(|error| (0..asked).map(|_| WorkResult::Failed(error.clone())).collect())
+    /// Runs the commands of steps in order. They share commits, and so records of the log; one that is
+    /// refused leaves the others in force.
+    pub(super) async fn run(&self, commands: Vec<Command>) -> Vec<StepOutcome> {
+        let (total, commits) = (commands.len(), commits_of(commands));
+        let counts: Vec<usize> = commits.iter().map(Vec::len).collect();
+        match self.store().run_all(commits.into_iter().map(Work::Independent).collect()).await {
+            Ok(done) => done.into_iter().zip(counts).flat_map(outcomes_of).collect(),
+            Err(error) => vec![Err(error); total],
+        }
     }
 
+    /// Prepares a step whose payload, result and effects have so many bytes.
     pub(super) fn transaction<T: Send + 'static>(
         &self,
+        bytes: usize,
         transact: impl FnOnce(&mut JobStep<'_>) -> Result<T, QueueError> + Send + 'static,
     ) -> (Command, PendingTransaction<T>) {
         let (sender, given) = oneshot::channel();
@@ -63,7 +76,7 @@ impl JobQueue {
             let _ = sender.send(decided.map(|gives| (gives, events)));
             commands
         });
-        (Command::Transact(decision), PendingTransaction { queue: self.clone(), given })
+        (Command::Transact(decision.holding(bytes)), PendingTransaction { queue: self.clone(), given })
     }
 
     /// Handles the events of a commit: updates metrics and worker slots, and notifies workers and
@@ -118,22 +131,52 @@ impl<T> PendingTransaction<T> {
     }
 
     /// The result of the step and its events, or the reason why there was no commit.
-    pub(super) fn resolve(mut self, done: WorkResult) -> Result<(T, Vec<JobEvent>), QueueError> {
-        match done {
-            WorkResult::One(Ok(_)) => self.given.try_recv().map_err(|_| QueueError::Closed)?,
-            // Either this step has failed and says why, or another part of the commit has.
-            WorkResult::One(Err(refusal)) => Err(self.abort_reason().unwrap_or(QueueError::Refused(refusal))),
-            WorkResult::Failed(error) => Err(error.into()),
-            // Only returned for commits of several commands, which are not used here.
-            WorkResult::Commit(_) => Err(QueueError::Closed),
+    pub(super) fn resolve(mut self, done: StepOutcome) -> Result<(T, Vec<JobEvent>), QueueError> {
+        match done? {
+            Ok(()) => self.given.try_recv().map_err(|_| QueueError::Closed)?,
+            // Either this step has failed and says why, or one of its commands has.
+            Err(refusal) => Err(self.abort_reason().unwrap_or(QueueError::Refused(refusal))),
         }
+    }
+}
+
+/// Divides commands among commits.
+fn commits_of(commands: Vec<Command>) -> Vec<Vec<Command>> {
+    let (mut commits, mut bytes) = (Vec::<Vec<Command>>::new(), 0);
+    for command in commands {
+        bytes += command.bytes();
+        match commits.last_mut() {
+            // One without data, such as the next lease, adds nothing for those who watch.
+            Some(last)
+                if last.len() < COMMIT_STEPS_MAX && (bytes <= COMMIT_BYTES_MAX || command.bytes() == 0) =>
+            {
+                last.push(command);
+            }
+            _ => {
+                bytes = command.bytes();
+                commits.push(vec![command]);
+            }
+        }
+    }
+    commits
+}
+
+/// The outcomes of a commit with so many steps.
+fn outcomes_of((done, count): (WorkResult, usize)) -> Vec<StepOutcome> {
+    match done {
+        WorkResult::Commit(CommitOutcome::Done { outcomes, .. }) => {
+            outcomes.into_iter().map(|outcome| Ok(outcome.map(drop))).collect()
+        }
+        WorkResult::Failed(error) => vec![Err(error); count],
+        // Independent commands have no other result.
+        WorkResult::One(_) | WorkResult::Commit(_) => vec![Err(StoreError::Closed); count],
     }
 }
 
 /// The results of several steps, and the events of those that were committed.
 pub(super) fn collect_results<T>(
     made: Vec<PendingTransaction<T>>,
-    done: Vec<WorkResult>,
+    done: Vec<StepOutcome>,
 ) -> (Vec<Result<T, QueueError>>, Vec<JobEvent>) {
     let mut events = Vec::with_capacity(made.len());
     let given = made.into_iter().zip(done).map(|(step, done)| {

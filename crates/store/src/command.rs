@@ -152,6 +152,9 @@ pub enum Work {
     One(Command),
     /// Several commands in one commit.
     Commit(AtomicCommit),
+    /// Several commands in one commit, each with a savepoint: one that is refused is rolled back
+    /// alone, and has its error among the outcomes of [`super::CommitOutcome::Done`].
+    Independent(Vec<Command>),
 }
 
 /// Bytes of values that weigh as much as one more command in the queue.
@@ -218,19 +221,19 @@ impl Work {
     /// Returns the queue capacity it needs: one for each command, and one more for every 16 KiB of
     /// values.
     pub fn weight(&self) -> usize {
-        match self {
-            Self::One(command) => 1 + command.bytes() / WEIGHT_BYTES,
-            Self::Commit(AtomicCommit { commands, .. }) => {
-                commands.len() + commands.iter().map(Command::bytes).sum::<usize>() / WEIGHT_BYTES
-            }
-        }
+        let commands = self.commands();
+        commands.len() + commands.iter().map(Command::bytes).sum::<usize>() / WEIGHT_BYTES
     }
 
     /// Whether it only reads.
     pub(super) fn is_read(&self) -> bool {
+        self.commands().iter().all(Command::is_read)
+    }
+
+    pub(super) fn commands(&self) -> &[Command] {
         match self {
-            Self::One(command) => command.is_read(),
-            Self::Commit(commit) => commit.commands.iter().all(Command::is_read),
+            Self::One(command) => std::slice::from_ref(command),
+            Self::Commit(AtomicCommit { commands, .. }) | Self::Independent(commands) => commands,
         }
     }
 }

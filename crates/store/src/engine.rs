@@ -42,9 +42,8 @@ impl CommandEngine {
         match work {
             // A transaction may run several commands, which succeed or fail together.
             Work::One(command @ Command::Transact(_)) => {
-                let (outcome, committed) =
-                    self.commit(AtomicCommit { commands: vec![command], ..AtomicCommit::default() }, at);
-                (WorkResult::One(outcome.single()), committed)
+                let outcome = self.with_savepoint(command, at);
+                (WorkResult::One(outcome), self.finish_commit(at))
             }
             Work::One(command) => {
                 let outcome = self.command(command, at);
@@ -53,6 +52,12 @@ impl CommandEngine {
             Work::Commit(commit) => {
                 let (outcome, committed) = self.commit(commit, at);
                 (WorkResult::Commit(outcome), committed)
+            }
+            Work::Independent(commands) => {
+                let outcomes = commands.into_iter().map(|command| self.with_savepoint(command, at)).collect();
+                let committed = self.finish_commit(at);
+                let revision = self.state.revision;
+                (WorkResult::Commit(CommitOutcome::Done { revision, outcomes }), committed)
             }
         }
     }
@@ -118,7 +123,7 @@ impl CommandEngine {
                     continue;
                 }
             };
-            self.roll_back();
+            self.roll_back_to(0, 0);
             return (CommitOutcome::Refused { command: index, refusal }, None);
         }
         self.undo = None;
@@ -126,12 +131,26 @@ impl CommandEngine {
         (CommitOutcome::Done { revision: self.state.revision, outcomes }, committed)
     }
 
-    fn roll_back(&mut self) {
+    /// Executes a command. If it is refused, its changes are undone, and earlier ones of the commit stay.
+    fn with_savepoint(&mut self, command: Command, at: u64) -> Result<Outcome, CommandError> {
+        let (changes, bytes) = (self.pending.len(), self.pending_bytes);
+        self.undo = Some(UndoLog::default());
+        let outcome = self.command(command, at);
+        let outcome = self.limits.check_commit(self.pending_bytes).and(outcome);
+        match outcome {
+            Ok(_) => self.undo = None,
+            Err(_) => self.roll_back_to(changes, bytes),
+        }
+        outcome
+    }
+
+    /// Applies the undo log, which began when so many changes and bytes were pending.
+    fn roll_back_to(&mut self, changes: usize, bytes: usize) {
         if let Some(undo) = self.undo.take() {
             undo.roll_back(&mut self.state);
         }
-        self.pending.clear();
-        self.pending_bytes = 0;
+        self.pending.truncate(changes);
+        self.pending_bytes = bytes;
     }
 
     fn version(&self, key: &[u8], at: u64) -> u64 {

@@ -59,6 +59,24 @@ fn a_commit_is_atomic() {
 }
 
 #[test]
+fn independent_commands_share_a_commit_and_one_that_is_refused_is_rolled_back_alone() {
+    let mut engine = engine();
+    let increment = Command::Increment { key: b"a"[..].into(), by: 1, json: false };
+    let refused = Transaction::new(|_| Some(vec![set("a", "y"), set("b", "2"), increment]));
+    let copy = Transaction::new(|view| Some(vec![Command::set(&b"c"[..], view.value(b"a")?.clone())]));
+    let commands = vec![set("a", "x"), Command::Transact(refused), Command::Transact(copy)];
+    let (done, committed) = engine.apply(Work::Independent(commands), NOW);
+    let WorkResult::Commit(CommitOutcome::Done { revision: 1, outcomes }) = done else { panic!("{done:?}") };
+    let errors: Vec<_> = outcomes.into_iter().map(Result::err).collect();
+    assert_eq!(errors, [None, Some(CommandError::NotANumber), None]);
+    assert_eq!(["a", "b", "c"].map(|key| text(&engine, key)), [Some("x".into()), None, Some("x".into())]);
+
+    let mut replayed = StoreState::default();
+    replayed.apply(&committed.unwrap());
+    assert_eq!(replayed.entries().id(), engine.state.entries().id(), "the record has what has stayed");
+}
+
+#[test]
 fn versions_detect_concurrent_writes_even_if_they_were_reverted() {
     let mut engine = engine();
     run(&mut engine, set("a", "1"), NOW).unwrap();

@@ -63,12 +63,21 @@ pub(super) fn rotation_failed(reason: &str) {
     warn!(reason, "a new log segment cannot be started; the old one stays in use");
 }
 
-/// A request was executed. Counts it if a limit refused it.
+/// A request was executed. Counts the commands that a limit has refused.
 pub(super) fn refused(metrics: &AtlasMetrics, done: &WorkResult) {
-    let refusal = match done {
-        WorkResult::One(Err(refusal)) | WorkResult::Commit(CommitOutcome::Refused { refusal, .. }) => refusal,
-        _ => return,
-    };
+    match done {
+        WorkResult::One(Err(refusal)) | WorkResult::Commit(CommitOutcome::Refused { refusal, .. }) => {
+            count_refusal(metrics, refusal);
+        }
+        WorkResult::Commit(CommitOutcome::Done { outcomes, .. }) => {
+            let refusals = outcomes.iter().filter_map(|outcome| outcome.as_ref().err());
+            refusals.for_each(|refusal| count_refusal(metrics, refusal));
+        }
+        _ => {}
+    }
+}
+
+fn count_refusal(metrics: &AtlasMetrics, refusal: &CommandError) {
     let limit = match refusal {
         CommandError::KeyLength { .. } => "key",
         CommandError::ValueLength { .. } => "value",

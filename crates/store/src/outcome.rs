@@ -47,17 +47,6 @@ pub enum CommitOutcome {
     },
 }
 
-impl CommitOutcome {
-    /// Returns the result of the only command of a commit without preconditions.
-    pub(super) fn single(self) -> Result<Outcome, CommandError> {
-        match self {
-            Self::Done { mut outcomes, .. } => outcomes.pop().unwrap_or(Ok(Outcome::Number(0))),
-            Self::Refused { refusal, .. } => Err(refusal),
-            Self::Conflict { .. } => Err(CommandError::Declined),
-        }
-    }
-}
-
 /// The result of a unit of work.
 #[derive(Debug)]
 pub enum WorkResult {

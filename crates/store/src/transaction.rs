@@ -72,6 +72,12 @@ impl Transaction {
         Self { decide: Box::new(decide), bytes }
     }
 
+    /// Declares the size of the data that the function holds while it waits in the queue.
+    #[must_use]
+    pub fn holding(self, bytes: usize) -> Self {
+        Self { bytes, ..self }
+    }
+
     /// Returns the size of the data that the function holds.
     pub(super) fn bytes(&self) -> usize {
         self.bytes

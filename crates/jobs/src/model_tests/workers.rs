@@ -197,8 +197,8 @@ fn a_job_that_is_refused_and_leased_to_another_in_one_flush_frees_its_slot() {
         let Some(WorkerMessage::Lease(lease)) = first.try_next() else { panic!("it has a lease") };
         let _second = queue.register_worker(request("second")).await.unwrap();
         let (id, token, demands) = (lease.job.id, lease.token, queue.0.workers.demands());
-        let (nack, refused) = queue.transaction(move |step| step.nack(id, token, None, false, Some(0)));
-        let (next, leased) = queue.transaction(move |step| Ok(step.lease(demands, &HashMap::new())));
+        let (nack, refused) = queue.transaction(0, move |step| step.nack(id, token, None, false, Some(0)));
+        let (next, leased) = queue.transaction(0, move |step| Ok(step.lease(demands, &HashMap::new())));
         let mut done = queue.run(vec![nack, next]).await.into_iter();
         let (_, refused) = refused.resolve(done.next().unwrap()).unwrap();
         let (given, leased) = leased.resolve(done.next().unwrap()).unwrap();

@@ -53,7 +53,7 @@ impl PlannedWork {
     pub(crate) fn into_commands(self) -> Vec<Command> {
         match self.work {
             Work::One(command) => vec![command],
-            Work::Commit(commit) => commit.commands,
+            Work::Commit(AtomicCommit { commands, .. }) | Work::Independent(commands) => commands,
         }
     }
 }

@@ -3,6 +3,7 @@
 use std::time::Instant;
 
 use helios::client::Client;
+use helios::store::{self, Command};
 use helios::testing::TestServer;
 use serde_json::{Value, json};
 
@@ -141,12 +142,34 @@ async fn one_account_has_a_share_of_the_jobs_that_may_wait() {
     let held = json!({ "id": lease["id"], "leaseToken": lease["leaseToken"] });
     ask(&mut root, "jobs:release", held).await;
     assert_eq!(refused(&mut ann, "jobs:enqueue", wish).await.0, "QUEUE_FULL");
-    assert_eq!(server.store().view().count(b"queue:waiting:"), 5);
+    assert_eq!(server.store().view().count(b"queue:share:"), 2, "one key for each owner");
     let jobs = ask(&mut root, "jobs:list", json!({ "status": "PENDING" })).await;
     for job in jobs["jobs"].as_array().unwrap() {
         ask(&mut root, "jobs:cancel", json!({ "id": job["id"] })).await;
     }
-    assert_eq!(server.store().view().count(b"queue:waiting:"), 0, "nothing is left behind");
+    assert_eq!(server.store().view().count(b"queue:share:"), 0, "nothing is left behind");
+}
+
+#[tokio::test]
+async fn a_waiting_job_of_an_earlier_version_counts_against_the_share_until_it_runs() {
+    let server = server_with(|config| (config.jobs.waiting_max, config.jobs.waiting_share) = (10, 20));
+    let mut root = peer_of(&server, &admin(&server).await).await;
+    let mut ann = peer_of(&server, &text(&logged_in(&server, "ann").await["accessToken"])).await;
+    let wish = json!({ "type": "a" });
+    let old = text(&ask(&mut ann, "jobs:enqueue", wish.clone()).await["id"]);
+    // Up to 0.2.0 there was a key for each waiting job, and no counter.
+    let counter = server.store().view().prefix(b"queue:share:").next().unwrap().0.to_vec();
+    let subject = str::from_utf8(&counter[b"queue:share:".len()..]).unwrap();
+    let index = format!("queue:waiting:{}:{subject}:{old}", subject.len());
+    for command in [Command::set(index.as_bytes(), store::Value::bytes(*b"")), Command::delete(counter)] {
+        server.store().run(command).await.unwrap().unwrap();
+    }
+    for _ in 0..2 {
+        ask(&mut ann, "jobs:enqueue", wish.clone()).await;
+        assert_eq!(refused(&mut ann, "jobs:enqueue", wish.clone()).await.0, "QUEUE_FULL");
+        ask(&mut root, "jobs:lease", json!({ "worker": "w" })).await;
+    }
+    assert_eq!(server.store().view().count(b"queue:waiting:"), 0);
 }
 
 /// Leases in a second, as they are acknowledged one by one.

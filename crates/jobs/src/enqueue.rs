@@ -7,6 +7,7 @@ use super::ids::{JobId, JobType};
 use super::job::{Backoff, Job, JobOwner, Status};
 use super::keys;
 use super::options::{ATTEMPTS_MAX, QueueOptions, TIMEOUT_MAX, VISIBILITY_MAX};
+use super::shares;
 use super::step::{EventKind, JobStep, PAYLOAD_INSIDE_MAX, read};
 use store::{Expiry, Value};
 use telemetry::TraceContext;
@@ -188,7 +189,7 @@ impl JobStep<'_> {
             return Err(QueueError::Full { limit });
         }
         let (limit, subject) = (self.options.share(), owner.and_then(|owner| owner.subject.as_deref()));
-        match subject.is_some_and(|it| self.view.count(keys::waiting_of(it).as_bytes()) >= limit) {
+        match subject.is_some_and(|it| shares::waiting_of(self.view, it) >= limit) {
             true => Err(QueueError::ShareFull { limit }),
             false => Ok(()),
         }

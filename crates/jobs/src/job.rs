@@ -232,7 +232,12 @@ const HISTORY_MAX: usize = 20;
 impl Job {
     /// Whether this subject owns the job.
     pub fn is_owned_by(&self, subject: &str) -> bool {
-        self.owner.as_ref().and_then(|owner| owner.subject.as_deref()) == Some(subject)
+        self.subject() == Some(subject)
+    }
+
+    /// The account ID of its owner, if it has one.
+    pub(super) fn subject(&self) -> Option<&str> {
+        self.owner.as_ref()?.subject.as_deref()
     }
 
     /// The span of its current or last attempt: the parent of what its worker does.

@@ -9,7 +9,8 @@
 //! | `queue:delayed:{type}/{time}{id}` | index: ready at that time, in 20 digits as all times |
 //! | `queue:leased:{type}/{time}{id}` | index: its lease expires at that time |
 //! | `queue:{done, failed, dlq or cancelled}:{type}/{time}{id}` | index: finished at that time |
-//! | `queue:waiting:{length}:{subject}:{id}` | index: a waiting job of this owner |
+//! | `queue:share:{subject}` | the number of waiting jobs of this owner |
+//! | `queue:waiting:{length}:{subject}:{id}` | index: a waiting job that versions up to 0.2.0 have written, which that number lacks |
 //! | `queue:paused:{type}` | empty: no job of this type is leased |
 //! | `queue:schedule:{name}` | a schedule, JSON |
 //! | `queue:due:{time}{name}` | index: the next run of a schedule |
@@ -30,6 +31,7 @@ pub(super) const LEASED: &str = "queue:leased:";
 pub(super) const DONE: &str = "queue:done:";
 pub(super) const SCHEDULES: &str = "queue:schedule:";
 pub(super) const PAUSED: &str = "queue:paused:";
+pub(super) const SHARES: &str = "queue:share:";
 pub(super) const DUE: &str = "queue:due:";
 
 /// Characters of a job ID in a key.
@@ -39,11 +41,11 @@ const ID_LEN: usize = 33;
 const TIME_LEN: usize = 20;
 
 pub(super) fn job(id: JobId) -> String {
-    format!("{JOBS}{id}")
+    with_id(begun(&[JOBS]), id)
 }
 
 pub(super) fn payload(id: JobId) -> String {
-    format!("queue:payload:{id}")
+    with_id(begun(&["queue:payload:"]), id)
 }
 
 /// The key of a deduplication ID. It is scoped by job type and owner, so that callers do not
@@ -54,15 +56,18 @@ pub(super) fn dedup(kind: &JobType, owner: Option<&str>, id: &str) -> String {
     format!("job:dedup:{kind}:{}:{owner}:{id}", owner.len())
 }
 
-/// The prefix of the index keys of an owner's waiting jobs.
-pub(super) fn waiting_of(subject: &str) -> String {
+/// The key of the number of an owner's waiting jobs.
+pub(super) fn share(subject: &str) -> String {
+    [SHARES, subject].concat()
+}
+
+/// The prefix of the keys that versions up to 0.2.0 have written for an owner's waiting jobs.
+pub(super) fn legacy_waiting_of(subject: &str) -> String {
     format!("queue:waiting:{}:{subject}:", subject.len())
 }
 
-/// The index key of a waiting job among those of its owner; `None` if it has no owner.
-pub(super) fn waiting(job: &Job) -> Option<String> {
-    let subject = job.owner.as_ref()?.subject.as_deref()?;
-    Some(format!("{}{}", waiting_of(subject), job.id))
+pub(super) fn legacy_waiting(subject: &str, id: JobId) -> String {
+    with_id(legacy_waiting_of(subject), id)
 }
 
 /// The key that pauses a job type.
@@ -80,7 +85,7 @@ pub(super) fn due(at: u64, name: &str) -> String {
 
 /// The prefix of the index keys of one job type, in a family such as [`READY`].
 pub(super) fn type_prefix(family: &str, kind: &JobType) -> String {
-    format!("{family}{kind}/")
+    begun(&[family, kind.as_str(), "/"])
 }
 
 /// The family that indexes finished jobs of this status.
@@ -107,31 +112,29 @@ pub(super) fn families(status: Status) -> &'static [&'static str] {
 
 pub(super) fn ready(job: &Job) -> String {
     let before = (100 - i16::from(job.priority)).max(0) as u64;
-    let mut key = begun(READY, job);
+    let mut key = type_prefix(READY, &job.kind);
     digits(&mut key, before, 3);
     digits(&mut key, job.order, TIME_LEN);
-    ended(key, job)
+    with_id(key, job.id)
 }
 
 pub(super) fn timed(family: &str, job: &Job, at: u64) -> String {
-    let mut key = begun(family, job);
+    let mut key = type_prefix(family, &job.kind);
     digits(&mut key, at, TIME_LEN);
-    ended(key, job)
+    with_id(key, job.id)
 }
 
-// Built without `format!`, because each job that runs needs eight of these keys.
+// Built without `format!`, because each job that runs needs a dozen of these keys.
 
-fn begun(family: &str, job: &Job) -> String {
+fn begun(parts: &[&str]) -> String {
     let mut key = String::with_capacity(128);
-    key.push_str(family);
-    key.push_str(job.kind.as_str());
-    key.push('/');
+    key.extend(parts.iter().copied());
     key
 }
 
-fn ended(mut key: String, job: &Job) -> String {
+fn with_id(mut key: String, id: JobId) -> String {
     // Writing to a string does not fail.
-    let _ = write!(key, "{}", job.id);
+    let _ = write!(key, "{id}");
     key
 }
 

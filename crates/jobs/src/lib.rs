@@ -10,7 +10,8 @@
 //!
 //! In reading order: `ids`, `job` and `keys` define the data. `step` is one transition of the state
 //! machine and pure; `enqueue`, `lease`, `ack`, `manage`, `tick` and `schedule` are its operations.
-//! `heads` and `waiting_lists` find the next job among many types. `reads` has the queries.
+//! `heads` and `waiting_lists` find the next job among many types; `shares` counts those of each
+//! owner. `reads` has the queries.
 //! `worker_registry`, `worker_session` and `dispatcher` deliver leases to workers, `ack_and_lease`
 //! leases the next jobs together with an acknowledgement, `maintenance` runs the timers, `worker`
 //! runs handlers in this process, `progress` reports how far running jobs are.
@@ -38,6 +39,7 @@ mod rate_limits;
 mod reads;
 mod run_to_completion;
 mod schedule;
+mod shares;
 mod slots;
 mod step;
 mod tick;

@@ -24,6 +24,7 @@ impl JobQueue {
             self.run_timers(),
             self.measure(),
             self.rescan_heads(),
+            self.recount_shares(),
             self.check_slots()
         );
     }

@@ -2,6 +2,8 @@
 //! events that follow. It is pure: time, randomness and state are passed in, so the same step gives
 //! the same changes on every machine.
 
+use std::collections::BTreeMap;
+
 use serde_json::value::RawValue;
 
 use super::error::QueueError;
@@ -72,6 +74,8 @@ pub(super) struct JobStep<'a> {
     pub(super) random: &'a mut Random,
     pub(super) commands: Vec<Command>,
     pub(super) events: Vec<JobEvent>,
+    /// By how much the number of waiting jobs changes, for each owner.
+    pub(super) shares: BTreeMap<String, isize>,
 }
 
 /// A longer payload is stored under a key of its own, so that changes of its job do not rewrite it.
@@ -84,8 +88,14 @@ impl<'a> JobStep<'a> {
         heads: &'a Heads,
         random: &'a mut Random,
     ) -> Self {
-        let (commands, events) = (Vec::new(), Vec::new());
-        Self { view, now_ms: view.now_ms(), options, heads, random, commands, events }
+        let (commands, events, shares) = Default::default();
+        Self { view, now_ms: view.now_ms(), options, heads, random, commands, events, shares }
+    }
+
+    /// Ends the step, and returns what follows from it.
+    pub(super) fn into_changes(mut self) -> (Vec<Command>, Vec<JobEvent>) {
+        self.write_shares();
+        (self.commands, self.events)
     }
 
     /// The job with this id.
@@ -111,9 +121,7 @@ impl<'a> JobStep<'a> {
     pub(super) fn unindex(&mut self, job: &Job) {
         match job.status {
             Status::Pending => {
-                if let Some(key) = keys::waiting(job) {
-                    self.remove(key);
-                }
+                self.remove_from_share(job);
                 // Nothing records whether `run_at` has passed, so the job may be in either index.
                 self.remove(keys::ready(job));
                 if let Some(at) = job.run_at {
@@ -139,8 +147,8 @@ impl<'a> JobStep<'a> {
             let at = if let Expiry::At(at) = expiry { Some(at) } else { None };
             self.commands.push(Command::Expire { key: keys::payload(job.id).into_bytes().into(), at });
         }
-        if let Some(key) = keys::waiting(&job).filter(|_| job.status == Status::Pending) {
-            self.put_index_key(key, Expiry::Never);
+        if job.status == Status::Pending {
+            self.add_to_share(&job);
         }
         let place = match job.status {
             Status::Pending => match job.run_at.filter(|at| *at > self.now_ms) {

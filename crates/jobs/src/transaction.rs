@@ -67,7 +67,7 @@ impl JobQueue {
             let mut random = queue.0.random.lock();
             let mut step = JobStep::new(view, &queue.0.options, &queue.0.heads, &mut random);
             let decided = transact(&mut step);
-            let JobStep { commands, events, .. } = step;
+            let (commands, events) = step.into_changes();
             if decided.is_ok() {
                 queue.0.heads.record(&commands);
             }

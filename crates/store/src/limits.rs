@@ -90,17 +90,19 @@ impl StoreLimits {
         let after = (before + grows).saturating_sub(existing.unwrap_or(0));
         let kept = !matches!(command, Command::Emit { .. });
         // Writes that shrink the data are allowed even above the limit.
-        if kept && after > self.data_bytes && after > before && after - self.data_bytes > self.headroom(key) {
+        let excess = after.saturating_sub(self.data_bytes);
+        if kept && excess > 0 && after > before && excess > self.headroom(key, existing.is_some()) {
             return Err(CommandError::Quota { limit: self.data_bytes });
         }
         Ok(())
     }
 
     /// By how much the write of a key may exceed the limit of the whole store. Objects get some too: they must leave
-    /// the log before garbage collection can make room.
-    fn headroom(&self, key: &[u8]) -> usize {
+    /// the log before garbage collection can make room. So do jobs that exist: they grow before they are deleted.
+    fn headroom(&self, key: &[u8], exists: bool) -> usize {
         let is_in = |families: &[&str]| families.iter().any(|family| key.starts_with(family.as_bytes()));
-        match (is_in(&ADMINISTRATION), is_in(&OBJECT_PREFIXES)) {
+        let moves_job = is_in(&["queue:"]) || (exists && is_in(&["job:"]));
+        match (is_in(&ADMINISTRATION), is_in(&OBJECT_PREFIXES) || moves_job) {
             (true, _) => self.data_bytes / 8,
             (_, true) => self.data_bytes / 16,
             _ => 0,

@@ -12,6 +12,7 @@ use tokio_util::sync::CancellationToken;
 use super::batch::ResponseBatch;
 use super::commands::{COMMANDS, CommandKind};
 use super::port::PortState;
+use super::prefetch::Prefetcher;
 use super::request::{self, Args, ParseProgress, Parsed, RequestLimits};
 use super::session::RedisSession;
 
@@ -50,6 +51,7 @@ pub(super) struct RedisConnection<S> {
     protocol: Option<Protocol>,
     pub(super) buffer: BytesMut,
     progress: ParseProgress,
+    prefetcher: Prefetcher,
     /// Bytes of the buffer that are known to contain no line break.
     pub(super) searched: usize,
     pub(super) batch: ResponseBatch,
@@ -74,6 +76,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
             protocol: None,
             buffer: BytesMut::new(),
             progress: ParseProgress::default(),
+            prefetcher: Prefetcher::default(),
             searched: 0,
             batch: ResponseBatch::new(Arc::clone(&port)),
             session: RedisSession::new(&port, id, address, closing.clone()),
@@ -235,6 +238,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
                 false
             }
             Ok(Parsed::Whole(bytes)) => {
+                // Reads behind writes are executed with those.
+                let looks = self.buffer.len() > bytes && self.batch.is_idle() && self.session.authenticated;
+                self.prefetcher.before_request(looks.then_some(&self.buffer), &self.port.store);
                 let args = Args::new(&self.buffer, self.progress.ranges());
                 if args.len() > 0 {
                     self.session.command(args, &mut self.batch).await;

@@ -27,6 +27,7 @@ mod notifications;
 mod options;
 mod plugins;
 mod port;
+mod prefetch;
 mod relay;
 mod request;
 mod scan;

@@ -30,6 +30,14 @@ pub(super) enum WriterMessage {
     Close { answer: oneshot::Sender<Result<(), StoreError>> },
 }
 
+impl WriterMessage {
+    /// The keys that its commands name.
+    pub(super) fn keys(&self) -> impl Iterator<Item = &[u8]> {
+        let work = if let Self::Work { work, .. } = self { &work[..] } else { &[] };
+        work.iter().flat_map(Work::commands).filter_map(|command| Some(&**command.key()?))
+    }
+}
+
 /// Messages that wait for the writer.
 #[derive(Debug)]
 pub(super) struct WriterQueue {

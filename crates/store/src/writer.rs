@@ -89,6 +89,7 @@ impl StoreWriter {
     /// Processes messages as one batch. Returns the callers who want the store to be closed.
     pub(super) fn process(&mut self, messages: Vec<WriterMessage>) -> Vec<CloseAnswer> {
         self.follow_clock();
+        self.engine.state.prefetch(messages.iter().flat_map(WriterMessage::keys));
         let mut closing = Vec::new();
         for message in messages {
             match message {

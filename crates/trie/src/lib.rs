@@ -9,6 +9,7 @@ mod difference;
 mod id;
 mod iterate;
 mod node;
+mod prefetch;
 mod record;
 mod tree;
 

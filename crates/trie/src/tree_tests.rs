@@ -71,6 +71,15 @@ fn two(common: Vec<Change>, a: Vec<Change>, b: Vec<Change>) -> [(Tree<Vec<u8>>, 
 
 proptest! {
     #[test]
+    fn a_prefetch_reaches_the_value_of_each_key_that_exists(all in changes(), others in vec(key(), 0..20)) {
+        let [(tree, model), _] = two(all, Vec::new(), Vec::new());
+        let reached = std::cell::RefCell::new(Vec::new());
+        let keys = model.keys().chain(&others).map(Vec::as_slice);
+        tree.prefetch(keys, |value| reached.borrow_mut().push(std::ptr::from_ref(value)));
+        prop_assert!(tree.iter().all(|(_, value)| reached.borrow().contains(&std::ptr::from_ref(value))));
+    }
+
+    #[test]
     fn differences_are_what_leads_from_one_to_the_other(
         common in changes(), a in changes(), b in changes(), ids in any::<bool>()
     ) {

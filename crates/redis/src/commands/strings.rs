@@ -14,6 +14,7 @@ pub(super) fn get(context: &ReadContext<'_>, args: Args<'_>, to: &mut ResponseBu
 const MGET_BYTES_MAX: usize = 256 << 20;
 
 pub(super) fn mget(context: &ReadContext<'_>, args: Args<'_>, to: &mut ResponseBuffer) {
+    context.view.prefetch(args.from(1));
     let values: Vec<_> = args.from(1).map(|key| context.view.value(key).map(Value::as_bytes)).collect();
     let bytes: usize = values.iter().flatten().map(|value| value.len()).sum();
     if bytes > MGET_BYTES_MAX {

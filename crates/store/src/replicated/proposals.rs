@@ -109,6 +109,7 @@ impl Replica {
         let mut state = self.0.state.lock();
         let (mut events, mut batch) = (Vec::new(), Batch::default());
         state.prepare(self.0.shared.clock.now_ms(), &mut batch);
+        state.engine.state.prefetch(messages.iter().flat_map(WriterMessage::keys));
         for message in messages {
             match message {
                 WriterMessage::Work { work, tenure, answer, .. } => {

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use super::inbound::InboundMessages;
 use super::responses::InFlightRequest;
 use super::session::RequestStatus;
-use crate::dispatch::{Call, Context, MethodError, MethodResult, Peer};
+use crate::dispatch::{Call, Context, MethodError, MethodOptions, MethodResult, Peer};
 use protocol::{ErrorCode, Raw, Request, RequestId};
 
 /// A request whose repeats must not run again.
@@ -29,7 +29,7 @@ impl InboundMessages {
     pub(super) fn needs_deduplication(&self, request: &Request<'_>) -> bool {
         self.session.is_resumable()
             && request.peer.is_none()
-            && self.method_of(request).is_some_and(|method| !method.options().idempotent)
+            && self.has_option(request, |options| !options.idempotent)
     }
 
     /// Whether the request is also persisted before it runs.
@@ -37,8 +37,10 @@ impl InboundMessages {
         self.session.is_kept() && self.needs_deduplication(request)
     }
 
-    fn method_of(&self, request: &Request<'_>) -> Option<Arc<crate::dispatch::Method>> {
-        self.session.shared.registry.get(&request.method)
+    /// Whether the method of a request exists, and has an option.
+    fn has_option(&self, request: &Request<'_>, option: impl Fn(&MethodOptions) -> bool) -> bool {
+        let registry = &self.session.shared.registry;
+        registry.id_of(&request.method).is_some_and(|id| option(registry.method(&id).options()))
     }
 
     /// Looks the request up in the request log. `None` if it is a repeat: then it is answered here,
@@ -49,7 +51,7 @@ impl InboundMessages {
         let sum = crc32c::crc32c_append(crc32c::crc32c(request.method.as_bytes()), payload);
         match session.begin_call(id, sum) {
             RequestStatus::New => {
-                let secret = self.method_of(request).is_some_and(|method| method.options().secret_answer);
+                let secret = self.has_option(request, |options| options.secret_answer);
                 return Some(IdempotentCall { id, sum, secret, durable: session.is_kept() });
             }
             // The running call answers it.

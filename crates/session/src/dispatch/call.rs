@@ -16,7 +16,7 @@ use super::context::Context;
 use super::error::MethodError;
 use super::events;
 use super::limits::{RateLimiter, Transport};
-use super::method::Method;
+use super::registry::MethodId;
 use super::reply::Reply;
 use super::running_calls::ListedCall;
 use super::starling::Starling;
@@ -50,7 +50,7 @@ impl Call {
     /// If the call is rejected; the error is for the caller.
     pub fn admit(starling: &Starling, request_id: RequestId, name: &str) -> Result<Self, CallRejected> {
         let registry = &starling.server().registry;
-        let known = registry.get(name).filter(|method| !method.options().private);
+        let known = registry.id_of(name).filter(|id| !registry.method(id).options().private);
         Self::admit_known(known, Some(registry.limits()), starling, request_id, name)
     }
 
@@ -64,11 +64,11 @@ impl Call {
         request_id: RequestId,
         name: &str,
     ) -> Result<Self, CallRejected> {
-        Self::admit_known(starling.server().registry.get(name), None, starling, request_id, name)
+        Self::admit_known(starling.server().registry.id_of(name), None, starling, request_id, name)
     }
 
     fn admit_known(
-        known: Option<Arc<Method>>,
+        known: Option<MethodId>,
         limits: Option<&RateLimiter>,
         starling: &Starling,
         request_id: RequestId,
@@ -82,10 +82,11 @@ impl Call {
             }
             CallRejected(error)
         };
-        let Some(method) = known else {
+        let Some(id) = known else {
             let text = format!("Method {name} not found");
             return Err(refused("unknown", MethodError::of(ErrorCode::MethodNotFound, text)));
         };
+        let method = starling.server().registry.method(&id);
         let refused = |error| refused(method.metrics.endpoint(), error);
         let principal = starling.principal();
         if let Some(limits) = limits {
@@ -99,7 +100,8 @@ impl Call {
         if let Some(user) = principal.user() {
             starling.server().session_metrics.active_users.called(user, started);
         }
-        let context = Context::new((starling.clone(), principal), request_id, method, started);
+        let deadline = started + method.timeout();
+        let context = Context::new((starling.clone(), principal), request_id, id, deadline);
         // A request over HTTP has a span already.
         let span = Span::begin(telemetry::current_trace());
         Ok(Self { context, is_over_socket, started, span })

@@ -11,6 +11,7 @@ use tokio_util::sync::CancellationToken;
 use super::error::MethodError;
 use super::method::Method;
 use super::peer::PublishResult;
+use super::registry::MethodId;
 use super::running_calls::RunningCall;
 use super::send_error::SendError;
 use super::starling::Starling;
@@ -27,7 +28,7 @@ struct Scope {
     /// The principal when the call began.
     principal: Arc<Principal>,
     request_id: RequestId,
-    method: Arc<Method>,
+    method: MethodId,
     deadline: Instant,
     answered: AtomicBool,
     cancelled: AtomicBool,
@@ -44,14 +45,14 @@ impl Context {
     pub(super) fn new(
         (starling, principal): (Starling, Arc<Principal>),
         request_id: RequestId,
-        method: Arc<Method>,
-        started: Instant,
+        method: MethodId,
+        deadline: Instant,
     ) -> Self {
         Self(Arc::new(Scope {
             starling,
             principal,
             request_id,
-            deadline: started + method.timeout(),
+            deadline,
             method,
             answered: AtomicBool::new(false),
             cancelled: AtomicBool::new(false),
@@ -79,7 +80,7 @@ impl Context {
 
     /// Returns the name of the method.
     pub fn method(&self) -> &str {
-        self.0.method.name()
+        self.method_entry().name()
     }
 
     /// Returns the time at which the caller stops waiting.
@@ -244,10 +245,10 @@ impl Context {
 
     /// What a list of running calls says of this one.
     pub(super) fn running(&self, started: Instant) -> RunningCall {
-        RunningCall { id: self.0.request_id, method: Arc::clone(&self.0.method), started }
+        RunningCall { id: self.0.request_id, method: Arc::clone(self.method_entry()), started }
     }
 
-    pub(super) fn method_entry(&self) -> &Method {
-        &self.0.method
+    pub(super) fn method_entry(&self) -> &Arc<Method> {
+        self.0.starling.server().registry.method(&self.0.method)
     }
 }

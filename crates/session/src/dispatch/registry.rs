@@ -1,7 +1,7 @@
 //! The registry of methods and topic handlers. Those that are there from the start are looked up
 //! without a lock; [`DynamicMethods`] come and go.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::HashMap;
 use std::future::Future;
 use std::sync::Arc;
 
@@ -50,14 +50,41 @@ pub enum RegistryError {
 pub struct Registry {
     limits: RateLimiter,
     dynamic: DynamicMethods,
-    methods: HashMap<Box<str>, Arc<Method>, RandomState>,
+    /// The methods that are there from the start, and their interned names: indexes into that list.
+    fixed: Vec<Arc<Method>>,
+    ids: HashMap<Box<str>, usize, RandomState>,
     topics: TopicHandlers,
+}
+
+/// The method of a call, for [`Registry::method`]. Most are an interned id: a reference count would be
+/// written by every call on every thread.
+#[derive(Debug)]
+pub(crate) enum MethodId {
+    Fixed(usize),
+    /// It may be removed while the call runs.
+    Dynamic(Arc<Method>),
 }
 
 impl Registry {
     /// Returns the method with this name, private or not.
     pub fn get(&self, name: &str) -> Option<Arc<Method>> {
-        self.methods.get(name).cloned().or_else(|| self.dynamic.get(name))
+        self.id_of(name).map(|id| Arc::clone(self.method(&id)))
+    }
+
+    /// Looks up a name.
+    pub(crate) fn id_of(&self, name: &str) -> Option<MethodId> {
+        match self.ids.get(name) {
+            Some(id) => Some(MethodId::Fixed(*id)),
+            None => self.dynamic.get(name).map(MethodId::Dynamic),
+        }
+    }
+
+    /// Returns the method of an id that this registry has given.
+    pub(crate) fn method<'a>(&'a self, id: &'a MethodId) -> &'a Arc<Method> {
+        match id {
+            MethodId::Fixed(id) => &self.fixed[*id],
+            MethodId::Dynamic(method) => method,
+        }
     }
 
     /// Returns the methods that can be added and removed while the server runs.
@@ -72,8 +99,9 @@ impl Registry {
 
     /// Returns all public methods, sorted by name.
     pub fn public(&self) -> Vec<&Arc<Method>> {
-        let sorted: BTreeMap<_, _> = self.methods.iter().collect();
-        sorted.into_values().filter(|method| !method.options().private).collect()
+        let mut public: Vec<_> = self.fixed.iter().filter(|method| !method.options().private).collect();
+        public.sort_by_key(|method| method.name());
+        public
     }
 
     /// Describes all public methods, sorted by name.
@@ -101,8 +129,8 @@ impl RegistryBuilder {
     pub fn new(defaults: MethodDefaults, metrics: Arc<Metrics>) -> Self {
         let limits = RateLimiter::default();
         let dynamic = DynamicMethods::new(defaults.clone(), limits.clone(), Arc::clone(&metrics));
-        let (methods, topics) = (HashMap::default(), TopicHandlers::default());
-        let registry = Registry { limits, dynamic, methods, topics };
+        let (fixed, ids, topics) = Default::default();
+        let registry = Registry { limits, dynamic, fixed, ids, topics };
         Self { registry, defaults, metrics, mistake: None }
     }
 
@@ -189,7 +217,7 @@ impl RegistryBuilder {
     /// Adds a method of the application, and checks its schema.
     fn insert(&mut self, name: &str, options: MethodOptions, handler: Handler) -> &mut Self {
         self.add(MethodName::new(name), options, handler);
-        if let Some(Err(mistake)) = self.registry.methods.get(name).map(|method| method.compile()) {
+        if let Some(Err(mistake)) = self.registry.get(name).map(|method| method.compile()) {
             self.mistake.get_or_insert(mistake);
         }
         self
@@ -218,9 +246,12 @@ impl RegistryBuilder {
         let mut method = Method::new(name.clone(), options, &self.defaults, handler, metrics);
         method.limits = self.registry.limits.rules(name.as_str());
         self.registry.dynamic.reserve(name.as_str());
-        if self.registry.methods.insert(name.as_str().into(), Arc::new(method)).is_some() {
+        let Registry { fixed, ids, .. } = &mut self.registry;
+        if ids.contains_key(name.as_str()) {
             return Err(RegistryError::Twice(name));
         }
+        ids.insert(name.as_str().into(), fixed.len());
+        fixed.push(Arc::new(method));
         Ok(())
     }
 }

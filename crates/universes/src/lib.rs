@@ -34,6 +34,7 @@ mod maintenance;
 mod materialize;
 pub mod measure;
 mod merge;
+mod metadata;
 mod metrics;
 mod operations;
 mod options;
@@ -68,6 +69,7 @@ pub use error::{OpenUniversesError, UniverseError};
 pub use gc::{RetentionPolicy, SweepResult};
 pub use kv_fork::MayWrite;
 pub use materialize::{FileFilter, MaterializeResult};
+pub use metadata::UniverseMetadata;
 pub use metrics::UniverseMetrics;
 pub use operations::{
     CommitInsight, CommitResult, CreateRequest, FileChange, MergeRequest, MergeResult, UpdateResult,

@@ -7,10 +7,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value as Json};
 use uuid::Uuid;
 
 use super::draft::StateSizes;
+use super::metadata::UniverseMetadata;
 use store::Entry;
 use trie::{ContentId, Tree};
 
@@ -77,7 +77,7 @@ pub struct UniverseHead {
     #[serde(rename = "type")]
     pub kind: String,
     /// Metadata of the application.
-    pub metadata: Map<String, Json>,
+    pub metadata: UniverseMetadata,
     /// The time of creation, in milliseconds since the Unix epoch.
     pub created_at: u64,
     /// The time of the last change, in milliseconds since the Unix epoch.

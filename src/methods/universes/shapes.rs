@@ -41,7 +41,7 @@ const KNOWN: [&str; 17] = [
 /// Describes a universe, with the names that existing front ends expect, and further ones.
 pub(super) fn metadata(universes: &Universes, universe: &universes::Universe) -> UniverseShape {
     let head = &universe.head;
-    let mut metadata = head.metadata.clone();
+    let mut metadata = head.metadata.to_map();
     metadata.retain(|name, _| !KNOWN.contains(&name.as_str()));
     let details = UniverseDetails {
         parent_id: head.parent,

@@ -64,7 +64,7 @@ fn check_metadata(request: &CreateRequest) -> Result<(), UniverseError> {
 /// up to twice; inherited metadata above the limit is dropped, so that it cannot grow with each
 /// generation.
 fn inherited(source: &Universe, request: &CreateRequest) -> Map<String, Json> {
-    let mut metadata = if request.inherit_metadata { source.head.metadata.clone() } else { Map::new() };
+    let mut metadata = if request.inherit_metadata { source.head.metadata.to_map() } else { Map::new() };
     metadata.remove(BATCH);
     metadata.remove(INDEX);
     if serde_json::to_vec(&metadata).map_or(0, |text| text.len()) > METADATA_BYTES_MAX {
@@ -199,7 +199,7 @@ impl UniverseEngine {
             parent: request.parent,
             name: request.name.clone(),
             kind: request.kind.clone().unwrap_or_else(|| from.kind.clone()),
-            metadata,
+            metadata: metadata.into(),
             created_at: self.now_ms,
             last_modified: self.now_ms,
             root: from.committed.0,

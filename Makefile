@@ -88,6 +88,7 @@ soak: $(NPM)
 	HELIOS_PROXY_SOAK=120 HELIOS_PROXY_RATE=2000 cargo test --release -p helios-proxy --test proxy chaos -- --nocapture
 	HELIOS_CLUSTER_FAULTS=200 cargo test --features testing --test behaviour cluster_faults -- --nocapture
 	HELIOS_NATS_CUTS=10000 cargo test --features testing --test behaviour nats::what_a_cut_link
+	HELIOS_LINK_CUTS=10000 cargo test --features testing --test behaviour cluster_links::no_publication
 	HELIOS_CLUSTERS=10000 cargo test --release -p helios-cluster --lib -- whatever --nocapture
 	$(BUILD)
 	ulimit -n 65536 2>/dev/null || ulimit -n "$$(ulimit -H -n)"; cargo build --release && cd client-js && HELIOS_BIN=../target/release/helios \

@@ -1,10 +1,11 @@
 //! The link between a follower and the leader, which carries all web clients of the follower.
 
-use helios::testing::MockStarling;
+use helios::testing::{MockStarling, TestProxy};
 use serde_json::json;
 
 use crate::cluster_nodes::{Cluster, wait_for};
 use crate::http::agent;
+use crate::wait::PATIENCE;
 
 const NEWS: &str = "
 [connections]
@@ -75,4 +76,57 @@ async fn a_slow_reader_on_a_follower_is_closed_and_the_others_on_its_link_miss_n
         }
     }
     panic!("100 MB were accepted for a client that reads nothing");
+}
+
+/// Reads publications with these numbers, and resumes the session whenever its connection ends. Returns how often.
+async fn read_across_cuts(subscriber: &mut MockStarling, mut numbers: std::ops::Range<u64>) -> u64 {
+    let mut resumes = 0;
+    while !numbers.is_empty() {
+        match subscriber.publication_within(PATIENCE).await {
+            Ok(publication) => assert_eq!(publication.map(|(_, data)| data), numbers.next().map(Into::into)),
+            Err(_) => {
+                subscriber.cut();
+                let resumed = subscriber.resume().await;
+                assert!(
+                    resumed.recovered && resumed.topics["news:today"]["recovered"] == true,
+                    "{resumed:?}"
+                );
+                resumes += 1;
+            }
+        }
+    }
+    subscriber.acknowledge().await;
+    resumes
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_publication_is_lost_or_doubled_wherever_the_link_is_cut() {
+    let mut cluster =
+        Cluster::planned("serve", &format!("{NEWS}history_size = 100\n[limits]\nenabled = false"));
+    let mut cables = Vec::new();
+    for member in &mut cluster.members {
+        let cable = TestProxy::to(&member.address).await;
+        member.advertised = cable.address().to_string();
+        cables.push(cable);
+    }
+    (0..3).for_each(|number| cluster.run(number));
+    let leader = cluster.leader();
+    let follower = (leader + 1) % 3;
+    cluster.serves(follower);
+    let mut subscribers =
+        [subscriber(&cluster.url(follower)).await, subscriber(&cluster.url(follower)).await];
+    let mut publisher = MockStarling::connect(&cluster.url(leader)).await;
+    let cuts: u64 = std::env::var("HELIOS_LINK_CUTS").map_or(50, |cuts| cuts.parse().unwrap());
+    for cut in 0..cuts {
+        // Somewhere in the first three of five publications. The leader opens the connections of Raft, so they stay.
+        cables[leader].cut_after_sent_to_client(1 + cut * 37 % 499);
+        let numbers = 5 * cut..5 * (cut + 1);
+        for data in numbers.clone() {
+            publisher.request("topic:publish", json!({ "topic": "news:today", "data": data })).await.unwrap();
+        }
+        publisher.acknowledge().await;
+        for subscriber in &mut subscribers {
+            assert_eq!(read_across_cuts(subscriber, numbers.clone()).await, 1, "cut {cut}");
+        }
+    }
 }

@@ -25,6 +25,8 @@ pub(crate) struct Member {
     pub(crate) metrics: String,
     /// Its port for other nodes.
     pub(crate) address: String,
+    /// Where other nodes reach that port: at the same address, or through a proxy.
+    pub(crate) advertised: String,
     pub(crate) directory: PathBuf,
     child: Option<Child>,
 }
@@ -92,7 +94,17 @@ impl Cluster {
         let number = self.members.len();
         let directory = self.directory.path().join(number.to_string());
         let name = format!("node-{}", number + 1);
-        self.members.push(Member { name, clients, web, metrics, address, directory, child: None });
+        let advertised = address.clone();
+        self.members.push(Member {
+            name,
+            clients,
+            web,
+            metrics,
+            address,
+            advertised,
+            directory,
+            child: None,
+        });
     }
 
     /// Whether a member has the address: while it does not run, the system may give it to another.
@@ -105,7 +117,7 @@ impl Cluster {
 
     /// Starts a node that knows all others.
     pub(crate) fn run(&mut self, number: usize) {
-        let peers = self.members.iter().map(|member| format!("{}:{}", member.name, member.address));
+        let peers = self.members.iter().map(|member| format!("{}:{}", member.name, member.advertised));
         let peers = peers.collect::<Vec<_>>().join(",");
         self.run_with(number, &["--raft-peers", &peers]);
     }
@@ -137,6 +149,9 @@ impl Cluster {
             .env("HELIOS_ADMIN_PASSWORD", ADMIN_PASSWORD)
             .stdout(Stdio::null())
             .stderr(Stdio::piped());
+        if member.advertised != member.address {
+            command.env("HELIOS__CLUSTER__ADVERTISE", &member.advertised);
+        }
         let mut child = command.spawn().unwrap();
         let mut said = BufReader::new(child.stderr.take().unwrap()).lines().map_while(Result::ok);
         assert!(said.any(|line| line.contains("is ready")), "{} does not start", member.name);

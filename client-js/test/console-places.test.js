@@ -2,8 +2,9 @@
 // page costs.
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
+import { createConnection, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
@@ -93,6 +94,12 @@ test('it works behind a path prefix, which it can set up itself, and on a port o
   assert.deepEqual(there.problems, []);
 });
 
+function accepts(address) {
+  const [host, port] = address.split(':');
+  const socket = createConnection({ host, port });
+  return once(socket, 'connect').then(() => true, () => false).finally(() => socket.destroy());
+}
+
 /** A node of a cluster, which answers once it belongs to one. */
 async function node(t, name, more = []) {
   const [address, http] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
@@ -108,6 +115,7 @@ async function node(t, name, more = []) {
     if (child.exitCode === null && child.signalCode === null) await kill();
     rmSync(data, { recursive: true, force: true });
   });
+  await until(`${name} listens for other nodes`, () => accepts(address), 30_000);
   return { address, http: `http://${http}`, kill, restart: () => (child = start()) };
 }
 

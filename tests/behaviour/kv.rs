@@ -1,9 +1,11 @@
 //! `kv:*` over sockets: values, conditions, pages, commits, and watches through breaks.
 
+use std::collections::HashSet;
 use std::time::Duration;
 
 use helios::base::ByteSize;
-use helios::client::{Client, ClientError, Received};
+use helios::client::{Client, ClientError, ClientOptions, Received, Resume, TokenPlacement};
+use helios::dispatch::Starling;
 use helios::testing::TestServer;
 use serde_json::{Value, json};
 
@@ -239,6 +241,45 @@ async fn a_watch_goes_on_where_it_was_after_a_break() {
 
     let (code, details) = refused(&mut watcher, "kv:watch", json!({"from": "0000000000000000-1"})).await;
     assert_eq!((code.as_str(), &details["position"]), ("POSITION_LOST", &json!("0000000000000000-1")));
+}
+
+#[tokio::test]
+async fn what_disconnected_sessions_miss_alike_is_in_memory_once() {
+    const SESSIONS: usize = 5;
+    let server = TestServer::start();
+    let mut tokens = Vec::new();
+    for _ in 0..SESSIONS {
+        let mut watcher = server.plain_peer().await;
+        tokens.push(ask(&mut watcher, "starling:state", Value::Null).await["token"].clone());
+        ask(&mut watcher, "kv:watch", json!({"prefix": "room:"})).await;
+    }
+    until("they are away", || server.starlings().filter(Starling::is_connected).is_empty()).await;
+    ask(&mut server.peer().await, "kv:set", json!({"key": "room:1", "value": "a"})).await;
+    server.starlings().broadcast("news", "b", |_| true).unwrap();
+
+    let stored = || {
+        let view = server.store().view();
+        view.prefix(b"session:out:").map(|(_, entry)| entry.value.clone()).collect::<Vec<_>>()
+    };
+    until("both messages are stored for each", || stored().len() == 2 * SESSIONS).await;
+    let copies: HashSet<_> = stored().iter().map(|message| message.as_bytes().as_ptr()).collect();
+    assert_eq!(copies.len(), 2);
+    let longest = stored().into_iter().max_by_key(helios::store::Value::len).unwrap();
+    let change: Value = serde_json::from_slice(longest.as_bytes()).unwrap();
+    assert_eq!(change["timestamp"], change["notification"]["data"]["at"]);
+
+    for token in tokens {
+        let token = token.as_str().unwrap().to_owned();
+        let resume = Some(Resume { token, way: TokenPlacement::Url, ..Resume::default() });
+        let mut watcher = server.connect(&ClientOptions { resume, plain: true, ..Default::default() }).await;
+        let mut missed = Vec::new();
+        while missed.len() < 2 {
+            let Received::Notification { topic, .. } = watcher.receive().await.unwrap() else { continue };
+            missed.push(topic);
+        }
+        missed.sort();
+        assert_eq!(missed, ["kv:changes", "news"]);
+    }
 }
 
 #[tokio::test]

@@ -14,6 +14,7 @@ use super::connection_metrics::ConnectionMetrics;
 use super::hooks::Hooks;
 use super::manager::SessionTable;
 use super::message_counters::MessageCounters;
+use super::message_pool::MessagePool;
 use super::metrics::SessionMetrics;
 use super::options::ConnectionOptions;
 use super::proxy::ProxyTable;
@@ -39,6 +40,7 @@ pub struct ServerState {
     pub(super) journal: SessionJournal,
     pub(super) table: RwLock<SessionTable>,
     pub(super) resume_timeouts: ResumeTimeouts,
+    pub(super) missed_messages: MessagePool,
     pub(super) proxied: ProxyTable,
     pub(super) message_counters: MessageCounters,
     drain: AtomicU8,
@@ -99,6 +101,7 @@ impl ServerState {
             connection_metrics: deps.metrics.group(),
             session_metrics: deps.metrics.group(),
             account_sessions: AccountSessions::default(),
+            missed_messages: MessagePool::default(),
             proxied: ProxyTable::default(),
             message_counters: MessageCounters::of(&deps.metrics.group()),
             journal: SessionJournal::new(deps.storage.clone(), write_delay.get()),

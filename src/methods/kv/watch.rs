@@ -175,7 +175,7 @@ fn notify(starling: &Starling, number: u64, changes: &WatchEvent) -> Result<(), 
             "at": changes.at,
             "changes": reported,
         });
-        starling.notify(CHANGES, &data)
+        starling.notify_at(CHANGES, &data, changes.at)
     };
     match send_changes(&reported) {
         Err(SendError::Encode(_)) => {

@@ -102,6 +102,11 @@ impl fmt::Debug for PeerCall {
 
 /// The capabilities of a caller with a session: it can be called, disconnected and resumed.
 pub trait SessionPeer: Send + Sync {
+    /// Queues a message with this timestamp, in milliseconds since the Unix epoch.
+    ///
+    /// # Errors
+    /// As [`Peer::send`].
+    fn send_at(&self, message: &Outgoing<'_>, at_ms: u64) -> Result<(), SendError>;
     /// Calls a method of the peer and waits for the answer.
     fn request(&self, call: PeerCall) -> BoxFuture<Result<Option<Payload>, CallError>>;
     /// Ends the session and closes its connection.

@@ -16,6 +16,7 @@ use super::limits::{RateLimitStatus, Transport};
 use super::peer::{Peer, PeerCall, PublishResult, SessionPeer, TokenRequest};
 use super::send_error::{CallError, SendError};
 use super::session_data::{DataError, SessionData};
+use crate::read_time;
 use crate::shared::ServerState;
 use base::StarlingId;
 use identity::{IssuedToken, Principal};
@@ -83,13 +84,31 @@ impl Starling {
     /// # Errors
     /// If the topic name is invalid, the data cannot be encoded, or the peer is gone.
     pub fn notify<T: Serialize + ?Sized>(&self, topic: &str, data: &T) -> Result<(), SendError> {
+        self.notify_at(topic, data, read_time::wall_ms(&self.server().clock))
+    }
+
+    /// Sends a notification whose timestamp is the time of its event, in milliseconds since the Unix epoch. If
+    /// several sessions get the same one while they are disconnected, it is in memory once.
+    ///
+    /// # Errors
+    /// As [`Starling::notify`].
+    pub fn notify_at<T: Serialize + ?Sized>(
+        &self,
+        topic: &str,
+        data: &T,
+        at_ms: u64,
+    ) -> Result<(), SendError> {
         if !is_topic_name(topic) {
             return Err(SendError::Topic(topic.to_owned()));
         }
         let data = Payload::write(self.dialect().codec, data)?;
         let data = Some(data.as_raw());
         let message = Outgoing::Notification { request_id: None, topic, progress: false, data, peer: None };
-        self.0.send(&message)
+        match self.0.session() {
+            // The protocol has no timestamp 0.
+            Some(session) => session.send_at(&message, at_ms.max(1)),
+            None => self.0.send(&message),
+        }
     }
 
     /// Calls a method of the peer. Calls run concurrently and may be answered in any order.

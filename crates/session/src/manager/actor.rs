@@ -2,6 +2,7 @@
 //! admission at a time, so the limits are exact.
 
 use std::sync::Arc;
+use std::time::Instant;
 
 use actix::{Actor, AsyncContext, Context, Handler, MessageResult};
 use tokio_util::sync::{CancellationToken, DropGuard};
@@ -72,7 +73,10 @@ impl Actor for StarlingsManager {
 
     fn started(&mut self, ctx: &mut Context<Self>) {
         ctx.set_mailbox_capacity(MAILBOX);
-        ctx.run_interval(TICK, |manager, _| manager.end_expired_sessions());
+        ctx.run_interval(TICK, |manager, _| {
+            manager.end_expired_sessions();
+            manager.shared.missed_messages.expire(Instant::now());
+        });
     }
 }
 

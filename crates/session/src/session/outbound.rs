@@ -126,7 +126,7 @@ impl SessionState {
         if waiting > shared.session_options.waiting_bytes_max.0 as i64 {
             limits.messages_max = 0;
         }
-        if replay_buffer.try_push(payload, kind, limits).is_err() {
+        if replay_buffer.try_push(payload, kind, limits, &shared.missed_messages).is_err() {
             shared.session_metrics.turned_away.inc();
             return Err(DeliveryError::Full);
         }

@@ -54,22 +54,7 @@ impl Peer for Session {
     }
 
     fn send(&self, message: &Outgoing<'_>) -> Result<(), SendError> {
-        let (scope, now_ms) = (MessageScope::of(message), read_time::wall_ms(&self.shared.clock));
-        let encode = |buffer: &mut Vec<u8>| self.dialect.codec.encode(message, now_ms, buffer);
-        let in_place = |buffer: &mut Vec<u8>| encode(buffer).is_ok();
-        if scope == MessageScope::ANSWER
-            && self.state.lock().answer_in_place(in_place, self.dialect, &self.shared)
-        {
-            return Ok(());
-        }
-        let mut payload = SCRATCH.take();
-        payload.clear();
-        let sent =
-            encode(&mut payload).map_err(SendError::from).and_then(|()| self.send_written(&payload, scope));
-        if payload.capacity() <= SCRATCH_KEEP {
-            SCRATCH.set(payload);
-        }
-        sent
+        self.send_at(message, read_time::wall_ms(&self.shared.clock))
     }
 
     fn server(&self) -> &ServerState {
@@ -99,6 +84,25 @@ impl Peer for Session {
 }
 
 impl SessionPeer for Session {
+    fn send_at(&self, message: &Outgoing<'_>, at_ms: u64) -> Result<(), SendError> {
+        let scope = MessageScope::of(message);
+        let encode = |buffer: &mut Vec<u8>| self.dialect.codec.encode(message, at_ms, buffer);
+        let in_place = |buffer: &mut Vec<u8>| encode(buffer).is_ok();
+        if scope == MessageScope::ANSWER
+            && self.state.lock().answer_in_place(in_place, self.dialect, &self.shared)
+        {
+            return Ok(());
+        }
+        let mut payload = SCRATCH.take();
+        payload.clear();
+        let sent =
+            encode(&mut payload).map_err(SendError::from).and_then(|()| self.send_written(&payload, scope));
+        if payload.capacity() <= SCRATCH_KEEP {
+            SCRATCH.set(payload);
+        }
+        sent
+    }
+
     fn request(&self, call: PeerCall) -> BoxFuture<Result<Option<Payload>, CallError>> {
         let me = self.me();
         Box::pin(async move { pending::request(me.ok_or(CallError::Lost)?, call).await })

@@ -9,6 +9,8 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use crate::message_pool::MessagePool;
+
 /// The limits of the buffer.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct BufferLimits {
@@ -61,7 +63,7 @@ pub(crate) struct ReplayBuffer {
 enum Entry {
     /// Most messages are acknowledged soon, and need no allocation of their own.
     Inline { length: u32, kind: Durability },
-    /// A durable message for a disconnected peer. It will be persisted, and the storage keeps the same bytes.
+    /// A durable message for a disconnected peer. The storage and other sessions share its bytes.
     Shared(Arc<[u8]>),
 }
 
@@ -154,21 +156,21 @@ impl ReplayBuffer {
         payload: &[u8],
         kind: Durability,
         limits: BufferLimits,
+        pool: &MessagePool,
     ) -> Result<(), BufferFull> {
         if !self.fits(payload.len(), limits) {
             self.gap = true;
             return Err(BufferFull);
         }
         match kind {
-            Durability::Durable => self.add(payload.len(), Entry::Shared(payload.into())),
+            Durability::Durable => self.add(payload.len(), Entry::Shared(pool.intern(payload))),
             _ => self.append(payload, kind),
         }
         Ok(())
     }
 
     fn fits(&self, bytes: usize, limits: BufferLimits) -> bool {
-        let held = self.buffered_bytes();
-        self.entries.len() < limits.messages_max && (held == 0 || held + bytes <= limits.bytes_max)
+        self.entries.len() < limits.messages_max && (self.held == 0 || self.held + bytes <= limits.bytes_max)
     }
 
     /// The size of the buffered messages in bytes.

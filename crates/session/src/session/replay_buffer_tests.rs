@@ -51,9 +51,14 @@ fn a_peer_that_is_there_loses_the_oldest_and_is_told_so_when_it_comes_back() {
 fn a_peer_that_is_away_keeps_the_oldest_and_whoever_sends_more_is_told() {
     let mut replay_buffer = ReplayBuffer::after(0);
     for text in ["a", "b", "c", "d"] {
-        replay_buffer.try_push(text.as_bytes(), Durability::Durable, LIMITS).unwrap();
+        replay_buffer
+            .try_push(text.as_bytes(), Durability::Durable, LIMITS, &MessagePool::default())
+            .unwrap();
     }
-    assert_eq!(replay_buffer.try_push(b"e", Durability::Durable, LIMITS), Err(BufferFull));
+    assert_eq!(
+        replay_buffer.try_push(b"e", Durability::Durable, LIMITS, &MessagePool::default()),
+        Err(BufferFull)
+    );
     assert_eq!(kept(&replay_buffer, 0), ["a", "b", "c", "d"]);
     assert!(!replay_buffer.is_complete_after(0), "a message was rejected");
     replay_buffer.drop_all();
@@ -81,7 +86,7 @@ fn what_was_not_written_is_noted_again() {
 #[test]
 fn what_came_before_the_place_of_the_peer_was_known_comes_behind() {
     let mut later = ReplayBuffer::after(0);
-    later.try_push(b"new", Durability::Durable, LIMITS).unwrap();
+    later.try_push(b"new", Durability::Durable, LIMITS, &MessagePool::default()).unwrap();
     let replay_buffer = ReplayBuffer::restored(5, vec![(6, b"old".to_vec())], Some(&later));
     assert_eq!(kept(&replay_buffer, 5), ["old", "new"]);
     assert!(replay_buffer.is_complete_after(5));
@@ -163,7 +168,7 @@ proptest! {
                     replay_buffer.push(text.as_bytes(), Durability::Transient, LIMITS);
                     all.push(text);
                 }
-                2 => match replay_buffer.try_push(text.as_bytes(), Durability::Durable, LIMITS) {
+                2 => match replay_buffer.try_push(text.as_bytes(), Durability::Durable, LIMITS, &MessagePool::default()) {
                     Ok(()) => all.push(text),
                     Err(BufferFull) => turned_away = true,
                 },
@@ -231,7 +236,7 @@ proptest! {
                     if here {
                         push(&mut replay_buffer, &text);
                         owed.push_back(text);
-                    } else if replay_buffer.try_push(text.as_bytes(), Durability::Durable, LIMITS).is_ok() {
+                    } else if replay_buffer.try_push(text.as_bytes(), Durability::Durable, LIMITS, &MessagePool::default()).is_ok() {
                         owed.push_back(text);
                     } else {
                         turned_away = true;
@@ -274,8 +279,8 @@ proptest! {
 fn a_missed_message_is_held_once_and_keeps_its_place() {
     let mut replay_buffer = ReplayBuffer::after(0);
     push(&mut replay_buffer, "sent");
-    replay_buffer.try_push(b"missed", Durability::Durable, LIMITS).unwrap();
-    replay_buffer.try_push(b"answer", Durability::Transient, LIMITS).unwrap();
+    replay_buffer.try_push(b"missed", Durability::Durable, LIMITS, &MessagePool::default()).unwrap();
+    replay_buffer.try_push(b"answer", Durability::Transient, LIMITS, &MessagePool::default()).unwrap();
     let (_, stored) = replay_buffer.collect(false).new.remove(1);
     assert_eq!(replay_buffer.messages_after(1).next().map(<[u8]>::as_ptr), Some(stored.as_ptr()));
     assert_eq!(kept(&replay_buffer, 0), ["sent", "missed", "answer"]);

@@ -62,7 +62,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 
 use parking_lot::{Mutex, RwLock};
-use tokio::sync::{Semaphore, oneshot};
+use tokio::sync::{Notify, Semaphore, oneshot};
 
 use self::maintenance::Tasks;
 use self::namespace::Namespaces;
@@ -101,6 +101,8 @@ struct Inner {
     table: TopicTable,
     shards: RwLock<Vec<Arc<Shard>>>,
     tasks: Mutex<Tasks>,
+    /// Wakes the maintenance, which sleeps while there are no tasks.
+    tasks_changed: Notify,
     /// Publications whose fan-out is running; bounds the queues of the shards.
     in_flight: Arc<Semaphore>,
     /// Distinguishes topics of this process from those of an earlier one.
@@ -126,6 +128,7 @@ impl Hub {
             table: TopicTable::default(),
             shards: RwLock::default(),
             tasks: Mutex::new(Tasks::new()),
+            tasks_changed: Notify::new(),
             in_flight: Arc::new(Semaphore::new(options.in_flight_max)),
             epoch,
             sequence: AtomicU64::new(0),

@@ -1,6 +1,6 @@
 //! Maintenance of topics over time: history expiry, the end of presence grace periods, presence
 //! diffs, and eviction of idle topics. One timer wheel serves all of it, so idle topics cost
-//! nothing.
+//! nothing. It only ticks while it has tasks.
 
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
@@ -80,6 +80,10 @@ impl Hub {
     /// Runs due tasks until [`Hub::close`].
     pub async fn run_maintenance(self) {
         while !self.0.closed.load(Ordering::SeqCst) {
+            if self.0.tasks.lock().wheel.is_empty() {
+                self.0.tasks_changed.notified().await;
+                continue;
+            }
             tokio::time::sleep(TICK).await;
             let due = self.0.tasks.lock().due();
             for task in due {
@@ -93,6 +97,7 @@ impl Hub {
     /// Shuts the hub down. Publications whose fan-out is not complete are dropped.
     pub fn close(&self) {
         self.0.closed.store(true, Ordering::SeqCst);
+        self.0.tasks_changed.notify_one();
         self.0.in_flight.close();
         self.0.shards.read().iter().for_each(|shard| shard.close());
         self.0.pending_publishes.lock().clear();
@@ -101,6 +106,11 @@ impl Hub {
     /// Returns whether the hub was shut down.
     pub fn is_closed(&self) -> bool {
         self.0.closed.load(Ordering::SeqCst)
+    }
+
+    fn plan(&self, topic: &Arc<Topic>, kind: TaskKind, wait_ms: u64) {
+        self.0.tasks.lock().plan(topic, kind, wait_ms);
+        self.0.tasks_changed.notify_one();
     }
 
     fn perform(&self, topic: &Arc<Topic>, kind: TaskKind) {
@@ -135,7 +145,7 @@ impl Hub {
         if !std::mem::replace(&mut state.expiry_planned, true) {
             let due_ms = oldest.at_ms.saturating_add(topic.namespace.options().history_age.as_ms());
             let wait_ms = due_ms.saturating_sub(self.0.deps.clock.now_ms());
-            self.0.tasks.lock().plan(topic, TaskKind::Expiry, wait_ms);
+            self.plan(topic, TaskKind::Expiry, wait_ms);
         }
     }
 
@@ -144,7 +154,7 @@ impl Hub {
         if topic.pattern.is_some() || state.is_in_use() || std::mem::replace(&mut state.idle_planned, true) {
             return;
         }
-        self.0.tasks.lock().plan(topic, TaskKind::Idle(state.used), self.0.options.linger.as_ms());
+        self.plan(topic, TaskKind::Idle(state.used), self.0.options.linger.as_ms());
     }
 
     fn forget(&self, topic: &Arc<Topic>, used: u32) {
@@ -159,7 +169,7 @@ impl Hub {
     /// Schedules the end of the grace period of a disconnected session.
     pub(super) fn schedule_departure(&self, topic: &Arc<Topic>, session: StarlingId, absence: u32) {
         let grace = topic.namespace.options().presence_grace;
-        self.0.tasks.lock().plan(topic, TaskKind::Departure(session, absence), grace.as_ms());
+        self.plan(topic, TaskKind::Departure(session, absence), grace.as_ms());
     }
 
     /// Schedules a presence diff if the membership has changed.
@@ -176,7 +186,7 @@ impl Hub {
         if !topic.namespace.options().join_leave {
             here.forget_changes();
         } else if !std::mem::replace(&mut here.planned, true) {
-            self.0.tasks.lock().plan(topic, TaskKind::Difference, PRESENCE_DIFF_INTERVAL.as_ms());
+            self.plan(topic, TaskKind::Difference, PRESENCE_DIFF_INTERVAL.as_ms());
         }
     }
 
@@ -192,5 +202,34 @@ impl Hub {
             state.presence = None;
         }
         self.schedule_idle_check(topic, &mut state);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::future::poll_fn;
+    use std::pin::pin;
+
+    use tokio::time::timeout;
+
+    use super::*;
+    use crate::{HubDeps, TopicOptions};
+    use base::Clock;
+    use telemetry::Metrics;
+
+    #[tokio::test]
+    async fn a_hub_without_tasks_does_not_wake_until_it_is_closed() {
+        let (clock, metrics, frame) = (Clock::manual(1), Metrics::new().group(), |_, _: &_, _: &mut _| {});
+        let deps = HubDeps { clock, metrics, frame, burst_bytes: 1, histories: None, outlet: None };
+        let hub = Hub::new(&TopicOptions::default(), deps);
+        let (mut maintenance, mut polls) = (pin!(hub.clone().run_maintenance()), 0);
+        let counted = poll_fn(|context| {
+            polls += 1;
+            maintenance.as_mut().poll(context)
+        });
+        timeout(4 * TICK, counted).await.unwrap_err();
+        assert_eq!(polls, 2, "at the start, and for the timeout");
+        hub.close();
+        timeout(Duration::from_secs(10), maintenance).await.unwrap();
     }
 }

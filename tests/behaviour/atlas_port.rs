@@ -48,6 +48,27 @@ async fn it_speaks_tls() {
     [cert, key].iter().for_each(|path| std::fs::remove_file(path).unwrap());
 }
 
+#[tokio::test]
+async fn a_pipeline_reads_its_own_writes_in_a_store_so_large_that_keys_are_prefetched() {
+    let server =
+        TestServer::start_with(|config| config.atlas.listen = "127.0.0.1:0".into(), |builder| builder);
+    let (mut sent, mut wanted) = (String::new(), String::new());
+    for n in 0..5_000 {
+        sent += &format!("SET k{n} old\r\n");
+        wanted += "+OK\r\n";
+    }
+    for n in 0..100 {
+        sent += &format!("GET k{n}\r\nGET none\r\nSET k{n} new\r\nMGET k{n} k4999\r\nMGET none\r\n");
+        wanted += "$3\r\nold\r\n$-1\r\n+OK\r\n*2\r\n$3\r\nnew\r\n$3\r\nold\r\n*1\r\n$-1\r\n";
+    }
+    let mut stream = TcpStream::connect(server.atlas_address().unwrap()).await.unwrap();
+    let (mut reader, mut writer) = stream.split();
+    let mut answer = vec![0; wanted.len()];
+    tokio::try_join!(writer.write_all(sent.as_bytes()), reader.read_exact(&mut answer)).unwrap();
+    assert_eq!(String::from_utf8(answer).unwrap(), wanted);
+    assert!(server.store().view().outgrows_cache());
+}
+
 #[test]
 fn it_is_opened_to_others_only_with_a_password_or_tls() {
     let problems = |listen: &str, password: &str| {

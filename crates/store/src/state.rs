@@ -64,8 +64,12 @@ impl StoreState {
 
     /// See [`View::prefetch`].
     pub(super) fn prefetch<'k>(&self, keys: impl IntoIterator<Item = &'k [u8]>) {
-        if self.outgrows_cache() {
-            self.entries.prefetch(keys, |entry| {
+        let mut keys = keys.into_iter();
+        // A single lookup has no other to wait together with.
+        if self.outgrows_cache()
+            && let (Some(first), Some(second)) = (keys.next(), keys.next())
+        {
+            self.entries.prefetch([first, second].into_iter().chain(keys), |entry| {
                 let bytes = entry.value.as_bytes();
                 black_box((bytes.first().copied(), bytes.last().copied()));
             });

@@ -17,7 +17,7 @@ use super::{authentication, observe};
 use crate::api::MethodRequest;
 use base::StarlingId;
 use identity::Principal;
-use protocol::{ErrorCode, Payload, Raw, RequestId};
+use protocol::{Codec, ErrorCode, Payload, Raw, RequestId};
 use session::ConnectionMetrics;
 use session::DrainPhase;
 use session::dispatch::{
@@ -61,7 +61,9 @@ impl CallOutcome {
     pub(super) fn read<A: DeserializeOwned>(self) -> Result<A, MethodError> {
         let answer = self.result?;
         let answer = answer.as_ref().map_or(Raw::json("null"), Payload::as_raw);
-        answer.read().map_err(|error| {
+        // The answer of a service is in the codec of its provider, and `A` may be JSON text.
+        let json = answer.translate(Codec::Json);
+        json.and_then(|json| Raw { codec: Codec::Json, bytes: json.as_ref() }.read()).map_err(|error| {
             tracing::error!(%error, "the answer of a method cannot be read");
             ErrorCode::InternalError.into()
         })

@@ -3,7 +3,9 @@
 use std::collections::HashMap;
 use std::io::{BufRead, BufReader, Read, Write};
 
+use helios::dispatch::{MethodOptions, Reply};
 use helios::hub::NamespaceOptions;
+use helios::protocol::{Codec, Payload, Raw};
 use helios::testing::TestServer;
 use serde_json::{Value, json};
 
@@ -195,6 +197,30 @@ async fn each_verb_needs_its_own_permission() {
     root.post("/admin/users/ann/roles", json!({ "role": "setter" })).await;
     let (status, denied) = ann.post("/api/v1/rpc/kv:commit", commit).await;
     assert_eq!((status, &denied["error"]["details"]["permission"]), (403, &json!("kv:delete")));
+}
+
+#[tokio::test]
+async fn the_answer_of_a_method_is_passed_on_as_json_text_whatever_its_codec() {
+    let answering = |payload: Payload| move |_, _| std::future::ready(Ok(Reply::raw(payload.clone())));
+    let text = answering(Raw::json(r#"{"b":1,"a":2}"#).to_owned());
+    let packed = answering(Payload::write(Codec::MsgPack, &json!({ "a": [1.5] })).unwrap());
+    let server = TestServer::start_with(
+        |_| {},
+        move |builder| {
+            let options = || MethodOptions::described("Answers.");
+            builder.payload_method("app:text", options(), text).payload_method(
+                "app:packed",
+                options(),
+                packed,
+            )
+        },
+    );
+    for (method, data) in [("app:text", r#"{"b":1,"a":2}"#), ("app:packed", r#"{"a":[1.5]}"#)] {
+        let answer =
+            call(&server, "POST", &format!("/api/v1/rpc/{method}"), "", Some(&Value::Null), &[]).await;
+        let body = String::from_utf8(answer.body).unwrap();
+        assert!(body.starts_with(&format!(r#"{{"data":{data},"#)), "{body}");
+    }
 }
 
 #[tokio::test]

@@ -69,5 +69,5 @@ pub(super) async fn rollback(rest: RestRequest, payload: Payload) -> RestResult 
 async fn call(rest: &RestRequest, method: &str, payload: Payload) -> RestResult {
     rest.check(method)?;
     let payload = body::json(&rest.request, payload).await?;
-    Ok(bare(StatusCode::OK, &rest.call_by_name(method, &payload, None).await?))
+    Ok(bare(StatusCode::OK, &rest.call_by_name::<Json>(method, &payload, None).await?))
 }

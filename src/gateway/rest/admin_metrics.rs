@@ -72,5 +72,5 @@ pub(super) async fn reset(rest: RestRequest, payload: Payload) -> RestResult {
 async fn call(rest: &RestRequest, method: &str, payload: Payload, status: StatusCode) -> RestResult {
     rest.check(method)?;
     let payload = body::json(&rest.request, payload).await?;
-    Ok(bare(status, &rest.call_by_name(method, &payload, None).await?))
+    Ok(bare(status, &rest.call_by_name::<Json>(method, &payload, None).await?))
 }

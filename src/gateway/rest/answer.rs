@@ -6,7 +6,7 @@ use actix_web::http::StatusCode;
 use actix_web::http::header::{CACHE_CONTROL, RETRY_AFTER, WWW_AUTHENTICATE};
 use actix_web::{HttpRequest, HttpResponse, HttpResponseBuilder, ResponseError};
 use serde::Serialize;
-use serde_json::{Map, Value as Json, json};
+use serde_json::{Value as Json, json};
 
 use crate::gateway::health::iso_time;
 use crate::gateway::observe::request_id_of;
@@ -148,13 +148,14 @@ pub(super) fn bare(status: StatusCode, data: &impl Serialize) -> HttpResponse {
 }
 
 /// A response with an object in an envelope.
-pub(super) fn envelope(request: &HttpRequest, data: Json) -> HttpResponse {
-    let all = Map::from_iter([
-        ("status".to_owned(), "success".into()),
-        ("data".to_owned(), data),
-        ("meta".to_owned(), meta(request)),
-    ]);
-    no_store(StatusCode::OK).json(all)
+pub(super) fn envelope(request: &HttpRequest, data: impl Serialize) -> HttpResponse {
+    #[derive(Serialize)]
+    struct Envelope<T> {
+        data: T,
+        meta: Json,
+        status: &'static str,
+    }
+    no_store(StatusCode::OK).json(Envelope { data, meta: meta(request), status: "success" })
 }
 
 pub(super) fn no_store(status: StatusCode) -> HttpResponseBuilder {

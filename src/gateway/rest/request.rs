@@ -91,12 +91,12 @@ impl RestRequest {
     }
 
     /// Calls any method by its name. `progress` gets the notifications that it sends while it runs.
-    pub(super) async fn call_by_name(
+    pub(super) async fn call_by_name<A: DeserializeOwned>(
         &self,
         method: &str,
         payload: &Json,
         progress: Option<ProgressSender>,
-    ) -> Result<Json, RestError> {
+    ) -> Result<A, RestError> {
         let caller = self.caller()?;
         let anonymous = caller.principal().name().is_none();
         self.answered(caller.call(method, payload, progress).await, anonymous)
@@ -104,7 +104,11 @@ impl RestRequest {
 
     /// Calls any method by its name. A call that waits for jobs is a long poll, and ends with its client, so
     /// that they go to other workers.
-    pub(super) async fn call_waiting(&self, method: &str, payload: &Json) -> Result<Json, RestError> {
+    pub(super) async fn call_waiting<A: DeserializeOwned>(
+        &self,
+        method: &str,
+        payload: &Json,
+    ) -> Result<A, RestError> {
         let waits = method == api::JOBS_LEASE.name && payload["waitMs"].as_u64().is_some_and(|ms| ms > 0);
         let _long_poll = if waits { self.begin_long_poll()? } else { None };
         tokio::select! {

@@ -258,5 +258,5 @@ pub(super) async fn audit(rest: RestRequest) -> RestResult {
         })
     };
     let found = rest.call(api::AUDIT_LIST.with(&params)).await?;
-    Ok(envelope(&rest.request, found.records.into_iter().map(record).collect()))
+    Ok(envelope(&rest.request, found.records.into_iter().map(record).collect::<Vec<_>>()))
 }

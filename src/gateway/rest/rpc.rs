@@ -4,6 +4,7 @@
 use actix_web::HttpResponse;
 use actix_web::http::header::ACCEPT;
 use actix_web::web::{self, Path, Payload, ServiceConfig};
+use serde_json::value::RawValue;
 
 use super::answer::{RestError, envelope};
 use super::request::RestRequest;
@@ -27,6 +28,6 @@ pub(super) async fn call(
     if wants(stream::EVENTS) > 0.0 && wants(stream::EVENTS) >= wants("application/json") {
         return stream::answer(rest, method, payload).await;
     }
-    let answer = rest.call_waiting(&method, &payload).await?;
+    let answer: Box<RawValue> = rest.call_waiting(&method, &payload).await?;
     Ok(envelope(&rest.request, answer))
 }

@@ -21,8 +21,8 @@ GOALS = [
     cluster.followers,
 ]  # fmt: skip
 CURVES = [
-    scale.connected_sessions, scale.disconnected_sessions, scale.topics, scale.keys, scale.waiting_jobs, scale.universes,
-    scale.history,
+    scale.connected_sessions, scale.disconnected_sessions, scale.topics, scale.keys, scale.waiting_jobs, scale.job_types,
+    scale.universes, scale.history,
 ]  # fmt: skip
 PROGRAMS = ["node", "bun", "redis-server", "redis-cli", "redis-benchmark", "nats-server", "taskset", "strip"]
 

@@ -3,6 +3,7 @@
 Nothing is flushed and no snapshot is written meanwhile, so that the cost is that of the data structures.
 """
 
+import itertools
 import random
 import statistics
 import time
@@ -149,6 +150,12 @@ def keys() -> Iterator[Curve]:
         yield from curves("keys", server, range(3, 8), grow, {"SET of any": run("set"), "GET of any": run("get")})
 
 
+def lease_and_acknowledge(peer: Starling, count: int) -> None:
+    leased = peer.call("jobs:lease", [{"max": count, "worker": "w"}])[0]["jobs"]
+    acks = peer.call("jobs:ackEach", [{"acks": [{"id": it["id"], "leaseToken": it["leaseToken"]} for it in leased]}])
+    assert [ack["status"] for ack in acks[0]["acks"]] == ["DONE"] * count
+
+
 def waiting_jobs() -> Iterator[Curve]:
     with helios(**QUIET, JOBS__WAITING_MAX=2_000_000) as server:
         peer = Starling(server.port)
@@ -165,12 +172,32 @@ def waiting_jobs() -> Iterator[Curve]:
         def work() -> int:
             for _ in range(20):
                 enqueue(100)
-                leased = peer.call("jobs:lease", [{"max": 100, "worker": "w"}])[0]["jobs"]
-                acks = peer.call("jobs:ackEach", [{"acks": [{"id": it["id"], "leaseToken": it["leaseToken"]} for it in leased]}])
-                assert [ack["status"] for ack in acks[0]["acks"]] == ["DONE"] * 100
+                lease_and_acknowledge(peer, 100)
             return 2_000
 
         yield from curves("waiting jobs", server, range(3, 7), grow, {"enqueue, lease, acknowledge": work})
+
+
+def job_types() -> Iterator[Curve]:
+    with helios(**QUIET, JOBS__WAITING_MAX=2_000_000) as server:
+        peer, numbers = Starling(server.port), itertools.count()
+
+        def enqueue() -> None:
+            """Each waiting job has a type of its own."""
+            peer.call("jobs:enqueueEach", [{"jobs": [{"type": f"type{next(numbers)}", "payload": 0} for _ in range(100)]}])
+
+        def grow(size: int, wanted: int) -> None:
+            for _ in range(size, wanted, 100):
+                enqueue()
+            assert peer.call("jobs:stats", [{}])[0]["counts"]["ready"] == wanted
+
+        def work() -> int:
+            for _ in range(20):
+                enqueue()
+                lease_and_acknowledge(peer, 100)
+            return 2_000
+
+        yield from curves("types of waiting jobs", server, range(2, 6), grow, {"enqueue, lease, acknowledge": work})
 
 
 def universes() -> Iterator[Curve]:

@@ -23,8 +23,9 @@ deny:
 	@if command -v cargo-deny >/dev/null; then cargo deny check licenses bans sources; \
 	else echo "dependencies are not checked: cargo install --locked cargo-deny"; [ -z "$${CI:-}" ]; fi
 
+# With the examples, dependencies have the features that `clippy` has checked them with, and are not checked again.
 docs:
-	RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --features testing
+	RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --features testing --lib --examples
 
 # Without a choice of targets: with `--examples` they would be built as tests, and the programs that tests start be missing.
 test-rust:

@@ -1,4 +1,4 @@
-//! Idempotency: a request with the same request id runs once, however often it is sent.
+//! Idempotency: the request id is the idempotency key, so a duplicate request does not run again.
 //!
 //! Repeats are recognized by the request id and a checksum. Where sessions are persisted, the
 //! request is on the disk before it runs, and its answer before it is sent.

@@ -6,8 +6,8 @@
 //! `connection_session` binds a socket to its session; `inbound` and `route` process its messages;
 //! `idempotency` and `request_sequencer` keep a repeated request from running twice. `session` is
 //! the state that outlives a socket, `recovery` the session resumption, `manager` the session table
-//! with admission control, `account_sessions` the index by account, `message_pool` what sessions have
-//! missed alike. Not here: the implementation of any method, the storage of sessions, and HTTP beyond
+//! with admission control, `account_sessions` the index by account, `message_pool` the interning of
+//! missed messages. Not here: the implementation of any method, the storage of sessions, and HTTP beyond
 //! the raw socket that an upgrade leaves behind.
 
 mod account_sessions;

@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
-/// The pool starts anew at any of these limits, so that it keeps few delivered messages alive. It only has to
-/// span one fan-out: what is shared stays shared.
+/// The pool is emptied at any of these limits, so that it keeps few delivered messages alive. Sessions that
+/// already share a message still share it afterwards.
 const MESSAGES_MAX: usize = 4_096;
 const BYTES_MAX: usize = 16 << 20;
 const AGE_MAX: Duration = Duration::from_secs(5);

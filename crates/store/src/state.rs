@@ -65,7 +65,7 @@ impl StoreState {
     /// See [`View::prefetch`].
     pub(super) fn prefetch<'k>(&self, keys: impl IntoIterator<Item = &'k [u8]>) {
         let mut keys = keys.into_iter();
-        // A single lookup has no other to wait together with.
+        // Prefetching overlaps the cache misses of several lookups, so a single key gains nothing.
         if self.outgrows_cache()
             && let (Some(first), Some(second)) = (keys.next(), keys.next())
         {

@@ -88,7 +88,8 @@ impl Starling {
     }
 
     /// Sends a notification whose timestamp is the time of its event, in milliseconds since the Unix epoch. If
-    /// several sessions get the same one while they are disconnected, it is in memory once.
+    /// several sessions get the same one while they are disconnected, it is in memory once. Over HTTP,
+    /// notifications have no timestamp.
     ///
     /// # Errors
     /// As [`Starling::notify`].

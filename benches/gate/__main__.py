@@ -17,6 +17,7 @@ import shutil
 import subprocess
 import sys
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from ..peers import Redis, Starling
@@ -28,6 +29,8 @@ TOLERANCE = 0.03
 SIZES = {"debug": (16, 4), "release": (200, 3)}
 DEPTH = 16
 VALUE = "x" * 64
+# These paths do not use the store. They have a server of their own, beside that of the others: callgrind uses one core.
+WITHOUT_STORE = {"echo-64", "echo-1024", "publish", "deliver"}
 
 # One round of a path, given its number. Returns how many operations it was.
 Round = Callable[[int], int]
@@ -108,14 +111,21 @@ def count(server: Server, name: str, run: Round, rounds: int, runs: int) -> int:
     return round(min(counts[1:]))
 
 
-def measure(profile: str, wanted: tuple[str, ...], known: dict[str, int]) -> dict[str, int]:
-    found, atlas = {}, free_port()
+def measure_part(profile: str, wanted: tuple[str, ...], without_store: bool) -> dict[str, int]:
+    atlas = free_port()
     with counted_server(profile, atlas) as server:
         all = paths(server.port, atlas)
         control(server, "instrumentation on")
-        for name in wanted or all:
-            found[name] = count(server, name, all[name], *SIZES[profile])
-            print(f"{name:16} {found[name]:7} instructions, {found[name] / known.get(name, found[name]) - 1:+.1%}", flush=True)
+        names = [name for name in wanted or all if (name in WITHOUT_STORE) == without_store]
+        return {name: count(server, name, all[name], *SIZES[profile]) for name in names}
+
+
+def measure(profile: str, wanted: tuple[str, ...], known: dict[str, int]) -> dict[str, int]:
+    with ThreadPoolExecutor() as threads:
+        first, second = threads.map(lambda without_store: measure_part(profile, wanted, without_store), [True, False])
+    found = first | second
+    for name, instructions in found.items():
+        print(f"{name:16} {instructions:7} instructions, {instructions / known.get(name, instructions) - 1:+.1%}", flush=True)
     return found
 
 

@@ -214,7 +214,7 @@ export interface BuiltinMethods {
     values?: Record<string, unknown> | null;
   } | null; answer: ConfigDiff };
   /** Returns the configuration of the server, without secrets. */
-  "config:get": { params: {} | null; answer: any };
+  "config:get": { params: {} | null; answer: ConfigSections };
   /** Lists the versions of the running configuration, newest first. */
   "config:history": { params: {} | null; answer: ConfigHistory };
   /** Describes all options of the server: what each is for, its value, and whether it may change now. */
@@ -1922,7 +1922,7 @@ export interface BuiltinMethods {
   /** Creates a role, or replaces its permissions. */
   "roles:set": { params: {
     /** A description of the role. */
-    description?: string;
+    description?: string | null;
     /** The name of the role: letters, digits, "_" and "-". */
     name: string;
     /** The permissions that the role grants, such as "kv:get", "kv:*", "topic:publish:chat". */
@@ -3035,6 +3035,9 @@ export type ConfigPurged = {
   /** How many versions were deleted. */
   deleted: number;
 };
+
+/** The configuration by section and option, as in a file. Secrets are shown as "***". */
+export type ConfigSections = Record<string, Record<string, any>>;
 
 /** A version of the running configuration. */
 export type ConfigVersion = {

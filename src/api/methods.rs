@@ -1,8 +1,6 @@
 //! The table of the built-in methods: name, parameters and answer. The compiler checks handlers and callers
 //! against it.
 
-use serde_json::Value as Json;
-
 use super::Signature;
 use super::answers::*;
 use super::params::*;
@@ -61,7 +59,7 @@ signatures! {
     CONFIG_APPLY = "config:apply": Option<ConfigChange> => ConfigApplied;
     CONFIG_COMPARE = "config:compare": ConfigCompareParams => ConfigDiff;
     CONFIG_DIFF = "config:diff": Option<ConfigChange> => ConfigDiff;
-    CONFIG_GET = "config:get": Option<EmptyParams> => Json;
+    CONFIG_GET = "config:get": Option<EmptyParams> => ConfigSections;
     CONFIG_HISTORY = "config:history": Option<EmptyParams> => ConfigHistory;
     CONFIG_OPTIONS = "config:options": Option<EmptyParams> => ConfigOptions;
     CONFIG_PURGE = "config:purge": ConfigPurgeParams => ConfigPurged;

@@ -12,9 +12,10 @@ use super::errors;
 use super::namespace::MethodNamespace;
 use crate::api::{
     self, ConfigApplied, ConfigChange, ConfigCompareParams, ConfigDiff, ConfigHistory, ConfigOptions,
-    ConfigPurgeParams, ConfigPurged, ConfigRollbackParams, ConfigVersion, EmptyParams, OptionChange,
-    OptionDescription,
+    ConfigPurgeParams, ConfigPurged, ConfigRollbackParams, ConfigSections, ConfigVersion, EmptyParams,
+    OptionChange, OptionDescription,
 };
+use protocol::ErrorCode;
 use session::dispatch::{BoxFuture, Context, MethodError, MethodOptions, RegistryBuilder};
 use store::StoreError;
 
@@ -114,8 +115,8 @@ pub(super) fn add(to: &mut RegistryBuilder, running: Arc<dyn ConfigControl>, acc
     space.method(api::CONFIG_ROLLBACK, PERMISSION, about(text), rollback);
 }
 
-async fn get(_: Context, deps: ConfigDeps, _: Option<EmptyParams>) -> Result<Json, MethodError> {
-    Ok(deps.running.redacted())
+async fn get(_: Context, deps: ConfigDeps, _: Option<EmptyParams>) -> Result<ConfigSections, MethodError> {
+    serde_json::from_value(deps.running.redacted()).map_err(|_| ErrorCode::InternalError.into())
 }
 
 async fn options(_: Context, deps: ConfigDeps, _: Option<EmptyParams>) -> Result<ConfigOptions, MethodError> {

@@ -399,7 +399,7 @@ async fn an_api_key_ends_and_has_rules() {
         (json!({ "name": "", "scopes": ["*"] }), "name"),
         (json!({ "name": "x", "scopes": [] }), "scopes"),
         (json!({ "name": "x", "scopes": ["kv:"] }), "scopes"),
-        (json!({ "name": "x", "scopes": ["*"], "ttl": 0 }), "ttlMs"),
+        (json!({ "name": "x", "scopes": ["*"], "ttl": 0 }), "ttl"),
     ] {
         let (status, answer) = ann.post("/api/v1/auth/keys", wish.clone()).await;
         assert_eq!((status, &answer["error"]["details"][0]["field"]), (400, &json!(field)), "{wish}");

@@ -9,7 +9,7 @@ use helios::protocol::{Codec, Payload, Raw};
 use helios::testing::TestServer;
 use serde_json::{Value, json};
 
-use crate::accounts::{admin, logged_in, server, server_with, text};
+use crate::accounts::{PASSWORD, admin, logged_in, server, server_with, text};
 use crate::http::agent;
 
 /// An answer as it came.
@@ -404,34 +404,41 @@ async fn administrators_see_sessions_topics_metrics_and_the_configuration() {
 }
 
 #[tokio::test]
-async fn every_route_is_described() {
+async fn every_route_is_described_with_its_types() {
     let server = server_with(|config| config.proxy.listen = "127.0.0.1:0".into());
     let document = with(&server, "").get("/api/v1/openapi.json").await.1;
-    let mut found = 0;
-    for file in std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/src/gateway/rest")).unwrap() {
-        let path = file.unwrap().path();
-        let text = std::fs::read_to_string(&path).unwrap();
-        let scope = if path.file_name().unwrap().to_string_lossy().starts_with("admin") {
-            "/admin"
-        } else {
-            "/api/v1"
-        };
-        let code = text.split("#[cfg(test)]").next().unwrap();
-        for start in ["at(\"", "at(\n        \"", "web::resource(\""] {
-            for route in code.split(start).skip(1).map(|rest| rest.split('"').next().unwrap()) {
-                let route = route.replace(":.*}", "}");
-                // The page, the description itself, and methods, each of which is there by its name.
-                if route.starts_with("/docs") || ["/openapi.json", "/rpc/{method}"].contains(&route.as_str())
-                {
-                    continue;
-                }
-                let described = document["paths"].get(format!("{scope}{route}"));
-                assert!(described.is_some(), "{} answers {scope}{route}", path.display());
-                found += 1;
+    let routes = document["paths"].as_object().unwrap().iter().filter(|(path, _)| !path.contains("/rpc/"));
+    let mut names = std::collections::HashSet::new();
+    for (path, operations) in routes {
+        for (verb, operation) in operations.as_object().unwrap() {
+            assert!(names.insert(text(&operation["operationId"])), "{verb} {path} has the name of another");
+            let responses = &operation["responses"];
+            for body in [&responses["200"], &responses["201"], &operation["requestBody"]] {
+                let Some(schema) = body.pointer("/content/application~1json/schema") else { continue };
+                let is_typed =
+                    ["type", "$ref", "allOf", "anyOf", "oneOf"].iter().any(|it| schema.get(it).is_some());
+                assert!(is_typed, "{verb} {path}: {schema}");
             }
         }
     }
-    assert!(found > 25, "{found} routes");
+    assert!(names.len() > 150, "{} routes", names.len());
+    let login =
+        &document["paths"]["/api/v1/auth/login"]["post"]["responses"]["200"]["content"]["application/json"];
+    logged_in(&server, "ann").await;
+    let given = with(&server, "")
+        .post("/api/v1/auth/login", json!({ "username": "ann", "password": PASSWORD }))
+        .await;
+    let members = |object: &Value| object.as_object().unwrap().keys().cloned().collect::<Vec<_>>();
+    assert_eq!(members(&login["schema"]["properties"]), members(&given.1));
+}
+
+#[tokio::test]
+async fn routes_of_a_disabled_feature_are_not_described() {
+    let server = server_with(|config| config.research.enabled = false);
+    let document = with(&server, "").get("/api/v1/openapi.json").await.1;
+    for path in ["/api/v1/audit", "/api/v1/export/{kind}", "/api/v1/domains", "/admin/proxy/status"] {
+        assert!(document["paths"].get(path).is_none(), "{path}");
+    }
 }
 
 #[tokio::test]

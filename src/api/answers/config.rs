@@ -1,6 +1,7 @@
 //! The answers of `config:*`.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -56,6 +57,10 @@ pub struct ConfigVersion {
     /// All options that may change while the server runs.
     pub values: Map<String, Value>,
 }
+
+/// The configuration by section and option, as in a file. Secrets are shown as "***".
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub(crate) struct ConfigSections(BTreeMap<String, Map<String, Value>>);
 
 answers! {
     #[derive(Deserialize)]

@@ -207,8 +207,7 @@ pub(crate) struct RolesSetParams {
     /// The permissions that the role grants, such as "kv:get", "kv:*", "topic:publish:chat".
     pub(crate) permissions: Vec<String>,
     /// A description of the role.
-    #[serde(default)]
-    pub(crate) description: String,
+    pub(crate) description: Option<String>,
 }
 
 /// Parameters of `limits:get` and `limits:reset`: a token bucket.

@@ -68,7 +68,11 @@ pub(in crate::cli) fn run(RoleArgs { command, server }: RoleArgs) -> anyhow::Res
             Ok(ExitCode::SUCCESS)
         }
         Command::Set { name, permissions, description } => {
-            server.print(api::ROLES_SET.with(&RolesSetParams { name, permissions, description }))
+            server.print(api::ROLES_SET.with(&RolesSetParams {
+                name,
+                permissions,
+                description: Some(description),
+            }))
         }
         Command::Delete { name } => server.print(api::ROLES_DELETE.with(&OneRole { name })),
         Command::Assign(args) => server.print(api::USERS_ASSIGN_ROLE.with(&both(args))),

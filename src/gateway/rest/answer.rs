@@ -73,13 +73,17 @@ impl RestError {
         answer
     }
 
-    /// Names the invalid fields as `name` says.
+    /// Names the invalid fields as `name` says, and the first one in the message too.
     pub(super) fn with_fields(mut self, name: impl Fn(&str) -> String) -> Self {
         for error in self.details.iter_mut().filter_map(Json::as_array_mut).flatten() {
             if let Some(field) = error["field"].as_str() {
                 let first = field.split('.').next().unwrap_or_default();
                 error["field"] = format!("{}{}", name(first), &field[first.len()..]).into();
             }
+        }
+        let first = self.details.as_ref().map(|details| &details[0]);
+        if let Some((field, text)) = first.and_then(|it| it["field"].as_str().zip(it["message"].as_str())) {
+            self.message = format!("{}: {field}: {text}", self.message);
         }
         self
     }

@@ -27,7 +27,21 @@ fn invalid(text: String) -> RestError {
 
 /// Reads a JSON body; null if it is empty.
 pub(super) async fn json(request: &HttpRequest, body: Payload) -> Result<Json, RestError> {
-    let bytes = bytes(request, body, BYTES_MAX).await?;
+    json_up_to(request, body, BYTES_MAX).await
+}
+
+/// Reads a short JSON body, for routes without authentication.
+pub(super) async fn short_json(request: &HttpRequest, body: Payload) -> Result<Json, RestError> {
+    json_up_to(request, body, SHORT_BYTES_MAX).await
+}
+
+/// Reads a JSON body with its own length limit.
+pub(super) async fn json_up_to(
+    request: &HttpRequest,
+    body: Payload,
+    bytes_max: usize,
+) -> Result<Json, RestError> {
+    let bytes = bytes(request, body, bytes_max).await?;
     if bytes.is_empty() {
         return Ok(Json::Null);
     }
@@ -37,23 +51,6 @@ pub(super) async fn json(request: &HttpRequest, body: Payload) -> Result<Json, R
 /// Reads a body of a known type.
 pub(super) async fn read<T: DeserializeOwned>(request: &HttpRequest, body: Payload) -> Result<T, RestError> {
     typed(&bytes(request, body, BYTES_MAX).await?)
-}
-
-/// Reads a body of a known type with its own length limit.
-pub(super) async fn read_up_to<T: DeserializeOwned>(
-    request: &HttpRequest,
-    body: Payload,
-    bytes_max: usize,
-) -> Result<T, RestError> {
-    typed(&bytes(request, body, bytes_max).await?)
-}
-
-/// Reads a short body of a known type, for routes without authentication.
-pub(super) async fn read_short<T: DeserializeOwned>(
-    request: &HttpRequest,
-    body: Payload,
-) -> Result<T, RestError> {
-    read_up_to(request, body, SHORT_BYTES_MAX).await
 }
 
 fn typed<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, RestError> {

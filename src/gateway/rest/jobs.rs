@@ -3,7 +3,7 @@
 
 use serde_json::{Map, Value as Json};
 
-use super::method_route::{AnswerForm, MethodRoute, RenamedParam, route};
+use super::method_route::{AnswerForm, MethodRoute, RenamedParam, bare, renamed, seconds};
 use crate::api;
 
 /// The routes. Those of one path stand next to each other, and fixed paths before those with braces.
@@ -36,21 +36,7 @@ const DELAY: RenamedParam = seconds("delay", "delayMs", "Seconds to wait before 
 const DEDUP_TTL: RenamedParam =
     seconds("dedup_ttl", "dedupLifetimeMs", "How long the deduplication id is remembered, in seconds.");
 const WAIT: RenamedParam = seconds("wait", "waitMs", "Long polling: seconds to wait for the first job.");
-const WORKER_ID: RenamedParam = RenamedParam { theirs: "worker_id", ours: "worker", seconds: None };
-
-/// A route whose responses have no envelope.
-const fn bare(
-    operation: &'static str,
-    verb: &'static str,
-    path: &'static str,
-    method: &'static str,
-) -> MethodRoute {
-    MethodRoute { form: AnswerForm::Bare, operation: Some(operation), ..route(verb, path, method) }
-}
-
-const fn seconds(theirs: &'static str, ours: &'static str, about: &'static str) -> RenamedParam {
-    RenamedParam { theirs, ours, seconds: Some(about) }
-}
+const WORKER_ID: RenamedParam = renamed("worker_id", "worker");
 
 /// Existing clients name the type in the payload, or have none.
 fn default_type(job: &Map<String, Json>) -> Json {

@@ -2,73 +2,81 @@
 
 use actix_web::http::StatusCode;
 use actix_web::http::header::{ETAG, HeaderName, IF_MATCH, IF_NONE_MATCH};
-use actix_web::web::{self, Path, Payload, ServiceConfig};
+use actix_web::web::{Path, Payload};
+use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::answer::{RestError, RestResult, bare, no_store};
+use super::body;
+use super::kv_bodies::{KeyAndValue, Keys, SetValue};
+use super::method_route::{self, MethodRoute};
+use super::own_handler::{OwnHandler, own};
 use super::request::RestRequest;
-use super::shapes::{DeletedBody, ErrorAnswer, KeyAndValue, Keys, SetValue};
-use super::{at, body, get_or_head};
 use crate::api::{
-    self, Encoding, KvDeleteParams, KvDeleted, KvEntry, KvPage, KvScanParams, KvSetParams, KvWritten, OneKey,
+    self, Deleted, EmptyParams, Encoding, KvDeleteParams, KvDeleted, KvPage, KvScanParams, KvSetParams,
+    KvWritten, OneKey,
 };
 use crate::gateway::validators;
 use protocol::ErrorCode;
 use session::dispatch::MethodError;
 
-pub(super) fn routes(config: &mut ServiceConfig) {
-    let one = [get_or_head().to(get), web::put().to(set), web::post().to(post), web::delete().to(delete)];
-    config.service(at("/kv", "GET", [get_or_head().to(list)])).service(at(
-        "/kv/{key:.*}",
-        "GET, PUT, POST, DELETE",
-        one,
-    ));
-}
+pub(super) const ROUTES: &[MethodRoute] = &[
+    method_route::bare("list", "get", "/kv", api::KV_SCAN.name).handled_by(LIST),
+    method_route::bare("get", "get", KEY, api::KV_GET.name).handled_by(GET),
+    method_route::bare("set", "put", KEY, api::KV_SET.name).handled_by(SET),
+    method_route::bare("post", "post", KEY, api::KV_SET.name).handled_by(SET),
+    method_route::bare("delete", "delete", KEY, api::KV_DELETE.name).handled_by(DELETE),
+];
 
-#[derive(Deserialize)]
+/// A key may contain slashes.
+const KEY: &str = "/kv/{key:.*}";
+
+const PRECONDITIONS: &[(&str, &str, &str)] = &[
+    ("header", "If-Match", "A version: only if the key has it; \"*\": only if the key exists"),
+    (
+        "header",
+        "If-None-Match",
+        "A version: only if the key has another one; \"*\": only if the key does not exist",
+    ),
+];
+const OTHER_VERSION: &[(u16, &str)] = &[(412, "The key has another version")];
+
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct ListQuery {
+    /// The prefix of the keys.
     prefix: Option<String>,
+    /// The cursor of an earlier response.
     cursor: Option<String>,
+    /// The maximum number of keys, up to 1000.
     limit: Option<usize>,
+    /// Whether to omit the values.
     keys_only: Option<bool>,
 }
 
-/// Lists keys and values by prefix, in key order.
-#[utoipa::path(
-    get, path = "/api/v1/kv", tag = "kv", security(("bearer" = []), ("key" = [])),
-    params(
-        ("prefix" = Option<String>, Query, description = "The prefix of the keys"),
-        ("cursor" = Option<String>, Query, description = "The cursor of an earlier response"),
-        ("limit" = Option<u16>, Query, description = "Maximum number of keys, up to 1000"),
-        ("keys_only" = Option<bool>, Query, description = "Whether to omit the values"),
-    ),
-    responses((status = 200, body = Keys), (status = "default", body = ErrorAnswer))
-)]
-pub(super) async fn list(rest: RestRequest) -> RestResult {
+const LIST: OwnHandler = own(|route| route.to(list), "Lists keys and values by prefix, in key order.")
+    .taking::<ListQuery>()
+    .answering::<Keys>();
+
+async fn list(rest: RestRequest) -> RestResult {
     let ListQuery { prefix, cursor, limit, keys_only } = body::query(&rest.request)?;
     let (prefix, keys_only) = (prefix.unwrap_or_default(), keys_only.unwrap_or_default());
     let params = KvScanParams { prefix, cursor, limit, keys_only, universe: None };
     let KvPage { entries, cursor, .. } = rest.call(api::KV_SCAN.with(&params)).await?;
-    Ok(bare(StatusCode::OK, &Keys { keys: entries.into_iter().map(entry).collect(), cursor }))
+    Ok(bare(StatusCode::OK, &Keys { keys: entries.into_iter().map(Into::into).collect(), cursor }))
 }
 
-/// Returns the value of a key.
-#[utoipa::path(
-    get, path = "/api/v1/kv/{key}", tag = "kv", security(("bearer" = []), ("key" = [])),
-    params(
-        ("key" = String, Path, description = "The key; it may contain slashes"),
-        ("If-None-Match" = Option<String>, Header, description = "A version: 304 if the key still has it"),
-    ),
-    responses(
-        (status = 200, body = KeyAndValue), (status = 304, description = "The key still has this version"),
-        (status = "default", body = ErrorAnswer),
-    )
-)]
-pub(super) async fn get(rest: RestRequest, key: Path<String>) -> RestResult {
+const GET: OwnHandler = own(|route| route.to(get), "Returns the value of a key.")
+    .taking::<EmptyParams>()
+    .answering::<KeyAndValue>()
+    .reading(&[("header", "If-None-Match", "A version: 304 if the key still has it")])
+    .statuses(&[(304, "The key still has this version")]);
+
+async fn get(rest: RestRequest, key: Path<String>) -> RestResult {
     let key = checked_key(&rest, key)?;
     let found = rest.call(api::KV_GET.with(&OneKey { key, universe: None })).await?;
-    let found = entry(found.ok_or_else(|| RestError::plain(404, "NOT_FOUND", "There is no such key"))?);
+    let found =
+        KeyAndValue::from(found.ok_or_else(|| RestError::plain(404, "NOT_FOUND", "There is no such key"))?);
     let tag = format!("\"{}\"", found.version);
     if validators::etag_matches(&rest.request, &tag) {
         return Ok(no_store(StatusCode::NOT_MODIFIED).insert_header((ETAG, tag)).finish());
@@ -76,17 +84,13 @@ pub(super) async fn get(rest: RestRequest, key: Path<String>) -> RestResult {
     Ok(no_store(StatusCode::OK).insert_header((ETAG, tag)).json(found))
 }
 
-/// Sets the value of a key.
-#[utoipa::path(
-    put, path = "/api/v1/kv/{key}", tag = "kv", request_body = SetValue, security(("bearer" = []), ("key" = [])),
-    params(
-        ("key" = String, Path, description = "The key; it may contain slashes"),
-        ("If-Match" = Option<String>, Header, description = "A version: only if the key has it; \"*\": only if the key exists"),
-        ("If-None-Match" = Option<String>, Header, description = "A version: only if the key has another one; \"*\": only if the key does not exist"),
-    ),
-    responses((status = 200, body = KeyAndValue), (status = "default", body = ErrorAnswer))
-)]
-pub(super) async fn set(rest: RestRequest, key: Path<String>, payload: Payload) -> RestResult {
+const SET: OwnHandler = own(|route| route.to(set), "Sets the value of a key.")
+    .taking::<SetValue>()
+    .answering::<KeyAndValue>()
+    .reading(PRECONDITIONS)
+    .statuses(OTHER_VERSION);
+
+async fn set(rest: RestRequest, key: Path<String>, payload: Payload) -> RestResult {
     let key = checked_key(&rest, key)?;
     rest.check(api::KV_SET.name)?;
     let precondition = Precondition::of(&rest)?;
@@ -106,26 +110,13 @@ pub(super) async fn set(rest: RestRequest, key: Path<String>, payload: Payload) 
     Ok(no_store(StatusCode::OK).insert_header((ETAG, tag)).json(response))
 }
 
-/// Sets the value of a key, as PUT does.
-#[utoipa::path(
-    post, path = "/api/v1/kv/{key}", tag = "kv", request_body = SetValue, security(("bearer" = []), ("key" = [])),
-    params(("key" = String, Path, description = "The key; it may contain slashes")),
-    responses((status = 200, body = KeyAndValue), (status = "default", body = ErrorAnswer))
-)]
-pub(super) async fn post(rest: RestRequest, key: Path<String>, payload: Payload) -> RestResult {
-    set(rest, key, payload).await
-}
+const DELETE: OwnHandler = own(|route| route.to(delete), "Deletes a key.")
+    .taking::<EmptyParams>()
+    .answering::<Deleted>()
+    .reading(PRECONDITIONS)
+    .statuses(OTHER_VERSION);
 
-/// Deletes a key.
-#[utoipa::path(
-    delete, path = "/api/v1/kv/{key}", tag = "kv", security(("bearer" = []), ("key" = [])),
-    params(
-        ("key" = String, Path, description = "The key; it may contain slashes"),
-        ("If-Match" = Option<String>, Header, description = "A version: only if the key has it; \"*\": only if the key exists"),
-    ),
-    responses((status = 200, body = DeletedBody), (status = "default", body = ErrorAnswer))
-)]
-pub(super) async fn delete(rest: RestRequest, key: Path<String>) -> RestResult {
+async fn delete(rest: RestRequest, key: Path<String>) -> RestResult {
     let precondition = Precondition::of(&rest)?;
     let key = checked_key(&rest, key)?;
     let delete = async |if_version| {
@@ -134,7 +125,7 @@ pub(super) async fn delete(rest: RestRequest, key: Path<String>) -> RestResult {
         Ok((deleted, version))
     };
     let (deleted, _) = change(&rest, precondition, delete).await?;
-    Ok(bare(StatusCode::OK, &DeletedBody { deleted }))
+    Ok(bare(StatusCode::OK, &Deleted { deleted }))
 }
 
 fn checked_key(rest: &RestRequest, key: Path<String>) -> Result<String, RestError> {
@@ -232,17 +223,4 @@ async fn change(
         version = is;
     }
     Err(rest.failure(&ErrorCode::Conflict.into(), false))
-}
-
-fn entry(entry: KvEntry) -> KeyAndValue {
-    let KvEntry { key, key_base64, value, encoding, value_omitted, version, ttl_ms } = entry;
-    KeyAndValue {
-        key,
-        ttl: ttl_ms.map(|ms| ms.div_ceil(1_000)),
-        key_base64,
-        value,
-        value_omitted,
-        encoding,
-        version,
-    }
 }

@@ -12,17 +12,40 @@ use crate::gateway::validators;
 
 /// Builds the response of a route from the answer of its method, which has the REST shape.
 pub(super) fn respond(route: &MethodRoute, rest: &RestRequest, mut answer: Json) -> HttpResponse {
+    let status = status_of(route);
     match route.form {
         AnswerForm::Envelope | AnswerForm::List(_) => envelope(route, rest, answer),
         AnswerForm::Cached => fresh(route, rest, answer),
-        AnswerForm::Bare => bare(StatusCode::OK, &answer),
+        AnswerForm::Bare => bare(status, &answer),
         AnswerForm::Created(name) => {
-            if let Some(members) = answer.as_object_mut() {
-                let id = members.remove("id");
-                members.extend(id.map(|id| (name.to_owned(), id)));
-            }
-            bare(if answer["duplicate"] == true { StatusCode::OK } else { StatusCode::CREATED }, &answer)
+            rename(&mut answer, "id", Some(name));
+            bare(if answer["duplicate"] == true { StatusCode::OK } else { status }, &answer)
         }
+        AnswerForm::Login => {
+            rename(&mut answer, "access_token", Some("token"));
+            answer["token_type"] = "Bearer".into();
+            bare(status, &answer)
+        }
+        AnswerForm::Part(members) => {
+            let part: Json = members.iter().map(|(theirs, ours)| (*theirs, answer[*ours].take())).collect();
+            bare(status, &part)
+        }
+        AnswerForm::Without(members) => {
+            members.iter().for_each(|name| rename(&mut answer, name, None));
+            bare(status, &answer)
+        }
+    }
+}
+
+fn status_of(route: &MethodRoute) -> StatusCode {
+    StatusCode::from_u16(route.status).unwrap_or(StatusCode::OK)
+}
+
+/// Gives a member of an object another name, or removes it.
+pub(super) fn rename(object: &mut Json, name: &str, to: Option<&str>) {
+    if let Some(members) = object.as_object_mut() {
+        let member = members.remove(name);
+        members.extend(to.map(str::to_owned).zip(member));
     }
 }
 
@@ -83,6 +106,5 @@ fn envelope(route: &MethodRoute, rest: &RestRequest, mut answer: Json) -> HttpRe
         }
         meta.as_object_mut().into_iter().for_each(|meta| meta.extend(std::mem::take(&mut members)));
     }
-    let status = StatusCode::from_u16(route.status).unwrap_or(StatusCode::OK);
-    no_store(status).json(json!({ "status": "success", "data": answer, "meta": meta }))
+    no_store(status_of(route)).json(json!({ "status": "success", "data": answer, "meta": meta }))
 }

@@ -6,7 +6,7 @@ use serde_json::{Map, Value as Json};
 
 use super::answer::RestError;
 use super::body;
-use super::method_route::MethodRoute;
+use super::method_route::{MethodRoute, RouteInput};
 use super::request::RestRequest;
 use super::rest_shape::{RestShape, camel_case, snake_case};
 use crate::gateway::authentication::is_credential_member;
@@ -47,8 +47,13 @@ pub(super) async fn collect(
     let mut collected = CollectedParams { route, shape, params: Map::new(), names };
     // A bare route reads its body or its query, and neither if the path has all parameters.
     let wants_more = !route.is_bare() || shape.members() > route.in_path().count();
-    if wants_more && route.has_body() {
-        collected.add_body(body::json(&rest.request, payload).await?)?;
+    match route.input {
+        RouteInput::Body if wants_more => collected.add_body(body::json(&rest.request, payload).await?)?,
+        RouteInput::ShortBody => collected.add_body(body::short_json(&rest.request, payload).await?)?,
+        RouteInput::BodyAs(name) => {
+            collected.params.insert(name.to_owned(), body::json(&rest.request, payload).await?);
+        }
+        RouteInput::Body | RouteInput::Query => {}
     }
     let query = form_urlencoded::parse(rest.request.query_string().as_bytes());
     let has_query = wants_more && !(route.has_body() && route.is_bare());
@@ -58,7 +63,8 @@ pub(super) async fn collect(
     for name in route.in_path() {
         // The router has left some characters encoded.
         let text = percent_decode_str(rest.request.match_info().query(name)).decode_utf8_lossy();
-        collected.params.insert(camel_case(name), text.into());
+        let name = collected.parameter(name);
+        collected.params.insert(name, text.into());
     }
     Ok(collected.finish())
 }
@@ -73,7 +79,8 @@ struct CollectedParams<'a> {
 impl CollectedParams<'_> {
     fn add_body(&mut self, body: Json) -> Result<(), RestError> {
         let members = match body {
-            Json::Null => return Ok(()),
+            // A change without a body would succeed, and change nothing.
+            Json::Null if self.route.verb != "patch" => return Ok(()),
             Json::Object(members) => members,
             _ => return Err(RestError::plain(400, "VALIDATION_ERROR", "the body must be a JSON object")),
         };
@@ -83,7 +90,7 @@ impl CollectedParams<'_> {
             let name = self.parameter(&sent);
             let value = match self.shape.member(&name) {
                 // Clients of these routes send null for what they do not set.
-                Some(_) if value.is_null() && self.route.is_bare() => continue,
+                Some(_) if value.is_null() && self.route.is_bare() && !self.route.keeps_names => continue,
                 Some(member) => member.read(value),
                 None => value,
             };

@@ -1,5 +1,5 @@
-//! The OpenAPI document of the REST API, and Swagger UI at `/docs`. Handlers describe their routes;
-//! each method adds one, with the schema that also validates its parameters.
+//! The OpenAPI document of the REST API, and Swagger UI at `/docs`. It has the rows of the
+//! tables; each method adds a route, with the schema that also validates its parameters.
 
 use std::sync::Arc;
 
@@ -7,18 +7,15 @@ use actix_web::http::header::{CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TY
 use actix_web::web::{Path, ServiceConfig};
 use actix_web::{HttpRequest, HttpResponse};
 use serde_json::{Map, Value as Json, json};
-use utoipa::OpenApi;
 use utoipa_swagger_ui::Config;
 
-use super::described_routes::DescribedRoutes;
 use super::request::RestRequest;
-use super::{at, get_or_head, jobs, plugins, research, route_description};
-use crate::api;
+use super::{at, envelope_schemas, get_or_head, route_description, tables};
 use crate::gateway::validators;
 use session::dispatch::{Method, Registry};
 
 /// Error responses that any request may get.
-const FAILURES: [(&str, &str); 14] = [
+const FAILURES: [(&str, &str); 13] = [
     ("400", "The request is invalid"),
     ("401", "The credentials are missing or invalid"),
     ("403", "Permission denied; a missing permission is named"),
@@ -26,7 +23,6 @@ const FAILURES: [(&str, &str); 14] = [
     ("408", "The body did not arrive in time"),
     ("409", "The request conflicts with the current state"),
     ("410", "The history does not go back that far"),
-    ("412", "The key has another version"),
     ("413", "The body or a value is too long"),
     ("429", "Rate limit exceeded: Retry-After says when to retry"),
     ("500", "The method failed"),
@@ -60,78 +56,42 @@ async fn document(rest: RestRequest) -> HttpResponse {
 
 /// Builds the whole document.
 fn described(registry: &Registry) -> Json {
-    let mut document = serde_json::to_value(DescribedRoutes::openapi()).unwrap_or_default();
-    document["info"]["version"] = env!("CARGO_PKG_VERSION").into();
-    document["components"]["securitySchemes"] = json!({
+    let (mut paths, mut schemas) = (Map::new(), envelope_schemas::all());
+    for prefix in [tables::API, tables::ADMIN] {
+        for routes in tables::below(prefix, registry) {
+            route_description::describe((prefix, routes), registry, &mut paths, &mut schemas);
+        }
+    }
+    for method in registry.public().into_iter().filter(|method| !method.options().needs_session) {
+        let (operation, parts) = describe_method(method);
+        paths.insert(format!("/api/v1/rpc/{}", method.name()), json!({ "post": operation }));
+        schemas.extend(parts);
+    }
+    let security = json!({
         "bearer": { "type": "http", "scheme": "bearer", "bearerFormat": "JWT", "description": "An access token" },
         "key": { "type": "apiKey", "in": "header", "name": "X-API-Key", "description": "An API key" },
     });
-    let mut paths = std::mem::take(&mut document["paths"]);
-    let mut schemas = Map::new();
-    if let Some(paths) = paths.as_object_mut() {
-        // Routes of disabled features are left out.
-        let has = |method: &str| registry.get(method).is_some();
-        for routes in [jobs::ROUTES, research::ROUTES, plugins::ROUTES] {
-            route_description::describe(routes, registry, paths, &mut schemas);
-        }
-        let gone = [
-            ("/api/v1/auth/", api::AUTH_LOGIN.name),
-            ("/admin/users", api::USERS_LIST.name),
-            ("/admin/roles", api::ROLES_LIST.name),
-            ("/admin/audit", api::AUDIT_LIST.name),
-            ("/admin/proxy", api::PROXY_STATUS.name),
-            ("/api/v1/kv", api::KV_GET.name),
-            ("/api/v1/publish", api::TOPIC_PUBLISH.name),
-            ("/api/v1/research", api::RESEARCH_DOMAINS.name),
-            ("/api/v1/audit", api::AUDIT_LIST.name),
-        ];
-        paths.retain(|path, _| gone.iter().all(|(prefix, method)| !path.starts_with(prefix) || has(method)));
-        for (path, operations) in &mut *paths {
-            for (verb, operation) in operations.as_object_mut().into_iter().flatten() {
-                let has_body = operation.get("requestBody").is_some();
-                add_failures(&mut operation["responses"], |status| can_fail(status, verb, path, has_body));
-            }
-        }
-        for method in registry.public().into_iter().filter(|method| !method.options().needs_session) {
-            let (operation, parts) = describe_method(method);
-            paths.insert(format!("/api/v1/rpc/{}", method.name()), json!({ "post": operation }));
-            schemas.extend(parts);
-        }
-    }
-    if let Some(all) = document["components"]["schemas"].as_object_mut() {
-        all.extend(schemas);
-    }
-    document["paths"] = paths;
+    let about = "Accounts, keys, topics and every method of this server over HTTP.";
+    let license = json!({ "name": env!("CARGO_PKG_LICENSE"), "identifier": env!("CARGO_PKG_LICENSE") });
+    let mut document = json!({
+        "openapi": "3.1.0",
+        "info": { "title": "Helios", "description": about, "license": license, "version": env!("CARGO_PKG_VERSION") },
+        "components": { "securitySchemes": security },
+    });
+    (document["paths"], document["components"]["schemas"]) = (paths.into(), schemas.into());
     document
 }
 
-/// Whether a route may fail with this status.
-fn can_fail(status: &str, verb: &str, path: &str, has_body: bool) -> bool {
-    let reads = verb == "get";
-    match status {
-        "404" => path.contains('{') || has_body,
-        "408" | "413" => has_body,
-        "409" | "507" => !reads,
-        // Only methods read a history, and they are described elsewhere.
-        "410" => false,
-        "412" => path == "/api/v1/kv/{key}" && !reads,
-        _ => true,
-    }
+/// The description of an error response.
+pub(super) fn failure(about: &str) -> Json {
+    let schema = json!({ "$ref": "#/components/schemas/ErrorAnswer" });
+    json!({ "description": about, "content": { "application/json": { "schema": schema } } })
 }
 
-/// Adds the error responses one by one, instead of a default.
-pub(super) fn add_failures(responses: &mut Json, can_fail: impl Fn(&str) -> bool) {
-    let Some(responses) = responses.as_object_mut() else { return };
-    responses.remove("default");
-    // OpenAPI 3.1 requires a description of every response; the macro may omit it.
-    for answer in responses.values_mut().filter(|answer| answer["description"].is_null()) {
-        answer["description"] = "Success".into();
-    }
-    for (status, about) in FAILURES.into_iter().filter(|(status, _)| can_fail(status)) {
-        let schema = json!({ "$ref": "#/components/schemas/ErrorAnswer" });
-        let failure =
-            json!({ "description": about, "content": { "application/json": { "schema": schema } } });
-        responses.entry(status).or_insert(failure);
+/// Adds the error responses. Only methods with a history can fail with 410.
+pub(super) fn add_failures(responses: &mut Json, has_history: bool) {
+    for (status, about) in FAILURES.into_iter().filter(|(status, _)| *status != "410" || has_history) {
+        responses[status] = failure(about);
     }
 }
 
@@ -153,9 +113,9 @@ fn describe_method(method: &Method) -> (Json, Map<String, Json>) {
             },
         },
     });
-    // Histories discard old entries; none of these routes checks a version.
+    // Histories discard old entries.
     let has_history = ["topic:", "kv:", "universe"].iter().any(|start| name.starts_with(start));
-    add_failures(&mut responses, |status| status != "412" && (status != "410" || has_history));
+    add_failures(&mut responses, has_history);
     let mut operation = json!({
         "tags": [format!("rpc {}", name.split(':').next().unwrap_or_default())],
         "operationId": name.replace(':', "_"),

@@ -79,15 +79,11 @@ impl RestRequest {
         self.call_as(self.caller()?.without_limits(), request).await
     }
 
-    /// Calls a public method without the credentials of the request: an expired token must not
-    /// prevent a client from getting a new one.
-    pub(super) async fn call_anonymously<A: DeserializeOwned>(
-        &self,
-        request: MethodRequest<A>,
-    ) -> Result<A, RestError> {
+    /// Calls a public method without the credentials of the request.
+    pub(super) async fn call_anonymously(&self, method: &str, payload: &Json) -> Result<Json, RestError> {
         let caller = MethodCaller::anonymous(&self.gateway, &self.request, Transport::Rest);
         let caller = caller.map_err(|error| self.failure(&error, false))?;
-        self.answered(caller.call(request.method, &request.payload, None).await, false)
+        self.answered(caller.call(method, payload, None).await, false)
     }
 
     /// Calls any method by its name. `progress` gets the notifications that it sends while it runs.

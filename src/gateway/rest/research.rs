@@ -5,20 +5,20 @@ use actix_web::HttpResponseBuilder;
 use actix_web::body::SizedStream;
 use actix_web::http::StatusCode;
 use actix_web::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE, RETRY_AFTER};
-use actix_web::web::{self, Bytes, Path, ServiceConfig};
+use actix_web::web::{self, Bytes, Path};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use futures_util::stream;
-use schemars::schema_for;
+use schemars::{JsonSchema, schema_for};
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
 use super::answer::{RestError, RestResult, envelope, meta, no_store};
-use super::method_route::{self, MethodRoute, route};
+use super::method_route::{AnswerForm, MethodRoute, RouteAccess, bare, route};
+use super::own_handler::{OwnHandler, own};
 use super::request::RestRequest;
 use super::rest_shape::RestShape;
-use super::shapes::{Envelope, ErrorAnswer};
-use super::{at, body, get_or_head, study_stream};
+use super::{body, study_stream};
 use crate::api::{self, AuditListParams, ExportParams, ResearchExportPartParams, ResearchExportStatusParams};
 use crate::gateway::health::iso_time;
 use accounts::AuditRecord;
@@ -26,6 +26,14 @@ use research::ExportStatus;
 
 /// The routes. Those of one path stand next to each other, and fixed paths before those with braces.
 pub(super) const ROUTES: &[MethodRoute] = &[
+    bare("stream_study", "get", "/research/{id}/stream", api::RESEARCH_STUDY.name)
+        .handled_by(study_stream::STREAM),
+    bare("research_audit", "get", "/audit", api::AUDIT_LIST.name)
+        .form(AnswerForm::Envelope)
+        .handled_by(AUDIT),
+    bare("download_export", "get", "/exports/{id}", api::RESEARCH_EXPORT_STATUS.name)
+        .access(RouteAccess::Optional)
+        .handled_by(STORED_EXPORT),
     route("get", "/domains", api::RESEARCH_DOMAINS.name).list("domains"),
     route("get", "/domains/{domain}", api::RESEARCH_DOMAIN.name),
     route("get", "/domains/{domain}/stats", api::RESEARCH_STATISTICS.name),
@@ -102,30 +110,16 @@ pub(super) const ROUTES: &[MethodRoute] = &[
     route("get", "/analytics/compare", api::RESEARCH_COMPARE.name),
     route("get", "/analytics/domains/{domain}", api::RESEARCH_STATISTICS.name),
     route("get", "/analytics/select/{domain}", api::RESEARCH_SELECT.name).list("algorithms"),
+    bare("export", "post", "/export/{kind}", api::RESEARCH_EXPORT.name).handled_by(EXPORT),
 ];
 
-pub(super) fn routes(config: &mut ServiceConfig) {
-    config
-        .service(at("/research/{id}/stream", "GET", [web::get().to(study_stream::study_stream)]))
-        .service(at("/audit", "GET", [get_or_head().to(audit)]));
-    config.service(at("/exports/{id}", "GET", [get_or_head().to(stored_export)]));
-    method_route::add(config, ROUTES);
-    // After "/export/status".
-    config.service(at("/export/{kind}", "POST", [web::post().to(export)]));
-}
+const EXPORT: OwnHandler =
+    own(|route| route.to(export), "Exports algorithms, the leaderboard, a report or hypotheses as a file.")
+        .answering::<Json>()
+        .media_type("*/*")
+        .reading(&[("query", "format", "As in the body"), ("query", "domain", "Only a domain")]);
 
-/// Exports algorithms, the leaderboard, a report or hypotheses as a file.
-#[utoipa::path(
-    post, path = "/api/v1/export/{kind}", tag = "research", security(("bearer" = []), ("key" = [])),
-    params(
-        ("kind" = String, Path, description = "algorithms, leaderboard, report or hypotheses"),
-        ("format" = Option<String>, Query, description = "csv, json, xlsx, pdf, html, markdown or txt"),
-        ("domain" = Option<String>, Query, description = "Only a domain"),
-    ),
-    request_body(content = Json, description = "{format, include?, filters: {domain?, type?, project?}, options: {sort_by?, sort_order?, include_charts?}}"),
-    responses((status = 200, content_type = "*/*", body = Json, description = "The file"), (status = "default", body = ErrorAnswer))
-)]
-pub(super) async fn export(rest: RestRequest, kind: Path<String>, payload: web::Payload) -> RestResult {
+async fn export(rest: RestRequest, kind: Path<String>, payload: web::Payload) -> RestResult {
     rest.check(api::RESEARCH_EXPORT.name)?;
     let mut params = match body::json(&rest.request, payload).await? {
         Json::Null => json!({}),
@@ -161,21 +155,15 @@ struct ExportQuery {
     key: String,
 }
 
-/// Downloads a file that was written in the background. Its key is the permission.
-#[utoipa::path(
-    get, path = "/api/v1/exports/{id}", tag = "research", operation_id = "download_export",
-    params(
-        ("id" = String, Path, description = "The id of the file"),
-        ("key" = String, Query, description = "The key of its link"),
-    ),
-    responses(
-        (status = 200, content_type = "*/*", body = Json, description = "The file"),
-        (status = 202, body = Envelope, description = "It is still being written"),
-        (status = 409, body = ErrorAnswer, description = "It could not be written"),
-        (status = "default", body = ErrorAnswer),
-    )
-)]
-pub(super) async fn stored_export(rest: RestRequest, id: Path<String>) -> RestResult {
+const STORED_EXPORT: OwnHandler = own(
+    |route| route.to(stored_export),
+    "Downloads a file that was written in the background. Its key is the permission.",
+)
+.answering::<Json>()
+.media_type("*/*")
+.statuses(&[(202, "It is still being written"), (409, "It could not be written")]);
+
+async fn stored_export(rest: RestRequest, id: Path<String>) -> RestResult {
     let ExportQuery { key } = body::query(&rest.request)?;
     let id = body::parse("id", id.into_inner())?;
     let export = rest
@@ -211,33 +199,31 @@ pub(super) async fn stored_export(rest: RestRequest, id: Path<String>) -> RestRe
     Ok(answer.body(SizedStream::new(file.bytes as u64, content)))
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct AuditQuery {
+    /// Only actions of the user with this id or name.
     user_id: Option<String>,
+    /// Only these actions, such as create, update, delete or validate.
     action: Option<String>,
+    /// Only actions on such resources, such as project.
     resource_type: Option<String>,
+    /// Only from this time on (RFC 3339).
     since: Option<String>,
+    /// Only before this time.
     until: Option<String>,
+    /// The number of the last record of an earlier page.
     before: Option<u64>,
+    /// The maximum number of records, up to 1000.
     limit: Option<usize>,
 }
 
-/// Lists the audit log, newest first. It needs the permission admin:audit.
-#[utoipa::path(
-    get, path = "/api/v1/audit", tag = "research", operation_id = "research_audit", security(("bearer" = []), ("key" = [])),
-    params(
-        ("user_id" = Option<String>, Query, description = "Only actions of the user with this id or name"),
-        ("action" = Option<String>, Query, description = "Only these actions, such as create, update, delete or validate"),
-        ("resource_type" = Option<String>, Query, description = "Only actions on such resources, such as project"),
-        ("since" = Option<String>, Query, description = "Only from this time on (RFC 3339)"),
-        ("until" = Option<String>, Query, description = "Only before this time"),
-        ("before" = Option<u64>, Query, description = "The number of the last record of an earlier page"),
-        ("limit" = Option<u16>, Query, description = "Maximum number of records, up to 1000"),
-    ),
-    responses((status = 200, body = Envelope), (status = "default", body = ErrorAnswer))
-)]
-pub(super) async fn audit(rest: RestRequest) -> RestResult {
+const AUDIT: OwnHandler =
+    own(|route| route.to(audit), "Lists the audit log, newest first. It needs the permission admin:audit.")
+        .taking::<AuditQuery>()
+        .answering::<Vec<Json>>();
+
+async fn audit(rest: RestRequest) -> RestResult {
     let AuditQuery { user_id, action, resource_type, since, until, before, limit } =
         body::query(&rest.request)?;
     let target = resource_type.map(|kind| format!("{kind}:"));

@@ -7,9 +7,9 @@ use actix_web::HttpResponse;
 use actix_web::http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use actix_web::web::Bytes;
 use futures_util::stream;
+use schemars::JsonSchema;
 use serde_json::{Value as Json, json};
 use tokio::sync::mpsc;
-use utoipa::ToSchema;
 
 use super::answer::RestError;
 use super::request::RestRequest;
@@ -18,7 +18,7 @@ use super::request::RestRequest;
 pub(super) const EVENTS: &str = "text/event-stream";
 
 /// A server-sent event.
-#[derive(ToSchema)]
+#[derive(JsonSchema)]
 #[expect(dead_code, reason = "it describes the events for OpenAPI")]
 pub(super) struct ServerSentEvent {
     /// JSON.

@@ -7,9 +7,9 @@ use serde_json::json;
 
 use super::answer::RestResult;
 use super::body;
+use super::own_handler::{OwnHandler, own};
 use super::request::RestRequest;
-use super::shapes::ErrorAnswer;
-use super::stream::{QUIET, ServerSentEvent, events};
+use super::stream::{EVENTS, QUIET, ServerSentEvent, events};
 use crate::api::{self, OneStudy};
 use research::{Study, StudyStatus};
 
@@ -25,18 +25,17 @@ fn place_of(study: &Study) -> String {
     format!("{}-{}", json!(study.status).as_str().unwrap_or_default(), json!(study.progress))
 }
 
-/// Streams a study as server-sent events: `update` when it has changed, and `done` at its end. The id of
-/// each says how far the study was; after a disconnect, only what is newer follows.
-#[utoipa::path(
-    get, path = "/api/v1/research/{id}/stream", tag = "research", operation_id = "stream_study", security(("bearer" = []), ("key" = [])),
-    params(("id" = String, Path, description = "The study")),
-    responses(
-        (status = 200, content_type = "text/event-stream", body = ServerSentEvent),
-        (status = 204, description = "The client knows the end already"),
-        (status = "default", body = ErrorAnswer)
-    )
-)]
-pub(super) async fn study_stream(rest: RestRequest, id: Path<String>) -> RestResult {
+pub(super) const STREAM: OwnHandler = own(
+    |route| route.to(study_stream),
+    "Streams a study as server-sent events: `update` when it has changed, and `done` at its end. The id of each says how \
+     far the study was; after a disconnect, only what is newer follows.",
+)
+.answering::<ServerSentEvent>()
+.media_type(EVENTS)
+.statuses(&[(204, "The client knows the end already")])
+.waiting();
+
+async fn study_stream(rest: RestRequest, id: Path<String>) -> RestResult {
     rest.check(api::RESEARCH_STUDY.name)?;
     let id = body::parse("id", id.into_inner())?;
     let request = move || api::RESEARCH_STUDY.with(&OneStudy { id });

@@ -4,18 +4,21 @@
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::http::header::{ACCEPT, CACHE_CONTROL, CONTENT_TYPE};
-use actix_web::web::{self, Bytes, Path, ServiceConfig};
+use actix_web::web::{Bytes, Path};
 use futures_util::stream;
-use serde::Deserialize;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 use serde_json::json;
 use serde_json::value::RawValue;
 
 use super::answer::{RestError, bare};
+use super::method_route::{self, MethodRoute, RouteAccess};
+use super::own_handler::{OwnHandler, own};
 use super::request::RestRequest;
-use super::shapes::ErrorAnswer;
-use super::stream::{ServerSentEvent, events};
+use super::stream::{EVENTS, ServerSentEvent, events};
 use super::topic_follower::{FollowedEvent, TopicFollower};
-use super::{at, body, topic_session};
+use super::{body, topic_session};
+use crate::api::{self, EmptyParams};
 use session::Feed;
 
 /// The content type of lines of JSON.
@@ -24,19 +27,23 @@ const LINES: &str = "application/x-ndjson";
 /// The most publications in the answer to a poll.
 const POLL_MAX: usize = 100;
 
-pub(super) fn routes(config: &mut ServiceConfig) {
-    config.service(at("/topics/{topic}/stream", "GET", [web::get().to(stream)])).service(at(
-        "/topics/{topic}/poll",
-        "GET",
-        [web::get().to(poll)],
-    ));
+pub(super) const ROUTES: &[MethodRoute] = &[
+    following("stream_topic", "/topics/{topic}/stream", STREAM),
+    following("poll_topic", "/topics/{topic}/poll", POLL),
+];
+
+const fn following(operation: &'static str, path: &'static str, handler: OwnHandler) -> MethodRoute {
+    let route = method_route::bare(operation, "get", path, api::TOPIC_HISTORY.name);
+    route.access(RouteAccess::Optional).handled_by(handler.waiting())
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 struct StreamQuery {
+    /// Begin after this position; from now on if absent.
     since: Option<String>,
     /// The tags that publications must have, as JSON.
     filter: Option<String>,
+    /// Include join and leave events.
     #[serde(default)]
     presence: bool,
 }
@@ -48,24 +55,18 @@ pub(super) enum EventFormat {
     Lines,
 }
 
-/// Streams the publications of a topic as server-sent events. The id of each is its position: after a
-/// disconnect, `EventSource` sends the last one, and the stream goes on after it. With the header
-/// `Accept: application/x-ndjson` each is a line of JSON instead.
-#[utoipa::path(
-    get, path = "/api/v1/topics/{topic}/stream", tag = "topics", operation_id = "stream_topic", security((), ("bearer" = []), ("key" = [])),
-    params(
-        ("topic" = String, Path, description = "The topic"),
-        ("since" = Option<String>, Query, description = "Begin after this position; from now on if absent"),
-        ("filter" = Option<String>, Query, description = "The tags that publications must have, as JSON"),
-        ("presence" = Option<bool>, Query, description = "Include join and leave events"),
-        ("last-event-id" = Option<String>, Header, description = "Like since: the id of the client's last event"),
-    ),
-    responses(
-        (status = 200, content_type = "text/event-stream", body = ServerSentEvent, description = "Each event has data {position, data, at, tags?, from?}. An event gap says that publications were missed."),
-        (status = "default", body = ErrorAnswer)
-    )
-)]
-pub(super) async fn stream(rest: RestRequest, topic: Path<String>) -> Result<HttpResponse, RestError> {
+const STREAM: OwnHandler = own(
+    |route| route.to(stream),
+    "Streams the publications of a topic as server-sent events, or as lines with `Accept: application/x-ndjson`. Each \
+     has the data {position, data, at, tags?, from?} and its position as the id, so `EventSource` goes on after a \
+     disconnect. An event `gap` says that publications were missed.",
+)
+.taking::<StreamQuery>()
+.answering::<ServerSentEvent>()
+.media_type(EVENTS)
+.reading(&[("header", "last-event-id", "Like since: the id of the client's last event")]);
+
+async fn stream(rest: RestRequest, topic: Path<String>) -> Result<HttpResponse, RestError> {
     let StreamQuery { since, filter, presence } = body::query(&rest.request)?;
     let header = |name: &str| rest.request.headers().get(name).and_then(|value| value.to_str().ok());
     let last = header("last-event-id").filter(|last| !last.is_empty()).map(str::to_owned);
@@ -94,32 +95,40 @@ pub(super) async fn stream(rest: RestRequest, topic: Path<String>) -> Result<Htt
     Ok(format.respond(body))
 }
 
-/// Waits for publications (long polling). Answers at once if there are some after `since`, or if it is missing:
-/// then with the current position. After 15 seconds without any, the list is empty.
-#[utoipa::path(
-    get, path = "/api/v1/topics/{topic}/poll", tag = "topics", operation_id = "poll_topic", security((), ("bearer" = []), ("key" = [])),
-    params(
-        ("topic" = String, Path, description = "The topic"),
-        ("since" = Option<String>, Query, description = "The position of the last answer"),
-    ),
-    responses(
-        (status = 200, body = serde_json::Value, description = "{position, publications: [{position, data, at, tags?, from?}], gap?}. A gap says why publications were missed."),
-        (status = "default", body = ErrorAnswer)
-    )
-)]
-pub(super) async fn poll(rest: RestRequest, topic: Path<String>) -> Result<HttpResponse, RestError> {
+#[derive(Serialize, JsonSchema)]
+struct Polled {
+    /// `since` of the next request.
+    position: String,
+    /// Each is {position, data, at, tags?, from?}.
+    #[schemars(with = "Vec<serde_json::Value>")]
+    publications: Vec<Box<RawValue>>,
+    /// Why publications were missed, if some were.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    gap: Option<String>,
+}
+
+const POLL: OwnHandler = own(
+    |route| route.to(poll),
+    "Waits for publications (long polling). Answers at once if there are some after `since`, or if it is missing: then \
+     with the current position. After 15 seconds without any, the list is empty.",
+)
+.taking::<EmptyParams>()
+.answering::<Polled>()
+.reading(&[("query", "since", "The position of the last answer")]);
+
+async fn poll(rest: RestRequest, topic: Path<String>) -> Result<HttpResponse, RestError> {
     let StreamQuery { since, .. } = body::query(&rest.request)?;
     let is_first = since.is_none();
     let mut follower = TopicFollower::open(rest, topic.into_inner(), since.as_deref()).await?;
     let (mut publications, mut gap) = (Vec::<Box<RawValue>>::new(), None);
     if is_first {
-        let now = follower.position().to_string();
-        return Ok(bare(StatusCode::OK, &json!({ "position": now, "publications": publications })));
+        let position = follower.position().to_string();
+        return Ok(bare(StatusCode::OK, &Polled { position, publications, gap }));
     }
     loop {
         match follower.next().await {
             FollowedEvent::Publication(_, text) => publications.extend(RawValue::from_string(text)),
-            FollowedEvent::Gap(_, reason) => gap = Some(reason),
+            FollowedEvent::Gap(_, reason) => gap = Some(reason.to_string()),
             FollowedEvent::Refused(error) => {
                 return Ok(bare(StatusCode::FORBIDDEN, &json!({ "error": error })));
             }
@@ -129,11 +138,7 @@ pub(super) async fn poll(rest: RestRequest, topic: Path<String>) -> Result<HttpR
             break;
         }
     }
-    let mut answer = json!({ "position": follower.position().to_string(), "publications": publications });
-    if let Some(reason) = gap {
-        answer["gap"] = reason.into();
-    }
-    Ok(bare(StatusCode::OK, &answer))
+    Ok(bare(StatusCode::OK, &Polled { position: follower.position().to_string(), publications, gap }))
 }
 
 impl EventFormat {

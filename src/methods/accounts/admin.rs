@@ -113,8 +113,11 @@ async fn update(
     params: UsersUpdateParams,
 ) -> Result<UserSummary, MethodError> {
     let user = deps.user(&params.user)?;
-    deps.check_can_manage(&ctx, &user)?;
     let UsersUpdateParams { disabled, password, .. } = params;
+    if disabled.is_none() && password.is_none() {
+        return deps.about(&user);
+    }
+    deps.check_can_manage(&ctx, &user)?;
     let changed = deps.accounts.update_user(&caller_of(&ctx), user.id, disabled, password.as_deref()).await?;
     deps.about(&changed)
 }

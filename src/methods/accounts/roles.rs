@@ -29,7 +29,7 @@ async fn set(ctx: Context, deps: AccountDeps, params: RolesSetParams) -> Result<
     if let Ok(before) = deps.accounts.role(&name) {
         check_can_grant(&ctx, &before.permissions)?;
     }
-    let role = Role { name, permissions, description };
+    let role = Role { name, permissions, description: description.unwrap_or_default() };
     Ok(deps.accounts.set_role(&caller_of(&ctx), role).await?)
 }
 

@@ -44,6 +44,8 @@ export class Connection {
     this.delays = [];
     /** @type {any} */
     this.socket = null;
+    /** The socket before the last move. It is closed once the session is resumed. @type {any} @private */
+    this.former = null;
     /** @private */
     this.openedAt = 0;
     /** @type {any} */
@@ -101,9 +103,10 @@ export class Connection {
 
   /**
    * Make before break: opens a socket to the next address while the current one still works, and then changes to it.
+   * A balancer may lead to the node that stops several times in a row.
    * @param {string[]} protocols
    */
-  move(protocols, retries = 2) {
+  move(protocols, retries = 9) {
     const { socket } = this;
     const turn = (this.turn = (this.turn + 1) % this.urls.length);
     const again = () => this.socket === socket && retries && this.move(protocols, retries - 1);
@@ -114,8 +117,7 @@ export class Connection {
       next.onclose = again;
       next.onopen = () => {
         if (this.socket === socket) {
-          // The server closes it when the session is resumed.
-          this.release();
+          this.former = this.release();
           this.delays = [0];
           this.reconnect(1012, 'moved');
           this.turn = turn;
@@ -167,6 +169,7 @@ export class Connection {
     this.openedAt = performance.now();
     this.refusals = 0;
     this.delays = [];
+    this.former?.close();
     const { socket, attempt } = this;
     this.attempt = null;
     this.state = 'connected';
@@ -181,6 +184,7 @@ export class Connection {
   /**
    * Retries now instead of after the backoff delay.
    * @param {any} [socket] one that is open already
+   * @internal
    */
   retryNow(socket) {
     if (this.state !== 'connecting' || this.socket) return;

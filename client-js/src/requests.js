@@ -35,6 +35,7 @@ export class Requests {
   /**
    * @param {import('./message.js').Response} response
    * @returns {boolean} whether the request was pending
+   * @internal
    */
   handleResponse(response) {
     const pending = this.pending.get(response.id);
@@ -52,6 +53,7 @@ export class Requests {
   /**
    * @param {import('./message.js').Notification} notification
    * @returns {boolean} whether it belongs to a pending request
+   * @internal
    */
   handleNotification({ id, topic, data, progress }) {
     const pending = id && this.pending.get(id);

@@ -43,12 +43,13 @@ export class Session {
     /** @type {SavedSession | null} */
     this.saved = this.load();
     this.restored = Boolean(this.saved);
-    /** The number of the last received message. */
+    /** The number of the last received message. @private */
     this.sequence = 0;
     /** The highest number received so far. Lower ones are duplicates. */
     this.seen = (client.options.extensions && this.saved?.position) || 0;
     /** All messages up to this number have been handled. */
     this.position = this.seen;
+    /** The last position that the server was told. @private */
     this.acked = this.seen;
     /** Handled messages after `position`. @type {Set<number>} */
     this.handled = new Set();
@@ -87,6 +88,8 @@ export class Session {
     const { token, client } = this;
     const { address: url } = client.connection;
     this.recovering = Boolean(token);
+    // Such a client keeps its socket while the leader of a cluster hands over.
+    if (protocols.length && client.options.reconnect) protocols.push('helios-starling.move');
     if (!token) return { url, protocols };
     client.events.emit('recovering', { position: this.seen });
     if (protocols.length) return { url, protocols: [...protocols, 'helios-starling.resume'] };
@@ -145,6 +148,7 @@ export class Session {
    * Handles the server's `hello`.
    * @param {string | null} id
    * @param {Recovery} [reported]
+   * @internal
    */
   handleHello(id, reported) {
     // The server did not receive the token in time, or does not support resuming.
@@ -169,7 +173,7 @@ export class Session {
     this.reportUnconfirmed(lost);
   }
 
-  /** @param {any[]} lost */
+  /** @param {any[]} lost @internal */
   reportUnconfirmed(lost) {
     const notifications = lost.filter(({ type }) => type === 'notification');
     if (notifications.length) this.client.events.emit('unconfirmed', notifications);
@@ -199,6 +203,12 @@ export class Session {
     this.sent = countKnown ? received : 0;
     const lost = [];
     const { pending } = this.client.requests;
+    for (const request of pending.values()) {
+      // A server that stopped has refused it. It precedes the messages that the server has not received.
+      if (!countKnown || request.sent || !request.frame) continue;
+      request.sent = true;
+      this.client.write(request.message, request.frame);
+    }
     for (const { message, frame, id } of unacked) {
       // Requests are checked below; cancelled ones are not resent.
       if (countKnown && (!id || pending.has(id))) this.client.write(message, frame);
@@ -206,7 +216,7 @@ export class Session {
     }
     // The same server process is still working on the other requests.
     if (countKnown && recovered && !restarted) return lost;
-    const sent = new Set(countKnown ? unacked.map(({ id }) => id) : []);
+    const sent = new Set(this.unacked.map(({ id }) => id));
     for (const [id, request] of [...pending]) {
       if (!request.sent || sent.has(id)) continue;
       // The server deduplicates requests of the session by id, if they were sent while it had a token and are not for
@@ -243,6 +253,7 @@ export class Session {
    * Counts a sent message, and keeps it until it is acknowledged.
    * @param {any} message
    * @param {any} frame as it was sent
+   * @internal
    */
   recordSent(message, frame) {
     // Only servers with the protocol extensions count messages.
@@ -254,6 +265,7 @@ export class Session {
   /**
    * The server has acknowledged all messages up to a number.
    * @param {number} number
+   * @internal
    */
   handleAck(number) {
     const first = this.sent - this.unacked.length + 1;
@@ -264,6 +276,7 @@ export class Session {
    * Counts a received message.
    * @param {any} message
    * @returns {number | null} its number; null for a control message; 0 for a duplicate
+   * @internal
    */
   recordReceived(message) {
     if (isControl(message) || !this.client.options.extensions) return null;

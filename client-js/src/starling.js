@@ -68,6 +68,7 @@ export class Starling {
     this.controller = new AbortController();
     /** @type {Record<'text' | 'json' | 'binary', Set<(value: any) => void>>} */
     this.foreign = { text: new Set(), json: new Set(), binary: new Set() };
+    /** @private */
     this.receivedAt = 0;
     /** @type {any} */
     this.heartbeat = null;
@@ -135,7 +136,7 @@ export class Starling {
     const message = { type: 'request', id, method, payload, peer, traceparent, tracestate };
     pending.message = message;
     const send = () => {
-      if (!this.requests.pending.has(id)) return;
+      if (pending.sent || !this.requests.pending.has(id)) return;
       try {
         const frame = this.encode(message);
         if (this.state !== 'connected') throw new ConnectionError('not connected');
@@ -426,7 +427,7 @@ export class Starling {
     } else this.handleMessage(decoded.message);
   }
 
-  /** @param {import('./message.js').Message} message */
+  /** @param {import('./message.js').Message} message @internal */
   handleMessage(message) {
     const number = this.session?.recordReceived(message) ?? null;
     // A duplicate, received over an earlier connection.
@@ -481,8 +482,9 @@ export class Starling {
       const delay = Math.max(0, Number(advice?.reconnect_after_ms) || 0);
       // One of the addresses is that of the server that stops.
       connection.delays = connection.urls.map(() => delay);
+      const { socket } = connection;
       if (advice?.move && this.session?.token && this.options.reconnect) {
-        connection.timer = setTimeout(() => connection.move([this.codec.subprotocol, 'helios-starling.resume']), delay);
+        setTimeout(() => connection.socket === socket && connection.move([this.codec.subprotocol, 'helios-starling.move', 'helios-starling.resume']), delay);
       }
       this.events.emit('draining', advice);
     }

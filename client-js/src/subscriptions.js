@@ -82,7 +82,7 @@ export class Subscriptions {
     for (const subscription of this.topics.values()) subscription.closed();
   }
 
-  /** Reports a gap to each subscription, because it is unknown what was missed. */
+  /** Reports a gap to each subscription, because it is unknown what was missed. @internal */
   reportGaps() {
     for (const subscription of this.topics.values()) subscription.reportGap('no_position', null);
   }

@@ -13,7 +13,7 @@ jobs.everyone = true
 universes.everyone = true
 [topics.namespaces]
 ledger = { subscribe = "everyone", publish = "everyone", durable = true, history_size = 10000, history_age = "1h" }
-chat = { subscribe = "everyone", publish = "everyone", presence = true, presence_grace = "3s" }
+chat = { subscribe = "everyone", publish = "everyone", presence = true, presence_grace = "3s", history_size = 100 }
 `;
 
 const ROOMS = 4;
@@ -26,7 +26,7 @@ export class Load {
   /** What must not happen. */
   violations = [];
 
-  counts = { requests: 0, deliveries: 0, jobs: 0, gaps: 0, resumes: 0, moves: 0, failures: {}, longestAwayMs: 0 };
+  counts = { requests: 0, deliveries: 0, jobs: 0, gaps: 0, resumes: 0, moves: 0, failures: {}, longestAwayMs: 0, longestRequestMs: 0, withoutSocket: 0 };
 
   clients = [];
 
@@ -64,7 +64,7 @@ export class Load {
     let lostAt = null;
     client.events.on('disconnected', ({ reason }) => {
       lostAt ??= performance.now();
-      if (reason === 'moved') this.counts.moves += 1;
+      this.counts[reason === 'moved' ? 'moves' : 'withoutSocket'] += 1;
     });
     client.events.on('recovered', (event) => {
       this.counts.resumes += 1;
@@ -106,7 +106,9 @@ export class Load {
     while (this.running || !answered.has(number)) {
       number += 1;
       try {
+        const sentAt = performance.now();
         await request(number);
+        this.counts.longestRequestMs = Math.max(this.counts.longestRequestMs, Math.round(performance.now() - sentAt));
         answered.add(number);
         this.counts.requests += 1;
       } catch (error) {

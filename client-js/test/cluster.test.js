@@ -96,7 +96,7 @@ async function reverseProxy(t, machines) {
   return `${server.proxy.replace(/^http/, 'ws').replace(/\/$/, '')}/ws`;
 }
 
-test('no request fails in a rolling restart, for clients that come directly, through a TCP balancer or through the proxy', { skip }, async (t) => {
+test('a rolling restart fails no request, loses no publication and leaves no client without a socket: directly, through a TCP balancer or through the proxy', { skip }, async (t) => {
   const machines = await startMachines(t, 3);
   const ways = [await tcpBalancer(t, machines), await reverseProxy(t, machines)];
   const load = await startLoad(t, (number) => (number % 3 < 2 ? [ways[number % 3]] : spread(machines)(Math.floor(number / 3))));
@@ -111,18 +111,19 @@ test('no request fails in a rolling restart, for clients that come directly, thr
   const leader = await machines.whole();
   for (const node of [...machines.numbers.filter((node) => node !== leader), leader]) {
     const { moves } = load.counts;
-    load.counts.longestAwayMs = 0;
+    Object.assign(load.counts, { longestAwayMs: 0, longestRequestMs: 0 });
     assert.equal(await machines.end(node, 'SIGTERM'), 0);
     machines.powerOn(node);
     await machines.whole();
     await load.settled();
-    console.log(`# ${node === leader ? 'the leader' : 'a follower'} has restarted: ${load.counts.moves - moves} clients moved, the longest resume took ${load.counts.longestAwayMs} ms`);
+    console.log(`# ${node === leader ? 'the leader' : 'a follower'} has restarted: ${load.counts.moves - moves} clients moved, the longest resume took ${load.counts.longestAwayMs} ms, the longest request ${load.counts.longestRequestMs} ms`);
   }
   assert.ok(load.counts.moves > 0);
   for (const client of plain) assert.deepEqual(await client.request('starling:get', { name: 'kept' }), { value: 7 });
   await load.finish();
   console.log(`# ${JSON.stringify(load.counts)}`);
-  assert.deepEqual(load.counts.failures, {});
+  const { failures, gaps, withoutSocket } = load.counts;
+  assert.deepEqual({ failures, gaps, withoutSocket }, { failures: {}, gaps: 0, withoutSocket: 0 });
 });
 
 /** A WebSocket class that records how many of its sockets are open, after each change. */

@@ -421,3 +421,38 @@ test('a page that is left keeps nothing open, and has its session again when it 
     client.disconnect();
   });
 });
+
+test('a request that a stopping server has refused is sent again before those that it has not received', async (t) => {
+  const sockets = [];
+  class WebSocket {
+    sent = [];
+    constructor() {
+      sockets.push(this);
+      queueMicrotask(() => this.onopen());
+    }
+    send(frame) {
+      this.sent.push(JSON.parse(frame));
+    }
+    close() {}
+  }
+  const say = (message) => sockets.at(-1).onmessage({ data: JSON.stringify({ protocol: 'helios-starling', version: '1.0.0', timestamp: 1, ...message }) });
+  const hello = (recovery) => say({ type: 'notification', notification: { topic: 'hello', data: { session: 's', recovery } } });
+  const answer = (rest) => say({ type: 'response', requestId: sockets.at(-1).sent.at(-1).requestId, ...rest });
+  const client = new Starling('ws://127.0.0.1:1/ws', { WebSocket, backoffMin: 1, backoffMax: 1 });
+  t.after(() => client.disconnect());
+  const connected = client.connect();
+  await Promise.resolve();
+  hello();
+  await connected;
+  await until('a token is requested', () => sockets[0].sent.length);
+  answer({ success: true, data: { token: 't', expiresIn: 3_600 } });
+  await client.events.once('token');
+
+  client.request('kv:set', 'first').catch(() => {});
+  answer({ success: false, error: { code: 'SERVER_DRAINING', message: 'later' } });
+  client.request('kv:set', 'second').catch(() => {});
+  sockets[0].onclose({ code: 1012, reason: '' });
+  await until('it resumes', () => sockets[1]?.sent.length);
+  hello({ recovered: true, replayed: 0, position: 2, received: 2, restarted: true });
+  assert.deepEqual(sockets[1].sent.filter(({ type }) => type === 'request').map(({ payload }) => payload), ['first', 'second']);
+});

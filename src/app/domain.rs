@@ -6,12 +6,12 @@ use super::proxy;
 use super::remote_topics::RemoteTopics;
 use super::start::StartError;
 use super::storage::Storage;
-use crate::adapters::{RateLimitCheckpoints, StoreHistories};
+use crate::adapters::{RateLimitCheckpoints, StoreHistories, TopicHandover};
 use crate::config::Config;
 use crate::methods::{self, JobAuditTrail, ProxyRecords, TopicDeps};
 use ::proxy::ProxySockets;
 use base::Random;
-use hub::{HistoryStore, Hub, HubDeps};
+use hub::{HistoryStore, Hub, HubDeps, TopicOptions};
 use jobs::JobQueue;
 use research::Research;
 use session::dispatch::RateLimiter;
@@ -24,6 +24,8 @@ pub(super) struct ServerDomain {
     pub(super) hub: Hub,
     pub(super) topics: TopicDeps,
     remote_topics: RemoteTopics,
+    /// On a cluster: the way of volatile topics to the next leader.
+    pub(super) topic_handover: Option<TopicHandover>,
     /// The universes, if they are enabled.
     pub(super) universes: Option<Universes>,
     /// The job queue, if it is enabled.
@@ -45,10 +47,10 @@ impl ServerDomain {
     ) -> Result<Self, StartError> {
         let store = &storage.store;
         let remote_topics = RemoteTopics::connect(&config.topics, &storage.metrics).await?;
-        let hub = open_hub(config, storage, &remote_topics).await?;
+        let (hub, topic_handover) = open_hub(config, storage, &remote_topics).await?;
         let topics = TopicDeps::new(&hub);
         if let Some(administrator) = storage.administrator.clone() {
-            actix_rt::spawn(methods::publish_cluster_events(
+            storage.tasks.spawn(methods::publish_cluster_events(
                 administrator,
                 hub.clone(),
                 storage.clock.clone(),
@@ -60,20 +62,21 @@ impl ServerDomain {
         };
         let queue = config.jobs.enabled.then(|| JobQueue::new(store, &config.jobs, Random::from_system()));
         if let Some(queue) = &queue {
-            actix_rt::spawn(queue.clone().run_maintenance());
-            actix_rt::spawn(methods::publish_job_events(queue.clone(), topics.clone()));
+            storage.tasks.spawn(queue.clone().run_maintenance());
+            storage.tasks.spawn(methods::publish_job_events(queue.clone(), topics.clone()));
         }
         let job_audit = JobAuditTrail::new(storage.accounts.as_ref());
-        actix_rt::spawn(job_audit.clone().run_maintenance(store.clone()));
+        storage.tasks.spawn(job_audit.clone().run_maintenance(store.clone()));
         let research = open_research(config, storage, (queue.as_ref(), universes.as_ref()), &topics)?;
         let limits = RateLimiter::new(&config.rate_limits(), &storage.clock, &storage.metrics);
         let limit_checkpoints = RateLimitCheckpoints::open(store, &limits, config.limits.checkpoint_interval);
-        actix_rt::spawn(limit_checkpoints.clone().run());
+        storage.tasks.spawn(limit_checkpoints.clone().run());
         let proxy = proxy::start(sockets, config, storage).await?;
         Ok(Self {
             hub,
             topics,
             remote_topics,
+            topic_handover,
             universes,
             queue,
             job_audit,
@@ -112,21 +115,26 @@ fn open_research(
     let beside = (Some(&storage.plugins), universes);
     let research = Research::open(&storage.store, &config.research, &storage.audit, accounts, queue, beside);
     let research = research.map_err(StartError::Research)?;
-    actix_rt::spawn(research.clone().run_maintenance());
-    actix_rt::spawn(research.clone().rotate_keys());
-    actix_rt::spawn(research.clone().inform(storage.plugins.clone()));
-    actix_rt::spawn(methods::publish_research_events(research.clone(), topics.clone()));
+    storage.tasks.spawn(research.clone().run_maintenance());
+    storage.tasks.spawn(research.clone().rotate_keys());
+    storage.tasks.spawn(research.clone().inform(storage.plugins.clone()));
+    storage.tasks.spawn(methods::publish_research_events(research.clone(), topics.clone()));
     Ok(Some(research))
 }
 
 /// Creates the pub/sub hub and starts its background tasks.
-async fn open_hub(config: &Config, storage: &Storage, remote: &RemoteTopics) -> Result<Hub, StartError> {
+async fn open_hub(
+    config: &Config,
+    storage: &Storage,
+    remote: &RemoteTopics,
+) -> Result<(Hub, Option<TopicHandover>), StartError> {
     let mut topics = config.topics.clone();
     if !topics.enabled {
         topics.namespaces.clear();
     } else if config.demo.enabled {
         methods::add_demo_topics(&mut topics);
     }
+    let handover = topic_handover(config, storage, &topics);
     methods::add_metrics_topics(&mut topics);
     if config.universes.enabled {
         methods::add_universe_topics(&mut topics);
@@ -155,10 +163,22 @@ async fn open_hub(config: &Config, storage: &Storage, remote: &RemoteTopics) -> 
         outlet: remote.outlet(),
     };
     let hub = Hub::new(&topics, hub_deps);
-    remote.start(&hub);
-    actix_rt::spawn(hub.clone().run_maintenance());
-    if let Some(histories) = histories {
-        actix_rt::spawn(histories.follow(hub.clone()));
+    if let Some(handover) = &handover {
+        handover.receive(&hub).await;
     }
-    Ok(hub)
+    remote.start(&hub);
+    storage.tasks.spawn(hub.clone().run_maintenance());
+    if let Some(histories) = histories {
+        storage.tasks.spawn(histories.follow(hub.clone()));
+    }
+    Ok((hub, handover))
+}
+
+/// Only namespaces of the application continue on the next leader, and only if each publisher learns of a publication
+/// that has failed. Redis clients do not, nor do other servers.
+fn topic_handover(config: &Config, storage: &Storage, topics: &TopicOptions) -> Option<TopicHandover> {
+    let term = storage.administrator.as_ref()?.status().node.term;
+    let of_redis = |name: &str| config.atlas.topics.iter().any(|topic| topic.split(':').next() == Some(name));
+    let names = topics.namespaces.keys().filter(|name| !topics.nats.import.contains(name) && !of_redis(name));
+    Some(TopicHandover::new(&storage.store, term, names.cloned().collect()))
 }

@@ -1,5 +1,6 @@
 //! The server as a whole: assembles the crates, starts the server and shuts it down gracefully.
 
+mod background;
 mod builder;
 mod cluster;
 mod domain;

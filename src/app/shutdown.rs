@@ -40,29 +40,10 @@ pub(super) fn reconnect_window(clients: usize, options: &GatewayOptions) -> Dura
 /// Refuses new connections, announces the shutdown, waits for running requests and closes all
 /// connections with code 1012.
 pub(super) async fn drain(gateway: &GatewayState) -> DrainOutcome {
-    let (shared, starlings) = (&gateway.shared, &gateway.starlings);
-    let started = Instant::now();
-    let limit = started + gateway.options.get().drain_timeout.get();
-    info!(peers = starlings.count(), "draining");
-    shared.begin_drain(reconnect_window(starlings.count(), &gateway.options.get()));
-    starlings.announce_drain(shared);
-    // At first, new requests are still answered. They are refused once no request is running, or
-    // after one second (`CALM`), so that clients that keep sending cannot use up the time of the
-    // requests already accepted.
-    let calm = (started + CALM).min(limit);
-    while shared.connection_metrics.in_flight.get() > 0 && Instant::now() < calm {
-        sleep(STEP).await;
-    }
-    shared.drain(DrainPhase::Refusing);
-    while shared.connection_metrics.in_flight.get() > 0 && Instant::now() < limit {
-        sleep(STEP).await;
-    }
-    let requests = shared.connection_metrics.in_flight.get();
+    let (starlings, started) = (&gateway.starlings, Instant::now());
+    let requests = finish_requests(gateway).await;
     starlings.close_all(CloseCode::Restart, "the server restarts");
-    let closing = Instant::now() + shared.options.get().close_timeout.get() + Duration::from_millis(500);
-    while starlings.count() > 0 && Instant::now() < closing {
-        sleep(STEP).await;
-    }
+    wait_until(closing_time(gateway), || starlings.count() == 0).await;
     let peers = starlings.count();
     if requests == 0 && peers == 0 {
         info!(took_ms = started.elapsed().as_millis() as u64, "drained");
@@ -70,4 +51,34 @@ pub(super) async fn drain(gateway: &GatewayState) -> DrainOutcome {
     }
     warn!(requests, peers, "the drain timeout ended before all requests and clients were done");
     DrainOutcome::Partly { requests, peers }
+}
+
+/// Refuses new connections, announces the shutdown and waits for running requests. Returns how many still run.
+pub(super) async fn finish_requests(gateway: &GatewayState) -> i64 {
+    let (shared, starlings) = (&gateway.shared, &gateway.starlings);
+    let (started, limit) = (Instant::now(), gateway.options.get().drain_timeout.get());
+    let running = &shared.connection_metrics.in_flight;
+    info!(peers = starlings.count(), "draining");
+    shared.begin_drain(reconnect_window(starlings.count(), &gateway.options.get()));
+    starlings.announce_drain(shared);
+    // At first, new requests are still answered. They are refused once no request is running, or
+    // after one second (`CALM`), so that clients that keep sending cannot use up the time of the
+    // requests already accepted.
+    wait_until(CALM.min(limit), || running.get() <= 0).await;
+    shared.drain(DrainPhase::Refusing);
+    wait_until(limit.saturating_sub(started.elapsed()), || running.get() <= 0).await;
+    running.get()
+}
+
+/// How long connections may take to end after they were closed.
+pub(super) fn closing_time(gateway: &GatewayState) -> Duration {
+    gateway.shared.options.get().close_timeout.get() + Duration::from_millis(500)
+}
+
+/// Waits until a condition holds, or `limit` is over.
+pub(super) async fn wait_until(limit: Duration, mut holds: impl FnMut() -> bool) {
+    let started = Instant::now();
+    while !holds() && started.elapsed() < limit {
+        sleep(STEP).await;
+    }
 }

@@ -171,7 +171,7 @@ async fn start_on(
     running.record_start().await;
     let (registry, hooks) = registry::build((&config, &running), &storage, &domain, additions, hooks)?;
     let shared = Arc::new(server_state((&config, &live), &storage, &domain, (registry, hooks, providers)));
-    actix_rt::spawn(methods::publish_metrics(domain.topics.clone(), Arc::downgrade(&shared)));
+    storage.tasks.spawn(methods::publish_metrics(domain.topics.clone(), Arc::downgrade(&shared)));
 
     let gateway = gateway_state((&config, &live), &storage, &domain, shared);
     let open = |socket| {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use tracing::info;
 
+use super::background::BackgroundTasks;
 use super::start::StartError;
 use crate::config::Config;
 use crate::gateway::{MetricsPort, StartingServer};
@@ -37,6 +38,8 @@ pub(super) struct Storage {
     /// The port for metrics. In a cluster it belongs to the node, too.
     pub(super) metrics_port: Option<MetricsPort>,
     pub(super) plugins: Plugins,
+    /// The tasks of all stages that use the store.
+    pub(super) tasks: BackgroundTasks,
 }
 
 impl Storage {
@@ -65,20 +68,32 @@ impl Storage {
         // With zeros from the start, whatever is enabled: alerts need them.
         drop((metrics.group::<SessionMetrics>(), metrics.group::<TopicMetrics>()));
         drop((metrics.group::<JobMetrics>(), metrics.group::<UniverseMetrics>()));
+        let tasks = BackgroundTasks::default();
         let tokens = KeyRing::open(&store, &config.tokens).await?;
-        actix_rt::spawn(tokens.clone().run_maintenance());
-        let accounts = open_accounts(config, &store, &tokens).await?;
+        tasks.spawn(tokens.clone().run_maintenance());
+        let accounts = open_accounts(config, &store, &tokens, &tasks).await?;
         let audit = match &accounts {
             Some(accounts) => accounts.audit().clone(),
             None => {
                 let audit = AuditLog::new(&store, config.auth.audit_max, config.auth.audit_keep.as_ms());
-                actix_rt::spawn(audit.clone().run_maintenance());
+                tasks.spawn(audit.clone().run_maintenance());
                 audit
             }
         };
         let plugins = Plugins::open(&store, &config.plugins, plugins);
-        actix_rt::spawn(plugins.clone().follow());
-        Ok(Self { clock, metrics, store, tokens, accounts, audit, administrator, metrics_port, plugins })
+        tasks.spawn(plugins.clone().follow());
+        Ok(Self {
+            clock,
+            metrics,
+            store,
+            tokens,
+            accounts,
+            audit,
+            administrator,
+            metrics_port,
+            plugins,
+            tasks,
+        })
     }
 }
 
@@ -88,12 +103,13 @@ async fn open_accounts(
     config: &Config,
     store: &Store,
     ring: &KeyRing,
+    tasks: &BackgroundTasks,
 ) -> Result<Option<Accounts>, StartError> {
     if !config.auth.enabled {
         return Ok(None);
     }
     let accounts = Accounts::open(store, ring, &config.auth).await?;
-    actix_rt::spawn(accounts.audit().clone().run_maintenance());
+    tasks.spawn(accounts.audit().clone().run_maintenance());
     if let Err(error) = accounts.audit().record_config_change(config.redacted()).await {
         tracing::error!(%error, "the configuration was not recorded in the audit log");
     }

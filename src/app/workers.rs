@@ -102,8 +102,8 @@ impl JobWorkers {
 
     /// Stops taking jobs and waits for running ones. Returns those that do not finish in time to
     /// the queue.
-    pub(super) async fn stop(self) {
+    pub(super) async fn stop(&mut self) {
         self.stop.cancel();
-        join_all(self.tasks).await;
+        join_all(self.tasks.drain(..)).await;
     }
 }

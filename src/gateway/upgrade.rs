@@ -13,6 +13,7 @@ use super::http_connections::HttpStream;
 use super::state::GatewayState;
 use super::{cluster_socket, graphql, observe, other_protocol, research_socket, socket_io};
 use ::socket_io::SUBPROTOCOL_EVENTS;
+use protocol::SUBPROTOCOL_MOVE;
 use session::{Connection, SocketStream};
 
 /// Handles a request for an upgrade to a WebSocket.
@@ -76,6 +77,9 @@ async fn open<T: SocketStream>(
             );
             if let Some(node) = via {
                 link.set_forwarding_node(node);
+            }
+            if other_protocol::offers(head, SUBPROTOCOL_MOVE) {
+                link.set_can_move();
             }
             Ok(())
         }

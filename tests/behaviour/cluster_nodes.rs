@@ -168,6 +168,11 @@ impl Cluster {
     /// Stops a node as an operator does.
     pub(crate) fn stop(&mut self, number: usize) {
         self.signal(number, "-TERM");
+        self.wait_for_exit(number);
+    }
+
+    /// Waits until a node that was asked to stop has ended.
+    pub(crate) fn wait_for_exit(&mut self, number: usize) {
         let mut child = self.members[number].child.take().unwrap();
         assert!(child.wait().unwrap().success());
     }

@@ -25,6 +25,7 @@ mod client_cases;
 mod cluster;
 mod cluster_events;
 mod cluster_faults;
+mod cluster_handover;
 mod cluster_links;
 mod cluster_nodes;
 mod cluster_port;

@@ -22,6 +22,8 @@ export class Connection {
     delays: number[];
     /** @type {any} */
     socket: any;
+    /** The socket before the last move. It is closed once the session is resumed. @type {any} @private */
+    private former;
     /** @private */
     private openedAt;
     /** @type {any} */
@@ -47,6 +49,7 @@ export class Connection {
     drop(code?: number, reason?: string): void;
     /**
      * Make before break: opens a socket to the next address while the current one still works, and then changes to it.
+     * A balancer may lead to the node that stops several times in a row.
      * @param {string[]} protocols
      */
     move(protocols: string[], retries?: number): void;
@@ -57,6 +60,7 @@ export class Connection {
     /**
      * Retries now instead of after the backoff delay.
      * @param {any} [socket] one that is open already
+     * @internal
      */
     retryNow(socket?: any): void;
     /** Detaches the socket, so that its late events are ignored. */

@@ -26,11 +26,13 @@ export class Requests {
     /**
      * @param {import('./message.js').Response} response
      * @returns {boolean} whether the request was pending
+     * @internal
      */
     handleResponse(response: import("./message.js").Response): boolean;
     /**
      * @param {import('./message.js').Notification} notification
      * @returns {boolean} whether it belongs to a pending request
+     * @internal
      */
     handleNotification({ id, topic, data, progress }: import("./message.js").Notification): boolean;
     /**

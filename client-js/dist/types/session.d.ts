@@ -17,13 +17,14 @@ export class Session {
     attempt: number;
     /** @type {SavedSession | null} */
     saved: SavedSession | null;
-    /** The number of the last received message. */
-    sequence: number;
+    /** The number of the last received message. @private */
+    private sequence;
     /** The highest number received so far. Lower ones are duplicates. */
     seen: number;
     /** All messages up to this number have been handled. */
     position: number;
-    acked: number;
+    /** The last position that the server was told. @private */
+    private acked;
     /** Handled messages after `position`. @type {Set<number>} */
     handled: Set<number>;
     /** Incremented when the numbering restarts. */
@@ -69,9 +70,10 @@ export class Session {
      * Handles the server's `hello`.
      * @param {string | null} id
      * @param {Recovery} [reported]
+     * @internal
      */
     handleHello(id: string | null, reported?: Recovery): void;
-    /** @param {any[]} lost */
+    /** @param {any[]} lost @internal */
     reportUnconfirmed(lost: any[]): void;
     /** @param {number} number @private */
     private renumber;
@@ -89,17 +91,20 @@ export class Session {
      * Counts a sent message, and keeps it until it is acknowledged.
      * @param {any} message
      * @param {any} frame as it was sent
+     * @internal
      */
     recordSent(message: any, frame: any): void;
     /**
      * The server has acknowledged all messages up to a number.
      * @param {number} number
+     * @internal
      */
     handleAck(number: number): void;
     /**
      * Counts a received message.
      * @param {any} message
      * @returns {number | null} its number; null for a control message; 0 for a duplicate
+     * @internal
      */
     recordReceived(message: any): number | null;
     /**

@@ -67,7 +67,8 @@ export class Starling<Own extends import("./builtin.js").MethodTypes = {}, Topic
     controller: AbortController;
     /** @type {Record<'text' | 'json' | 'binary', Set<(value: any) => void>>} */
     foreign: Record<"text" | "json" | "binary", Set<(value: any) => void>>;
-    receivedAt: number;
+    /** @private */
+    private receivedAt;
     /** @type {any} */
     heartbeat: any;
     /** The session, which outlives connections; null without one. @type {import('./session.js').Session | null} */
@@ -195,7 +196,7 @@ export class Starling<Own extends import("./builtin.js").MethodTypes = {}, Topic
     probe(): Promise<boolean>;
     /** @param {string | ArrayBuffer} data */
     handleFrame(data: string | ArrayBuffer): void;
-    /** @param {import('./message.js').Message} message */
+    /** @param {import('./message.js').Message} message @internal */
     handleMessage(message: import("./message.js").Message): void;
     /**
      * @param {import('./message.js').Message} message

@@ -21,7 +21,7 @@ export class Subscriptions {
      */
     connected(result: Record<string, any> | null): void;
     closed(): void;
-    /** Reports a gap to each subscription, because it is unknown what was missed. */
+    /** Reports a gap to each subscription, because it is unknown what was missed. @internal */
     reportGaps(): void;
     /**
      * Unsubscribes on the server. If the request is lost or refused, it is repeated when the server next reports the

@@ -67,9 +67,7 @@ impl RaftNode {
             NodeRequest::Invite { join } => self.invite(join),
             NodeRequest::Join { node, member } => self.admit(node, member).await,
             NodeRequest::Admin(request) => self.administer(request).await,
-            NodeRequest::Leaving(departure) => {
-                NodeResponse::Done(self.departures.send(departure).is_ok().into())
-            }
+            NodeRequest::Leaving(departure) => NodeResponse::Done(self.note_departure(departure).into()),
             NodeRequest::Client { .. } | NodeRequest::Link { .. } => {
                 error("this node has no port for clients")
             }

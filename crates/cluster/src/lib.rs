@@ -6,13 +6,15 @@
 //!
 //! Reading order: `options`, `raft_types`, `log_storage`, `state_machine` (what the consensus works
 //! on), `wire`, `append_stream`, `network`, `handler` (between nodes), `node`, `proposer`, `members`,
-//! `admin`, `statistics`; `tcp`, `server`, `relay`, `multiplex`, `cluster_node` (sockets and threads).
+//! `admin`, `statistics`; `tcp`, `server`, `relay`, `multiplex`, `departure`, `cluster_node` (sockets and
+//! threads).
 
 mod admin;
 mod administrator;
 mod append_stream;
 mod certificates;
 mod cluster_node;
+mod departure;
 mod error;
 mod handler;
 mod log_compaction;

@@ -2,7 +2,7 @@
 //! them.
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::time::Duration;
 
 use openraft::async_runtime::watch::WatchReceiver;
@@ -48,6 +48,8 @@ pub(crate) struct RaftNode {
     pub(crate) heard: Mutex<Option<Instant>>,
     /// Nodes that have said that they stop.
     pub(crate) departures: broadcast::Sender<Departure>,
+    /// The last term whose leader has said so. It closes the connections of its clients itself.
+    pub(crate) ending_term: AtomicU64,
     /// Whether a task is about to append a blank entry.
     pub(crate) resuming: AtomicBool,
     /// Addresses of nodes whose cluster this one was told to join.
@@ -116,6 +118,7 @@ impl RaftNode {
             changing,
             heard: Mutex::default(),
             departures: broadcast::Sender::new(16),
+            ending_term: AtomicU64::new(0),
             resuming,
             invited: Mutex::default(),
             ask: ask_anyone(&dial),
@@ -189,12 +192,20 @@ impl RaftNode {
                 known = now.as_ref().map(name);
                 match &known {
                     Some(leader) => tracing::info!(leader, "the cluster has a leader"),
-                    None => tracing::warn!("the cluster has no leader: a majority of its nodes is needed"),
+                    None => self.spawn(Arc::clone(&self).warn_without_leader()),
                 }
             }
             if changes.changed().await.is_err() {
                 return self.consensus_ended();
             }
+        }
+    }
+
+    /// A transfer of leadership passes through a moment without a leader, which is no reason for a warning.
+    async fn warn_without_leader(self: Arc<Self>) {
+        tokio::time::sleep(HOUSEKEEPING).await;
+        if self.leader().is_none() {
+            tracing::warn!("the cluster has no leader: a majority of its nodes is needed");
         }
     }
 

@@ -5,6 +5,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use openraft::async_runtime::watch::WatchReceiver;
@@ -31,6 +32,13 @@ const DIALS_MAX: usize = 16;
 
 /// How long a node that stops waits for the leader to take note of it.
 const NOTICE_WAIT: Duration = Duration::from_secs(1);
+
+/// The exponential backoff between attempts to take a client to the leader. It begins anew with each leader.
+const RETRY_MIN: Duration = Duration::from_millis(4);
+const RETRY_MAX: Duration = Duration::from_millis(50);
+
+/// How long the connections to a leader that has handed over are kept at most.
+const HANDOVER_MAX: Duration = Duration::from_secs(15);
 
 /// Takes clients of this node to the leader.
 #[derive(Clone)]
@@ -108,12 +116,22 @@ impl Relay {
         }
     }
 
-    /// Waits until another node leads than now.
-    fn leader_changed(&self) -> impl Future<Output = ()> + Send + use<> {
-        let mut changes = self.node.raft.server_metrics();
-        let before = changes.borrow_watched().current_leader;
+    /// Before this leader stops: makes the followers keep the connections to it when another node leads.
+    pub async fn announce_handover(&self) {
+        self.node.announce_handover().await;
+    }
+
+    /// Waits until another node leads than now. Returns how long connections to the former one are kept.
+    fn leader_changed(&self) -> impl Future<Output = Duration> + Send + use<> {
+        let (node, mut changes) = (Arc::clone(&self.node), self.node.raft.server_metrics());
+        let (before, term) = {
+            let now = changes.borrow_watched();
+            (now.current_leader, now.vote.leader_id.term)
+        };
         async move {
             while changes.borrow_watched().current_leader == before && changes.changed().await.is_ok() {}
+            // A leader that has lost its power says nothing. One that stops closes them when its clients have moved.
+            if node.ending_term.load(Ordering::Relaxed) == term { HANDOVER_MAX } else { Duration::ZERO }
         }
     }
 
@@ -130,7 +148,7 @@ impl Relay {
         closing: &CancellationToken,
         refusal: impl Fn(&io::Error) -> String + Send,
     ) -> io::Result<Option<S>> {
-        let deadline = Instant::now() + LEADER_WAIT;
+        let (deadline, mut pause) = (Instant::now() + LEADER_WAIT, RETRY_MIN);
         loop {
             let mut leader_changed = pin!(self.leader_changed());
             if self.leads() {
@@ -140,15 +158,14 @@ impl Relay {
                 connected = timeout_at(deadline, self.connect(address, port)) => {
                     connected.unwrap_or_else(|late| Err(late.into()))
                 }
-                () = &mut leader_changed => Err(io::Error::other("the leader has changed")),
+                _ = &mut leader_changed => Err(io::Error::other("the leader has changed")),
                 () = closing.cancelled() => Err(io::Error::other("this node stops")),
             };
             match connected {
                 Ok(leader) => {
                     tokio::select! {
                         () = pipe::join(client, leader, closing.cancelled()) => {}
-                        // A leader that has lost its power says nothing.
-                        () = leader_changed => {}
+                        () = async { sleep(leader_changed.await).await } => {}
                         () = self.leader_lost() => {}
                     }
                     return Ok(None);
@@ -160,7 +177,10 @@ impl Relay {
                     drop(timeout(FAREWELL, copy(&mut client, &mut sink())).await);
                     return Ok(None);
                 }
-                Err(_) => sleep(Duration::from_millis(50)).await,
+                Err(_) => {
+                    let is_same_leader = timeout(pause, self.leader_changed()).await.is_err();
+                    pause = if is_same_leader { RETRY_MAX.min(2 * pause) } else { RETRY_MIN };
+                }
             }
         }
     }
@@ -200,7 +220,7 @@ impl Relay {
         tokio::spawn(async move {
             tokio::select! {
                 ended = run => tracing::info!(error = ended.err().map(tracing::field::display), "the link to the leader has ended"),
-                () = leader_changed => {}
+                () = async { sleep(leader_changed.await).await } => {}
             }
         });
         *known = Some((leader, LinkAttempt::Opened(link.clone())));

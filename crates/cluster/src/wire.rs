@@ -103,7 +103,7 @@ pub enum NodeRequest {
     Leaving(Departure),
 }
 
-/// A node that stops, and forwards clients until they have moved.
+/// A node that stops. It keeps the connections of its clients until they have moved.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Departure {
     /// Its id.

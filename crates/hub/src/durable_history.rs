@@ -4,6 +4,7 @@
 use std::fmt::Debug;
 use std::future::Future;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use serde::{Deserialize, Serialize};
@@ -18,6 +19,7 @@ use super::notices::LAGGED;
 use super::position::Position;
 use super::publication::{About, Publication, PublicationKind};
 use super::publish::{PublishError, PublishRequest, Sender};
+use super::topic::Topic;
 use base::StarlingId;
 use protocol::{Codec, Payload};
 
@@ -79,7 +81,22 @@ struct RecordJson<'a> {
 }
 
 impl PublicationRecord {
-    fn write(&self) -> Result<Vec<u8>, PublishError> {
+    pub(super) fn of(publication: &Publication) -> Self {
+        let Publication { data, about, at_ms, .. } = publication;
+        let (tags, from) =
+            (about.tags.as_deref().cloned().unwrap_or_default(), about.from.as_deref().cloned());
+        Self { data: data.clone(), tags, from, except: about.except, at_ms: *at_ms, id: None }
+    }
+
+    /// Makes it a publication of a history that is loaded.
+    pub(super) fn into_publication(self, topic: &Topic, offset: u64) -> Arc<Publication> {
+        let about = About { except: self.except, ..About::new(self.tags, self.from) };
+        // Sequence 0: older than everything that is published from now on.
+        let at = (topic.position(offset), 0);
+        Arc::new(Publication::new(PublicationKind::Message, &topic.name, at, self.at_ms, self.data, about))
+    }
+
+    pub(super) fn write(&self) -> Result<Vec<u8>, PublishError> {
         let data = self.data.as_raw().translate(Codec::Json).map_err(PublishError::Data)?;
         let data = serde_json::from_slice(data.as_ref()).map_err(|error| PublishError::Data(error.into()))?;
         let line = RecordJson {

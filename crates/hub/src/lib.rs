@@ -4,8 +4,8 @@
 //! and `round` do the fan-out to many subscribers, and `subscriber` tracks each of them.
 //! `subscribe` and `publish` hold the public operations, `presence` knows which sessions are in a
 //! topic, `maintenance` runs the timers, `durable_history` handles histories that outlive the
-//! process, and `outlet` publications between servers. A topic's lock orders its publications, so
-//! that every subscriber gets them in that order.
+//! process, `snapshot` those that move to another server, and `outlet` publications between
+//! servers. A topic's lock orders its publications, so that every subscriber gets them in that order.
 //!
 //! Not here on purpose: sockets and sessions (a subscriber is anything that implements
 //! [`Listener`]), keys and values, and authorization, which callers check first.
@@ -36,6 +36,7 @@ mod publish;
 mod queries;
 mod round;
 mod shard;
+mod snapshot;
 mod subscribe;
 mod subscriber;
 mod subscription;
@@ -54,6 +55,7 @@ pub use position::Position;
 pub use presence_page::{PresenceGrouping, PresenceMember, PresencePage};
 pub use publish::{PublishError, PublishReceipt, PublishRequest, Sender, StartedPublication};
 pub use queries::{HistoryEntry, TopicListEntry, TopicSummary, TopicTotals};
+pub use snapshot::TopicsSnapshot;
 pub use subscribe::{PositionLost, StartedSubscription, SubscribeError, SubscribeRequest};
 pub use subscription::Subscription;
 

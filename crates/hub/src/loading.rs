@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::Hub;
 use super::durable_history::PublicationRecord;
-use super::publication::{About, Publication, PublicationKind};
+use super::publication::Publication;
 use super::topic::{Topic, TopicState};
 
 /// The part of a history after some offset.
@@ -63,18 +63,7 @@ impl Hub {
         let epoch = topic.namespace.epoch();
         let kept = self.0.deps.histories.as_ref()?.load(&topic.name, after);
         let publication = |(offset, line): (u64, Vec<u8>)| {
-            let entry = PublicationRecord::read(&line)?;
-            let about = About { except: entry.except, ..About::new(entry.tags, entry.from) };
-            // Sequence 0: older than everything that is published from now on.
-            let at = (topic.position(offset), 0);
-            Some(Arc::new(Publication::new(
-                PublicationKind::Message,
-                &topic.name,
-                at,
-                entry.at_ms,
-                entry.data,
-                about,
-            )))
+            Some(PublicationRecord::read(&line)?.into_publication(topic, offset))
         };
         let publications = kept.entries.into_iter().filter_map(publication).collect();
         Some(LoadedHistory { epoch, offset: kept.offset, publications })
@@ -90,14 +79,26 @@ impl Hub {
         let Some(rest) = self.read_stored(topic, read_to) else { return };
         let mut publications = before.map_or_else(Vec::new, |before| before.publications);
         publications.extend(rest.publications);
-        let first = publications.first().map_or(rest.offset + 1, |first| first.position.offset);
-        state.history.skip_to(first.saturating_sub(1));
+        self.fill_history(topic, state, publications, rest.offset);
+    }
+
+    /// Fills an empty history that ends at `offset`, from its oldest publication on.
+    pub(super) fn fill_history(
+        &self,
+        topic: &Arc<Topic>,
+        state: &mut TopicState,
+        publications: Vec<Arc<Publication>>,
+        offset: u64,
+    ) {
+        state
+            .history
+            .skip_to(publications.first().map_or(offset, |first| first.position.offset.saturating_sub(1)));
         let room = self.history_room(0);
         for publication in publications {
             state.history.push(publication, topic.namespace.options(), room);
         }
-        if state.history.offset() != rest.offset {
-            state.history.skip_to(rest.offset);
+        if state.history.offset() != offset {
+            state.history.skip_to(offset);
         }
         self.history_changed(0, state.history.bytes());
         self.schedule_expiry(topic, state);

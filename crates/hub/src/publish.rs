@@ -210,6 +210,10 @@ impl Hub {
             if state.gone {
                 continue;
             }
+            // Under the lock: a snapshot has every position that was given out.
+            if self.is_closed() {
+                return Err(PublishError::Stopped);
+            }
             if origin == PublishedBy::Local {
                 self.forward(&topic.namespace, &request);
             }
@@ -287,20 +291,6 @@ impl Hub {
         state.history.push(Arc::clone(publication), topic.namespace.options(), room);
         self.history_changed(before, state.history.bytes());
         self.schedule_expiry(topic, state);
-    }
-
-    /// Returns the bytes that one history may take beside all others; its current size is `before`.
-    pub(super) fn history_room(&self, before: usize) -> usize {
-        let others = (self.0.history_bytes.load(Ordering::Relaxed) as usize).saturating_sub(before);
-        self.0.options.history_bytes_max.0.saturating_sub(others)
-    }
-
-    /// Accounts for a history that has changed its size.
-    pub(super) fn history_changed(&self, before: usize, now: usize) {
-        // Two's complement: adding a wrapped negative change subtracts it.
-        let change = (now as u64).wrapping_sub(before as u64);
-        self.0.history_bytes.fetch_add(change, Ordering::Relaxed);
-        self.0.deps.metrics.history_bytes.add(now as i64 - before as i64);
     }
 
     /// Enqueues a publication on the shards of its subscribers.

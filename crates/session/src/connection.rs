@@ -57,8 +57,7 @@ enum Phase {
     Closing,
     /// The peer has sent its close frame or violated the framing. Everything it sends is ignored.
     Discarding {
-        /// Whether to wait for its end of the stream, so that a reset does not lose our close
-        /// frame.
+        /// Whether to wait for its end of the stream, so that a reset does not lose our close frame.
         linger: bool,
     },
 }
@@ -174,6 +173,9 @@ impl<T: SocketStream, S: ConnectionHandler> Connection<T, S> {
 
     /// Writes until the outbox is empty or the socket takes no more.
     fn flush(&mut self, cx: &mut TaskContext<'_>) -> Flushed {
+        if self.write_blocked && self.link.is_muted() {
+            self.writing.clear();
+        }
         loop {
             while self.writing.has_remaining() {
                 match Pin::new(&mut self.socket).poll_write(cx, &self.writing) {

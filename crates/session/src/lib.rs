@@ -64,7 +64,9 @@ pub use hub::DeliveryError;
 pub use link::{Link, WatchedFrame, wait_for_room};
 pub use listeners::{Listeners, ServerEvent, ServerListener};
 pub use mailbox::Mailbox;
-pub use manager::{AdmissionError, ConnectionSlot, ServerStopping, Starlings, StarlingsManager};
+pub use manager::{
+    AdmissionError, ConnectionSlot, MovingClients, ServerStopping, Starlings, StarlingsManager,
+};
 pub use message_socket::{MessageSocket, SocketMessages};
 pub use metrics::SessionMetrics;
 pub use options::{ConnectionOptions, ProxyMode};

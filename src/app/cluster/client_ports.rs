@@ -9,6 +9,7 @@ use ::cluster::{ClientPort, Forwarded, Relay, Stream};
 use listener::TlsOptions;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Semaphore, mpsc};
+use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -20,8 +21,9 @@ use crate::gateway::GatewayOptions;
 /// How long a TLS handshake may take.
 const HANDSHAKE: Duration = Duration::from_secs(10);
 
-/// How long a client may take to move to another node.
+/// How long a node that stops waits for the next client to move to another one, and for all of them.
 const MOVE: Duration = Duration::from_secs(1);
+const MOVE_MAX: Duration = Duration::from_secs(5);
 
 /// Time until the next attempt after a connection could not be accepted.
 const PAUSE: Duration = Duration::from_millis(50);
@@ -97,10 +99,18 @@ impl Clients {
         if !self.running.is_empty() && self.relay.announce_departure(window).await {
             tracing::info!(connections = self.running.len(), "clients are asked to move to other nodes");
             // Those that are left are ended next.
-            let _ = tokio::time::timeout(window + MOVE, self.running.wait()).await;
+            let _ = timeout(window + MOVE_MAX, self.moved(window)).await;
         }
         self.end.cancel();
         self.running.wait().await;
+    }
+
+    /// Completes when all clients have left, or none has for a while. Not all of them can move.
+    async fn moved(&self, window: Duration) {
+        let (mut count, mut patience) = (self.running.len(), window + MOVE);
+        while timeout(patience, self.running.wait()).await.is_err() && self.running.len() < count {
+            (count, patience) = (self.running.len(), MOVE);
+        }
     }
 
     async fn forward(
@@ -113,7 +123,7 @@ impl Clients {
         stream.set_nodelay(true)?;
         let stream: Box<dyn Stream> = match tls {
             None => Box::new(stream),
-            Some(tls) => Box::new(tokio::time::timeout(HANDSHAKE, tls.accept(stream)).await??),
+            Some(tls) => Box::new(timeout(HANDSHAKE, tls.accept(stream)).await??),
         };
         let refusal = |error: &io::Error| refusal(port, error);
         match self.relay.forward((stream, address), port, &self.end, refusal).await? {

@@ -1,7 +1,9 @@
 //! The server while its node leads. It has a thread and a system of actors of its own: when they end, so
 //! does everything that it has started.
 
+use std::net::TcpListener;
 use std::sync::Arc;
+use std::time::Duration;
 
 use ::cluster::Forwarded;
 use tokio::sync::{mpsc, oneshot};
@@ -11,6 +13,9 @@ use crate::app::RunningServer;
 use crate::app::start::{self, ClusterPlace, StartError};
 use hub::TopicMetrics;
 use session::SessionMetrics;
+
+/// Time between looks at who leads.
+pub(super) const LOOK: Duration = Duration::from_millis(20);
 
 /// A running server.
 pub(super) struct Leading {
@@ -23,8 +28,8 @@ enum Command {
     Serve(Forwarded),
     /// Reads the configuration again. Says why.
     Reload(&'static str),
-    /// Finishes running requests, then stops.
-    Drain,
+    /// Leaves everything to the next leader and says so, then stops once the clients have moved.
+    HandOver(oneshot::Sender<()>),
 }
 
 impl Leading {
@@ -34,12 +39,13 @@ impl Leading {
         let (started, starting) = oneshot::channel();
         let (end, ended) = oneshot::channel();
         let metrics = Arc::clone(place.store.metrics());
+        let listener = place.sockets.try_clone()?.gateway;
         let run = move || {
             actix_rt::System::new().block_on(async move {
                 match start::start_in_cluster(make(), place).await {
                     Ok(server) => {
                         drop(started.send(Ok(())));
-                        work(server, asked).await;
+                        work(server, listener, asked).await;
                     }
                     Err(error) => drop(started.send(Err(error))),
                 }
@@ -70,10 +76,13 @@ impl Leading {
         let _ = (&mut self.ended).await;
     }
 
-    /// Finishes running requests, then stops.
-    pub(super) async fn drain(mut self) {
-        let _ = self.commands.send(Command::Drain);
-        self.ended().await;
+    /// Finishes running requests, and completes when the store has everything for the next leader. The server ends
+    /// when its clients have moved there.
+    pub(super) async fn hand_over(&self) {
+        let (done, handed_over) = oneshot::channel();
+        let _ = self.commands.send(Command::HandOver(done));
+        // If the server has ended, there is nothing to wait for.
+        let _ = handed_over.await;
     }
 
     /// Ends all connections at once: another node leads.
@@ -84,7 +93,7 @@ impl Leading {
     }
 }
 
-async fn work(server: RunningServer, mut asked: mpsc::UnboundedReceiver<Command>) {
+async fn work(mut server: RunningServer, listener: TcpListener, mut asked: mpsc::UnboundedReceiver<Command>) {
     loop {
         tokio::select! {
             command = asked.recv() => match command {
@@ -94,9 +103,10 @@ async fn work(server: RunningServer, mut asked: mpsc::UnboundedReceiver<Command>
                     let config = server.config().clone();
                     actix_rt::spawn(async move { config.reload(source).await });
                 }
-                Some(Command::Drain) => {
-                    server.drain().await;
-                    return;
+                Some(Command::HandOver(done)) => {
+                    let moving = server.hand_over(&listener).await;
+                    let _ = done.send(());
+                    return server.stop_when_moved(moving, asked.recv()).await;
                 }
                 None => return server.abandon().await,
             },

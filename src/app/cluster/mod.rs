@@ -2,10 +2,12 @@
 //! theirs to it. When it fails, another one takes over with everything that the store has, as after a
 //! restart: sessions, requests in progress, jobs, accounts, universes, durable topics.
 
+mod arriving;
 mod backup_turns;
 mod client_ports;
 mod leading;
 mod port_relay;
+mod serving;
 mod supervisor;
 
 use std::net::SocketAddr;

@@ -1,31 +1,23 @@
 //! Failover: follows the leader election of the cluster, and runs the server where the leader is.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use ::cluster::{ClientPort, ClusterNode, Forwarded};
 use store::Tenure;
 use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::task::JoinHandle;
-use tokio_util::sync::CancellationToken;
+use tokio_util::sync::{CancellationToken, DropGuard};
 use tokio_util::task::TaskTracker;
 use tracing::{info, warn};
 
+use super::arriving::Arriving;
 use super::client_ports::{ClientPortListener, Clients, acceptor};
-use super::leading::Leading;
+use super::leading::{LOOK, Leading};
+use super::serving::Serving;
 use super::{ClusterServerError, MakeBuilder, PortRelay};
 use crate::app::live_options::reload_telemetry;
 use crate::app::start::{ClusterPlace, ServerSockets};
 use crate::config::Config;
-
-/// Time between looks at who leads.
-const LOOK: Duration = Duration::from_millis(20);
-
-/// Clients that wait for the server of a new leader.
-const WAITING_MAX: usize = 1_000;
-
-/// How long clients of a lost leader that stops have to read their last answers.
-const LAST_WORDS: Duration = Duration::from_secs(1);
 
 /// Attempts to start the server. The first ones can fail because the leader has changed meanwhile.
 const STARTS_MAX: u32 = 5;
@@ -48,68 +40,41 @@ enum Next {
     Follow,
     /// It serves all clients, beginning with this one.
     Lead(Option<Forwarded>),
-    /// It was asked to stop. It may still forward clients.
-    Stop(Option<Clients>),
-}
-
-/// Clients for the server of this node.
-struct Arriving {
-    /// They have connected to this node, just before it began to lead.
-    here: mpsc::Receiver<Forwarded>,
-    /// Other nodes have forwarded them.
-    others: mpsc::Receiver<Forwarded>,
-}
-
-impl Arriving {
-    async fn next(&mut self) -> Forwarded {
-        tokio::select! {
-            Some(client) = self.here.recv() => client,
-            Some(client) = self.others.recv() => client,
-            else => std::future::pending().await,
-        }
-    }
+    /// It was asked to stop.
+    Stop(Serving),
 }
 
 impl Supervisor {
     pub(super) async fn run(self, others: mpsc::Receiver<Forwarded>) -> Result<(), ClusterServerError> {
-        let (to_here, here) = mpsc::channel(WAITING_MAX);
         // The server of an earlier time as leader, while it ends.
-        let (mut arriving, mut before) = (Arriving { here, others }, None);
+        let (mut arriving, mut before) = (Arriving::new(others), None);
         let mut next = Ok(Next::Follow);
         let ended = loop {
             next = match next {
-                Ok(Next::Follow) => self.follow(&to_here, &mut arriving).await,
+                Ok(Next::Follow) => self.follow(&mut arriving).await,
                 Ok(Next::Lead(first)) => self.lead(first, &mut arriving, &mut before).await,
-                Ok(Next::Stop(forwarded)) => break Ok(forwarded),
+                Ok(Next::Stop(serving)) => break Ok(serving),
                 Err(error) => break Err(error),
             };
         };
         // Other nodes keep their clients until there is another leader. New ones are refused, so that they and
         // their balancers try the next node at once.
         drop((arriving, self.sockets));
-        if let Ok(Some(forwarded)) = &ended {
-            forwarded.clone().drain(self.config.gateway).await;
+        let (serving, ended) =
+            ended.map_or_else(|error| (None, Err(error)), |serving| (Some(serving), Ok(())));
+        if let Some(serving) = serving {
+            serving.drain(&self.node, self.config.gateway).await;
         }
         wait_for(&mut before).await;
         self.node.hand_over().await;
         self.node.close().await;
-        ended.map(drop)
+        ended
     }
 
     /// Forwards clients to the leader until this node is the one.
-    async fn follow(
-        &self,
-        to_here: &mpsc::Sender<Forwarded>,
-        arriving: &mut Arriving,
-    ) -> Result<Next, ClusterServerError> {
-        let (relay, store, closed) = (self.node.relay(), self.node.store(), CancellationToken::new());
-        let _closed = closed.clone().drop_guard();
-        let mut reloads = self.reloads();
-        let (running, end) = (TaskTracker::new(), CancellationToken::new());
-        let clients = Clients { relay: relay.clone(), here: to_here.clone(), running, end };
-        for listener in self.client_ports()? {
-            tokio::spawn(listener.open(clients.clone(), closed.clone()));
-        }
+    async fn follow(&self, arriving: &mut Arriving) -> Result<Next, ClusterServerError> {
+        let (relay, store, mut reloads) = (self.node.relay(), self.node.store(), self.reloads());
+        let (clients, _open) = self.forward_clients(arriving)?;
         loop {
             tokio::select! {
                 () = tokio::time::sleep(LOOK) => if relay.leads() {
@@ -127,7 +92,7 @@ impl Supervisor {
                 () = self.stop.cancelled() => break,
             }
         }
-        Ok(Next::Stop(Some(clients)))
+        Ok(Next::Stop(Serving::Follower(clients)))
     }
 
     /// Serves all clients until another node leads.
@@ -160,25 +125,12 @@ impl Supervisor {
                 () = server.ended() => return Err(self.stopped()),
                 () = store.ended() => return Err(self.stopped()),
                 () = self.stop.cancelled() => {
-                    // Other nodes keep their clients until there is another leader.
-                    arriving.others.close();
-                    tokio::select! {
-                        () = server.drain() => {}
-                        () = self.lost(tenure) => warn!("the node stops without a majority: unfinished requests are lost"),
-                    }
-                    return Ok(Next::Stop(None));
+                    // Other nodes keep new clients until there is another leader.
+                    arriving.close().for_each(|client| server.serve(client));
+                    return Ok(Next::Stop(Serving::Leader(server, tenure)));
                 }
             }
         }
-    }
-
-    /// Completes a moment after this node has lost a tenure: nothing can be written then.
-    async fn lost(&self, tenure: Tenure) {
-        let relay = self.node.relay();
-        while relay.tenure() == Some(tenure) {
-            tokio::time::sleep(LOOK).await;
-        }
-        tokio::time::sleep(LAST_WORDS).await;
     }
 
     /// Starts the server. Returns `None` if another node leads by now.
@@ -224,6 +176,16 @@ impl Supervisor {
             relay: PortRelay::new(&self.node),
             administrator: self.node.administrator(),
         })
+    }
+
+    /// Forwards the clients of all ports to the leader. New ones are accepted until the guard is dropped.
+    fn forward_clients(&self, arriving: &Arriving) -> Result<(Clients, DropGuard), ClusterServerError> {
+        let (running, end, closed) = (TaskTracker::new(), CancellationToken::new(), CancellationToken::new());
+        let clients = Clients { relay: self.node.relay(), here: arriving.sender(), running, end };
+        for listener in self.client_ports()? {
+            tokio::spawn(listener.open(clients.clone(), closed.clone()));
+        }
+        Ok((clients, closed.drop_guard()))
     }
 
     /// The ports that forward their clients.

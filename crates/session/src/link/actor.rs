@@ -2,8 +2,9 @@
 
 use std::sync::atomic::Ordering;
 use std::task::Waker;
+use std::time::Duration;
 
-use super::{CloseState, Link, NextWrite, wake};
+use super::{CloseState, Link, NextWrite, PROBE_STEP, wake};
 use crate::heartbeat::{HeartbeatAction, Liveness, Timing};
 use crate::websocket::{Opcode, close_payload, write_frame};
 use protocol::CloseCode;
@@ -80,7 +81,9 @@ impl Link {
         let mut state = self.state.lock();
         state.outbox.written(written);
         let (code, reason) = match std::mem::take(&mut state.closing) {
-            CloseState::Open | CloseState::Requested { .. } => (1006, "".into()),
+            CloseState::Open | CloseState::Deferred | CloseState::Muted | CloseState::Requested { .. } => {
+                (1006, "".into())
+            }
             CloseState::Sent { code, reason }
             | CloseState::Expired { code, reason }
             | CloseState::Gone { code, reason } => (code, reason),
@@ -99,12 +102,27 @@ impl Link {
         self.heard_count.fetch_add(1, Ordering::Relaxed);
     }
 
+    /// Pings the peer and returns whether anything is received from it within `limit`.
+    pub(crate) async fn answers_within(&self, limit: Duration) -> bool {
+        let before = self.heard_count.load(Ordering::Relaxed);
+        let asked = self.send(Opcode::Ping, b"").is_ok();
+        let end = tokio::time::Instant::now() + limit;
+        while asked && self.is_open() && tokio::time::Instant::now() < end {
+            tokio::time::sleep(PROBE_STEP).await;
+            if self.heard_count.load(Ordering::Relaxed) != before {
+                return self.is_open();
+            }
+        }
+        false
+    }
+
     /// Checks the heartbeat of the connection. Returns the tick of the next check, if there is one.
     pub(crate) fn on_tick(&self, now: u32, timing: &Timing) -> Option<u32> {
         {
             let mut state = self.state.lock();
             match &state.closing {
                 CloseState::Open => {}
+                CloseState::Deferred | CloseState::Muted => return Some(now + timing.close),
                 CloseState::Requested { code, reason } | CloseState::Sent { code, reason } => {
                     let liveness = Liveness::unpack(self.liveness.load(Ordering::Relaxed));
                     let Some(due) = liveness.close_due(now, timing) else {

@@ -3,12 +3,13 @@
 
 mod actor;
 mod backpressure;
+mod cluster;
 mod frame_watcher;
 
 use std::borrow::Cow;
 use std::net::IpAddr;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64};
 use std::task::Waker;
 use std::time::Duration;
 
@@ -42,6 +43,8 @@ pub struct Link {
     heard_count: AtomicU32,
     /// Whether somebody watches its frames.
     is_watched: AtomicBool,
+    /// Whether its client opens another connection when it is asked to move.
+    can_move: AtomicBool,
 }
 
 /// No node has this id.
@@ -67,6 +70,10 @@ struct State {
 enum CloseState {
     #[default]
     Open,
+    /// No more messages pass, but the close frame waits: the client has a socket until it has moved.
+    Deferred,
+    /// Nothing is written any more, because the next leader replays it.
+    Muted,
     /// A close frame is to be written behind the queued messages.
     Requested { code: u16, reason: Cow<'static, str> },
     /// The close frame was taken for writing.
@@ -98,9 +105,20 @@ impl Link {
     ) -> Self {
         let state = Mutex::default();
         let liveness = AtomicU64::new(now.pack());
-        let (heard_count, is_watched) = (AtomicU32::new(0), AtomicBool::new(false));
+        let (heard_count, is_watched, can_move) = Default::default();
         let (id, via) = (ConnectionId::next(), AtomicU64::new(DIRECT));
-        Self { id, address, via, outbox_bytes_max, metrics, state, liveness, heard_count, is_watched }
+        Self {
+            id,
+            address,
+            via,
+            outbox_bytes_max,
+            metrics,
+            state,
+            liveness,
+            heard_count,
+            is_watched,
+            can_move,
+        }
     }
 
     /// The number of the connection, for logs.
@@ -111,16 +129,6 @@ impl Link {
     /// The address of the peer, if it is known.
     pub fn address(&self) -> Option<IpAddr> {
         self.address
-    }
-
-    /// Notes that this node of a cluster forwards the connection.
-    pub fn set_forwarding_node(&self, node: u64) {
-        self.via.store(node, Ordering::Relaxed);
-    }
-
-    /// The node of a cluster that forwards the connection, if one does.
-    pub(crate) fn forwarding_node(&self) -> Option<u64> {
-        Some(self.via.load(Ordering::Relaxed)).filter(|node| *node != DIRECT)
     }
 
     /// The metrics of the server.
@@ -212,20 +220,6 @@ impl Link {
         self.state.lock().outbox.marked_written()
     }
 
-    /// Pings the peer and returns whether anything is received from it within `limit`.
-    pub(crate) async fn answers_within(&self, limit: Duration) -> bool {
-        let before = self.heard_count.load(Ordering::Relaxed);
-        let asked = self.send(Opcode::Ping, b"").is_ok();
-        let end = tokio::time::Instant::now() + limit;
-        while asked && self.is_open() && tokio::time::Instant::now() < end {
-            tokio::time::sleep(PROBE_STEP).await;
-            if self.heard_count.load(Ordering::Relaxed) != before {
-                return self.is_open();
-            }
-        }
-        false
-    }
-
     /// Queues a whole frame that is shared with other connections.
     ///
     /// # Errors
@@ -248,7 +242,7 @@ impl Link {
     /// Closes the connection with any close code, such as the one that the peer has sent.
     pub fn close_with(&self, code: u16, reason: Cow<'static, str>) {
         let mut state = self.state.lock();
-        if state.closing == CloseState::Open {
+        if matches!(state.closing, CloseState::Open | CloseState::Deferred) {
             state.closing = CloseState::Requested { code, reason };
             wake(state);
         }
@@ -260,7 +254,7 @@ impl Link {
             CloseState::Sent { reason, .. }
             | CloseState::Expired { reason, .. }
             | CloseState::Gone { reason, .. } => reason.to_string(),
-            CloseState::Open | CloseState::Requested { .. } => String::new(),
+            _ => String::new(),
         }
     }
 

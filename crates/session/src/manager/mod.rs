@@ -1,13 +1,13 @@
 //! Session management: the session table, admission control for connections, and broadcasts.
 
 mod actor;
+mod handover;
 mod messages;
 mod slots;
 mod table;
 
 use std::net::IpAddr;
 use std::sync::Arc;
-use std::time::Duration;
 
 use actix::{Actor, Addr};
 use serde::Serialize;
@@ -15,6 +15,7 @@ use thiserror::Error;
 use tokio_util::sync::CancellationToken;
 
 pub use actor::StarlingsManager;
+pub use handover::MovingClients;
 pub use slots::ConnectionSlot;
 pub(super) use table::SessionTable;
 
@@ -194,15 +195,6 @@ impl Starlings {
         let mut random = Random::from_system();
         for session in self.sessions() {
             session.announce_drain(shared, &mut random);
-        }
-    }
-
-    /// Asks the peers whose connections a node of a cluster forwards to move to another one, each at a random
-    /// time within `window`.
-    pub fn announce_move(&self, node: u64, window: Duration) {
-        let mut random = Random::from_system();
-        for session in self.sessions() {
-            session.announce_move(node, random.up_to(window));
         }
     }
 

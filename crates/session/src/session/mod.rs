@@ -8,6 +8,7 @@
 mod consistency;
 mod ending;
 mod event_queue;
+mod handover;
 mod in_flight;
 mod inbound_counter;
 mod lifecycle;
@@ -29,7 +30,6 @@ mod subscriptions;
 
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock, Weak};
-use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use parking_lot::{Mutex, Once};
@@ -193,16 +193,6 @@ impl Session {
         if self.dialect.extensions {
             // Fails for a disconnected peer. A connection that opens later is notified then.
             let _ = self.starling().notify(TOPIC_DRAINING, &shared.drain_advice(random));
-        }
-    }
-
-    /// Asks a peer that knows our extensions to open another connection after a while, if `node` forwards its
-    /// current one.
-    pub(super) fn announce_move(self: &Arc<Self>, node: u64, after: Duration) {
-        if self.dialect.extensions && self.link().is_some_and(|link| link.forwarding_node() == Some(node)) {
-            let advice = serde_json::json!({ "reconnect_after_ms": after.as_millis() as u64, "move": true });
-            // Fails for a peer that has disconnected meanwhile.
-            let _ = self.starling().notify(TOPIC_DRAINING, &advice);
         }
     }
 

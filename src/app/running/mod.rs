@@ -1,13 +1,13 @@
 //! The handle of a running server.
 
+mod leader;
+
 use std::net::SocketAddr;
 use std::sync::Arc;
 
 use actix_server::ServerHandle;
 use futures_util::future::BoxFuture;
 use serde::Serialize;
-use tokio::io::AsyncWriteExt;
-use tokio::sync::broadcast;
 use tokio::task::JoinHandle;
 
 use super::domain::ServerDomain;
@@ -18,7 +18,6 @@ use crate::config::RunningConfig;
 use crate::gateway::{
     ConsolePort, ForwardedConnections, GatewayServer, GatewayState, MetricsPort, MountedRoutes,
 };
-use ::cluster::{ClientPort, Departure, Forwarded};
 use accounts::{Accounts, KeyRing};
 use hub::{Hub, PublishError, PublishReceipt, PublishRequest};
 use jobs::JobQueue;
@@ -29,9 +28,6 @@ use session::{DrainPhase, Listeners, Starlings};
 use store::Store;
 use telemetry::Metrics;
 use universes::Universes;
-
-/// The answer to Redis clients of other nodes if the leader has no port for them.
-const NO_PORT: &[u8] = b"-ERR the leader of the cluster has no port for Redis clients\r\n";
 
 /// A running server. Stop it with [`RunningServer::drain`] or [`RunningServer::stop`]; dropping it does not.
 #[derive(Debug)]
@@ -244,18 +240,9 @@ impl RunningServer {
     }
 
     /// Stops without waiting for requests.
-    pub fn stop(self) -> BoxFuture<'static, ()> {
+    pub fn stop(mut self) -> BoxFuture<'static, ()> {
         Box::pin(async move {
-            // Event streams end.
-            self.gateway.shared.drain(DrainPhase::Refusing);
-            if let Some(queue) = &self.domain.queue {
-                queue.drain();
-            }
-            self.workers.stop().await;
-            if self.gateway.shared.connection_metrics.in_flight.get() > 0 {
-                // Unfinished requests may still commit publications.
-                self.gateway.shared.hub.forward_durable_gap();
-            }
+            self.stop_work().await;
             // Before the HTTP workers end: their unfinished requests must not look answered.
             self.gateway.starlings.close_all(CloseCode::Restart, "the server restarts");
             self.gateway.starlings.persist_or_end_all().await;
@@ -277,39 +264,17 @@ impl RunningServer {
         })
     }
 
-    /// Starts the threads that serve clients of other nodes.
-    pub(super) fn accept_forwarded(&mut self, departures: broadcast::Receiver<Departure>) {
-        self.forwarded = Some(ForwardedConnections::start(&self.gateway, departures));
-    }
-
-    /// Serves a client that another node has forwarded.
-    pub(super) fn serve_forwarded(&self, Forwarded { mut stream, client, port, via }: Forwarded) {
-        match (port, &self.forwarded, &self.port) {
-            (ClientPort::Web, Some(forwarded), _) => forwarded.serve((stream, client, via)),
-            (ClientPort::Store, _, Some(port)) => port.serve(Box::new(stream), client),
-            // The nodes have different options.
-            _ => {
-                tracing::warn!(
-                    ?port,
-                    "a forwarded client was refused: set atlas.listen on all nodes, or on none"
-                );
-                actix_rt::spawn(async move { stream.write_all(NO_PORT).await });
-            }
+    /// Refuses requests, and stops the job workers.
+    async fn stop_work(&mut self) {
+        // Event streams end.
+        self.gateway.shared.drain(DrainPhase::Refusing);
+        if let Some(queue) = &self.domain.queue {
+            queue.drain();
         }
-    }
-
-    /// Ends all connections at once, without writing anything: another node serves the clients now.
-    pub(super) async fn abandon(self) {
-        // First, so that nobody reads what is old by now.
-        drop((self.forwarded, self.port, self.console));
-        self.gateway.starlings.close_all(CloseCode::Restart, "another node serves all clients now");
-        self.gateway.shared.hub.close();
-        self.handle.stop(false).await;
-        // An error does not matter any more.
-        let _ = self.server.await;
-        self.gateway.starlings.abandon_all();
-        if let Some(universes) = &self.domain.universes {
-            universes.close().await;
+        self.workers.stop().await;
+        if self.gateway.shared.connection_metrics.in_flight.get() > 0 {
+            // Unfinished requests may still commit publications.
+            self.gateway.shared.hub.forward_durable_gap();
         }
     }
 }

@@ -1,0 +1,52 @@
+//! Clients move to another node of a cluster, because their follower or the leader stops.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::Starlings;
+use crate::link::Link;
+use crate::session::Session;
+use base::Random;
+use protocol::CloseCode;
+
+/// Clients that keep a socket without a session here, until they have resumed on the next leader.
+#[derive(Debug)]
+pub struct MovingClients(Vec<Arc<Link>>);
+
+impl MovingClients {
+    /// How many of them still have that socket.
+    pub fn count(&mut self) -> usize {
+        self.0.retain(|link| link.is_deferred());
+        self.0.len()
+    }
+
+    /// Closes the sockets of those that have not moved.
+    pub fn close(self) {
+        self.0.iter().for_each(|link| link.close(CloseCode::Restart, "the server restarts"));
+    }
+}
+
+impl Starlings {
+    /// Asks the peers whose connections a node of a cluster forwards to move to another one, each at a random
+    /// time within `window`.
+    pub fn announce_move(&self, node: u64, window: Duration) {
+        let mut random = Random::from_system();
+        for session in self.sessions() {
+            session.announce_move(node, random.up_to(window));
+        }
+    }
+
+    /// Before another node leads: asks all peers that can move to do so within `window`, and closes the
+    /// connections of the others.
+    pub fn hand_over(&self, window: Duration) -> MovingClients {
+        let mut random = Random::from_system();
+        MovingClients(
+            self.sessions().iter().filter_map(|session| session.hand_over(random.up_to(window))).collect(),
+        )
+    }
+
+    /// Detaches the sessions whose connections have not ended since [`Starlings::hand_over`].
+    pub fn detach_all(&self) {
+        self.sessions().iter().for_each(Session::detach_now);
+    }
+}

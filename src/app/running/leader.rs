@@ -1,0 +1,118 @@
+//! The server on the leader of a cluster: it also serves the clients of other nodes, and hands all of them
+//! over when it stops.
+
+use std::net::{Shutdown, TcpListener};
+use std::time::{Duration, Instant};
+
+use socket2::SockRef;
+use tokio::io::AsyncWriteExt;
+use tokio::sync::broadcast;
+use tracing::{info, warn};
+
+use super::RunningServer;
+use crate::app::shutdown::{closing_time, finish_requests, reconnect_window, wait_until};
+use crate::gateway::ForwardedConnections;
+use ::cluster::{ClientPort, Departure, Forwarded};
+use protocol::CloseCode;
+use session::MovingClients;
+
+/// The answer to Redis clients of other nodes if the leader has no port for them.
+const NO_PORT: &[u8] = b"-ERR the leader of the cluster has no port for Redis clients\r\n";
+
+/// How long all clients wait for the connections of those that cannot move to end.
+const CLOSING_WAIT: Duration = Duration::from_millis(100);
+
+/// How long a client may take to move to the next leader.
+const MOVE: Duration = Duration::from_secs(5);
+
+impl RunningServer {
+    /// Starts the threads that serve clients of other nodes.
+    pub(in crate::app) fn accept_forwarded(&mut self, departures: broadcast::Receiver<Departure>) {
+        self.forwarded = Some(ForwardedConnections::start(&self.gateway, departures));
+    }
+
+    /// Serves a client that another node has forwarded.
+    pub(in crate::app) fn serve_forwarded(&self, Forwarded { mut stream, client, port, via }: Forwarded) {
+        match (port, &self.forwarded, &self.port) {
+            (ClientPort::Web, Some(forwarded), _) => forwarded.serve((stream, client, via)),
+            (ClientPort::Store, _, Some(port)) => port.serve(Box::new(stream), client),
+            // The nodes have different options.
+            _ => {
+                tracing::warn!(
+                    ?port,
+                    "a forwarded client was refused: set atlas.listen on all nodes, or on none"
+                );
+                actix_rt::spawn(async move { stream.write_all(NO_PORT).await });
+            }
+        }
+    }
+
+    /// Ends all connections at once, without writing anything: another node serves the clients now.
+    pub(in crate::app) async fn abandon(self) {
+        // First, so that nobody reads what is old by now.
+        drop((self.forwarded, self.port, self.console));
+        self.gateway.starlings.close_all(CloseCode::Restart, "another node serves all clients now");
+        self.gateway.shared.hub.close();
+        self.handle.stop(false).await;
+        // An error does not matter any more.
+        let _ = self.server.await;
+        self.gateway.starlings.abandon_all();
+        if let Some(universes) = &self.domain.universes {
+            universes.close().await;
+        }
+    }
+
+    /// Finishes running requests, and leaves sessions and topics in the store for the next leader. Clients that can
+    /// move keep their sockets (make before break). The server writes nothing after this, and `listener` refuses.
+    pub(in crate::app) async fn hand_over(&mut self, listener: &TcpListener) -> MovingClients {
+        let started = Instant::now();
+        self.domain.queue.iter().for_each(jobs::JobQueue::drain);
+        let requests = finish_requests(&self.gateway).await;
+        if requests > 0 {
+            warn!(requests, "the drain timeout ended before all requests were done");
+        }
+        self.stop_work().await;
+        self.handle.pause().await;
+        let starlings = &self.gateway.starlings;
+        let mut moving = starlings.hand_over(self.move_window());
+        // The HTTP server has its socket until it ends. Where that cannot be shut down, as on macOS, it answers 503.
+        if SockRef::from(listener).shutdown(Shutdown::Read).is_err() {
+            self.handle.resume().await;
+        }
+        wait_until(CLOSING_WAIT, || starlings.count() <= moving.count()).await;
+        starlings.detach_all();
+        let topics = async {
+            if let Some(handover) = &self.domain.topic_handover {
+                handover.send(&self.domain.hub).await;
+            }
+        };
+        tokio::join!(starlings.persist_or_end_all(), topics);
+        drop((self.port.take(), self.console.take()));
+        self.domain.close().await;
+        self.storage.tasks.cancel();
+        info!(moving = moving.count(), took_ms = started.elapsed().as_millis() as u64, "drained");
+        moving
+    }
+
+    /// Shorter than after a shutdown: no client is served until it has moved.
+    fn move_window(&self) -> Duration {
+        reconnect_window(self.gateway.starlings.count() / 4, &self.gateway.options.get())
+    }
+
+    /// Stops after [`RunningServer::hand_over`], once the clients have moved or `no_leader` completes.
+    pub(in crate::app) async fn stop_when_moved(self, mut moving: MovingClients, no_leader: impl Future) {
+        let moved = async {
+            tokio::select! {
+                () = wait_until(self.move_window() + MOVE, || moving.count() == 0) => {}
+                _ = no_leader => {}
+            }
+            moving.close();
+            wait_until(closing_time(&self.gateway), || self.gateway.starlings.count() == 0).await;
+        };
+        tokio::join!(moved, self.gateway.close_idle_connections());
+        self.handle.stop(false).await;
+        if let Ok(Err(error)) = self.server.await {
+            tracing::error!(%error, "the server ended with an error");
+        }
+    }
+}

@@ -1,0 +1,213 @@
+//! A leader that stops hands its clients and their volatile topics over to the next one.
+
+use helios::client::{Client, ClientOptions};
+use helios::testing::{MockFrame, MockStarling, MockWebSocket};
+use serde_json::{Value, json};
+
+use crate::cluster_nodes::Cluster;
+
+const TOPICS: &str = "
+atlas.topics = [\"channels:a\"]
+[topics.namespaces]
+chat = { subscribe = \"everyone\", publish = \"everyone\", history_size = 1000, history_bytes = \"16MiB\" }
+channels = { subscribe = \"everyone\", publish = \"everyone\", history_size = 10 }
+";
+
+const MOVES: &str = "helios-starling.v1, helios-starling.move";
+
+async fn publish(cluster: &Cluster, node: usize, topic: &str, all: impl IntoIterator<Item = Value>) {
+    cluster.serves(node);
+    let mut publisher = MockStarling::connect(&cluster.url(node)).await;
+    for data in all {
+        publisher.request("topic:publish", json!({ "topic": topic, "data": data })).await.unwrap();
+    }
+    publisher.cut();
+}
+
+/// A subscriber that has lost its connection.
+async fn absent_subscriber(cluster: &Cluster, node: usize, topics: &[&str]) -> MockStarling {
+    cluster.serves(node);
+    let mut subscriber = MockStarling::connect(&cluster.url(node)).await;
+    for topic in topics {
+        subscriber.subscribe(topic).await;
+    }
+    // The subscriptions are on disk with the token.
+    subscriber.refresh().await;
+    subscriber.cut();
+    subscriber
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn volatile_topics_go_on_after_a_stop_and_report_a_gap_after_a_crash() {
+    let mut cluster = Cluster::start("serve", TOPICS);
+    let mut ann = absent_subscriber(&cluster, 0, &["chat:a", "channels:a"]).await;
+    // She is away for two handovers.
+    for round in 0..2 {
+        let leader = cluster.leader();
+        publish(&cluster, leader, "chat:a", [json!(round)]).await;
+        cluster.stop(leader);
+        cluster.run(leader);
+    }
+    let leader = cluster.leader();
+    publish(&cluster, leader, "chat:a", [json!(2)]).await;
+    let topics = ann.resume().await.topics;
+    assert_eq!(topics["chat:a"]["replayed"], 3, "{topics:?}");
+    assert_eq!(topics["channels:a"]["reason"], "other_history", "Redis clients may have published in vain");
+    for number in 0..3 {
+        assert_eq!(ann.expect_publication("chat:a").await, number);
+    }
+
+    ann.cut();
+    publish(&cluster, leader, "chat:a", [json!("lost")]).await;
+    cluster.kill(leader);
+    cluster.serves((leader + 1) % 3);
+    ann.set_url(&cluster.url((leader + 1) % 3));
+    assert_eq!(ann.resume().await.topics["chat:a"]["reason"], "other_history");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn of_a_long_history_the_newest_publications_are_handed_over() {
+    let mut cluster = Cluster::start("serve", TOPICS);
+    let leader = cluster.leader();
+    let (follower, data) = ((leader + 1) % 3, |number| json!(format!("{number:050000}")));
+    let mut early = absent_subscriber(&cluster, follower, &["chat:a"]).await;
+    publish(&cluster, leader, "chat:a", (0..90).map(data)).await;
+    let mut late = absent_subscriber(&cluster, follower, &["chat:a"]).await;
+    publish(&cluster, leader, "chat:a", (90..100).map(data)).await;
+    cluster.stop(leader);
+    cluster.serves(follower);
+    assert_eq!(early.resume().await.topics["chat:a"]["reason"], "history_expired");
+    assert_eq!(late.resume().await.topics["chat:a"]["replayed"], 10);
+    assert!(late.expect_publication("chat:a").await == data(90));
+}
+
+fn message(mut members: Value) -> String {
+    (members["protocol"], members["version"], members["timestamp"]) =
+        ("helios-starling".into(), "1.0.0".into(), 1.into());
+    members.to_string()
+}
+
+fn request(number: u8, method: &str, payload: &Value) -> String {
+    let id = format!("11111111-2222-4333-8444-{number:012}");
+    message(json!({ "type": "request", "requestId": id, "method": method, "payload": payload }))
+}
+
+async fn receive(socket: &mut MockWebSocket) -> Value {
+    match socket.receive().await {
+        MockFrame::Text(text) => serde_json::from_str(&text).unwrap(),
+        other => panic!("{other:?}"),
+    }
+}
+
+/// A socket whose session has a token, and that token.
+async fn with_token(url: &str, subprotocols: &str) -> (MockWebSocket, Value) {
+    let mut socket = MockWebSocket::connect_with(url, subprotocols).await;
+    receive(&mut socket).await;
+    socket.send_text(request(1, "starling:state", &Value::Null)).await;
+    let token = receive(&mut socket).await["data"]["token"].take();
+    (socket, token)
+}
+
+/// Reads the two notices of a leader that stops.
+async fn expect_request_to_move(socket: &mut MockWebSocket) {
+    for moves in [Value::Null, true.into()] {
+        let notice = receive(socket).await["notification"].take();
+        assert_eq!((&notice["topic"], &notice["data"]["move"]), (&json!("system:draining"), &moves));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_client_that_can_move_keeps_its_socket_until_the_next_leader_has_its_session() {
+    let mut cluster = Cluster::start("serve", "");
+    let leader = cluster.leader();
+    let [one, other] = [(leader + 1) % 3, (leader + 2) % 3];
+    let mut clients = Vec::new();
+    for node in [leader, one, other] {
+        cluster.serves(node);
+        clients.push(with_token(&cluster.url(node), MOVES).await);
+    }
+    let (mut unable, _) = with_token(&cluster.url(one), "helios-starling.v1").await;
+    let (mut unwilling, _) = with_token(&cluster.url(one), MOVES).await;
+    cluster.signal(leader, "-TERM");
+    receive(&mut unable).await;
+    assert!(matches!(unable.receive().await, MockFrame::Close { code: 1012, .. }));
+
+    for ((mut old, token), node) in clients.into_iter().zip([other, one, one]) {
+        expect_request_to_move(&mut old).await;
+        old.send_text(request(2, "starling:set", &json!({ "name": "late", "value": 1 }))).await;
+        let mut new =
+            MockWebSocket::connect_with(&cluster.url(node), "helios-starling.v1, helios-starling.resume")
+                .await;
+        let resume = json!({ "topic": "starling:resume", "data": { "token": token, "position": 1 } });
+        new.send_text(message(json!({ "type": "notification", "notification": resume }))).await;
+        let recovery = receive(&mut new).await["notification"]["data"]["recovery"].take();
+        assert_eq!((&recovery["recovered"], &recovery["received"]), (&json!(true), &json!(1)), "{recovery}");
+        // The old socket is still open, and the late request was not answered on it.
+        old.close(4000, "moved").await;
+        assert_eq!(old.receive().await, MockFrame::Close { code: 4000, reason: "moved".into() });
+    }
+
+    assert!(Client::connect(&cluster.url(leader), &ClientOptions::default()).await.is_err());
+    expect_request_to_move(&mut unwilling).await;
+    assert!(matches!(unwilling.receive().await, MockFrame::Close { code: 1012, .. }));
+    cluster.wait_for_exit(leader);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_only_node_of_a_cluster_keeps_nobody_waiting_and_continues_its_topics() {
+    let mut cluster = Cluster::planned("serve", TOPICS);
+    cluster.members.truncate(1);
+    cluster.run(0);
+    let mut ann = absent_subscriber(&cluster, 0, &["chat:a"]).await;
+    publish(&cluster, 0, "chat:a", [json!(1)]).await;
+    let (mut socket, _) = with_token(&cluster.url(0), MOVES).await;
+    let closed = tokio::spawn(async move {
+        expect_request_to_move(&mut socket).await;
+        let asked = std::time::Instant::now();
+        assert!(matches!(socket.receive().await, MockFrame::Close { code: 1012, .. }));
+        // A client that does not move to a next leader has five seconds.
+        assert!(asked.elapsed().as_secs() < 4, "{:?}", asked.elapsed());
+    });
+    cluster.stop(0);
+    closed.await.unwrap();
+    cluster.run(0);
+    cluster.serves(0);
+    assert_eq!(ann.resume().await.topics["chat:a"]["replayed"], 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_slow_client_without_positions_holds_nobody_up_and_gets_each_publication_once() {
+    let limits = "connections.outbox_bytes_max = \"64MiB\"\nsessions.buffer_bytes_max = \"64MiB\"";
+    let mut cluster = Cluster::start("serve", &format!("{limits}{TOPICS}"));
+    let leader = cluster.leader();
+    let (follower, data) = ((leader + 1) % 3, |number| json!(format!("{number:050000}")));
+    cluster.serves(leader);
+    let mut slow = MockWebSocket::connect(&cluster.url(leader)).await;
+    slow.send_text(request(1, "topic:subscribe", &json!({ "topic": "chat:a" }))).await;
+    receive(&mut slow).await;
+    slow.send_text(request(2, "starling:state", &Value::Null)).await;
+    let token = receive(&mut slow).await["data"]["token"].take();
+    // More than the buffers of the kernel take.
+    publish(&cluster, leader, "chat:a", (0..200).map(data)).await;
+    let (mut moving, _) = with_token(&cluster.url(follower), MOVES).await;
+    cluster.signal(leader, "-TERM");
+    expect_request_to_move(&mut moving).await;
+    cluster.serves(follower);
+    moving.close(1000, "").await;
+
+    let mut next = 0;
+    while let MockFrame::Text(text) = slow.receive().await {
+        assert!(
+            serde_json::from_str::<Value>(&text).unwrap()["notification"]["data"] == data(next),
+            "{next}"
+        );
+        next += 1;
+    }
+    assert!(next < 200, "the old socket has taken everything");
+    let url = format!("{}?recover={}", cluster.url(follower), token.as_str().unwrap());
+    let mut slow = MockWebSocket::connect(&url).await;
+    for number in next..200 {
+        assert!(receive(&mut slow).await["notification"]["data"] == data(number), "{number} after {next}");
+    }
+    cluster.wait_for_exit(leader);
+}

@@ -8,6 +8,8 @@
 mod frame;
 mod metrics;
 mod multiplexer;
+#[cfg(test)]
+mod simulation;
 mod stream;
 #[cfg(test)]
 mod tests;

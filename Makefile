@@ -8,9 +8,22 @@ NPM := client-js/node_modules/.package-lock.json
 
 .PHONY: test check fmt clippy deny docs test-rust test-client test-python test-redis test-openapi test-observability test-packages test-backup client fuzz bench instructions gate measure soak storm
 
-test: test-rust test-client test-python test-redis test-openapi test-observability test-packages test-backup
+# The tests that start the binary from other languages.
+SUITES := test-client test-python test-redis test-openapi test-observability test-packages test-backup
 
-check: fmt clippy deny docs test-rust doctest instructions test-client test-python test-redis test-openapi test-observability test-packages test-backup
+test: test-rust $(SUITES)
+
+# The suites leave most of a core idle. Clippy and the documentation get that time, at the lowest priority.
+check: fmt deny test-rust doctest instructions
+	$(MAKE) -j2 check-suites check-lints
+
+.PHONY: check-suites check-lints
+# Everything is built by now, and cargo would wait for the lock of the lints.
+check-suites:
+	$(MAKE) -j1 BUILD= $(SUITES)
+
+check-lints:
+	CARGO_TERM_QUIET=true nice -n 19 $(MAKE) -j1 clippy docs
 
 fmt:
 	cargo fmt --all --check

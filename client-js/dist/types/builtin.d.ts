@@ -1922,7 +1922,7 @@ export interface BuiltinMethods {
   /** Creates a role, or replaces its permissions. */
   "roles:set": { params: {
     /** A description of the role. */
-    description?: string;
+    description?: string | null;
     /** The name of the role: letters, digits, "_" and "-". */
     name: string;
     /** The permissions that the role grants, such as "kv:get", "kv:*", "topic:publish:chat". */

@@ -92,7 +92,7 @@ impl<'a> RouteDescription<'a> {
         let in_path = |name| {
             let schema =
                 object["properties"].get(name).cloned().unwrap_or_else(|| json!({ "type": "string" }));
-            json!({ "name": name, "in": "path", "required": true, "schema": schema })
+            parameter(name, "path", true, &schema)
         };
         let text = |(place, name, about): &(&str, &str, &str)| json!({ "name": name, "in": place, "description": about, "schema": { "type": "string" } });
         let mut parameters: Vec<_> = route.in_path().map(in_path).collect();
@@ -101,9 +101,7 @@ impl<'a> RouteDescription<'a> {
         let all = object["properties"].as_object().into_iter().flatten();
         for (member, schema) in all.filter(|(member, _)| route.in_path().all(|it| it != *member)) {
             if !route.has_body() {
-                let required = is_required(member);
-                parameters
-                    .push(json!({ "name": member, "in": "query", "required": required, "schema": schema }));
+                parameters.push(parameter(member, "query", is_required(member), schema));
                 continue;
             }
             if is_required(member) && route.default.is_none_or(|(name, _)| name != member) {
@@ -151,6 +149,12 @@ impl<'a> RouteDescription<'a> {
         self.schemas.extend(parts);
         schema
     }
+}
+
+/// A parameter in the path or the query. Swagger UI does not show the description in its schema.
+fn parameter(name: &str, place: &str, required: bool, schema: &Json) -> Json {
+    let about = schema["description"].as_str().unwrap_or_default();
+    json!({ "name": name, "in": place, "required": required, "description": about, "schema": schema })
 }
 
 /// The schema of a response, from that of the answer.

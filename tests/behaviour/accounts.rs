@@ -397,6 +397,7 @@ async fn an_api_key_ends_and_has_rules() {
     let ann = with(&server, &text(&logged_in(&server, "ann").await["accessToken"]));
     for (wish, field) in [
         (json!({ "name": "", "scopes": ["*"] }), "name"),
+        (json!({ "name": "x" }), "scopes"),
         (json!({ "name": "x", "scopes": [] }), "scopes"),
         (json!({ "name": "x", "scopes": ["kv:"] }), "scopes"),
         (json!({ "name": "x", "scopes": ["*"], "ttl": 0 }), "ttl"),

@@ -19,7 +19,7 @@ use super::publication::{About, Publication, PublicationKind};
 use super::subscribe::SubscribeError;
 use super::topic::{Topic, TopicState};
 use base::StarlingId;
-use protocol::{Payload, PayloadError, is_topic_name};
+use protocol::{Payload, PayloadError, TOPIC_NAME_RULE, is_topic_name};
 
 /// A message to publish.
 #[derive(Clone, Debug)]
@@ -93,7 +93,7 @@ pub enum PublishError {
     #[error(transparent)]
     Topic(#[from] SubscribeError),
     /// The name is invalid or a pattern: patterns are only for subscriptions.
-    #[error("\"{0}\" is not a topic name")]
+    #[error("\"{0}\" is not a topic name: {TOPIC_NAME_RULE}")]
     Name(String),
     /// The data is too long.
     #[error("the data of a publication may have at most {limit} bytes here, not {bytes}")]

@@ -16,7 +16,7 @@ use super::subscriber::Subscriber;
 use super::subscription::Subscription;
 use super::topic::{Topic, TopicState};
 use base::StarlingId;
-use protocol::{Dialect, InvalidPattern, TopicPattern, is_topic_name};
+use protocol::{Dialect, InvalidPattern, TOPIC_NAME_RULE, TopicPattern, is_topic_name};
 
 /// A request to subscribe.
 pub struct SubscribeRequest<'a> {
@@ -92,7 +92,7 @@ pub enum SubscribeError {
     #[error(transparent)]
     Name(#[from] InvalidPattern),
     /// The name is a pattern or malformed.
-    #[error("\"{0}\" is not a topic name")]
+    #[error("\"{0}\" is not a topic name: {TOPIC_NAME_RULE}")]
     NoTopic(String),
     /// The name is too long.
     #[error("the name of a topic may have at most {limit} characters, not {length}")]

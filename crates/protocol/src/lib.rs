@@ -25,7 +25,9 @@ pub use message::{
     Decoded, ErrorMessage, Failure, Foreign, Incoming, InvalidMessage, Notification, Outgoing,
     PublicationMetadata, Request, Response, Severity, TraceFields,
 };
-pub use names::{InvalidName, METHOD_NAME_MAX, MethodName, is_method_name, is_reserved, is_topic_name};
+pub use names::{
+    InvalidName, METHOD_NAME_MAX, MethodName, TOPIC_NAME_RULE, is_method_name, is_reserved, is_topic_name,
+};
 pub use pattern::{InvalidPattern, TopicPattern};
 pub use payload::{Payload, PayloadError, Raw};
 pub use request_id::RequestId;

@@ -18,6 +18,10 @@ pub fn is_method_name(name: &str) -> bool {
     name.len() <= METHOD_NAME_MAX && segments(name.as_bytes()) > 1
 }
 
+/// The rule of [`is_topic_name`] in words, for errors.
+pub const TOPIC_NAME_RULE: &str =
+    "each segment between colons begins with a letter, and has only letters, digits and underscores";
+
 /// Whether `name` is one or more such segments. Topic names have no maximum length here.
 pub fn is_topic_name(name: &str) -> bool {
     segments(name.as_bytes()) > 0

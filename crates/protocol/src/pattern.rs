@@ -2,7 +2,7 @@
 
 use thiserror::Error;
 
-use super::names::is_topic_name;
+use super::names::{TOPIC_NAME_RULE, is_topic_name};
 
 /// A topic name with wildcards: `*` matches exactly one segment, `**` one or more.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -17,7 +17,7 @@ enum Part {
 
 /// The pattern has a segment that is neither a name nor a wildcard.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
-#[error("\"{0}\" is not a topic pattern: each segment is a name, * or **")]
+#[error("\"{0}\" is not a topic pattern: {TOPIC_NAME_RULE}; or it is * or **")]
 pub struct InvalidPattern(String);
 
 impl TopicPattern {

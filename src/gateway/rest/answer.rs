@@ -112,6 +112,12 @@ fn fields(code: Option<ErrorCode>, details: Json) -> Json {
     let field = |text: &Json| {
         let text = text.as_str().unwrap_or_default();
         let (place, message) = text.split_once(": ").unwrap_or(("payload", text));
+        // A missing member is an error of its object.
+        let missing = message.strip_prefix('"').and_then(|it| it.strip_suffix("\" is a required property"));
+        let (place, message) = match missing {
+            Some(name) => (format!("{}/{name}", place.trim_start_matches("payload")), "is required"),
+            None => (place.to_owned(), message),
+        };
         // A JSON Pointer elsewhere; here as forms name their fields.
         json!({ "field": place.trim_start_matches('/').replace('/', "."), "message": message })
     };

@@ -6,7 +6,7 @@ use thiserror::Error;
 
 use super::error::MethodError;
 use hub::DeliveryError;
-use protocol::{EncodeError, InvalidName, PayloadError};
+use protocol::{EncodeError, InvalidName, PayloadError, TOPIC_NAME_RULE};
 
 /// Why a message was not sent.
 #[derive(Debug, Error)]
@@ -20,7 +20,7 @@ pub enum SendError {
     NoSession,
     /// The topic name is invalid: it must be segments of letters, digits and underscores, joined by
     /// colons.
-    #[error("\"{0}\" is not a topic name")]
+    #[error("\"{0}\" is not a topic name: {TOPIC_NAME_RULE}")]
     Topic(String),
     /// The method name is invalid.
     #[error(transparent)]

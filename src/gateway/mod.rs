@@ -23,6 +23,7 @@ mod listen;
 mod metrics_port;
 mod mounted;
 mod observe;
+mod openapi_documents;
 mod options;
 mod origin_policy;
 mod other_protocol;

@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::console_options::ConsoleOptions;
 use super::graphql_schema::GraphQl;
 use super::http_connections::HttpConnections;
+use super::openapi_documents::OpenApiDocuments;
 use super::options::GatewayOptions;
 use super::origin_policy::OriginPolicy;
 use super::pages;
@@ -46,7 +47,7 @@ pub struct GatewayState {
     /// Plugins that follow HTTP requests.
     pub(super) plugins: Option<Plugins>,
     /// The OpenAPI document, built for the first request.
-    pub(super) document: Arc<OnceLock<Box<str>>>,
+    pub(super) openapi: Arc<OnceLock<OpenApiDocuments>>,
 }
 
 /// The options that may change while the server runs, and what follows from them. Clones share them.
@@ -98,7 +99,7 @@ impl GatewayState {
         let greets = started_with.playground;
         let socket_io =
             socket_io.enabled.then(|| SocketIo::new(socket_io.clone(), &starlings, &shared, greets));
-        let document = Arc::default();
+        let openapi = Arc::default();
         let proxies = started_with.proxies().into();
         let http = HttpConnections::new(&options);
         Self {
@@ -115,7 +116,7 @@ impl GatewayState {
             console: console.enabled && console.address().is_none(),
             universes_max,
             plugins: None,
-            document,
+            openapi,
         }
     }
 

@@ -4,13 +4,16 @@
 use std::sync::Arc;
 
 use actix_web::http::header::{CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, ETAG, LOCATION};
-use actix_web::web::{Path, ServiceConfig};
+use actix_web::web::{Data, Path, ServiceConfig};
 use actix_web::{HttpRequest, HttpResponse};
 use serde_json::{Map, Value as Json, json};
-use utoipa_swagger_ui::Config;
+use utoipa_swagger_ui::{Config, Url};
 
+use super::answer::RestError;
 use super::request::RestRequest;
 use super::{at, envelope_schemas, get_or_head, route_description, tables};
+use crate::gateway::openapi_documents::OpenApiDocuments;
+use crate::gateway::state::GatewayState;
 use crate::gateway::validators;
 use session::dispatch::{Method, Registry};
 
@@ -41,17 +44,28 @@ pub(super) fn page(config: &mut ServiceConfig) {
     config.service(at("/docs/{file:.*}", "GET", [get_or_head().to(file)]));
 }
 
-async fn document(rest: RestRequest) -> HttpResponse {
-    let text =
-        rest.gateway.document.get_or_init(|| described(&rest.gateway.shared.registry).to_string().into());
+fn documents(gateway: &GatewayState) -> &OpenApiDocuments {
+    gateway.openapi.get_or_init(|| OpenApiDocuments::new(described(&gateway.shared.registry)))
+}
+
+/// The whole document, or with `?namespace=` a part of it.
+async fn document(rest: RestRequest) -> Result<HttpResponse, RestError> {
+    let all = documents(&rest.gateway);
+    let mut query = form_urlencoded::parse(rest.request.query_string().as_bytes());
+    let text = match query.find(|(name, _)| name == "namespace") {
+        None => &all.whole,
+        Some((_, name)) => all.by_namespace.get(&*name).ok_or_else(|| {
+            RestError::plain(404, "NOT_FOUND", format!("no method has the namespace \"{name}\""))
+        })?,
+    };
     let tag = format!("\"{}\"", &blake3::hash(text.as_bytes()).to_hex()[..16]);
     let known = validators::etag_matches(&rest.request, &tag);
     let mut answer = if known { HttpResponse::NotModified() } else { HttpResponse::Ok() };
     answer.insert_header((ETAG, tag)).insert_header((CACHE_CONTROL, "no-cache"));
-    match known {
+    Ok(match known {
         true => answer.finish(),
-        false => answer.insert_header((CONTENT_TYPE, "application/json")).body(text.to_string()),
-    }
+        false => answer.insert_header((CONTENT_TYPE, "application/json")).body(text.clone()),
+    })
 }
 
 /// Builds the whole document.
@@ -195,10 +209,13 @@ async fn redirect_to_docs() -> HttpResponse {
 
 /// A file of the Swagger UI. Its scripts set styles, which the security policy of other pages
 /// forbids.
-async fn file(request: HttpRequest, file: Path<String>) -> HttpResponse {
+async fn file(request: HttpRequest, file: Path<String>, gateway: Data<GatewayState>) -> HttpResponse {
     const RULES: &str = "default-src 'self'; style-src 'self' 'unsafe-inline'; img-src 'self' data:; \
                          object-src 'none'; base-uri 'self'; form-action 'self'; frame-ancestors 'self'";
-    let config = Config::from("/api/v1/openapi.json").persist_authorization(false).deep_linking(true);
+    let names = documents(&gateway).by_namespace.keys();
+    let urls: Vec<_> = names.map(|name| (name, format!("/api/v1/openapi.json?namespace={name}"))).collect();
+    let urls = urls.iter().map(|(name, url)| Url::with_primary(name, url, *name == "auth"));
+    let config = Config::new(urls).persist_authorization(false).deep_linking(true);
     match utoipa_swagger_ui::serve(&file, Arc::new(config)) {
         Ok(Some(found)) => HttpResponse::Ok()
             .insert_header((CONTENT_TYPE, found.content_type))

@@ -178,7 +178,7 @@ export interface BuiltinMethods {
     /** The most runs of the process to list. */
     sessions?: number | null;
   } | null; answer: ClusterStatus };
-  /** Transfers leadership to another node. All clients reconnect. */
+  /** Begins to transfer leadership, and returns the node that takes over. All clients move there. */
   "cluster:transfer": { params: {
     /** The name of the node: for a transfer, the node with the most entries if absent; otherwise the leader. */
     node?: string | null;
@@ -3882,9 +3882,9 @@ export type LatencySummary = {
   samples: number;
 };
 
-/** The end of a leadership transfer. */
+/** A leadership transfer. */
 export type LeaderTransferred = {
-  /** The name of the node that leads now. */
+  /** The name of the next leader. */
   leader: string | null;
 };
 

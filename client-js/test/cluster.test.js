@@ -96,7 +96,7 @@ async function reverseProxy(t, machines) {
   return `${server.proxy.replace(/^http/, 'ws').replace(/\/$/, '')}/ws`;
 }
 
-test('a rolling restart fails no request, loses no publication and leaves no client without a socket: directly, through a TCP balancer or through the proxy', { skip }, async (t) => {
+test('a transfer of leadership and a rolling restart fail no request, lose no publication and leave no client without a socket: directly, through a TCP balancer or through the proxy', { skip }, async (t) => {
   const machines = await startMachines(t, 3);
   const ways = [await tcpBalancer(t, machines), await reverseProxy(t, machines)];
   const load = await startLoad(t, (number) => (number % 3 < 2 ? [ways[number % 3]] : spread(machines)(Math.floor(number / 3))));
@@ -107,6 +107,9 @@ test('a rolling restart fails no request, loses no publication and leaves no cli
     await Promise.all([client.events.once('token'), client.connect()]);
     await client.request('starling:set', { name: 'kept', value: 7 });
   }
+  await machines.transfer();
+  await load.settled();
+  console.log(`# after a transfer: the longest request took ${load.counts.longestRequestMs} ms`);
   // The leader last, as docs/cluster.md advises.
   const leader = await machines.whole();
   for (const node of [...machines.numbers.filter((node) => node !== leader), leader]) {

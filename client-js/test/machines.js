@@ -1,9 +1,10 @@
 // Nodes of a cluster on machines of their own, as far as they can tell: network namespaces, with a cable each to one switch.
-import { execFileSync, spawn } from 'node:child_process';
+import { execFile, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, openSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 
 import { binary, until } from './helper.js';
 
@@ -74,6 +75,11 @@ export class Machines {
 
   signal(node, signal) {
     this.children.get(node).kill(signal);
+  }
+
+  /** Lets another node lead, as an operator does. */
+  transfer() {
+    return promisify(execFile)(binary, ['cluster', '--address', `${NET}.1:7001`, '--certs', this.home, 'transfer']);
   }
 
   /** @param {number} node @param {'up' | 'down'} state */

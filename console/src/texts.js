@@ -90,7 +90,7 @@ export const texts = {
   },
   cluster: {
     about: 'Several nodes that are one store.', alone: 'This server is not part of a cluster: docs/cluster.md shows how to start one.', well: (name) => `${name} leads, and a majority follows.`, noMajority: 'There is no majority: nothing can be written.', node: 'This node', term: 'Term', log: 'Last entry', committed: 'Committed', nodes: 'Nodes', name: 'Name', address: 'Address', state: 'State', leads: 'leads', follows: 'follows', learns: 'learns', behind: 'Behind', contact: 'Last contact',
-    add: 'Add a node', transfer: 'Change the leader', transferred: 'Another node leads.', transferTitle: 'Hand leadership over?', transferText: 'Clients reconnect.', to: 'To', best: 'the node that is most up to date', promote: 'Let it vote', removeTitle: (name) => `Remove ${name}?`, removeText: 'Its data are no longer needed for a majority.',
+    add: 'Add a node', transfer: 'Change the leader', transferred: 'Another node takes over.', transferTitle: 'Hand leadership over?', transferText: 'Running requests are finished, then all clients move to the next leader.', to: 'To', best: 'the node that is most up to date', promote: 'Let it vote', removeTitle: (name) => `Remove ${name}?`, removeText: 'Its data are no longer needed for a majority.',
   },
   config: {
     none: 'No option has these words.', compare: 'Compare', compareTitle: (version) => `Version ${version} and now`, same: 'Their live options are the same.', then: 'Then', today: 'Now', purge: 'Delete old versions', purgeText: 'The newest ones stay, and so does what is in effect.', keep: 'How many stay', purged: (count) => `${plural(count, 'version')} deleted.`,

@@ -62,7 +62,7 @@ enum ClusterCommand {
         /// Its name or id.
         node: String,
     },
-    /// Transfers leadership to another node, for example before this one is stopped.
+    /// Transfers leadership to another node. Running requests are finished first, and clients move there.
     Transfer {
         /// Its name or id [default: the one with the most entries].
         node: Option<String>,

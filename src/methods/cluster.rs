@@ -56,7 +56,7 @@ pub(super) fn add(
     space.method(api::CLUSTER_PROMOTE_NODE, PERMISSION, about(text), promote_node);
     let text = "Removes a node. Stop it first, or it may join again.";
     space.method(api::CLUSTER_REMOVE_NODE, PERMISSION, about(text), remove_node);
-    let text = "Transfers leadership to another node. All clients reconnect.";
+    let text = "Begins to transfer leadership, and returns the node that takes over. All clients move there.";
     space.method(api::CLUSTER_TRANSFER, PERMISSION, MethodOptions::described(text), transfer);
 }
 
@@ -141,7 +141,7 @@ async fn transfer(
 ) -> Result<LeaderTransferred, MethodError> {
     let node = params.unwrap_or_default().node;
     deps.note(&ctx, "cluster.transfer", node.as_deref().unwrap_or("")).await?;
-    deps.run(None, AdminRequest::Transfer { node }).await
+    deps.administrator()?.begin_transfer(node.as_deref()).await.map_err(method_error)
 }
 
 impl ClusterDeps {
@@ -150,20 +150,25 @@ impl ClusterDeps {
         node: Option<&str>,
         request: AdminRequest,
     ) -> Result<T, MethodError> {
-        let administrator = self.administrator.as_ref().ok_or(ErrorCode::ClusterOff)?;
-        administrator.run(node, request).await.map_err(|error| {
-            let code = match error {
-                AdminError::Refused(_) => ErrorCode::Conflict,
-                AdminError::Unknown(_) => ErrorCode::NotFound,
-                AdminError::Unreachable { .. } => ErrorCode::StoreUnavailable,
-            };
-            MethodError::of(code, error.to_string())
-        })
+        self.administrator()?.run(node, request).await.map_err(method_error)
+    }
+
+    fn administrator(&self) -> Result<&Administrator, ErrorCode> {
+        self.administrator.as_ref().ok_or(ErrorCode::ClusterOff)
     }
 
     /// Records a change in the audit log first, so that nothing happens without an entry in it.
     async fn note(&self, ctx: &Context, action: &'static str, of: &str) -> Result<(), MethodError> {
-        self.administrator.as_ref().ok_or(ErrorCode::ClusterOff)?;
+        self.administrator()?;
         audit(self.accounts.as_ref(), ctx, AuditEntry::done(action, format!("cluster:{of}"))).await
     }
+}
+
+fn method_error(error: AdminError) -> MethodError {
+    let code = match error {
+        AdminError::Refused(_) => ErrorCode::Conflict,
+        AdminError::Unknown(_) => ErrorCode::NotFound,
+        AdminError::Unreachable { .. } => ErrorCode::StoreUnavailable,
+    };
+    MethodError::of(code, error.to_string())
 }

@@ -1,4 +1,4 @@
-//! A leader that stops hands its clients and their volatile topics over to the next one.
+//! A leader that stops or transfers leadership hands its clients and their volatile topics over to the next one.
 
 use helios::client::{Client, ClientOptions};
 use helios::testing::{MockFrame, MockStarling, MockWebSocket};
@@ -116,6 +116,20 @@ async fn expect_request_to_move(socket: &mut MockWebSocket) {
     }
 }
 
+/// Follows the request of a leader to move.
+async fn move_to(url: &str, mut old: MockWebSocket, token: &Value) {
+    expect_request_to_move(&mut old).await;
+    old.send_text(request(2, "starling:set", &json!({ "name": "late", "value": 1 }))).await;
+    let mut new = MockWebSocket::connect_with(url, "helios-starling.v1, helios-starling.resume").await;
+    let resume = json!({ "topic": "starling:resume", "data": { "token": token, "position": 1 } });
+    new.send_text(message(json!({ "type": "notification", "notification": resume }))).await;
+    let recovery = receive(&mut new).await["notification"]["data"]["recovery"].take();
+    assert_eq!((&recovery["recovered"], &recovery["received"]), (&json!(true), &json!(1)), "{recovery}");
+    // The old socket is still open, and the late request was not answered on it.
+    old.close(4000, "moved").await;
+    assert_eq!(old.receive().await, MockFrame::Close { code: 4000, reason: "moved".into() });
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_that_can_move_keeps_its_socket_until_the_next_leader_has_its_session() {
     let mut cluster = Cluster::start("serve", "");
@@ -132,19 +146,8 @@ async fn a_client_that_can_move_keeps_its_socket_until_the_next_leader_has_its_s
     receive(&mut unable).await;
     assert!(matches!(unable.receive().await, MockFrame::Close { code: 1012, .. }));
 
-    for ((mut old, token), node) in clients.into_iter().zip([other, one, one]) {
-        expect_request_to_move(&mut old).await;
-        old.send_text(request(2, "starling:set", &json!({ "name": "late", "value": 1 }))).await;
-        let mut new =
-            MockWebSocket::connect_with(&cluster.url(node), "helios-starling.v1, helios-starling.resume")
-                .await;
-        let resume = json!({ "topic": "starling:resume", "data": { "token": token, "position": 1 } });
-        new.send_text(message(json!({ "type": "notification", "notification": resume }))).await;
-        let recovery = receive(&mut new).await["notification"]["data"]["recovery"].take();
-        assert_eq!((&recovery["recovered"], &recovery["received"]), (&json!(true), &json!(1)), "{recovery}");
-        // The old socket is still open, and the late request was not answered on it.
-        old.close(4000, "moved").await;
-        assert_eq!(old.receive().await, MockFrame::Close { code: 4000, reason: "moved".into() });
+    for ((old, token), node) in clients.into_iter().zip([other, one, one]) {
+        move_to(&cluster.url(node), old, &token).await;
     }
 
     assert!(Client::connect(&cluster.url(leader), &ClientOptions::default()).await.is_err());
@@ -210,4 +213,61 @@ async fn a_slow_client_without_positions_holds_nobody_up_and_gets_each_publicati
         assert!(receive(&mut slow).await["notification"]["data"] == data(number), "{number} after {next}");
     }
     cluster.wait_for_exit(leader);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_transfer_moves_clients_and_topics_and_the_former_leader_goes_on_as_a_follower() {
+    let cluster = Cluster::start("serve", TOPICS);
+    let first = cluster.leader();
+    let second = (first + 1) % 3;
+    let mut ann = absent_subscriber(&cluster, first, &["chat:a"]).await;
+    publish(&cluster, first, "chat:a", [json!(1)]).await;
+    let (socket, token) = with_token(&cluster.url(first), MOVES).await;
+    let _unwilling = with_token(&cluster.url(first), MOVES).await;
+    // Over HTTP, the server that is asked is the one that ends.
+    let name = &cluster.members[second].name;
+    let transfer = format!("POST /admin/cluster/transfer?node={name}");
+    let answer = cluster.http(first, &transfer, &cluster.login(first), &Value::Null);
+    assert_eq!(answer, Some((200, json!({ "leader": name }))));
+    move_to(&cluster.url(first), socket, &token).await;
+    assert_eq!(cluster.leader(), second);
+    publish(&cluster, first, "chat:a", [json!(2)]).await;
+
+    // And back, while the former server still waits for a client.
+    let name = &cluster.members[first].name;
+    assert_eq!(cluster.admin(first, &["transfer", name]), Some(json!({ "leader": name })));
+    cluster.serves(first);
+    assert_eq!(ann.resume().await.topics["chat:a"]["replayed"], 2);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_transfer_to_a_node_that_has_failed_is_refused_and_disturbs_nobody() {
+    let mut cluster = Cluster::start("serve", "");
+    let leader = cluster.leader();
+    let (failed, other, token) = ((leader + 1) % 3, (leader + 2) % 3, cluster.login(leader));
+    let (mut socket, _) = with_token(&cluster.url(leader), MOVES).await;
+    cluster.kill(failed);
+    let transfer = format!("POST /admin/cluster/transfer?node={}", cluster.members[failed].name);
+    let (status, answer) = cluster.http(leader, &transfer, &token, &Value::Null).unwrap();
+    assert!(status == 409 && answer.to_string().contains("does not answer"), "{status} {answer}");
+    socket.send_text(request(2, "system:ping", &Value::Null)).await;
+    assert_eq!(receive(&mut socket).await["success"], true);
+    assert_eq!(cluster.admin(leader, &["transfer"]).unwrap()["leader"], cluster.members[other].name);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_follower_that_stops_closes_an_existing_client_with_1012_after_its_answers() {
+    let mut cluster = Cluster::start("serve", "demo.enabled = true");
+    let follower = (cluster.leader() + 1) % 3;
+    cluster.serves(follower);
+    let mut socket = MockWebSocket::connect(&cluster.url(follower)).await;
+    socket.send_text(request(1, "demo:slow", &json!({ "ms": 2_000 }))).await;
+    // The server has spoken last, so the follower cannot tell that the client waits.
+    socket.send_text(request(2, "system:ping", &Value::Null)).await;
+    assert_eq!(receive(&mut socket).await["success"], true);
+    cluster.signal(follower, "-TERM");
+    assert_eq!(receive(&mut socket).await["success"], true);
+    assert!(matches!(socket.receive().await, MockFrame::Close { code: 1012, .. }));
+    drop(socket);
+    cluster.wait_for_exit(follower);
 }

@@ -2,7 +2,7 @@
 import { html } from 'htm/preact';
 
 import { duration, number } from '../format.js';
-import { call, query, useQuery } from '../server.js';
+import { call, useQuery } from '../server.js';
 import { texts } from '../texts.js';
 import { confirmed, fill } from '../ui/dialog.js';
 import { Answer, Badge, Button, Facts, Page, Panel } from '../ui/parts.js';
@@ -24,12 +24,7 @@ export function Cluster() {
     text: t.transferText,
     action: t.transfer,
     fields: [{ name: 'node', label: t.to, type: 'select', value: '', optional: true, options: [['', t.best], ...status.data.peers.filter((one) => !one.leads && one.votes).map(({ name }) => [name, name])] }],
-    // The leader that is asked ends its connections: the next one says whether it leads.
-    send: ({ node }) => call('cluster:transfer', node ? { node } : {}).catch(async (error) => {
-      const { leader } = await query('cluster:status');
-      if (error.code !== 'REQUEST_INTERRUPTED' || !leader || leader.name === status.data.leader.name) throw error;
-      return true;
-    }),
+    send: ({ node }) => call('cluster:transfer', node ? { node } : {}),
   }).then((answer) => answer ?? false);
   const remove = async ({ name }) => (await confirmed(t.removeTitle(name), t.removeText, texts.delete)) && call('cluster:removeNode', { node: name });
   const alone = ['CLUSTER_OFF', 'METHOD_NOT_FOUND'].includes(status.error?.code);

@@ -97,28 +97,8 @@ impl RaftNode {
         changed.map(|()| NodeRemoved { removed: member.name }).map_err(|error| error.to_string())
     }
 
-    /// Hands leadership over, and waits until another node leads.
     async fn transfer(&self, name: Option<&str>) -> Result<LeaderTransferred, String> {
-        let id = match name {
-            Some(name) => self.find(name)?.0,
-            None => self.most_recent().ok_or("there is no other node that votes")?,
-        };
-        if id != self.id() {
-            self.raft.trigger().transfer_leader(id).await.map_err(|error| error.to_string())?;
-            let limit = 4 * self.options.election_timeout.get();
-            let took_over = self.raft.wait(Some(limit)).current_leader(id, "a transfer of leadership").await;
-            took_over.map_err(|_| "the other node did not take over in time".to_owned())?;
-        }
-        Ok(LeaderTransferred { leader: self.leader().map(|(_, member)| member.name) })
-    }
-
-    /// The other voter that has the most entries.
-    fn most_recent(&self) -> Option<u64> {
-        let now = self.metrics();
-        let voters: BTreeSet<u64> = now.membership_config.voter_ids().collect();
-        let others = now.replication.iter().flatten();
-        let others = others.filter(|(id, _)| **id != self.id() && voters.contains(id));
-        others.max_by_key(|(_, at)| at.map(|at| at.index)).map(|(id, _)| *id)
+        self.transfer_to(self.successor(name).await?).await
     }
 
     fn snapshots(&self, events: usize) -> SnapshotReport {
@@ -165,7 +145,7 @@ impl RaftNode {
         }
     }
 
-    fn peers(&self) -> Vec<ClusterPeer> {
+    pub(crate) fn peers(&self) -> Vec<ClusterPeer> {
         let now = self.metrics();
         let membership = now.membership_config.membership();
         let peer = |(id, member): (&u64, &Member)| {

@@ -11,7 +11,7 @@ use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 
 use crate::node::RaftNode;
-use crate::reports::{ClusterStatus, LatencyReport};
+use crate::reports::{ClusterStatus, LatencyReport, LeaderTransferred};
 use crate::wire::{AdminRequest, NodeRequest, NodeResponse};
 
 /// How often a request follows the leader.
@@ -74,6 +74,22 @@ impl Administrator {
         let answer = self.spawn(node.map(str::to_owned), request).await;
         let answer = answer.map_err(|error| AdminError::Refused(error.to_string()))??;
         T::deserialize(answer).map_err(|error| AdminError::Refused(format!("an unexpected answer: {error}")))
+    }
+
+    /// Begins a leadership transfer on the leader, and returns the node that takes over. It is for requests to the
+    /// server, which finishes those before the transfer. The log says if the transfer fails later.
+    ///
+    /// # Errors
+    /// If that node is unknown, does not vote or does not answer.
+    pub async fn begin_transfer(&self, node: Option<&str>) -> Result<LeaderTransferred, AdminError> {
+        let successor = self.node.successor(node).await.map_err(AdminError::Refused)?;
+        let (own, leader) = (Arc::clone(&self.node), Some(successor.name.clone()));
+        self.runtime.spawn(async move {
+            if let Err(reason) = own.transfer_to(successor).await {
+                tracing::warn!(reason, "leadership was not handed over");
+            }
+        });
+        Ok(LeaderTransferred { leader })
     }
 
     /// No `async fn`: those are compiled again by each crate that awaits them.

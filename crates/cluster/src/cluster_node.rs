@@ -20,6 +20,7 @@ use crate::relay::{Relay, Uplink};
 use crate::server::{Forwarded, Server, bind};
 use crate::tcp::Dialer;
 use crate::tls;
+use crate::transfer::TransferRequest;
 use crate::wire::{AdminRequest, NodeResponse};
 
 /// Stack of the threads that execute requests: long keys and large commits need it. Unused stack
@@ -114,6 +115,12 @@ impl ClusterNode {
         if let Some(runtime) = &self.runtime {
             let _ = spawn_hand_over(runtime, Arc::clone(&self.node)).await;
         }
+    }
+
+    /// Makes each leadership transfer wait for the receiver, so that a server can hand its clients over first.
+    /// Call it once, and close the receiver before [`ClusterNode::hand_over`].
+    pub fn transfer_requests(&self) -> mpsc::Receiver<TransferRequest> {
+        self.node.transfers.subscribe()
     }
 
     /// Stops the node at once: later requests fail, and the outcome of those in progress is unknown.

@@ -6,8 +6,8 @@
 //!
 //! Reading order: `options`, `raft_types`, `log_storage`, `state_machine` (what the consensus works
 //! on), `wire`, `append_stream`, `network`, `handler` (between nodes), `node`, `proposer`, `members`,
-//! `admin`, `statistics`; `tcp`, `server`, `relay`, `multiplex`, `departure`, `cluster_node` (sockets and
-//! threads).
+//! `admin`, `transfer`, `statistics`; `tcp`, `server`, `relay`, `multiplex`, `departure`, `cluster_node`
+//! (sockets and threads).
 
 mod admin;
 mod administrator;
@@ -36,6 +36,7 @@ mod state_machine;
 mod statistics;
 mod tcp;
 mod tls;
+mod transfer;
 mod wire;
 
 pub use administrator::{AdminError, Administrator};
@@ -47,4 +48,5 @@ pub use relay::Relay;
 pub use server::Forwarded;
 pub use tcp::{Stream, call};
 pub use tls::NODE_NAME;
+pub use transfer::TransferRequest;
 pub use wire::{AdminRequest, ClientPort, Departure, NodeRequest, NodeResponse};

@@ -56,7 +56,10 @@ impl RaftNode {
                 None => return,
                 // Each reason once.
                 Some(reason) if reason != reported => {
-                    tracing::warn!(reason, "this node does not belong to a cluster yet");
+                    match self.is_member() {
+                        true => tracing::info!(reason, "this node waits for its cluster"),
+                        false => tracing::warn!(reason, "this node does not belong to a cluster yet"),
+                    }
                     reported = reason;
                 }
                 Some(_) => {}
@@ -164,6 +167,11 @@ impl RaftNode {
     /// Whether this node has the data of a cluster.
     pub(crate) fn belongs(&self) -> bool {
         self.replica.applied().0.is_some()
+    }
+
+    /// Whether the log of this node names it, as after a restart.
+    fn is_member(&self) -> bool {
+        self.server_metrics().membership_config.membership().get_node(&self.id()) == Some(&self.member)
     }
 
     fn is_voter(&self) -> bool {

@@ -24,6 +24,7 @@ use crate::options::{ClusterOptions, FollowerWrites, ReadConsistency};
 use crate::raft_types::{Member, RaftTypes};
 use crate::state_machine::{StateMachine, blocking};
 use crate::statistics::{RaftState, SnapshotKind, Statistics};
+use crate::transfer::Transfers;
 use crate::wire::Departure;
 
 /// Time between looks at the size of the log and at requests without an outcome.
@@ -50,6 +51,7 @@ pub(crate) struct RaftNode {
     pub(crate) departures: broadcast::Sender<Departure>,
     /// The last term whose leader has said so. It closes the connections of its clients itself.
     pub(crate) ending_term: AtomicU64,
+    pub(crate) transfers: Transfers,
     /// Whether a task is about to append a blank entry.
     pub(crate) resuming: AtomicBool,
     /// Addresses of nodes whose cluster this one was told to join.
@@ -119,6 +121,7 @@ impl RaftNode {
             heard: Mutex::default(),
             departures: broadcast::Sender::new(16),
             ending_term: AtomicU64::new(0),
+            transfers: Transfers::default(),
             resuming,
             invited: Mutex::default(),
             ask: ask_anyone(&dial),

@@ -1,6 +1,7 @@
 //! The connection of a client, joined with one to the leader.
 
 use std::io;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -22,7 +23,7 @@ const LAST_ANSWER: Duration = Duration::from_secs(5);
 const PAUSE: Duration = Duration::from_millis(200);
 
 /// Forwards everything until the leader ends the connection, or the client does and has its answers.
-/// After `closing`, it ends once the client waits for nothing.
+/// After `closing`, it ends once the client waits for nothing. Of a WebSocket, only the leader can tell that.
 pub(crate) async fn join(
     client: impl AsyncRead + AsyncWrite + Unpin,
     leader: impl AsyncRead + AsyncWrite + Unpin,
@@ -30,11 +31,17 @@ pub(crate) async fn join(
 ) {
     // Whether the client has spoken last, and when somebody did.
     let last = Mutex::new((false, Instant::now()));
+    let is_websocket = AtomicBool::new(false);
     let (mut from_client, mut to_client) = split(client);
     let (mut from_leader, mut to_leader) = split(leader);
     let both = async {
-        let up = copy(&mut from_client, &mut to_leader, || *last.lock() = (true, Instant::now()));
-        let down = copy(&mut from_leader, &mut to_client, || *last.lock() = (false, Instant::now()));
+        let up = copy(&mut from_client, &mut to_leader, |_| *last.lock() = (true, Instant::now()));
+        let down = copy(&mut from_leader, &mut to_client, |bytes| {
+            *last.lock() = (false, Instant::now());
+            if bytes.starts_with(b"HTTP/1.1 101") {
+                is_websocket.store(true, Ordering::Relaxed);
+            }
+        });
         pin!(up, down);
         // After an error, nobody is there for the other direction. But a leader that reads no more may have answered.
         tokio::select! {
@@ -50,7 +57,7 @@ pub(crate) async fn join(
         closing.await;
         let is_answered = || {
             let (asked, at) = *last.lock();
-            !asked && at.elapsed() >= PAUSE
+            !asked && at.elapsed() >= PAUSE && !is_websocket.load(Ordering::Relaxed)
         };
         let answers = async {
             while !is_answered() {
@@ -69,7 +76,7 @@ pub(crate) async fn join(
 async fn copy(
     from: &mut (impl AsyncRead + Unpin),
     to: &mut (impl AsyncWrite + Unpin),
-    arrived: impl Fn(),
+    arrived: impl Fn(&[u8]),
 ) -> io::Result<()> {
     let mut buffer = vec![0; 8 * 1_024];
     loop {
@@ -77,7 +84,7 @@ async fn copy(
         if length == 0 {
             return to.shutdown().await;
         }
-        arrived();
+        arrived(&buffer[..length]);
         timeout(STALLED, to.write_all(&buffer[..length])).await??;
         to.flush().await?;
     }

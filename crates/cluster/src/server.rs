@@ -122,7 +122,7 @@ impl Server {
         while let Some((request, bytes)) = next {
             let response = match request {
                 NodeRequest::Client { address: client, port } => match self.forward.reserve().await {
-                    Ok(place) if self.node.leads() => {
+                    Ok(place) if self.node.takes_clients() => {
                         wire::send(&mut stream, &NodeResponse::Done(true.into()), &[]).await?;
                         // It says nothing before this response: the buffer is empty.
                         place.send(Forwarded { stream: stream.into_inner(), client, port, via: None });
@@ -155,7 +155,7 @@ impl Server {
         let admit = async {
             while let Some((stream, client)) = arriving.recv().await {
                 if let Ok(place) = self.forward.reserve().await
-                    && self.node.leads()
+                    && self.node.takes_clients()
                 {
                     stream.accept();
                     place.send(Forwarded {

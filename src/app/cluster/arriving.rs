@@ -38,6 +38,11 @@ impl Arriving {
     pub(super) fn close(&mut self) -> impl Iterator<Item = Forwarded> {
         self.here.close();
         self.others.close();
+        self.waiting()
+    }
+
+    /// Takes the clients that wait.
+    pub(super) fn waiting(&mut self) -> impl Iterator<Item = Forwarded> {
         std::iter::from_fn(|| self.here.try_recv().or_else(|_| self.others.try_recv()).ok())
     }
 }

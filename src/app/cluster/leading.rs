@@ -29,7 +29,18 @@ enum Command {
     /// Reads the configuration again. Says why.
     Reload(&'static str),
     /// Leaves everything to the next leader and says so, then stops once the clients have moved.
-    HandOver(oneshot::Sender<()>),
+    HandOver(HandoverCause, oneshot::Sender<()>),
+    /// Ends all connections at once.
+    Abandon,
+}
+
+/// Why a leader hands over.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum HandoverCause {
+    /// The node stops, and refuses new clients.
+    Stop,
+    /// The node goes on as a follower, which forwards the clients that connect meanwhile.
+    Transfer,
 }
 
 impl Leading {
@@ -71,25 +82,23 @@ impl Leading {
         let _ = self.commands.send(Command::Reload(source));
     }
 
-    /// Completes when the server cannot continue.
+    /// Completes when the server has ended, or cannot continue.
     pub(super) async fn ended(&mut self) {
         let _ = (&mut self.ended).await;
     }
 
     /// Finishes running requests, and completes when the store has everything for the next leader. The server ends
     /// when its clients have moved there.
-    pub(super) async fn hand_over(&self) {
+    pub(super) async fn hand_over(&self, cause: HandoverCause) {
         let (done, handed_over) = oneshot::channel();
-        let _ = self.commands.send(Command::HandOver(done));
+        let _ = self.commands.send(Command::HandOver(cause, done));
         // If the server has ended, there is nothing to wait for.
         let _ = handed_over.await;
     }
 
-    /// Ends all connections at once: another node leads.
-    pub(super) async fn abandon(self) {
-        let Self { commands, ended } = self;
-        drop(commands);
-        let _ = ended.await;
+    /// Makes the server end all connections at once.
+    pub(super) fn abandon(&self) {
+        let _ = self.commands.send(Command::Abandon);
     }
 }
 
@@ -103,12 +112,12 @@ async fn work(mut server: RunningServer, listener: TcpListener, mut asked: mpsc:
                     let config = server.config().clone();
                     actix_rt::spawn(async move { config.reload(source).await });
                 }
-                Some(Command::HandOver(done)) => {
-                    let moving = server.hand_over(&listener).await;
+                Some(Command::HandOver(cause, done)) => {
+                    let moving = server.hand_over((cause == HandoverCause::Stop).then_some(&listener)).await;
                     let _ = done.send(());
                     return server.stop_when_moved(moving, asked.recv()).await;
                 }
-                None => return server.abandon().await,
+                Some(Command::Abandon) | None => return server.abandon().await,
             },
             () = server.broken() => {
                 tracing::error!("the connection manager or the store has failed");

@@ -1,4 +1,4 @@
-//! The graceful shutdown of a node: its clients move to the others.
+//! The graceful shutdown of a node and the leadership transfer: its clients move to the others.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use store::Tenure;
 use tokio::time::sleep;
 
 use super::client_ports::Clients;
-use super::leading::{LOOK, Leading};
+use super::leading::{HandoverCause, LOOK, Leading};
 use crate::gateway::GatewayOptions;
 
 /// How long clients of a lost leader that stops have to read their last answers.
@@ -24,27 +24,38 @@ impl Serving {
     pub(super) async fn drain(self, node: &ClusterNode, options: GatewayOptions) {
         match self {
             Self::Follower(clients) => clients.drain(options).await,
-            Self::Leader(server, tenure) => step_down(node, server, tenure).await,
+            Self::Leader(mut server, tenure) => {
+                if step_down(&node.relay(), (&server, tenure), HandoverCause::Stop, node.hand_over()).await {
+                    server.ended().await;
+                }
+            }
         }
     }
 }
 
-/// Lets another node lead, and keeps the sockets of the clients until they are there.
-async fn step_down(node: &ClusterNode, mut server: Leading, tenure: Tenure) {
-    let relay = node.relay();
+/// Lets another node lead by `transfer`. The server keeps the sockets of its clients until they are there, and then ends.
+/// Returns `false` if it has lost its tenure before.
+pub(super) async fn step_down(
+    relay: &Relay,
+    (server, tenure): (&Leading, Tenure),
+    cause: HandoverCause,
+    transfer: impl Future<Output = ()>,
+) -> bool {
     tokio::select! {
-        () = server.hand_over() => {}
-        () = lost(&relay, tenure) => {
-            return tracing::warn!("the node stops without a majority: unfinished requests are lost");
+        () = server.hand_over(cause) => {}
+        () = lost(relay, tenure) => {
+            tracing::warn!("the leader has lost its majority while it handed over: unfinished requests are lost");
+            server.abandon();
+            return false;
         }
     }
     // No earlier: should this node fail while requests finish, the followers must drop its connections at once.
     relay.announce_handover().await;
-    node.hand_over().await;
-    match relay.leads() {
-        true => server.abandon().await,
-        false => server.ended().await,
+    transfer.await;
+    if relay.leads() {
+        server.abandon();
     }
+    true
 }
 
 /// Completes a moment after this node has lost a tenure: nothing can be written then.

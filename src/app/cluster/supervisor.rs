@@ -2,18 +2,17 @@
 
 use std::sync::Arc;
 
-use ::cluster::{ClientPort, ClusterNode, Forwarded};
+use ::cluster::{ClientPort, ClusterNode, Forwarded, TransferRequest};
 use store::Tenure;
 use tokio::sync::{Semaphore, mpsc, watch};
-use tokio::task::JoinHandle;
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tokio_util::task::TaskTracker;
 use tracing::{info, warn};
 
 use super::arriving::Arriving;
 use super::client_ports::{ClientPortListener, Clients, acceptor};
-use super::leading::{LOOK, Leading};
-use super::serving::Serving;
+use super::leading::{HandoverCause, LOOK, Leading};
+use super::serving::{Serving, step_down};
 use super::{ClusterServerError, MakeBuilder, PortRelay};
 use crate::app::live_options::reload_telemetry;
 use crate::app::start::{ClusterPlace, ServerSockets};
@@ -44,41 +43,60 @@ enum Next {
     Stop(Serving),
 }
 
+/// What outlives a role of this node.
+struct BetweenRoles {
+    arriving: Arriving,
+    transfers: mpsc::Receiver<TransferRequest>,
+    /// The server of an earlier time as leader, while it ends.
+    former: Option<Leading>,
+}
+
 impl Supervisor {
     pub(super) async fn run(self, others: mpsc::Receiver<Forwarded>) -> Result<(), ClusterServerError> {
-        // The server of an earlier time as leader, while it ends.
-        let (mut arriving, mut before) = (Arriving::new(others), None);
-        let mut next = Ok(Next::Follow);
-        let ended = loop {
-            next = match next {
-                Ok(Next::Follow) => self.follow(&mut arriving).await,
-                Ok(Next::Lead(first)) => self.lead(first, &mut arriving, &mut before).await,
-                Ok(Next::Stop(serving)) => break Ok(serving),
-                Err(error) => break Err(error),
-            };
-        };
+        let (arriving, transfers) = (Arriving::new(others), self.node.transfer_requests());
+        let mut state = BetweenRoles { arriving, transfers, former: None };
+        let ended = self.serve(&mut state).await;
         // Other nodes keep their clients until there is another leader. New ones are refused, so that they and
         // their balancers try the next node at once.
-        drop((arriving, self.sockets));
-        let (serving, ended) =
-            ended.map_or_else(|error| (None, Err(error)), |serving| (Some(serving), Ok(())));
-        if let Some(serving) = serving {
-            serving.drain(&self.node, self.config.gateway).await;
+        drop((state.arriving, state.transfers, self.sockets));
+        let ended = match ended {
+            Ok(serving) => {
+                serving.drain(&self.node, self.config.gateway).await;
+                Ok(())
+            }
+            Err(error) => Err(error),
+        };
+        if let Some(mut server) = state.former {
+            server.ended().await;
         }
-        wait_for(&mut before).await;
         self.node.hand_over().await;
         self.node.close().await;
         ended
     }
 
+    /// Follows and leads until this node is asked to stop.
+    async fn serve(&self, state: &mut BetweenRoles) -> Result<Serving, ClusterServerError> {
+        let mut next = Next::Follow;
+        loop {
+            next = match next {
+                Next::Follow => self.follow(state).await?,
+                Next::Lead(first) => self.lead(first, state).await?,
+                Next::Stop(serving) => return Ok(serving),
+            };
+        }
+    }
+
     /// Forwards clients to the leader until this node is the one.
-    async fn follow(&self, arriving: &mut Arriving) -> Result<Next, ClusterServerError> {
+    async fn follow(&self, state: &mut BetweenRoles) -> Result<Next, ClusterServerError> {
+        let BetweenRoles { arriving, transfers, .. } = state;
         let (relay, store, mut reloads) = (self.node.relay(), self.node.store(), self.reloads());
         let (clients, _open) = self.forward_clients(arriving)?;
         loop {
             tokio::select! {
-                () = tokio::time::sleep(LOOK) => if relay.leads() {
-                    return Ok(Next::Lead(None));
+                () = tokio::time::sleep(LOOK) => match relay.leads() {
+                    true => return Ok(Next::Lead(None)),
+                    // One that was meant for an earlier time as leader is refused.
+                    false => drop(transfers.try_recv()),
                 },
                 // Otherwise this node led until a moment ago, and the client tries again.
                 client = arriving.next() => if relay.leads() {
@@ -99,12 +117,15 @@ impl Supervisor {
     async fn lead(
         &self,
         first: Option<Forwarded>,
-        arriving: &mut Arriving,
-        before: &mut Option<JoinHandle<()>>,
+        BetweenRoles { arriving, transfers, former }: &mut BetweenRoles,
     ) -> Result<Next, ClusterServerError> {
         // Also while the server starts.
         let mut reloads = self.reloads();
-        wait_for(before).await;
+        // Two servers on one node would share its store.
+        if let Some(mut server) = former.take() {
+            server.abandon();
+            server.ended().await;
+        }
         let relay = self.node.relay();
         // What the server reads at its start is new as long as nobody else has led since.
         let Some(tenure) = relay.tenure() else { return Ok(Next::Follow) };
@@ -115,11 +136,14 @@ impl Supervisor {
         loop {
             tokio::select! {
                 () = tokio::time::sleep(LOOK) => if relay.tenure() != Some(tenure) {
-                    info!("this node does not lead any more: clients are forwarded");
-                    // It ends in the background; the ports are open again at once.
-                    *before = Some(tokio::spawn(server.abandon()));
-                    return Ok(Next::Follow);
+                    server.abandon();
+                    break;
                 },
+                Some(request) = transfers.recv() => {
+                    arriving.waiting().for_each(|client| server.serve(client));
+                    step_down(&relay, (&server, tenure), HandoverCause::Transfer, request.proceed()).await;
+                    break;
+                }
                 client = arriving.next() => server.serve(client),
                 Ok(()) = reloads.changed() => server.reload(*reloads.borrow_and_update()),
                 () = server.ended() => return Err(self.stopped()),
@@ -131,6 +155,10 @@ impl Supervisor {
                 }
             }
         }
+        info!("this node does not lead any more: clients are forwarded");
+        // It ends in the background; the ports are open again at once.
+        *former = Some(server);
+        Ok(Next::Follow)
     }
 
     /// Starts the server. Returns `None` if another node leads by now.
@@ -204,13 +232,5 @@ impl Supervisor {
             listeners.push(listen(listener, acceptor(&store.tls)?, ClientPort::Store, store.connections_max));
         }
         Ok(listeners)
-    }
-}
-
-/// Two servers on one node would share its store.
-async fn wait_for(server: &mut Option<JoinHandle<()>>) {
-    if let Some(server) = server.take() {
-        // A panic was logged where it happened.
-        let _ = server.await;
     }
 }

@@ -1,5 +1,5 @@
 //! The server on the leader of a cluster: it also serves the clients of other nodes, and hands all of them
-//! over when it stops.
+//! over when it stops or transfers leadership.
 
 use std::net::{Shutdown, TcpListener};
 use std::time::{Duration, Instant};
@@ -63,9 +63,13 @@ impl RunningServer {
     }
 
     /// Finishes running requests, and leaves sessions and topics in the store for the next leader. Clients that can
-    /// move keep their sockets (make before break). The server writes nothing after this, and `listener` refuses.
-    pub(in crate::app) async fn hand_over(&mut self, listener: &TcpListener) -> MovingClients {
+    /// move keep their sockets (make before break). The server writes nothing after this. `closing` is its
+    /// listener, if that is to refuse new clients; otherwise they wait in its backlog.
+    pub(in crate::app) async fn hand_over(&mut self, closing: Option<&TcpListener>) -> MovingClients {
         let started = Instant::now();
+        if closing.is_none() {
+            self.handle.pause().await;
+        }
         self.domain.queue.iter().for_each(jobs::JobQueue::drain);
         let requests = finish_requests(&self.gateway).await;
         if requests > 0 {
@@ -76,7 +80,7 @@ impl RunningServer {
         let starlings = &self.gateway.starlings;
         let mut moving = starlings.hand_over(self.move_window());
         // The HTTP server has its socket until it ends. Where that cannot be shut down, as on macOS, it answers 503.
-        if SockRef::from(listener).shutdown(Shutdown::Read).is_err() {
+        if closing.is_some_and(|listener| SockRef::from(listener).shutdown(Shutdown::Read).is_err()) {
             self.handle.resume().await;
         }
         wait_until(CLOSING_WAIT, || starlings.count() <= moving.count()).await;

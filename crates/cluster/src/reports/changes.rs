@@ -28,10 +28,10 @@ pub struct NodeRemoved {
     pub removed: String,
 }
 
-/// The end of a leadership transfer.
+/// A leadership transfer.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, JsonSchema)]
 pub struct LeaderTransferred {
-    /// The name of the node that leads now.
+    /// The name of the next leader.
     pub leader: Option<String>,
 }
 

@@ -28,7 +28,7 @@ impl MovingClients {
 
 impl Starlings {
     /// Asks the peers whose connections a node of a cluster forwards to move to another one, each at a random
-    /// time within `window`.
+    /// time within `window`. Those that cannot move are closed with code 1012, once they have their answers.
     pub fn announce_move(&self, node: u64, window: Duration) {
         let mut random = Random::from_system();
         for session in self.sessions() {

@@ -5,17 +5,33 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::json;
+use tokio::time::{Instant, sleep};
 
 use super::Session;
 use crate::link::Link;
 use protocol::{CloseCode, TOPIC_DRAINING};
 
+/// How long the close frame waits for running requests, and how often it looks. The follower waits longer.
+const LAST_ANSWERS: Duration = Duration::from_secs(5);
+const STEP: Duration = Duration::from_millis(5);
+
 impl Session {
-    /// Asks a peer that knows our extensions to move after a while, if `node` forwards its connection.
-    pub(crate) fn announce_move(self: &Arc<Self>, node: u64, after: Duration) {
-        if self.dialect.extensions && self.link().is_some_and(|link| link.forwarding_node() == Some(node)) {
-            self.ask_to_move(after);
+    /// If `node` forwards the connection: asks a client that can move to do so after a while. Any other connection is
+    /// closed then.
+    pub(crate) fn announce_move(self: Arc<Self>, node: u64, after: Duration) {
+        let Some(link) = self.link().filter(|link| link.forwarding_node() == Some(node)) else { return };
+        if link.can_move() && self.dialect.extensions {
+            return self.ask_to_move(after);
         }
+        actix_rt::spawn(async move {
+            sleep(after).await;
+            // Existing clients do not send a request again, and most would not get its answer on a new connection.
+            let deadline = Instant::now() + LAST_ANSWERS;
+            while !self.requests.is_empty() && Instant::now() < deadline {
+                sleep(STEP).await;
+            }
+            link.close(CloseCode::Restart, "the server restarts");
+        });
     }
 
     fn ask_to_move(self: &Arc<Self>, after: Duration) {

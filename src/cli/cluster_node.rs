@@ -16,7 +16,9 @@ pub(super) fn run(sources: ConfigSources, watch: bool) -> anyhow::Result<ExitCod
     let file = FileWatcher::new(sources.file.clone().unwrap_or_default());
     let config = sources.clone().load()?;
     let _telemetry = telemetry::init(&config.telemetry)?;
-    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build()?;
+    // They forward the clients while this node follows.
+    let threads = config.gateway.worker_threads();
+    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(threads).enable_all().build()?;
     runtime.block_on(async move {
         let mut signals = Signals::new().context(SIGNALS)?;
         if sources.file.is_some() {

@@ -7,7 +7,7 @@ use actix_rt::Arbiter;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::{broadcast, mpsc};
 
-use super::listen::{ForwardedConnection, serve_connections, workers};
+use super::listen::{ForwardedConnection, serve_connections};
 use super::state::GatewayState;
 use cluster::Departure;
 use session::Starlings;
@@ -30,7 +30,7 @@ impl ForwardedConnections {
             arbiter.spawn_fn(move || drop(actix_rt::spawn(serve_connections(gateway, arriving))));
             (arbiter, sender)
         };
-        let threads = (0..workers(&gateway.options.get())).map(thread).collect();
+        let threads = (0..gateway.options.get().worker_threads()).map(thread).collect();
         Self { threads, turn: AtomicUsize::new(0) }
     }
 

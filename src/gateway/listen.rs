@@ -84,14 +84,6 @@ async fn accepted(tcp: TcpStream) -> Result<TcpStream, DispatchError> {
     Ok(tcp)
 }
 
-/// The number of threads that serve HTTP.
-pub(super) fn workers(options: &GatewayOptions) -> usize {
-    match options.workers {
-        0 => std::thread::available_parallelism().map_or(1, usize::from),
-        workers => workers,
-    }
-}
-
 /// Binds the address. This comes first at startup, so that a server that cannot listen changes
 /// nothing.
 ///
@@ -113,7 +105,7 @@ pub fn listen(gateway: &GatewayState, listener: TcpListener) -> Result<GatewaySe
     let options = gateway.options.get();
     let bind = |source| ListenError::Bind { address: options.listen, source };
     let address = listener.local_addr().map_err(bind)?;
-    let workers = workers(&options);
+    let workers = options.worker_threads();
     let builder = Server::build().disable_signals().workers(workers);
     let builder =
         builder.max_concurrent_connections(HttpConnections::accepted_max(&options).div_ceil(workers));
@@ -154,8 +146,8 @@ pub fn listen(gateway: &GatewayState, listener: TcpListener) -> Result<GatewaySe
     Ok(GatewayServer { address, handle: server.handle(), server })
 }
 
-/// A connection, the address of its client, and the id of the node that forwards it.
-pub(super) type ForwardedConnection = (Box<dyn cluster::Stream>, SocketAddr, Option<u64>);
+/// A connection, the address of its client, and the node that forwards it.
+pub(super) type ForwardedConnection = (Box<dyn cluster::Stream>, SocketAddr, Option<cluster::ForwardingNode>);
 
 /// Serves connections that arrive in another way than through the listening socket: HTTP/1.1 without TLS.
 pub(super) async fn serve_connections(

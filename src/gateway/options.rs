@@ -98,6 +98,14 @@ impl Default for GatewayOptions {
 }
 
 impl GatewayOptions {
+    /// The number of threads that serve clients.
+    pub fn worker_threads(&self) -> usize {
+        match self.workers {
+            0 => std::thread::available_parallelism().map_or(1, usize::from),
+            workers => workers,
+        }
+    }
+
     /// Whether the static files of an application are served.
     pub fn serves_files(&self) -> bool {
         !self.public_dir.as_os_str().is_empty()

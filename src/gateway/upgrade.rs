@@ -14,7 +14,7 @@ use super::state::GatewayState;
 use super::{cluster_socket, graphql, observe, other_protocol, research_socket, socket_io};
 use ::socket_io::SUBPROTOCOL_EVENTS;
 use protocol::SUBPROTOCOL_MOVE;
-use session::{Connection, SocketStream};
+use session::{Connection, Forwarder, SocketStream};
 
 /// Handles a request for an upgrade to a WebSocket.
 pub(super) async fn upgrade<T: SocketStream>(
@@ -64,7 +64,7 @@ async fn open<T: SocketStream>(
         Ok(accepted) => accepted,
         Err(refused) => return refuse(&gateway, framed, (refused, id)).await,
     };
-    let via = framed.io_ref().via;
+    let via = framed.io_ref().via.clone();
     match leave_http(&gateway, framed, response).await {
         Ok((io, early)) => {
             let shared = &gateway.shared;
@@ -76,7 +76,7 @@ async fn open<T: SocketStream>(
                 &shared.connection_metrics,
             );
             if let Some(node) = via {
-                link.set_forwarding_node(node);
+                link.set_forwarder(Box::new(Follower(node)));
             }
             if other_protocol::offers(head, SUBPROTOCOL_MOVE) {
                 link.set_can_move();
@@ -87,5 +87,19 @@ async fn open<T: SocketStream>(
             session.abandon();
             Err(error)
         }
+    }
+}
+
+/// A node that forwards a client, as its connection sees it.
+#[derive(Debug)]
+struct Follower(cluster::ForwardingNode);
+
+impl Forwarder for Follower {
+    fn node(&self) -> u64 {
+        self.0.id
+    }
+
+    fn try_write_shared(&self, frames: &bytes::Bytes) -> bool {
+        self.0.try_write_shared(frames)
     }
 }

@@ -78,13 +78,18 @@ async fn a_slow_reader_on_a_follower_is_closed_and_the_others_on_its_link_miss_n
     panic!("100 MB were accepted for a client that reads nothing");
 }
 
-/// Reads publications with these numbers, and resumes the session whenever its connection ends. Returns how often.
-async fn read_across_cuts(subscriber: &mut MockStarling, mut numbers: std::ops::Range<u64>) -> u64 {
+/// Reads publications with these numbers. If the connection ends, it calls `repair` and resumes the session. Returns how often.
+async fn read_across_cuts(
+    subscriber: &mut MockStarling,
+    mut numbers: std::ops::Range<u64>,
+    repair: impl Fn(),
+) -> u64 {
     let mut resumes = 0;
     while !numbers.is_empty() {
         match subscriber.publication_within(PATIENCE).await {
             Ok(publication) => assert_eq!(publication.map(|(_, data)| data), numbers.next().map(Into::into)),
             Err(_) => {
+                repair();
                 subscriber.cut();
                 let resumed = subscriber.resume().await;
                 assert!(
@@ -99,8 +104,8 @@ async fn read_across_cuts(subscriber: &mut MockStarling, mut numbers: std::ops::
     resumes
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn no_publication_is_lost_or_doubled_wherever_the_link_is_cut() {
+/// Cuts the connection of a link in the middle of publications. Unless the follower `can_reconnect`, the link ends.
+async fn cut_links(can_reconnect: bool) {
     let mut cluster =
         Cluster::planned("serve", &format!("{NEWS}history_size = 100\n[limits]\nenabled = false"));
     let mut cables = Vec::new();
@@ -117,7 +122,11 @@ async fn no_publication_is_lost_or_doubled_wherever_the_link_is_cut() {
         [subscriber(&cluster.url(follower)).await, subscriber(&cluster.url(follower)).await];
     let mut publisher = MockStarling::connect(&cluster.url(leader)).await;
     let cuts: u64 = std::env::var("HELIOS_LINK_CUTS").map_or(50, |cuts| cuts.parse().unwrap());
+    let repair = || cables[leader].forward_to(&cluster.members[leader].address);
     for cut in 0..cuts {
+        if !can_reconnect {
+            cables[leader].forward_to("127.0.0.1:1");
+        }
         // Somewhere in the first three of five publications. The leader opens the connections of Raft, so they stay.
         cables[leader].cut_after_sent_to_client(1 + cut * 37 % 499);
         let numbers = 5 * cut..5 * (cut + 1);
@@ -126,7 +135,19 @@ async fn no_publication_is_lost_or_doubled_wherever_the_link_is_cut() {
         }
         publisher.acknowledge().await;
         for subscriber in &mut subscribers {
-            assert_eq!(read_across_cuts(subscriber, numbers.clone()).await, 1, "cut {cut}");
+            let resumes = read_across_cuts(subscriber, numbers.clone(), repair).await;
+            assert_eq!(resumes, u64::from(!can_reconnect), "cut {cut}");
         }
     }
+    assert_eq!(cluster.metric(leader, "helios_link_retransmitted_bytes_total") > cuts, can_reconnect);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_publication_is_lost_and_no_client_disconnected_wherever_the_link_is_cut() {
+    cut_links(true).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_publication_is_lost_or_doubled_if_the_link_cannot_be_resumed() {
+    cut_links(false).await;
 }

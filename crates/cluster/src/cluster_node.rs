@@ -89,7 +89,8 @@ impl ClusterNode {
         };
         let (forward, forwarded) = mpsc::channel(16);
         let connections = Arc::new(Semaphore::new(options.connections_max));
-        let server = Server { node: Arc::clone(&node), acceptor, forward, connections };
+        let server =
+            Server { node: Arc::clone(&node), acceptor, forward, connections, links: Default::default() };
         spawn_server(&runtime, server, listener);
         let (handle, uplink) = (runtime.handle().clone(), Arc::default());
         Ok((Self { node, dialer, uplink, address, runtime: Some(runtime), handle }, forwarded))

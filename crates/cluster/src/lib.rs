@@ -43,6 +43,7 @@ pub use administrator::{AdminError, Administrator};
 pub use certificates::{CertificateError, issue_certificates};
 pub use cluster_node::ClusterNode;
 pub use error::ClusterError;
+pub use multiplex::ForwardingNode;
 pub use options::{ClusterOptions, ClusterTls, FollowerWrites, ReadConsistency};
 pub use relay::Relay;
 pub use server::Forwarded;

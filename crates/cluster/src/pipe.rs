@@ -1,13 +1,18 @@
 //! The connection of a client, joined with one to the leader.
 
+use std::cell::RefCell;
+use std::future::poll_fn;
 use std::io;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, split};
+use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, ReadBuf, split};
 use tokio::pin;
 use tokio::time::{Instant, sleep, timeout};
+use tokio_util::task::AbortOnDropHandle;
 
 /// How long a client may take to end its side once the leader has ended the other.
 pub(crate) const FAREWELL: Duration = Duration::from_secs(2);
@@ -22,77 +27,130 @@ const LAST_ANSWER: Duration = Duration::from_secs(5);
 /// An answer may come in several parts: it is complete after such a pause.
 const PAUSE: Duration = Duration::from_millis(200);
 
+thread_local! {
+    /// All connections of a thread read into one buffer, so an idle one has none.
+    static READ_BUFFER: RefCell<Vec<u8>> = RefCell::new(vec![0; 32 * 1024]);
+}
+
+/// What tells whether a client waits for an answer.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Conversation {
+    /// The client has spoken last.
+    Asked,
+    /// The leader has spoken last, at this time.
+    Answered(Instant),
+    /// Only the leader can tell.
+    WebSocket,
+}
+
 /// Forwards everything until the leader ends the connection, or the client does and has its answers.
-/// After `closing`, it ends once the client waits for nothing. Of a WebSocket, only the leader can tell that.
+/// After `closing`, it ends once the client waits for nothing.
 pub(crate) async fn join(
-    client: impl AsyncRead + AsyncWrite + Unpin,
-    leader: impl AsyncRead + AsyncWrite + Unpin,
+    client: impl AsyncRead + AsyncWrite + Send + 'static,
+    leader: impl AsyncRead + AsyncWrite + Send + 'static,
     closing: impl Future<Output = ()>,
 ) {
-    // Whether the client has spoken last, and when somebody did.
-    let last = Mutex::new((false, Instant::now()));
-    let is_websocket = AtomicBool::new(false);
-    let (mut from_client, mut to_client) = split(client);
-    let (mut from_leader, mut to_leader) = split(leader);
-    let both = async {
-        let up = copy(&mut from_client, &mut to_leader, |_| *last.lock() = (true, Instant::now()));
-        let down = copy(&mut from_leader, &mut to_client, |bytes| {
-            *last.lock() = (false, Instant::now());
-            if bytes.starts_with(b"HTTP/1.1 101") {
-                is_websocket.store(true, Ordering::Relaxed);
-            }
-        });
-        pin!(up, down);
-        // After an error, nobody is there for the other direction. But a leader that reads no more may have answered.
-        tokio::select! {
-            ended = &mut up => if ended.err().is_none_or(|error| error.kind() == io::ErrorKind::BrokenPipe) {
-                drop(down.await);
-            },
-            ended = &mut down => if ended.is_ok() {
-                drop(timeout(FAREWELL, up).await);
-            },
+    let conversation = Arc::new(Mutex::new(Conversation::Answered(Instant::now())));
+    // A task of its own: otherwise each message would poll everything else that the caller waits for.
+    let copying = AbortOnDropHandle::new(tokio::spawn(copy_both(client, leader, Arc::clone(&conversation))));
+    let answered = async {
+        while !conversation.lock().is_over() {
+            sleep(PAUSE / 10).await;
         }
     };
-    let answered = async {
+    let closed = async {
         closing.await;
-        let is_answered = || {
-            let (asked, at) = *last.lock();
-            !asked && at.elapsed() >= PAUSE && !is_websocket.load(Ordering::Relaxed)
-        };
-        let answers = async {
-            while !is_answered() {
-                sleep(PAUSE / 10).await;
-            }
-        };
-        drop(timeout(LAST_ANSWER, answers).await);
+        timeout(LAST_ANSWER, answered).await
     };
     tokio::select! {
-        () = both => {}
-        () = answered => {}
+        _ = copying => {}
+        _ = closed => {}
+    }
+}
+
+impl Conversation {
+    fn client_sent(&mut self) {
+        if *self != Self::WebSocket {
+            *self = Self::Asked;
+        }
+    }
+
+    fn leader_sent(&mut self, bytes: &[u8]) {
+        let is_websocket = *self == Self::WebSocket || bytes.starts_with(b"HTTP/1.1 101");
+        *self = if is_websocket { Self::WebSocket } else { Self::Answered(Instant::now()) };
+    }
+
+    fn is_over(self) -> bool {
+        matches!(self, Self::Answered(at) if at.elapsed() >= PAUSE)
+    }
+}
+
+async fn copy_both(
+    client: impl AsyncRead + AsyncWrite,
+    leader: impl AsyncRead + AsyncWrite,
+    conversation: Arc<Mutex<Conversation>>,
+) {
+    let ((from_client, to_client), (from_leader, to_leader)) = (split(client), split(leader));
+    pin! {
+        let up = copy(from_client, to_leader, |_| conversation.lock().client_sent());
+        let down = copy(from_leader, to_client, |bytes| conversation.lock().leader_sent(bytes));
+    }
+    // After an error, nobody is there for the other direction. But a leader that reads no more may have answered.
+    tokio::select! {
+        ended = &mut up => if ended.err().is_none_or(|error| error.kind() == io::ErrorKind::BrokenPipe) {
+            drop(down.await);
+        },
+        ended = &mut down => if ended.is_ok() {
+            drop(timeout(FAREWELL, up).await);
+        },
     }
 }
 
 /// Copies until the end, and passes that on.
 async fn copy(
-    from: &mut (impl AsyncRead + Unpin),
-    to: &mut (impl AsyncWrite + Unpin),
+    mut from: impl AsyncRead + Unpin,
+    mut to: impl AsyncWrite + Unpin,
     arrived: impl Fn(&[u8]),
 ) -> io::Result<()> {
-    let mut buffer = vec![0; 8 * 1_024];
-    loop {
-        let length = from.read(&mut buffer).await?;
-        if length == 0 {
-            return to.shutdown().await;
-        }
-        arrived(&buffer[..length]);
-        timeout(STALLED, to.write_all(&buffer[..length])).await??;
-        to.flush().await?;
+    while let Some(rest) =
+        poll_fn(|cx| poll_copy(cx, Pin::new(&mut from), Pin::new(&mut to), &arrived)).await?
+    {
+        let write = async {
+            to.write_all(&rest).await?;
+            to.flush().await
+        };
+        // Boxed, so that only a blocked connection has a timer.
+        Box::pin(timeout(STALLED, write)).await??;
     }
+    to.shutdown().await
+}
+
+/// Copies while `to` takes everything at once. Returns what it has not taken, or `None` at the end of `from`.
+fn poll_copy(
+    cx: &mut Context<'_>,
+    mut from: Pin<&mut impl AsyncRead>,
+    mut to: Pin<&mut impl AsyncWrite>,
+    arrived: impl Fn(&[u8]),
+) -> Poll<io::Result<Option<Vec<u8>>>> {
+    READ_BUFFER.with_borrow_mut(|buffer| {
+        loop {
+            let mut read = ReadBuf::new(buffer);
+            ready!(from.as_mut().poll_read(cx, &mut read))?;
+            let mut rest @ [_, ..] = read.filled() else { return Poll::Ready(Ok(None)) };
+            arrived(rest);
+            if let Poll::Ready(written) = to.as_mut().poll_write(cx, rest)? {
+                rest = &rest[written..];
+            }
+            if !rest.is_empty() || to.as_mut().poll_flush(cx)?.is_pending() {
+                return Poll::Ready(Ok(Some(rest.to_vec())));
+            }
+        }
+    })
 }
 
 #[cfg(test)]
 mod tests {
-    use tokio::io::duplex;
+    use tokio::io::{AsyncReadExt, BufWriter, duplex};
 
     use super::*;
 
@@ -106,6 +164,27 @@ mod tests {
         let ((_client, here), (there, mut leader)) = (duplex(100), duplex(100));
         tokio::spawn(async move { leader.write_all(&[0; 10_000]).await });
         timeout(Duration::from_secs(70), join(here, there, std::future::pending())).await.unwrap();
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_deaf_client_behind_a_buffer_such_as_that_of_tls_loses_its_place_too() {
+        let ((_client, here), (there, mut leader)) = (duplex(1), duplex(100));
+        leader.write_all(b"answer").await.unwrap();
+        timeout(2 * STALLED, join(BufWriter::new(here), there, std::future::pending())).await.unwrap();
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn slow_readers_that_share_the_buffer_get_their_own_bytes() {
+        let download = async |modulus: usize| {
+            let ((mut client, here), (there, mut leader)) = (duplex(modulus), duplex(100_000));
+            let (sent, mut read) = (Vec::from_iter((0..100_000).map(|at| (at % modulus) as u8)), Vec::new());
+            leader.write_all(&sent).await.unwrap();
+            drop(leader);
+            tokio::spawn(join(here, there, std::future::pending()));
+            client.read_to_end(&mut read).await.unwrap();
+            assert!(read == sent);
+        };
+        tokio::join!(download(251), download(97));
     }
 
     #[tokio::test(start_paused = true)]

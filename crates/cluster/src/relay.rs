@@ -15,7 +15,7 @@ use tokio::sync::{Mutex, Semaphore, broadcast};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_util::sync::CancellationToken;
 
-use crate::multiplex::MultiplexedLink;
+use crate::multiplex::{LinkDriver, MultiplexedLink, carry_to_leader};
 use crate::node::RaftNode;
 use crate::options::FollowerWrites;
 use crate::pipe::{self, FAREWELL};
@@ -111,8 +111,9 @@ impl Relay {
     /// Waits until the leader was silent for so long that there would be another one, if there were a
     /// majority.
     async fn leader_lost(&self) {
-        while self.node.heard.lock().is_none_or(|last| last.elapsed() < LEADER_WAIT) {
-            sleep(Duration::from_secs(1)).await;
+        let silence = || self.node.heard.lock().map_or(Duration::ZERO, |last| last.elapsed());
+        while silence() < LEADER_WAIT {
+            sleep(LEADER_WAIT.saturating_sub(silence())).await;
         }
     }
 
@@ -141,7 +142,7 @@ impl Relay {
     ///
     /// # Errors
     /// If the connection fails.
-    pub async fn forward<S: AsyncRead + AsyncWrite + Unpin + Send>(
+    pub async fn forward<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
         &self,
         (mut client, address): (S, SocketAddr),
         port: ClientPort,
@@ -154,8 +155,9 @@ impl Relay {
             if self.leads() {
                 return Ok(Some(client));
             }
+            // Boxed, or each client would keep the room for a TLS handshake.
             let connected = tokio::select! {
-                connected = timeout_at(deadline, self.connect(address, port)) => {
+                connected = timeout_at(deadline, Box::pin(self.connect(address, port))) => {
                     connected.unwrap_or_else(|late| Err(late.into()))
                 }
                 _ = &mut leader_changed => Err(io::Error::other("the leader has changed")),
@@ -204,20 +206,23 @@ impl Relay {
     async fn link(&self) -> io::Result<Option<MultiplexedLink>> {
         let mut known = self.uplink.link.lock().await;
         let leader_changed = self.leader_changed();
-        let (leader, _) = self.leader()?;
+        let (leader, member) = self.leader()?;
         match known.as_ref().filter(|(to, _)| *to == leader).map(|(_, attempt)| attempt) {
             Some(LinkAttempt::Opened(link)) if !link.is_broken() => return Ok(Some(link.clone())),
             Some(LinkAttempt::Refused(at)) if at.elapsed() < LEADER_WAIT => return Ok(None),
             _ => {}
         }
-        let mut connection = self.dial_leader().await?;
+        let mut connection = self.dialer.connect(&member.address, Some(leader)).await?;
         let asked = exchange(&mut connection, &NodeRequest::Link { via: self.node.id() }, &[]).await;
-        if !matches!(asked, Ok((NodeResponse::Done(_), _))) {
+        let Ok((NodeResponse::Done(id), _)) = asked else {
             *known = Some((leader, LinkAttempt::Refused(Instant::now())));
             return Ok(None);
-        }
-        let (link, run) = MultiplexedLink::start(connection, self.node.store().metrics().group(), |_, _| ());
+        };
+        let driver = LinkDriver::new(self.node.store().metrics().group(), |_, _| ());
+        let (link, dialer) = (driver.link(), self.dialer.clone());
         tokio::spawn(async move {
+            let dial = || dialer.connect(&member.address, Some(leader));
+            let run = carry_to_leader(driver, (connection, id.as_u64()), dial);
             tokio::select! {
                 ended = run => tracing::info!(error = ended.err().map(tracing::field::display), "the link to the leader has ended"),
                 () = async { sleep(leader_changed.await).await } => {}

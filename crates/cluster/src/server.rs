@@ -16,7 +16,7 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio_rustls::TlsAcceptor;
 
 use crate::handler;
-use crate::multiplex::MultiplexedLink;
+use crate::multiplex::{ForwardingNode, LinkDriver, ServedLinks};
 use crate::node::RaftNode;
 use crate::tcp::{CONNECT, Stream};
 use crate::wire::{self, ClientPort, NodeRequest, NodeResponse};
@@ -29,8 +29,8 @@ pub struct Forwarded {
     pub client: SocketAddr,
     /// The port that it has connected to.
     pub port: ClientPort,
-    /// The id of the node that forwards it, if it comes over a link.
-    pub via: Option<u64>,
+    /// The node that forwards it, if it comes over a link.
+    pub via: Option<ForwardingNode>,
 }
 
 impl Debug for Forwarded {
@@ -60,6 +60,7 @@ pub(crate) struct Server {
     pub(crate) forward: mpsc::Sender<Forwarded>,
     /// Free places for connections.
     pub(crate) connections: Arc<Semaphore>,
+    pub(crate) links: ServedLinks,
 }
 
 impl Server {
@@ -131,9 +132,10 @@ impl Server {
                     // The other node keeps the client until there is a leader.
                     _ => handler::error("this node does not serve clients now"),
                 },
-                NodeRequest::Link { via } => {
-                    wire::send(&mut stream, &NodeResponse::Done(true.into()), &[]).await?;
-                    return self.serve_link(stream.into_inner(), via).await;
+                NodeRequest::Link { via } => return self.serve_link(stream.into_inner(), via).await,
+                NodeRequest::ResumeLink { link, received } => {
+                    self.links.resume(link, (stream.into_inner(), received));
+                    return Ok(());
                 }
                 NodeRequest::Join { member, .. } if !proves(&member.name) => {
                     handler::error(format!("the certificate is not that of {}", member.name))
@@ -151,19 +153,15 @@ impl Server {
         let (opened, mut arriving) = mpsc::channel(OPENING_MAX);
         // A stream that is dropped is refused: the other node keeps its client, and tries again.
         let opened = move |stream, client| drop(opened.try_send((stream, client)));
-        let (_, link) = MultiplexedLink::start(connection, self.node.store().metrics().group(), opened);
+        let link = self.links.serve(LinkDriver::new(self.node.store().metrics().group(), opened), connection);
         let admit = async {
             while let Some((stream, client)) = arriving.recv().await {
                 if let Ok(place) = self.forward.reserve().await
                     && self.node.takes_clients()
                 {
                     stream.accept();
-                    place.send(Forwarded {
-                        stream: Box::new(stream),
-                        client,
-                        port: ClientPort::Web,
-                        via: Some(via),
-                    });
+                    let via = Some(stream.forwarding_node(via));
+                    place.send(Forwarded { stream: Box::new(stream), client, port: ClientPort::Web, via });
                 }
             }
             Ok(())

@@ -61,7 +61,7 @@ pub use hooks::{
     ConnectHook, ConnectRequest, Handshake, Hooks, IdentityHook, ProxyHook, ProxyKind, ProxyRequest,
 };
 pub use hub::DeliveryError;
-pub use link::{Link, WatchedFrame, wait_for_room};
+pub use link::{Forwarder, Link, WatchedFrame, wait_for_room};
 pub use listeners::{Listeners, ServerEvent, ServerListener};
 pub use mailbox::Mailbox;
 pub use manager::{

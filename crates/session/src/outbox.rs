@@ -146,6 +146,13 @@ impl Outbox {
         }
     }
 
+    /// Counts a message that was written past the empty outbox.
+    pub(super) fn mark_bypassed(&mut self) {
+        if let Some(marks) = &mut self.marks {
+            marks.done += 1;
+        }
+    }
+
     /// How many of the marked messages are written.
     pub(super) fn marked_written(&self) -> u64 {
         self.marks.as_ref().map_or(0, |marks| marks.done)

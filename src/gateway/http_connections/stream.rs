@@ -13,6 +13,7 @@ use actix_codec::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Sleep, sleep};
 
 use super::HttpConnection;
+use cluster::ForwardingNode;
 
 /// The direction in which bytes moved.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -27,8 +28,8 @@ enum Direction {
 pub(in super::super) struct HttpStream<T> {
     io: Option<T>,
     pub(in super::super) socket: Arc<HttpConnection>,
-    /// The id of the node of a cluster that forwards it.
-    pub(in super::super) via: Option<u64>,
+    /// The node of a cluster that forwards it.
+    pub(in super::super) via: Option<ForwardingNode>,
     /// Set while the connection lingers: nothing more is written, and input is discarded until
     /// then.
     lingers: Option<Pin<Box<Sleep>>>,
@@ -43,7 +44,7 @@ impl<T: AsyncRead + AsyncWrite + Unpin> HttpStream<T> {
         Self { io: Some(io), socket, via: None, lingers: None }
     }
 
-    pub(in super::super) fn forwarded_by(mut self, node: Option<u64>) -> Self {
+    pub(in super::super) fn forwarded_by(mut self, node: Option<ForwardingNode>) -> Self {
         self.via = node;
         self
     }

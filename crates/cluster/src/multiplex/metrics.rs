@@ -13,6 +13,7 @@ pub(crate) struct LinkMetrics {
     pub(super) forwarded: IntCounter,
     pub(super) sent_bytes: IntCounter,
     pub(super) received_bytes: IntCounter,
+    pub(super) retransmitted_bytes: IntCounter,
     pub(super) deduplicated_bytes: IntCounter,
 }
 
@@ -28,6 +29,11 @@ impl MetricGroup for LinkMetrics {
             ),
             sent_bytes: counter(of, "helios_link_sent_bytes_total", "Bytes written to links"),
             received_bytes: counter(of, "helios_link_received_bytes_total", "Bytes read from links"),
+            retransmitted_bytes: counter(
+                of,
+                "helios_link_retransmitted_bytes_total",
+                "Bytes written again after the connection of a link was cut",
+            ),
             deduplicated_bytes: counter(
                 of,
                 "helios_link_deduplicated_bytes_total",

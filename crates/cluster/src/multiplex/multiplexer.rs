@@ -6,24 +6,25 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::task::{Poll, Waker};
 
-use bytes::{Buf, Bytes};
+use bytes::Bytes;
 use foldhash::fast::RandomState;
 use tokio::io::ReadBuf;
 
 use super::frame::{CHUNK_BYTES_MAX, LinkFrame, StreamId, violation};
 use super::metrics::LinkMetrics;
-
-/// The bytes of a stream that may be on their way or unread. A slow reader holds up nobody else.
-pub(super) const WINDOW_BYTES: usize = 64 * 1024;
-
-/// What a chunk counts beside its bytes, so that the window also bounds the memory of tiny ones.
-const CHUNK_COST: usize = 64;
+use super::stream_state::{PeerPhase, StreamState};
 
 /// The chunks that both ends remember.
 const RECENT_CHUNKS: usize = 16;
 
 /// Backpressure: while so many bytes wait for the link, no stream can write.
 pub(super) const OUTPUT_BYTES_MAX: usize = 1 << 20;
+
+/// The readers that are woken together.
+pub(super) const SLICE: usize = 8;
+
+/// During a fan-out, the credits of so many slices share one write to the link.
+const CREDIT_SLICES: usize = 32;
 
 /// The state of one end of a link.
 #[derive(Debug)]
@@ -36,40 +37,44 @@ pub(super) struct Multiplexer {
     /// The last chunks in each direction, the newest first.
     sent: VecDeque<Bytes>,
     received: VecDeque<Bytes>,
-    is_broken: bool,
+    phase: LinkPhase,
+    /// The readers of streams with new bytes, in the order of their turns.
+    readable: VecDeque<Waker>,
+    /// The number of their slices so far, and the credits that wait for a later one.
+    slices: usize,
+    credits: Vec<(StreamId, usize)>,
     /// The tasks to wake once the lock is free.
     pub(super) wakers: Vec<Waker>,
     metrics: Arc<LinkMetrics>,
 }
 
-#[derive(Debug, Default)]
-struct StreamState {
-    unread: VecDeque<Bytes>,
-    /// What counts against the window of each direction.
-    sent_bytes: usize,
-    received_bytes: usize,
-    /// The part of `received_bytes` that was read, and not yet credited.
-    read_bytes: usize,
-    peer: PeerPhase,
-    reader: Option<Waker>,
-    writer: Option<Waker>,
-}
-
-/// What the other end has said of a stream.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
-enum PeerPhase {
-    #[default]
-    Deciding,
-    Open,
-    Finished,
-    Closed,
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum LinkPhase {
+    Connected,
+    /// It waits for a new connection. No stream can write: a session takes what was written for delivered, unless its
+    /// client sends acknowledgements.
+    Suspended,
+    Broken,
 }
 
 impl Multiplexer {
     pub(super) fn new(metrics: Arc<LinkMetrics>) -> Self {
-        let (sent, received) = Default::default();
+        let (sent, received, readable) = Default::default();
         let (streams, output, wakers) = Default::default();
-        Self { streams, last_id: 0, output, sender: None, sent, received, is_broken: false, wakers, metrics }
+        Self {
+            streams,
+            last_id: 0,
+            output,
+            sender: None,
+            sent,
+            received,
+            phase: LinkPhase::Connected,
+            readable,
+            slices: 0,
+            credits: Vec::new(),
+            wakers,
+            metrics,
+        }
     }
 
     /// Begins a stream. Only one end of a link does.
@@ -84,7 +89,7 @@ impl Multiplexer {
     }
 
     fn add(&mut self, id: StreamId, peer: PeerPhase) {
-        self.streams.insert(id, StreamState { peer, ..StreamState::default() });
+        self.streams.insert(id, StreamState::new(peer));
         self.metrics.clients.inc();
         self.metrics.forwarded.inc();
     }
@@ -99,7 +104,7 @@ impl Multiplexer {
 
     /// Queues a frame.
     pub(super) fn send(&mut self, id: StreamId, frame: LinkFrame<'_>) {
-        if !self.is_broken {
+        if !self.is_broken() {
             frame.write(id, &mut self.output);
             self.wakers.extend(self.sender.take());
         }
@@ -107,7 +112,8 @@ impl Multiplexer {
 
     /// Waits until the other end has accepted a stream.
     pub(super) fn poll_accepted(&mut self, id: StreamId, waker: &Waker) -> Poll<io::Result<()>> {
-        let stream = self.streams.get_mut(&id).filter(|_| !self.is_broken).ok_or_else(lost)?;
+        let stream =
+            self.streams.get_mut(&id).filter(|_| self.phase != LinkPhase::Broken).ok_or_else(lost)?;
         match stream.peer {
             PeerPhase::Deciding => wait(&mut stream.reader, waker),
             PeerPhase::Closed if stream.unread.is_empty() => {
@@ -124,7 +130,9 @@ impl Multiplexer {
         bytes: &[u8],
         waker: &Waker,
     ) -> Poll<io::Result<usize>> {
-        let stream = self.streams.get_mut(&id).filter(|_| !self.is_broken).ok_or_else(lost)?;
+        let has_room = self.has_room();
+        let stream =
+            self.streams.get_mut(&id).filter(|_| self.phase != LinkPhase::Broken).ok_or_else(lost)?;
         let chunk = &bytes[..bytes.len().min(CHUNK_BYTES_MAX)];
         if stream.peer == PeerPhase::Closed {
             return Poll::Ready(Err(io::ErrorKind::BrokenPipe.into()));
@@ -132,23 +140,42 @@ impl Multiplexer {
         if chunk.is_empty() {
             return Poll::Ready(Ok(0));
         }
-        if stream.sent_bytes + CHUNK_COST + chunk.len() > WINDOW_BYTES
-            || self.output.len() >= OUTPUT_BYTES_MAX
-        {
+        if !has_room || !stream.reserve(chunk.len()) {
             return wait(&mut stream.writer, waker);
         }
-        stream.sent_bytes += CHUNK_COST + chunk.len();
-        match self.sent.iter().position(|recent| recent == chunk) {
+        self.send_chunk(id, chunk, || Bytes::copy_from_slice(chunk));
+        Poll::Ready(Ok(chunk.len()))
+    }
+
+    /// Writes all of `bytes`, which other streams get too, or nothing.
+    pub(super) fn try_write_shared(&mut self, id: StreamId, bytes: &Bytes) -> bool {
+        let reserve =
+            |stream: &mut StreamState| stream.peer != PeerPhase::Closed && stream.reserve(bytes.len());
+        let fits = self.has_room() && self.streams.get_mut(&id).is_some_and(reserve);
+        if fits {
+            bytes
+                .chunks(CHUNK_BYTES_MAX)
+                .for_each(|chunk| self.send_chunk(id, chunk, || bytes.slice_ref(chunk)));
+        }
+        fits
+    }
+
+    fn has_room(&self) -> bool {
+        self.phase == LinkPhase::Connected && self.output.len() < OUTPUT_BYTES_MAX
+    }
+
+    fn send_chunk(&mut self, id: StreamId, chunk: &[u8], to_owned: impl FnOnce() -> Bytes) {
+        // Shared bytes are known by their address.
+        match self.sent.iter().position(|recent| std::ptr::eq(&**recent, chunk) || recent == chunk) {
             Some(age) => {
                 self.metrics.deduplicated_bytes.inc_by(chunk.len() as u64);
                 self.send(id, LinkFrame::Repeat(age as u32));
             }
             None => {
-                remember(&mut self.sent, chunk);
+                remember(&mut self.sent, to_owned());
                 self.send(id, LinkFrame::Data(chunk));
             }
         }
-        Poll::Ready(Ok(chunk.len()))
     }
 
     /// Reads what has arrived; nothing at the end of the stream.
@@ -160,13 +187,16 @@ impl Multiplexer {
     ) -> Poll<io::Result<()>> {
         let stream = self.streams.get_mut(&id).ok_or_else(lost)?;
         if stream.unread.is_empty() && stream.peer < PeerPhase::Finished {
-            return if self.is_broken { Poll::Ready(Err(lost())) } else { wait(&mut stream.reader, waker) };
+            return match self.phase {
+                LinkPhase::Broken => Poll::Ready(Err(lost())),
+                _ => wait(&mut stream.reader, waker),
+            };
         }
-        stream.read(to);
-        if stream.read_bytes >= WINDOW_BYTES / 2 {
-            let credit = std::mem::take(&mut stream.read_bytes);
-            stream.received_bytes -= credit;
-            self.send(id, LinkFrame::Credit(credit as u32));
+        if let Some(credit) = stream.read(to) {
+            self.credits.push((id, credit));
+            if self.readable.is_empty() {
+                self.send_credits();
+            }
         }
         Poll::Ready(Ok(()))
     }
@@ -179,13 +209,13 @@ impl Multiplexer {
             }
             LinkFrame::Open(_) => self.add(id, PeerPhase::Open),
             LinkFrame::Data(chunk) => {
-                remember(&mut self.received, chunk);
+                remember(&mut self.received, Bytes::copy_from_slice(chunk));
                 self.deliver(id, 0)?;
             }
             LinkFrame::Repeat(age) => self.deliver(id, age as usize)?,
             LinkFrame::Credit(bytes) => {
                 if let Some(stream) = self.streams.get_mut(&id) {
-                    stream.sent_bytes = stream.sent_bytes.saturating_sub(bytes as usize);
+                    stream.credit(bytes as usize);
                     self.wakers.extend(stream.writer.take());
                 }
             }
@@ -200,13 +230,25 @@ impl Multiplexer {
     fn deliver(&mut self, id: StreamId, age: usize) -> io::Result<()> {
         let chunk = self.received.get(age).ok_or_else(|| violation("an unknown chunk is repeated"))?;
         let Some(stream) = self.streams.get_mut(&id) else { return Ok(()) };
-        stream.received_bytes += CHUNK_COST + chunk.len();
-        if stream.received_bytes > WINDOW_BYTES {
-            return Err(violation("a stream exceeds its window"));
-        }
-        stream.unread.push_back(chunk.clone());
-        self.wakers.extend(stream.reader.take());
+        stream.receive(chunk)?;
+        self.readable.extend(stream.reader.take());
         Ok(())
+    }
+
+    /// Wakes the readers whose turn it is. Returns whether more of them wait.
+    pub(super) fn wake_readers(&mut self) -> bool {
+        self.wakers.extend(self.readable.drain(..self.readable.len().min(SLICE)));
+        self.slices = self.slices.wrapping_add(1);
+        if self.readable.is_empty() || self.slices.is_multiple_of(CREDIT_SLICES) {
+            self.send_credits();
+        }
+        !self.readable.is_empty()
+    }
+
+    fn send_credits(&mut self) {
+        while let Some((id, bytes)) = self.credits.pop() {
+            self.send(id, LinkFrame::Credit(bytes as u32));
+        }
     }
 
     fn advance(&mut self, id: StreamId, phase: PeerPhase) {
@@ -222,47 +264,46 @@ impl Multiplexer {
             return wait(&mut self.sender, waker);
         }
         if self.output.len() >= OUTPUT_BYTES_MAX {
-            self.wakers.extend(self.streams.values_mut().filter_map(|stream| stream.writer.take()));
+            self.wake_writers();
         }
         std::mem::swap(&mut self.output, empty);
         Poll::Ready(())
     }
 
+    fn wake_writers(&mut self) {
+        self.wakers.extend(self.streams.values_mut().filter_map(|stream| stream.writer.take()));
+    }
+
+    /// The connection has ended: streams read what has arrived, and wait.
+    pub(super) fn suspend(&mut self) {
+        self.phase = LinkPhase::Suspended;
+        self.wakers.extend(self.readable.drain(..));
+    }
+
+    /// Bytes have arrived, so there is a connection.
+    pub(super) fn resume(&mut self) {
+        if self.phase == LinkPhase::Suspended {
+            self.phase = LinkPhase::Connected;
+            self.wake_writers();
+        }
+    }
+
     /// The link has ended: each stream fails once it has read what has arrived.
     pub(super) fn break_off(&mut self) {
-        (self.is_broken, self.output) = (true, Vec::new());
+        (self.phase, self.output) = (LinkPhase::Broken, Vec::new());
         let waiting =
             self.streams.values_mut().flat_map(|stream| [stream.reader.take(), stream.writer.take()]);
-        self.wakers.extend(waiting.flatten());
+        self.wakers.extend(waiting.flatten().chain(self.readable.drain(..)));
     }
 
     pub(super) fn is_broken(&self) -> bool {
-        self.is_broken
+        self.phase == LinkPhase::Broken
     }
 }
 
-impl StreamState {
-    fn read(&mut self, to: &mut ReadBuf<'_>) {
-        while let Some(chunk) = self.unread.front_mut().filter(|_| to.remaining() > 0) {
-            let length = chunk.len().min(to.remaining());
-            to.put_slice(&chunk[..length]);
-            chunk.advance(length);
-            self.read_bytes += length;
-            if chunk.is_empty() {
-                self.read_bytes += CHUNK_COST;
-                self.unread.pop_front();
-            }
-        }
-        // An idle stream keeps no room for a burst.
-        if self.unread.is_empty() {
-            self.unread.shrink_to(4);
-        }
-    }
-}
-
-fn remember(recent: &mut VecDeque<Bytes>, chunk: &[u8]) {
+fn remember(recent: &mut VecDeque<Bytes>, chunk: Bytes) {
     recent.truncate(RECENT_CHUNKS - 1);
-    recent.push_front(Bytes::copy_from_slice(chunk));
+    recent.push_front(chunk);
 }
 
 fn wait<T>(slot: &mut Option<Waker>, waker: &Waker) -> Poll<T> {

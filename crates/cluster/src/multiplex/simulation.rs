@@ -1,14 +1,17 @@
 //! A leader with 99 followers, whose links are cut in the middle of frames or fall silent.
 
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use base::Random;
 use futures_util::future::join_all;
-use tokio::io::{DuplexStream, copy, duplex};
+use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, copy, duplex, split};
 use tokio::sync::watch;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 use super::*;
+use crate::tcp::{Stream, exchange};
+use crate::wire::{self, NodeRequest, NodeResponse};
 use telemetry::Metrics;
 
 const FOLLOWERS: u64 = 99;
@@ -22,32 +25,62 @@ fn publication(number: u64) -> Vec<u8> {
     number.to_le_bytes().repeat(PUBLICATION_BYTES / 8)
 }
 
+/// How a connection fails.
+#[derive(Clone, Copy)]
+enum Fault {
+    /// Both nodes see its end.
+    Cut,
+    /// Only the follower does.
+    HalfOpen,
+    /// Neither does.
+    Silence,
+}
+
 struct Leader {
     /// The number of publications so far.
     published: watch::Receiver<u64>,
     metrics: Arc<LinkMetrics>,
-    /// How many links have failed.
+    links: ServedLinks,
+    /// Each connection has one of these, after a random number of bytes.
+    faults: &'static [Fault],
+    /// How many links were resumed, and how many have failed.
+    resumes: AtomicU64,
     failures: AtomicU64,
 }
 
 impl Leader {
-    /// Opens a link to a follower that fails after so many bytes, by its end or in silence.
-    fn link(&self, bytes: u64, is_silent: bool) -> MultiplexedLink {
+    fn connect(self: &Arc<Self>, random: &mut Random) -> Box<dyn Stream> {
         let ((near, near_cable), (far, far_cable)) = (duplex(777), duplex(777));
-        tokio::spawn(cable(near_cable, far_cable, bytes, is_silent));
+        let fault = self.faults.get(random.next_u64() as usize % self.faults.len().max(1)).copied();
+        // After the handshake.
+        let bytes = [600, 30_000].map(|most| fault.map_or(u64::MAX, |_| 100 + random.next_u64() % most));
+        tokio::spawn(cable(near_cable, far_cable, bytes, fault));
+        tokio::spawn(Arc::clone(self).answer(Box::new(far)));
+        Box::new(near)
+    }
+
+    async fn answer(self: Arc<Self>, mut connection: Box<dyn Stream>) -> io::Result<()> {
+        if let Some((NodeRequest::ResumeLink { link, received }, _)) = wire::receive(&mut connection).await? {
+            self.resumes.fetch_add(1, Ordering::Relaxed);
+            self.links.resume(link, (connection, received));
+            return Ok(());
+        }
         let published = self.published.clone();
         let opened = move |stream, _| drop(tokio::spawn(serve(stream, published.clone())));
-        tokio::spawn(MultiplexedLink::start(far, Arc::clone(&self.metrics), opened).1);
-        let (link, run) = MultiplexedLink::start(near, Metrics::new().group(), |_, _| ());
-        tokio::spawn(run);
-        link
+        self.links.serve(LinkDriver::new(Arc::clone(&self.metrics), opened), connection).await
     }
 
     /// A follower whose clients resume at their positions until they have everything.
-    async fn follower(&self, seed: u64, bytes_max: u64) {
-        let (mut random, mut positions) = (Random::seeded(seed), [0; CLIENTS]);
+    async fn follower(self: &Arc<Self>, seed: u64) {
+        let (random, mut positions) = (Arc::new(Mutex::new(Random::seeded(seed))), [0; CLIENTS]);
         loop {
-            let link = self.link(random.next_u64() % bytes_max, random.next_u64().is_multiple_of(4));
+            let mut connection = self.connect(&mut random.lock());
+            let answer = exchange(&mut connection, &NodeRequest::Link { via: seed }, &[]).await;
+            let Ok((NodeResponse::Done(id), _)) = answer else { panic!("seed {seed}: {answer:?}") };
+            let driver = LinkDriver::new(Metrics::new().group(), |_, _| ());
+            let (link, leader, random) = (driver.link(), Arc::clone(self), Arc::clone(&random));
+            let dial = move || std::future::ready(Ok(leader.connect(&mut random.lock())));
+            tokio::spawn(carry_to_leader(driver, (connection, id.as_u64()), dial));
             let clients = positions.iter_mut().map(|position| subscribe(&link, position, seed));
             if join_all(clients).await.iter().all(Result::is_ok) {
                 return;
@@ -57,17 +90,25 @@ impl Leader {
     }
 }
 
-async fn cable(follower: DuplexStream, leader: DuplexStream, bytes: u64, is_silent: bool) {
-    let ((mut from_follower, mut to_follower), (from_leader, mut to_leader)) =
-        (split(follower), split(leader));
-    let mut from_leader = from_leader.take(bytes);
+async fn cable(
+    mut follower: DuplexStream,
+    mut leader: DuplexStream,
+    [up, down]: [u64; 2],
+    fault: Option<Fault>,
+) {
+    let ((from_follower, mut to_follower), (from_leader, mut to_leader)) =
+        (split(&mut follower), split(&mut leader));
+    let (mut from_follower, mut from_leader) = (from_follower.take(up), from_leader.take(down));
     tokio::select! {
         _ = copy(&mut from_follower, &mut to_leader) => {}
         _ = copy(&mut from_leader, &mut to_follower) => {}
     }
-    if is_silent {
-        std::future::pending::<()>().await;
+    match fault {
+        None | Some(Fault::Cut) => return,
+        Some(Fault::HalfOpen) => drop(follower),
+        Some(Fault::Silence) => {}
     }
+    std::future::pending().await
 }
 
 /// Sends a client the publications after the position that it names.
@@ -93,24 +134,31 @@ async fn subscribe(link: &MultiplexedLink, position: &mut u64, seed: u64) -> io:
     Ok(())
 }
 
-/// Runs until each client has each publication. Returns the failed links, and the bytes that the leader has sent.
-async fn simulate(link_bytes_max: u64) -> (u64, u64) {
+/// Runs until each client has each publication. Returns the resumed and the failed links, and the bytes that the
+/// leader has sent.
+async fn simulate(faults: &'static [Fault]) -> (u64, u64, u64) {
     let (publish, published) = watch::channel(0);
-    let leader = Leader { published, metrics: Metrics::new().group(), failures: AtomicU64::new(0) };
+    let (links, resumes, failures) = Default::default();
+    let leader =
+        Arc::new(Leader { published, metrics: Metrics::new().group(), links, faults, resumes, failures });
     let publisher = async {
         for count in 1..=PUBLICATIONS {
             sleep(Duration::from_millis(500)).await;
             publish.send_replace(count);
         }
     };
-    let followers = join_all((0..FOLLOWERS).map(|seed| leader.follower(seed, link_bytes_max)));
+    let followers = join_all((0..FOLLOWERS).map(|seed| leader.follower(seed)));
     timeout(Duration::from_secs(3_600), async { tokio::join!(publisher, followers) }).await.unwrap();
-    (leader.failures.into_inner(), leader.metrics.sent_bytes.get())
+    (
+        leader.resumes.load(Ordering::Relaxed),
+        leader.failures.load(Ordering::Relaxed),
+        leader.metrics.sent_bytes.get(),
+    )
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_publication_crosses_each_of_99_links_once() {
-    let (failures, bytes) = simulate(u64::MAX).await;
+    let (_, failures, bytes) = simulate(&[]).await;
     // A reference has 9 bytes.
     let expected = FOLLOWERS * PUBLICATIONS * (PUBLICATION_BYTES + 9 * CLIENTS) as u64;
     assert!(
@@ -121,6 +169,12 @@ async fn a_publication_crosses_each_of_99_links_once() {
 
 #[tokio::test(start_paused = true)]
 async fn each_client_of_99_followers_gets_everything_once_while_their_links_fail() {
-    let (failures, _) = simulate(30_000).await;
+    let (_, failures, _) = simulate(&[Fault::Cut, Fault::Silence, Fault::Silence]).await;
     assert!(failures > 3 * FOLLOWERS, "{failures}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_client_of_99_followers_notices_that_connections_are_cut() {
+    let (resumes, failures, _) = simulate(&[Fault::Cut, Fault::HalfOpen]).await;
+    assert!(resumes > 3 * FOLLOWERS && failures == 0, "{resumes} resumed, {failures} failed");
 }

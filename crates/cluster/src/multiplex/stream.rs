@@ -5,6 +5,7 @@ use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
+use bytes::Bytes;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::MultiplexedLink;
@@ -17,7 +18,29 @@ pub(crate) struct LinkStream {
     pub(super) id: StreamId,
 }
 
+/// The node that forwards a client, and a second way to write to that client.
+#[derive(Clone, Debug)]
+pub struct ForwardingNode {
+    /// The id of the node.
+    pub id: u64,
+    link: MultiplexedLink,
+    stream: StreamId,
+}
+
+impl ForwardingNode {
+    /// Writes bytes that many clients get, after all that were written to the connection of this one. Returns `false`,
+    /// with nothing written, if it would have to wait or the connection has ended.
+    pub fn try_write_shared(&self, bytes: &Bytes) -> bool {
+        self.link.with(|link| link.try_write_shared(self.stream, bytes))
+    }
+}
+
 impl LinkStream {
+    /// The other end of this stream, which is the node with this id.
+    pub(crate) fn forwarding_node(&self, id: u64) -> ForwardingNode {
+        ForwardingNode { id, link: self.link.clone(), stream: self.id }
+    }
+
     /// Tells the other node that this one serves the client. To refuse it, drop the stream.
     pub(crate) fn accept(&self) {
         self.link.with(|link| link.send(self.id, LinkFrame::Accept));

@@ -1,13 +1,19 @@
 //! Both ends of a link on a simulated connection, with a clock that stands still.
 
+use std::time::Duration;
+
 use base::Random;
+use bytes::Bytes;
 use futures_util::future::join_all;
-use tokio::io::{DuplexStream, duplex};
+use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex, split};
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
-use super::multiplexer::{OUTPUT_BYTES_MAX, WINDOW_BYTES};
+use super::driver::SILENCE_MAX;
+use super::frame::LinkFrame;
+use super::multiplexer::{OUTPUT_BYTES_MAX, SLICE};
+use super::stream_state::WINDOW_BYTES;
 use super::*;
 use telemetry::Metrics;
 
@@ -29,8 +35,9 @@ fn end(connection: DuplexStream) -> LinkEnd {
         assert_eq!(client, CLIENT);
         drop(opened.send(stream));
     };
-    let (link, run) = MultiplexedLink::start(connection, Arc::clone(&metrics), opened);
-    LinkEnd { link, metrics, arriving, task: tokio::spawn(run) }
+    let mut driver = LinkDriver::new(Arc::clone(&metrics), opened);
+    let link = driver.link();
+    LinkEnd { link, metrics, arriving, task: tokio::spawn(async move { driver.carry(connection, 0).await }) }
 }
 
 /// A follower and a leader, with a connection that splits frames.
@@ -100,6 +107,64 @@ async fn what_many_streams_get_crosses_the_link_once() {
         assert!(read == publication);
     }
     assert!(follower.metrics.received_bytes.get() < 45_000);
+}
+
+#[tokio::test(start_paused = true)]
+async fn shared_bytes_are_written_whole_and_in_order_or_not_at_all() {
+    let (follower, mut leader) = ends();
+    let (mut near, mut far) = streams(&follower, &mut leader, 1).await.remove(0);
+    let (node, shared) = (far.forwarding_node(1), Bytes::from_iter((0..40_000).map(|at| (at % 251) as u8)));
+    far.write_all(b"first").await.unwrap();
+    assert!(node.try_write_shared(&shared));
+    assert!(!node.try_write_shared(&shared), "the window has room for a part only");
+    let mut read = vec![0; 40_005];
+    near.read_exact(&mut read).await.unwrap();
+    assert!(read == [b"first", &*shared].concat());
+    sleep(STUCK).await;
+    assert!(node.try_write_shared(&"last".into()));
+    assert_eq!(timeout(STUCK, near.read(&mut read)).await.unwrap().unwrap(), 4, "it waits for nothing else");
+    drop(far);
+    assert!(!node.try_write_shared(&"late".into()));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_publication_that_arrives_during_a_fan_out_joins_its_remaining_writes() {
+    let (one, other) = duplex(100_000);
+    let (follower, mut leader) = (end(one), end(other));
+    let (near, far): (Vec<_>, Vec<_>) = streams(&follower, &mut leader, 20 * SLICE).await.into_iter().unzip();
+    let nodes: Vec<_> = far.iter().map(|far| far.forwarding_node(1)).collect();
+    let publish = move || assert!(nodes.iter().all(|node| node.try_write_shared(&"x".into())));
+    let read = |(number, mut near): (usize, LinkStream)| {
+        let again = (number == 0).then(|| publish.clone());
+        tokio::spawn(async move {
+            let bytes = near.read(&mut [0; 2]).await.unwrap();
+            again.inspect(|publish| publish());
+            bytes
+        })
+    };
+    let reads: Vec<_> = near.into_iter().enumerate().map(read).collect();
+    sleep(STUCK).await;
+    publish();
+    let joined = join_all(reads).await.into_iter().flatten().filter(|bytes| *bytes == 2).count();
+    assert!(joined >= 10 * SLICE, "{joined}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_cut_link_takes_no_bytes_and_is_not_resumed_at_a_position_that_the_ring_lacks() {
+    let (opened, mut arriving) = mpsc::unbounded_channel();
+    let mut driver = LinkDriver::new(Metrics::new().group(), move |stream, _| drop(opened.send(stream)));
+    let mut open = Vec::new();
+    LinkFrame::Open(CLIENT).write(1, &mut open);
+    driver.carry(tokio::io::join(&open[..], tokio::io::sink()), 0).await.unwrap();
+    let mut stream = arriving.recv().await.unwrap();
+    // The other node says nothing over the next connection.
+    let (connection, _other) = duplex(100);
+    assert!(timeout(STUCK, driver.carry(connection, 0)).await.is_err());
+    assert!(!stream.forwarding_node(1).try_write_shared(&"x".into()));
+    assert_eq!(fill(&mut stream, || vec![0]).await, 0);
+    assert!(driver.carry(duplex(1).0, 1_000).await.is_err());
+    drop(driver);
+    assert_eq!(stream.write_u8(0).await.unwrap_err().kind(), io::ErrorKind::ConnectionReset);
 }
 
 #[tokio::test(start_paused = true)]

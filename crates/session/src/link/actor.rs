@@ -91,7 +91,7 @@ impl Link {
         state.closing = CloseState::Gone { code, reason };
         state.outbox.clear();
         self.metrics.outbox_bytes.sub(std::mem::take(&mut state.reported) as i64);
-        state.waker = None;
+        (state.waker, state.forwarder) = (None, None);
         code
     }
 

@@ -33,7 +33,7 @@ pub(super) enum QueuedPayload<'a> {
     /// One message.
     Message(Opcode, &'a [u8]),
     /// A whole frame, with its head.
-    Frame(&'a [u8]),
+    Frame(&'a bytes::Bytes),
 }
 
 #[derive(Debug)]
@@ -113,7 +113,7 @@ mod tests {
             let payload = vec![b'x'; length];
             let mut frame = Vec::new();
             write_frame(Opcode::Binary, &payload, &mut frame);
-            assert!(watcher.show(false, &QueuedPayload::Frame(&frame)));
+            assert!(watcher.show(false, &QueuedPayload::Frame(&frame.into())));
             let shown = frames.try_recv().expect("it is shown");
             assert_eq!(
                 (shown.bytes, shown.content.len(), shown.binary),

@@ -17,6 +17,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 
 pub use backpressure::wait_for_room;
+pub use cluster::Forwarder;
 pub use frame_watcher::WatchedFrame;
 
 use self::frame_watcher::{FrameWatcher, QueuedPayload};
@@ -33,8 +34,6 @@ use protocol::CloseCode;
 pub struct Link {
     id: ConnectionId,
     address: Option<IpAddr>,
-    /// The id of the node of a cluster that forwards the connection, or [`DIRECT`].
-    via: AtomicU64,
     outbox_bytes_max: usize,
     metrics: Arc<ConnectionMetrics>,
     state: Mutex<State>,
@@ -46,9 +45,6 @@ pub struct Link {
     /// Whether its client opens another connection when it is asked to move.
     can_move: AtomicBool,
 }
-
-/// No node has this id.
-const DIRECT: u64 = u64::MAX;
 
 /// The interval at which a task looks at what the peer has done.
 const PROBE_STEP: Duration = Duration::from_millis(10);
@@ -63,6 +59,7 @@ struct State {
     /// The number of waiting bytes that the metric includes.
     reported: usize,
     watcher: Option<Box<FrameWatcher>>,
+    forwarder: Option<Box<dyn Forwarder>>,
 }
 
 /// The progress of a close.
@@ -106,19 +103,8 @@ impl Link {
         let state = Mutex::default();
         let liveness = AtomicU64::new(now.pack());
         let (heard_count, is_watched, can_move) = Default::default();
-        let (id, via) = (ConnectionId::next(), AtomicU64::new(DIRECT));
-        Self {
-            id,
-            address,
-            via,
-            outbox_bytes_max,
-            metrics,
-            state,
-            liveness,
-            heard_count,
-            is_watched,
-            can_move,
-        }
+        let id = ConnectionId::next();
+        Self { id, address, outbox_bytes_max, metrics, state, liveness, heard_count, is_watched, can_move }
     }
 
     /// The number of the connection, for logs.
@@ -276,6 +262,9 @@ impl Link {
         let mut state = self.state.lock();
         if state.closing != CloseState::Open {
             return Err(DeliveryError::Closed);
+        }
+        if state.forwarder.is_some() && self.write_through(&mut state, frame) {
+            return Ok(());
         }
         if queue(&mut state.outbox, self.outbox_bytes_max) {
             if state.watcher.is_some() {

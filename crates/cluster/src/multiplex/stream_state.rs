@@ -1,0 +1,92 @@
+//! Flow control of one stream of a link: a window in each direction, and the chunks that wait for its reader.
+
+use std::collections::VecDeque;
+use std::io;
+use std::task::Waker;
+
+use bytes::{Buf, Bytes};
+use tokio::io::ReadBuf;
+
+use super::frame::{CHUNK_BYTES_MAX, violation};
+
+/// The bytes of a stream that may be on their way or unread. A slow reader holds up nobody else.
+pub(super) const WINDOW_BYTES: usize = 64 * 1024;
+
+/// What a chunk counts beside its bytes, so that the window also bounds the memory of tiny ones.
+const CHUNK_COST: usize = 64;
+
+#[derive(Debug, Default)]
+pub(super) struct StreamState {
+    pub(super) unread: VecDeque<Bytes>,
+    /// What counts against the window of each direction.
+    sent_bytes: usize,
+    received_bytes: usize,
+    /// The part of `received_bytes` that was read, and not yet credited.
+    read_bytes: usize,
+    pub(super) peer: PeerPhase,
+    pub(super) reader: Option<Waker>,
+    pub(super) writer: Option<Waker>,
+}
+
+/// What the other end has said of a stream.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+pub(super) enum PeerPhase {
+    #[default]
+    Deciding,
+    Open,
+    Finished,
+    Closed,
+}
+
+impl StreamState {
+    pub(super) fn new(peer: PeerPhase) -> Self {
+        Self { peer, ..Self::default() }
+    }
+
+    /// Counts bytes to be sent, if they fit into the window.
+    pub(super) fn reserve(&mut self, bytes: usize) -> bool {
+        let sent = self.sent_bytes + bytes + CHUNK_COST * bytes.div_ceil(CHUNK_BYTES_MAX);
+        let fits = sent <= WINDOW_BYTES;
+        if fits {
+            self.sent_bytes = sent;
+        }
+        fits
+    }
+
+    /// The other end has room for so many more bytes.
+    pub(super) fn credit(&mut self, bytes: usize) {
+        self.sent_bytes = self.sent_bytes.saturating_sub(bytes);
+    }
+
+    /// Keeps a chunk for the reader.
+    pub(super) fn receive(&mut self, chunk: &Bytes) -> io::Result<()> {
+        self.received_bytes += CHUNK_COST + chunk.len();
+        if self.received_bytes > WINDOW_BYTES {
+            return Err(violation("a stream exceeds its window"));
+        }
+        self.unread.push_back(chunk.clone());
+        Ok(())
+    }
+
+    /// Reads what has arrived. Returns a credit for the other end, once that is worth a frame.
+    pub(super) fn read(&mut self, to: &mut ReadBuf<'_>) -> Option<usize> {
+        while let Some(chunk) = self.unread.front_mut().filter(|_| to.remaining() > 0) {
+            let length = chunk.len().min(to.remaining());
+            to.put_slice(&chunk[..length]);
+            chunk.advance(length);
+            self.read_bytes += length;
+            if chunk.is_empty() {
+                self.read_bytes += CHUNK_COST;
+                self.unread.pop_front();
+            }
+        }
+        // An idle stream keeps no room for a burst.
+        if self.unread.is_empty() {
+            self.unread.shrink_to(4);
+        }
+        (self.read_bytes >= WINDOW_BYTES / 2).then(|| {
+            self.received_bytes -= self.read_bytes;
+            std::mem::take(&mut self.read_bytes)
+        })
+    }
+}

@@ -220,7 +220,7 @@ async fn a_transfer_moves_clients_and_topics_and_the_former_leader_goes_on_as_a_
     let cluster = Cluster::start("serve", TOPICS);
     let first = cluster.leader();
     let second = (first + 1) % 3;
-    let mut ann = absent_subscriber(&cluster, first, &["chat:a"]).await;
+    let mut ann = absent_subscriber(&cluster, second, &["chat:a"]).await;
     publish(&cluster, first, "chat:a", [json!(1)]).await;
     let (socket, token) = with_token(&cluster.url(first), MOVES).await;
     let _unwilling = with_token(&cluster.url(first), MOVES).await;
@@ -237,7 +237,11 @@ async fn a_transfer_moves_clients_and_topics_and_the_former_leader_goes_on_as_a_
     let name = &cluster.members[first].name;
     assert_eq!(cluster.admin(first, &["transfer", name]), Some(json!({ "leader": name })));
     cluster.serves(first);
+    cluster.serves(second);
     assert_eq!(ann.resume().await.topics["chat:a"]["replayed"], 2);
+    assert_eq!([ann.expect_publication("chat:a").await, ann.expect_publication("chat:a").await], [1, 2]);
+    // Her node's link of the first term ends within this time, and she must not be on it.
+    assert_eq!(ann.publication_within(std::time::Duration::from_secs(15)).await.unwrap(), None);
 }
 
 #[tokio::test(flavor = "multi_thread")]

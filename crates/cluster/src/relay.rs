@@ -9,6 +9,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use openraft::async_runtime::watch::WatchReceiver;
+use openraft::metrics::RaftServerMetrics;
 use store::Tenure;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, copy, sink};
 use tokio::sync::{Mutex, Semaphore, broadcast};
@@ -19,7 +20,7 @@ use crate::multiplex::{LinkDriver, MultiplexedLink, carry_to_leader};
 use crate::node::RaftNode;
 use crate::options::FollowerWrites;
 use crate::pipe::{self, FAREWELL};
-use crate::raft_types::Member;
+use crate::raft_types::{Member, RaftTypes};
 use crate::tcp::{Dialer, Stream, exchange};
 use crate::wire::{ClientPort, Departure, NodeRequest, NodeResponse};
 
@@ -53,7 +54,8 @@ pub struct Relay {
 pub(crate) struct Uplink {
     /// Places for connections to the leader that are being opened.
     dials: Semaphore,
-    /// The link for web clients, and the id of the leader at its other end.
+    /// The link for web clients, and the term in which it was opened. That of an earlier term is about to end, also if
+    /// the same node leads again.
     link: Mutex<Option<(u64, LinkAttempt)>>,
 }
 
@@ -111,9 +113,12 @@ impl Relay {
     /// Waits until the leader was silent for so long that there would be another one, if there were a
     /// majority.
     async fn leader_lost(&self) {
-        let silence = || self.node.heard.lock().map_or(Duration::ZERO, |last| last.elapsed());
-        while silence() < LEADER_WAIT {
-            sleep(LEADER_WAIT.saturating_sub(silence())).await;
+        let mut silence = Duration::ZERO;
+        while silence < LEADER_WAIT {
+            sleep(LEADER_WAIT - silence).await;
+            // A node that has taken over hears no leader, and its clients may still be moving.
+            let heard = *self.node.heard.lock();
+            silence = heard.filter(|_| !self.leads()).map_or(Duration::ZERO, |last| last.elapsed());
         }
     }
 
@@ -122,15 +127,13 @@ impl Relay {
         self.node.announce_handover().await;
     }
 
-    /// Waits until another node leads than now. Returns how long connections to the former one are kept.
+    /// Waits until the leader or the term changes. Returns how long connections to the former leader are kept.
     fn leader_changed(&self) -> impl Future<Output = Duration> + Send + use<> {
         let (node, mut changes) = (Arc::clone(&self.node), self.node.raft.server_metrics());
-        let (before, term) = {
-            let now = changes.borrow_watched();
-            (now.current_leader, now.vote.leader_id.term)
-        };
+        let leadership = |now: &RaftServerMetrics<RaftTypes>| (now.current_leader, now.vote.leader_id.term);
+        let before @ (_, term) = leadership(&changes.borrow_watched());
         async move {
-            while changes.borrow_watched().current_leader == before && changes.changed().await.is_ok() {}
+            while leadership(&changes.borrow_watched()) == before && changes.changed().await.is_ok() {}
             // A leader that has lost its power says nothing. One that stops closes them when its clients have moved.
             if node.ending_term.load(Ordering::Relaxed) == term { HANDOVER_MAX } else { Duration::ZERO }
         }
@@ -206,8 +209,9 @@ impl Relay {
     async fn link(&self) -> io::Result<Option<MultiplexedLink>> {
         let mut known = self.uplink.link.lock().await;
         let leader_changed = self.leader_changed();
+        let term = self.node.server_metrics().vote.leader_id.term;
         let (leader, member) = self.leader()?;
-        match known.as_ref().filter(|(to, _)| *to == leader).map(|(_, attempt)| attempt) {
+        match known.as_ref().filter(|(opened_in, _)| *opened_in == term).map(|(_, attempt)| attempt) {
             Some(LinkAttempt::Opened(link)) if !link.is_broken() => return Ok(Some(link.clone())),
             Some(LinkAttempt::Refused(at)) if at.elapsed() < LEADER_WAIT => return Ok(None),
             _ => {}
@@ -215,7 +219,7 @@ impl Relay {
         let mut connection = self.dialer.connect(&member.address, Some(leader)).await?;
         let asked = exchange(&mut connection, &NodeRequest::Link { via: self.node.id() }, &[]).await;
         let Ok((NodeResponse::Done(id), _)) = asked else {
-            *known = Some((leader, LinkAttempt::Refused(Instant::now())));
+            *known = Some((term, LinkAttempt::Refused(Instant::now())));
             return Ok(None);
         };
         let driver = LinkDriver::new(self.node.store().metrics().group(), |_, _| ());
@@ -228,7 +232,7 @@ impl Relay {
                 () = async { sleep(leader_changed.await).await } => {}
             }
         });
-        *known = Some((leader, LinkAttempt::Opened(link.clone())));
+        *known = Some((term, LinkAttempt::Opened(link.clone())));
         Ok(Some(link))
     }
 

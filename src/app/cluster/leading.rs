@@ -113,7 +113,11 @@ async fn work(mut server: RunningServer, listener: TcpListener, mut asked: mpsc:
                     actix_rt::spawn(async move { config.reload(source).await });
                 }
                 Some(Command::HandOver(cause, done)) => {
-                    let moving = server.hand_over((cause == HandoverCause::Stop).then_some(&listener)).await;
+                    // Only `Abandon` can follow.
+                    let moving = tokio::select! {
+                        moving = server.hand_over((cause == HandoverCause::Stop).then_some(&listener)) => moving,
+                        _ = asked.recv() => return server.abandon().await,
+                    };
                     let _ = done.send(());
                     return server.stop_when_moved(moving, asked.recv()).await;
                 }

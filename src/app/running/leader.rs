@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use socket2::SockRef;
 use tokio::io::AsyncWriteExt;
 use tokio::sync::broadcast;
+use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
 use super::RunningServer;
@@ -24,6 +25,9 @@ const CLOSING_WAIT: Duration = Duration::from_millis(100);
 
 /// How long a client may take to move to the next leader.
 const MOVE: Duration = Duration::from_secs(5);
+
+/// How long connections may take to end if no other node takes over. The next server of this node waits for that.
+const LAST_WRITES: Duration = Duration::from_secs(1);
 
 impl RunningServer {
     /// Starts the threads that serve clients of other nodes.
@@ -93,6 +97,8 @@ impl RunningServer {
         tokio::join!(starlings.persist_or_end_all(), topics);
         drop((self.port.take(), self.console.take()));
         self.domain.close().await;
+        // Its subscribers and their sessions refer to each other, and this process may go on.
+        self.domain.hub.close();
         self.storage.tasks.cancel();
         info!(moving = moving.count(), took_ms = started.elapsed().as_millis() as u64, "drained");
         moving
@@ -105,15 +111,24 @@ impl RunningServer {
 
     /// Stops after [`RunningServer::hand_over`], once the clients have moved or `no_leader` completes.
     pub(in crate::app) async fn stop_when_moved(self, mut moving: MovingClients, no_leader: impl Future) {
+        let abandoned = CancellationToken::new();
         let moved = async {
             tokio::select! {
                 () = wait_until(self.move_window() + MOVE, || moving.count() == 0) => {}
-                _ = no_leader => {}
+                () = abandoned.cancelled() => {}
             }
             moving.close();
             wait_until(closing_time(&self.gateway), || self.gateway.starlings.count() == 0).await;
         };
-        tokio::join!(moved, self.gateway.close_idle_connections());
+        let time_is_up = async {
+            no_leader.await;
+            abandoned.cancel();
+            tokio::time::sleep(LAST_WRITES).await;
+        };
+        tokio::select! {
+            _ = async { tokio::join!(moved, self.gateway.close_idle_connections()) } => {}
+            () = time_is_up => {}
+        }
         self.handle.stop(false).await;
         if let Ok(Err(error)) = self.server.await {
             tracing::error!(%error, "the server ended with an error");

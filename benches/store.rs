@@ -13,7 +13,9 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use helios::store::{Command, Outcome, Store, StoreDeps, StoreOptions, SyncMode, Value, Work, WorkResult};
+use helios::store::{
+    Command, CommandOutcome, Store, StoreDeps, StoreOptions, StoreWork, SyncMode, Value, WorkResult,
+};
 
 #[cfg(feature = "jemalloc")]
 #[global_allocator]
@@ -30,15 +32,15 @@ fn open(directory: &Path, sync_mode: SyncMode) -> Store {
     Store::open(&options, StoreDeps::default()).expect("it opens")
 }
 
-fn set(number: u64) -> Work {
+fn set(number: u64) -> StoreWork {
     let key = format!("key:{number:012}");
-    Work::One(Command::set(key.as_bytes(), Value::bytes(format!("{number:064}").into_bytes())))
+    StoreWork::One(Command::set(key.as_bytes(), Value::bytes(format!("{number:064}").into_bytes())))
 }
 
 fn write(store: &Store, number: u64) -> Duration {
     let begin = Instant::now();
     let done = store.run_all_blocking(vec![set(number)]).expect("it is written");
-    assert!(matches!(done[0], WorkResult::One(Ok(Outcome::Written { done: true, .. }))));
+    assert!(matches!(done[0], WorkResult::One(Ok(CommandOutcome::Written { done: true, .. }))));
     begin.elapsed()
 }
 

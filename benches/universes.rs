@@ -22,7 +22,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use helios::store::Entry;
+use helios::store::StoreEntry;
 use helios::trie::Tree;
 use helios::universes::measure::{self, CommitCase, LatencySummary, ScratchUniverses};
 use helios::universes::{CommitNote, CreateRequest, FileChange};
@@ -293,11 +293,11 @@ fn memory() {
 fn hold_universes(bytes: usize, universes: usize, divergence: f64) {
     let (found, held) = measure::sharing(bytes, universes, divergence.max(0.0)).unwrap();
     let base = held.last().unwrap();
-    let copy = |tree: &Tree<Entry>| {
+    let copy = |tree: &Tree<StoreEntry>| {
         let mut copy = Tree::new();
         for (key, entry) in tree.iter() {
             let value = store::Value::bytes(entry.value.as_bytes().to_vec());
-            copy.insert(key, Entry { value, ..entry.clone() });
+            copy.insert(key, StoreEntry { value, ..entry.clone() });
         }
         copy
     };

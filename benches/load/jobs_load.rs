@@ -161,9 +161,9 @@ async fn work(url: &str, Load { jobs, batch }: Load, done: &RefCell<Done>) -> Re
     let (mut to, from) = connect(url).await?.split();
     let mut from = from.ready_chunks(CHUNK);
     let name = format!("w{:p}", &raw const to);
-    let wish =
+    let params =
         json!({ "worker": name, "types": ["bench"], "concurrency": CONCURRENCY, "together": batch > 1 });
-    to.send(request(0, "jobs:work", &wish)).await?;
+    to.send(request(0, "jobs:work", &params)).await?;
     loop {
         for message in from.next().await.ok_or("the server has hung up")? {
             let Message::Text(text) = message? else { continue };

@@ -19,8 +19,8 @@ export class Optimistic {
     this.confirmed = initial;
     /** Changes without an answer, the oldest first. @type {Set<(value: Value) => Value>} */
     this.pending = new Set();
-    /** How often the server has told its value. */
-    this.told = 0;
+    /** How often the server has sent its value. */
+    this.updates = 0;
     /** @type {Emitter<{ change: Value }>} */
     this.events = new Emitter();
   }
@@ -46,7 +46,7 @@ export class Optimistic {
    * @param {Value} value
    */
   confirm(value) {
-    this.told += 1;
+    this.updates += 1;
     this.confirmed = value;
     this.events.emit('change', this.value);
   }
@@ -61,13 +61,13 @@ export class Optimistic {
   async apply(change, request) {
     // Distinct, even if the same function is applied twice.
     const own = (/** @type {Value} */ value) => change(value);
-    const { told } = this;
+    const { updates } = this;
     this.pending.add(own);
     this.events.emit('change', this.value);
     try {
       const answer = await request();
-      // Unless the server has told its value since, which includes the change.
-      if (told === this.told) this.confirmed = own(this.confirmed);
+      // Unless the server has sent its value since, which includes the change.
+      if (updates === this.updates) this.confirmed = own(this.confirmed);
       return answer;
     } finally {
       this.pending.delete(own);

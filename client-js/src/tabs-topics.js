@@ -2,7 +2,7 @@
 
 /**
  * What a tab wants of a topic. `held` are publications that arrive before the tab has its answer.
- * @typedef {{ filter: Record<string, string | string[]>, presence: boolean, held: Publication[] | null }} Wish
+ * @typedef {{ filter: Record<string, string | string[]>, presence: boolean, held: Publication[] | null }} TabInterest
  * @typedef {import('./subscriptions.js').Publication} Publication
  * @typedef {import('./tabs-hub.js').TabConnection} TabConnection
  */
@@ -20,8 +20,8 @@ export class TabTopics {
   /** @param {import('./index.js').Starling} client */
   constructor(client) {
     this.client = client;
-    /** @type {Map<string, Map<TabConnection, Wish>>} */
-    this.wishes = new Map();
+    /** @type {Map<string, Map<TabConnection, TabInterest>>} */
+    this.interests = new Map();
   }
 
   /**
@@ -30,20 +30,20 @@ export class TabTopics {
    * @param {{ topic: string, since?: string, filter?: Record<string, string | string[]>, presence?: boolean, about?: any }} request
    */
   async subscribe(tab, { topic, since, filter = {}, presence = false, about }) {
-    const wishes = this.wishes.get(topic) ?? new Map();
-    this.wishes.set(topic, wishes);
-    /** @type {Wish} */
-    const wish = { filter, presence, held: [] };
-    wishes.set(tab, wish);
+    const interests = this.interests.get(topic) ?? new Map();
+    this.interests.set(topic, interests);
+    /** @type {TabInterest} */
+    const interest = { filter, presence, held: [] };
+    interests.set(tab, interest);
     try {
       const subscription = this.subscription(topic, presence, about);
       await subscription.ready;
       const counts = presence && !topic.includes('*') ? await this.client.request('topic:presence', { topic, limit: 0 }, { idempotent: true }).catch(() => null) : null;
       const position = subscription.seen;
-      const answer = !since || since === position ? { topic, position, ...(since ? { recovered: true, replayed: 0 } : {}) } : await this.replay(topic, since, wish);
+      const answer = !since || since === position ? { topic, position, ...(since ? { recovered: true, replayed: 0 } : {}) } : await this.replay(topic, since, interest);
       return { ...answer, ...(counts && { presence: { ...counts, members: undefined } }) };
     } catch (error) {
-      this.remove(tab, topic, wish);
+      this.remove(tab, topic, interest);
       throw error;
     }
   }
@@ -76,9 +76,9 @@ export class TabTopics {
    * Puts what a tab has missed before what has arrived meanwhile.
    * @param {string} topic
    * @param {string} since
-   * @param {Wish} wish
+   * @param {TabInterest} interest
    */
-  async replay(topic, since, wish) {
+  async replay(topic, since, interest) {
     // A pattern has no history of its own.
     if (topic.includes('*')) return { topic, position: since, recovered: false, reason: 'pattern' };
     /** @type {Publication[]} */
@@ -95,9 +95,9 @@ export class TabTopics {
       from = missed.at(-1)?.position ?? from;
     }
     const last = missed.at(-1)?.position;
-    const held = wish.held ?? [];
+    const held = interest.held ?? [];
     const known = held.map(({ position }) => position).lastIndexOf(last ?? null);
-    wish.held = [...missed, ...held.slice(known + 1)];
+    interest.held = [...missed, ...held.slice(known + 1)];
     return { topic, position: since, recovered: true, replayed: missed.length };
   }
 
@@ -107,10 +107,10 @@ export class TabTopics {
    * @param {string} topic
    */
   release(tab, topic) {
-    const wish = this.wishes.get(topic)?.get(tab);
-    const held = wish?.held ?? [];
-    if (wish) wish.held = null;
-    for (const publication of held) this.deliver(tab, /** @type {Wish} */ (wish), topic, publication);
+    const interest = this.interests.get(topic)?.get(tab);
+    const held = interest?.held ?? [];
+    if (interest) interest.held = null;
+    for (const publication of held) this.deliver(tab, /** @type {TabInterest} */ (interest), topic, publication);
   }
 
   /**
@@ -118,15 +118,15 @@ export class TabTopics {
    * @param {Publication} publication
    */
   publish(name, publication) {
-    for (const [tab, wish] of this.wishes.get(name) ?? []) {
-      if (wish.held) wish.held.push(publication);
-      else this.deliver(tab, wish, name, publication);
+    for (const [tab, interest] of this.interests.get(name) ?? []) {
+      if (interest.held) interest.held.push(publication);
+      else this.deliver(tab, interest, name, publication);
     }
   }
 
   /**
    * @param {TabConnection} tab
-   * @param {Wish} wish
+   * @param {TabInterest} interest
    * @param {string} name
    * @param {Publication} publication
    */
@@ -144,11 +144,11 @@ export class TabTopics {
    * @param {any} data
    */
   notify(name, topic, data) {
-    for (const [tab, { presence }] of this.wishes.get(name) ?? []) {
+    for (const [tab, { presence }] of this.interests.get(name) ?? []) {
       if (topic === 'topic:presence' && !presence) continue;
       tab.send({ type: 'notification', id: null, topic, data });
     }
-    if (topic === 'topic:ended') this.wishes.delete(name);
+    if (topic === 'topic:ended') this.interests.delete(name);
   }
 
   /**
@@ -162,28 +162,28 @@ export class TabTopics {
   /**
    * @param {TabConnection} tab
    * @param {string} topic
-   * @param {Wish} [wish] only this one, not a newer one
+   * @param {TabInterest} [interest] only this one, not a newer one
    */
-  remove(tab, topic, wish) {
-    const wishes = this.wishes.get(topic);
-    if (!wishes || (wish && wishes.get(tab) !== wish)) return false;
-    const ended = wishes.delete(tab);
-    if (wishes.size === 0) this.end(topic);
+  remove(tab, topic, interest) {
+    const interests = this.interests.get(topic);
+    if (!interests || (interest && interests.get(tab) !== interest)) return false;
+    const ended = interests.delete(tab);
+    if (interests.size === 0) this.end(topic);
     return ended;
   }
 
   /** @param {TabConnection} tab */
   leave(tab) {
-    for (const [topic, wishes] of this.wishes) {
-      wishes.delete(tab);
+    for (const [topic, interests] of this.interests) {
+      interests.delete(tab);
       // A page that is reloaded comes back, and has not left.
-      setTimeout(() => this.wishes.get(topic) === wishes && wishes.size === 0 && this.end(topic), LINGER_MS);
+      setTimeout(() => this.interests.get(topic) === interests && interests.size === 0 && this.end(topic), LINGER_MS);
     }
   }
 
   /** @param {string} topic */
   end(topic) {
-    this.wishes.delete(topic);
+    this.interests.delete(topic);
     void this.client.subscription(topic)?.unsubscribe();
   }
 }

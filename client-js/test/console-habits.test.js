@@ -89,7 +89,7 @@ test('whoever may not see a view learns which permission is missing', options, a
 /** Lists without anything, and what they say then. */
 const EMPTY = {
   'logs?contains=xyzzy': 'Nothing yet', 'config?search=xyzzy': 'No option has', proxy: 'No backends yet', backups: 'No backup yet', 'sessions?user=xyzzy': 'No session fits', 'topics?namespace=demo': 'No topic in this',
-  'keys?prefix=xyzzy': 'No key begins', universes: 'No universes yet', jobs: 'No job', 'jobs?tab=schedules': 'No schedules yet', 'accounts?search=xyzzy': 'No account', 'audit?user=xyzzy': 'No record fits',
+  'keys?prefix=xyzzy': 'No key begins', universes: 'No universes yet', jobs: 'No job', 'jobs?tab=schedules': 'No schedules yet', 'accounts?search=xyzzy': 'No account', 'audit?user=xyzzy': 'No record matches',
   'methods?search=xyzzy': 'No method has', cluster: 'not part of a cluster', 'proxy?search=xyzzy': 'No name contains', research: 'yet', 'research?tab=runs': 'yet', 'research?tab=studies': 'yet', 'research?tab=failures': 'yet', 'research?tab=projects': 'yet',
 };
 

@@ -38,7 +38,7 @@ export function App() {
   useEffect(() => {
     if (!views.value[view]) load();
     document.title = `${texts.titles[view] ?? view} · Helios`;
-    // Whoever uses a keyboard or a screen reader goes on where the new view begins.
+    // A user with a keyboard or a screen reader goes on where the new view begins.
     if (document.activeElement === document.body || document.activeElement?.closest('.views')) main.current?.querySelector('h1')?.focus();
   }, [view, id, View]);
   return html`

@@ -23,7 +23,8 @@ use session::{
     JournalEntry, SessionChange, SessionRecord, SessionStorage, SessionStorageError, StoredContents,
 };
 use store::{
-    AtomicCommit, Command, CommitOutcome, Condition, Entry, Expiry, Key, Store, Value, View, Work, WorkResult,
+    AtomicCommit, Command, CommitOutcome, Condition, Expiry, Key, Store, StoreEntry, StoreWork, Value, View,
+    WorkResult,
 };
 
 /// A session archive in the key-value store.
@@ -83,7 +84,7 @@ impl SessionArchive {
         let mut written = Ok(());
         for done in self
             .0
-            .run_all(again.into_iter().map(Work::One).collect())
+            .run_all(again.into_iter().map(StoreWork::One).collect())
             .await
             .map_err(|_| SessionStorageError::Unavailable)?
         {
@@ -132,7 +133,7 @@ impl SessionStorage for SessionArchive {
 
     fn sessions(&self) -> Vec<(StarlingId, SessionRecord)> {
         let view = self.0.view();
-        let record = |(key, entry): (&[u8], &Entry)| {
+        let record = |(key, entry): (&[u8], &StoreEntry)| {
             let id = std::str::from_utf8(&key[RECORDS.len()..]).ok()?.parse().ok()?;
             match serde_json::from_slice(entry.value.as_bytes()) {
                 Ok(record) => Some((id, record)),
@@ -147,7 +148,7 @@ impl SessionStorage for SessionArchive {
 
     fn subscriptions(&self) -> Vec<(StarlingId, String, Json)> {
         let view = self.0.view();
-        let one = |(key, entry): (&[u8], &Entry)| {
+        let one = |(key, entry): (&[u8], &StoreEntry)| {
             let (id, topic) = std::str::from_utf8(&key[PARTS[3].len()..]).ok()?.split_once(':')?;
             let written = serde_json::from_slice(entry.value.as_bytes()).ok()?;
             Some((id.parse().ok()?, topic.to_owned(), written))
@@ -201,7 +202,7 @@ fn read_call(value: &[u8]) -> (Option<u32>, Option<Vec<u8>>) {
 }
 
 /// Lists the entries of one kind that belong to a session. Keys are returned without the prefix.
-fn entries_of(view: &View, part: &str, id: StarlingId) -> Vec<(String, Entry)> {
+fn entries_of(view: &View, part: &str, id: StarlingId) -> Vec<(String, StoreEntry)> {
     let prefix = format!("{part}{id}:");
     let tail = |key: &[u8]| String::from_utf8_lossy(&key[prefix.len()..]).into_owned();
     view.prefix(prefix.as_bytes()).map(|(key, entry)| (tail(key), entry.clone())).collect()

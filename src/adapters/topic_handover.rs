@@ -14,7 +14,7 @@ const BYTES_MAX: usize = 4 << 20;
 /// How long it waits for the next leader.
 const LIFETIME_MS: u64 = 60_000;
 
-/// Passes volatile topics on through the store. If that fails, their subscribers are told of a gap.
+/// Passes volatile topics on through the store. If that fails, their subscribers are notified of a gap.
 #[derive(Debug)]
 pub(crate) struct TopicHandover {
     store: Store,
@@ -43,7 +43,7 @@ impl TopicHandover {
         let (value, expiry) = (Value::bytes(text), Expiry::At(self.store.now_ms() + LIFETIME_MS));
         let set = Command::Set { key: KEY.into(), value, condition: Condition::Always, expiry };
         if let Err(error) = self.write(set).await {
-            warn!(%error, "volatile topics were not handed over: their subscribers are told of a gap");
+            warn!(%error, "volatile topics were not handed over: their subscribers are notified of a gap");
         }
     }
 
@@ -54,7 +54,7 @@ impl TopicHandover {
         if let Err(error) =
             self.write(Command::Delete { key: KEY.into(), condition: Condition::Always }).await
         {
-            return warn!(%error, "volatile topics were not taken over: their subscribers are told of a gap");
+            return warn!(%error, "volatile topics were not taken over: their subscribers are notified of a gap");
         }
         // A leader in between may be of a version that leaves the key alone, and may have published.
         let record = serde_json::from_slice::<HandoverRecord>(value.as_bytes()).ok();

@@ -14,8 +14,8 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use hub::{AppendFuture, HistoryStore, Hub, NotPersisted, StoredHistory};
 use store::{
-    AtomicCommit, Change, Command, CommitOutcome, Condition, Entry, Expiry, Key, Outcome, Store, StoreError,
-    Value, Watch, WatchError,
+    AtomicCommit, Change, Command, CommandOutcome, CommitOutcome, Condition, Expiry, Key, Store, StoreEntry,
+    StoreError, Value, Watch, WatchError,
 };
 
 /// The durable history of topics, kept in the store.
@@ -160,7 +160,7 @@ impl HistoryStore for StoreHistories {
         Box::pin(async move {
             match store.commit(commit).await {
                 Ok(CommitOutcome::Done { outcomes, .. }) => match outcomes.first() {
-                    Some(Ok(Outcome::Number(offset))) => Ok(offset.unsigned_abs()),
+                    Some(Ok(CommandOutcome::Number(offset))) => Ok(offset.unsigned_abs()),
                     _ => Err(NotPersisted),
                 },
                 Ok(CommitOutcome::Refused { refusal, .. }) => {
@@ -182,7 +182,7 @@ impl HistoryStore for StoreHistories {
             std::str::from_utf8(entry.value.as_bytes()).ok().and_then(|text| text.parse().ok())
         });
         let prefix = log_prefix(topic);
-        let entry = |(key, entry): (&[u8], &Entry)| {
+        let entry = |(key, entry): (&[u8], &StoreEntry)| {
             let number = std::str::from_utf8(&key[prefix.len()..]).ok()?.parse().ok()?;
             Some((number, entry.value.as_bytes().to_vec()))
         };

@@ -74,10 +74,10 @@ signatures! {
     JOBS_GET = "jobs:get": OneJob => JobShape;
     JOBS_LEASE = "jobs:lease": JobsLeaseParams => JobLeases;
     JOBS_LIST = "jobs:list": Option<JobsListParams> => JobList;
-    JOBS_LOG = "jobs:log": JobsLogParams => JobTold;
+    JOBS_LOG = "jobs:log": JobsLogParams => JobReportAccepted;
     JOBS_NACK = "jobs:nack": JobsNackParams => JobSettled;
     JOBS_PAUSE = "jobs:pause": JobsPauseParams => JobTypePaused;
-    JOBS_PROGRESS = "jobs:progress": JobsProgressParams => JobTold;
+    JOBS_PROGRESS = "jobs:progress": JobsProgressParams => JobReportAccepted;
     JOBS_PURGE = "jobs:purge": FinishedJobsParams => JobsPurged;
     JOBS_RELEASE = "jobs:release": HeldLease => JobSettled;
     JOBS_REPLAY = "jobs:replay": FinishedJobsParams => JobsReplayed;

@@ -170,8 +170,8 @@ fn list(place: &str, json: bool) -> anyhow::Result<()> {
     }
     let mut found = tools::list_backups(Path::new(place))?;
     // Until a backup of a server is complete, its name begins with a dot.
-    let begun_at = |path: &Path| backup::made_at(path.file_name()?.to_str()?.strip_prefix('.')?);
-    found.retain(|listed| begun_at(&listed.path).is_none());
+    let started_at = |path: &Path| backup::made_at(path.file_name()?.to_str()?.strip_prefix('.')?);
+    found.retain(|listed| started_at(&listed.path).is_none());
     if json {
         out!("{}", serde_json::to_string_pretty(&found)?);
         return Ok(());

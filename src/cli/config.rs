@@ -66,7 +66,7 @@ enum Command {
     },
     /// Prints a configuration file with the names of this version, also if it is one of a compatible server.
     ///
-    /// Needs no server. What has another name or no equivalent is told on standard error.
+    /// Needs no server. Options with another name or no equivalent are listed on standard error.
     Migrate {
         /// The file.
         file: PathBuf,

@@ -67,7 +67,7 @@ pub(super) fn agent(is_own: bool, timeout: Duration) -> ureq::Agent {
     config.tls_config(tls).build().into()
 }
 
-/// The URL of the server with this configuration, for whoever is on the same machine.
+/// The URL of the server with this configuration, for clients on the same machine.
 pub(super) fn own_url(config: &Config) -> String {
     let mut address = config.gateway.listen;
     match address.ip() {

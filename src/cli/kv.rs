@@ -154,9 +154,9 @@ async fn scan(peer: &mut Client, mut params: KvScanParams) -> anyhow::Result<()>
 
 async fn watch(peer: &mut Client, prefix: String, from: Option<String>) -> anyhow::Result<ExitCode> {
     let params = KvWatchParams { prefix: prefix.clone(), key: None, from, limit: PAGE };
-    let begun = peer.call(api::KV_WATCH.with(&params)).await.context("cannot start the watch")?;
-    print_json_lines(&begun.entries.unwrap_or_default())?;
-    if let cursor @ Some(_) = begun.cursor.flatten() {
+    let started = peer.call(api::KV_WATCH.with(&params)).await.context("cannot start the watch")?;
+    print_json_lines(&started.entries.unwrap_or_default())?;
+    if let cursor @ Some(_) = started.cursor.flatten() {
         scan(peer, KvScanParams { prefix, cursor, limit: PAGE, ..Default::default() }).await?;
     }
     loop {

@@ -40,32 +40,37 @@ fn each_source_is_stronger_than_the_one_before() {
 }
 
 #[test]
-fn all_problems_are_told_at_once_with_their_place() {
+fn all_problems_are_reported_at_once_with_their_place() {
     let path = file(
         "wrong",
         "[connection]\nmax = 1\n[connections]\nping_intervall = \"5s\"\nmax = \"many\"\nidle_timeout = \"5 parsecs\"\n\
          max_per_address = -1\ngateway = 1\n",
     );
     let environment = variables(&[("HELIOS__GATEWAY__LISTEN", "nowhere"), ("HELIOS__TELEMETRY", "x")]);
-    let told = problems(ConfigSources { file: Some(path.clone()), environment, ..ConfigSources::default() });
+    let reported =
+        problems(ConfigSources { file: Some(path.clone()), environment, ..ConfigSources::default() });
     fs::remove_file(&path).unwrap();
     let name = path.display();
-    assert_eq!(told[0], format!("{name}: connection: unknown key; did you mean connections?"));
+    assert_eq!(reported[0], format!("{name}: connection: unknown key; did you mean connections?"));
     assert_eq!(
-        told[1],
+        reported[1],
         format!("{name}: connections.ping_intervall: unknown key; did you mean connections.ping_interval?")
     );
-    assert!(told[2].contains("connections.max: invalid type"), "{}", told[2]);
-    assert!(told[3].contains("connections.idle_timeout: \"5 parsecs\" is not a duration"), "{}", told[3]);
-    assert!(told[4].contains("connections.max_per_address"), "{}", told[4]);
-    assert!(told[5].contains("connections.gateway: unknown key"), "{}", told[5]);
+    assert!(reported[2].contains("connections.max: invalid type"), "{}", reported[2]);
     assert!(
-        told[6].contains("HELIOS__GATEWAY__LISTEN: gateway.listen: invalid socket address"),
+        reported[3].contains("connections.idle_timeout: \"5 parsecs\" is not a duration"),
         "{}",
-        told[6]
+        reported[3]
     );
-    assert!(told[7].contains("HELIOS__TELEMETRY: telemetry: is a section"), "{}", told[7]);
-    assert_eq!(told.len(), 8);
+    assert!(reported[4].contains("connections.max_per_address"), "{}", reported[4]);
+    assert!(reported[5].contains("connections.gateway: unknown key"), "{}", reported[5]);
+    assert!(
+        reported[6].contains("HELIOS__GATEWAY__LISTEN: gateway.listen: invalid socket address"),
+        "{}",
+        reported[6]
+    );
+    assert!(reported[7].contains("HELIOS__TELEMETRY: telemetry: is a section"), "{}", reported[7]);
+    assert_eq!(reported.len(), 8);
 }
 
 #[test]
@@ -119,16 +124,19 @@ graphql: {endpoint: /graphql, playground_enabled: true, introspection_enabled: f
     assert_eq!((config.graphql.introspection, config.graphql.depth_max), (false, 9));
     let failures = &config.proxy.failures;
     assert_eq!((failures.failures, failures.cooldown), (3, DurationOption::secs(20)));
-    let told = notes.join("\n");
-    assert!(told.contains("yaml: atlas.aof_fsync is read as store.sync_mode"), "{told}");
-    assert!(told.contains("worker.poll_interval has no effect: jobs are pushed to workers"), "{told}");
+    let reported = notes.join("\n");
+    assert!(reported.contains("yaml: atlas.aof_fsync is read as store.sync_mode"), "{reported}");
+    assert!(
+        reported.contains("worker.poll_interval has no effect: jobs are pushed to workers"),
+        "{reported}"
+    );
 
     fs::write(&path, "connections: {origins: [null]}\n").unwrap();
     assert!(problems(sources.clone())[0].contains("a list has an empty item"));
     fs::write(&path, "atlas:\n  password: *hunter2\n").unwrap();
-    let told = problems(sources).join("\n");
+    let reported = problems(sources).join("\n");
     fs::remove_file(&path).unwrap();
-    assert!(told.contains("line 2") && !told.contains("hunter2"), "{told}");
+    assert!(reported.contains("line 2") && !reported.contains("hunter2"), "{reported}");
 }
 
 #[test]
@@ -169,8 +177,11 @@ fn a_server_never_starts_without_the_tls_that_it_should_have() {
         ConfigSources { text, environment: variables(environment), ..ConfigSources::default() }
     };
     for more in ["", "tls_cert = \"\"\n"] {
-        let told = problems(with(more, &[]));
-        assert!(told[0].contains("gateway.tls_enabled") && told[0].contains("no certificate"), "{told:?}");
+        let reported = problems(with(more, &[]));
+        assert!(
+            reported[0].contains("gateway.tls_enabled") && reported[0].contains("no certificate"),
+            "{reported:?}"
+        );
     }
     let from_elsewhere =
         [("HELIOS__GATEWAY__TLS__CERT", "a.pem"), ("HELIOS__GATEWAY__TLS__KEY", "a-key.pem")];
@@ -203,9 +214,9 @@ fn node_env_chooses_a_log_for_people() {
 #[test]
 fn other_sources_are_told_the_name_of_ours() {
     let environment = variables(&[("HELIOS__RATE_LIMITING__REQUESTS_PER_SECOND", "5")]);
-    let told = problems(ConfigSources { environment, ..ConfigSources::default() });
+    let reported = problems(ConfigSources { environment, ..ConfigSources::default() });
     let ours = "the equivalent is limits.policies.api.refill and limits.policies.api.per";
-    assert!(told[0].contains(ours), "{told:?}");
+    assert!(reported[0].contains(ours), "{reported:?}");
 }
 
 #[test]
@@ -214,9 +225,9 @@ fn values_that_do_not_fit_together_are_named() {
         ("HELIOS__CONNECTIONS__FRAME_BYTES_MAX", "1KiB"),
         ("HELIOS__GATEWAY__TLS__CERT", "cert.pem"),
     ]);
-    let told = problems(ConfigSources { environment, ..ConfigSources::default() });
-    assert_eq!(told[0], "configuration: gateway.tls: cert and key belong together: set both or none");
-    assert!(told[1].starts_with("configuration: connections.frame_bytes_max"), "{}", told[1]);
+    let reported = problems(ConfigSources { environment, ..ConfigSources::default() });
+    assert_eq!(reported[0], "configuration: gateway.tls: cert and key belong together: set both or none");
+    assert!(reported[1].starts_with("configuration: connections.frame_bytes_max"), "{}", reported[1]);
 }
 
 #[test]
@@ -230,9 +241,9 @@ fn port_and_cors_origin_are_understood() {
     let config = ConfigSources { environment, ..ConfigSources::default() }.load().unwrap();
     assert_eq!(config.connections.origins, ["same-origin", "https://a.example", "https://b.example"]);
     assert!(config.problems().is_empty(), "the list is one for HTTP too");
-    let told =
+    let reported =
         problems(ConfigSources { environment: variables(&[("PORT", "x")]), ..ConfigSources::default() });
-    assert!(told[0].contains("environment variable PORT"), "{}", told[0]);
+    assert!(reported[0].contains("environment variable PORT"), "{}", reported[0]);
 }
 
 #[test]
@@ -244,12 +255,13 @@ fn lists_may_be_divided_by_commas() {
 
 #[test]
 fn broken_files_are_named() {
-    let told = problems(ConfigSources { file: Some("no/such/file.toml".into()), ..ConfigSources::default() });
-    assert!(told[0].starts_with("no/such/file.toml: cannot read the file"), "{}", told[0]);
+    let reported =
+        problems(ConfigSources { file: Some("no/such/file.toml".into()), ..ConfigSources::default() });
+    assert!(reported[0].starts_with("no/such/file.toml: cannot read the file"), "{}", reported[0]);
     let path = file("broken", "[connections\nmax = 1");
-    let told = problems(ConfigSources { file: Some(path.clone()), ..ConfigSources::default() });
+    let reported = problems(ConfigSources { file: Some(path.clone()), ..ConfigSources::default() });
     fs::remove_file(path).unwrap();
-    assert!(told[0].contains("line 1"), "{}", told[0]);
+    assert!(reported[0].contains("line 1"), "{}", reported[0]);
 }
 
 #[test]
@@ -274,9 +286,9 @@ fn sections_of_ones_own_names_are_made_from_file_and_environment() {
     assert_eq!(policies["echo"].capacity, 9);
     assert!(policies.contains_key("api"), "those of the server stay");
     fs::write(&path, "[limits.policies.writes]\nface = \"web\"\n").unwrap();
-    let told = problems(ConfigSources { file: Some(path.clone()), ..ConfigSources::default() });
+    let reported = problems(ConfigSources { file: Some(path.clone()), ..ConfigSources::default() });
     fs::remove_file(path).unwrap();
-    assert!(told.len() == 1 && told[0].contains("limits.policies.writes.face"), "{told:?}");
+    assert!(reported.len() == 1 && reported[0].contains("limits.policies.writes.face"), "{reported:?}");
 }
 
 #[test]
@@ -337,11 +349,11 @@ fn no_secret_is_repeated_where_it_does_not_fit() {
         "[atlas]\npassword = [\"hunter2\"]\n",
     ] {
         let path = file("secret", text);
-        let told =
+        let reported =
             problems(ConfigSources { file: Some(path.clone()), ..ConfigSources::default() }).join("\n");
         fs::remove_file(path).unwrap();
-        assert!(told.contains("line 2") || told.contains("password: a secret must"), "{told}");
-        assert!(!told.contains("hunter2") && !told.contains("72727272"), "{told}");
+        assert!(reported.contains("line 2") || reported.contains("password: a secret must"), "{reported}");
+        assert!(!reported.contains("hunter2") && !reported.contains("72727272"), "{reported}");
     }
 }
 

@@ -228,7 +228,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_full_disk_is_told_from_a_broken_one() {
+    fn a_full_disk_is_distinguished_from_a_broken_one() {
         let code_of = |error: &StoreError| store(error).code().to_owned();
         assert_eq!(code_of(&StoreError::DiskFull("no space on /dev/x".into())), "DISK_FULL");
         assert_eq!(code_of(&StoreError::Broken("/dev/x".into())), "STORE_UNAVAILABLE");

@@ -37,7 +37,7 @@ pub(super) fn add(to: &mut RegistryBuilder, metrics: &Arc<Metrics>, store: &Stor
     };
     let mut space = MethodNamespace { to, deps: &deps, everyone: false };
     let about = |text: &str| MethodOptions::described(text).read_only();
-    let text = "Returns whether the server is well, and what it holds.";
+    let text = "Returns the health of the server and the size of its data.";
     space.method(api::SYSTEM_STATUS, "admin:metrics", about(text), status);
     let text = "Returns the activity of the last minutes, hour or day, for charts.";
     space.method(api::METRICS_HISTORY, "admin:metrics", about(text), history);

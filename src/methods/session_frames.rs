@@ -89,7 +89,7 @@ async fn forward_frames(
             next = frames.recv() => next,
         };
         let Some(frame) = next else {
-            // Whoever is gone needs no word.
+            // A disconnected watcher needs no notification.
             let _ = watcher.notify(FRAME, &json!({ "session": session, "ended": true }));
             return;
         };
@@ -109,7 +109,7 @@ async fn forward_frames(
 const SECRETS: [&str; 9] =
     ["\"auth:", "assword", "oken\"", "ecret", "apiKey", "starling:resume", "starling:state", "hk_", "hrt_"];
 
-/// Whether a text has a secret. Whoever may watch must not be able to log in as somebody else.
+/// Whether a text has a secret. A watcher must not be able to log in as somebody else.
 fn has_secret(text: &str) -> bool {
     SECRETS.iter().any(|word| text.contains(word))
 }

@@ -60,7 +60,7 @@ async fn end(ctx: Context, _: AnyParams) -> Result<Ended, MethodError> {
     let starling = ctx.starling();
     starling.revoke();
     // The revocation must be on disk, so that it holds even if the server is killed now.
-    if starling.is_kept() && !starling.saved().await {
+    if starling.is_persisted() && !starling.saved().await {
         return Err(ErrorCode::StoreUnavailable.into());
     }
     Ok(Ended { ended: true })

@@ -183,10 +183,10 @@ impl TestServer {
     /// Waits until sessions, topics and metrics are consistent. Returns the difference if they
     /// still are not at the end of the time.
     fn difference(&self) -> Option<String> {
-        let begun = Instant::now();
+        let began = Instant::now();
         loop {
             let difference = self.stop.as_ref().and_then(|_| self.starlings.difference());
-            if difference.is_none() || std::thread::panicking() || begun.elapsed() > SETTLE_MAX {
+            if difference.is_none() || std::thread::panicking() || began.elapsed() > SETTLE_MAX {
                 return difference;
             }
             std::thread::park_timeout(Duration::from_millis(5));

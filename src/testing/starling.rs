@@ -190,8 +190,9 @@ impl MockStarling {
     /// # Panics
     /// If the server refuses the subscription.
     pub async fn subscribe(&mut self, topic: &str) {
-        let told = self.request("topic:subscribe", serde_json::json!({ "topic": topic })).await;
-        let position = told.expect("the topic is open")["position"].as_str().unwrap_or_default().to_owned();
+        let reported = self.request("topic:subscribe", serde_json::json!({ "topic": topic })).await;
+        let position =
+            reported.expect("the topic is open")["position"].as_str().unwrap_or_default().to_owned();
         self.topics.insert(topic.to_owned(), position);
     }
 
@@ -273,19 +274,19 @@ impl MockStarling {
         let options = ClientOptions { resume: Some(resume), ..self.options.clone() };
         let mut peer = Client::connect(&self.url, &options).await.expect("the server accepts");
         let hello = hello(&mut peer).await;
-        let told = &hello["recovery"];
+        let reported = &hello["recovery"];
         let session = hello["session"].as_str().unwrap_or_default().to_owned();
         let resumed = Resumed {
-            recovered: told["recovered"] == true,
-            replayed: told["replayed"].as_u64().unwrap_or_default(),
-            reason: told["reason"].as_str().map(str::to_owned),
+            recovered: reported["recovered"] == true,
+            replayed: reported["replayed"].as_u64().unwrap_or_default(),
+            reason: reported["reason"].as_str().map(str::to_owned),
             same_session: session == self.session,
-            restarted: told["restarted"] == true,
-            received: told["received"].as_u64(),
-            topics: serde_json::from_value(told["topics"].clone()).unwrap_or_default(),
+            restarted: reported["restarted"] == true,
+            received: reported["received"].as_u64(),
+            topics: serde_json::from_value(reported["topics"].clone()).unwrap_or_default(),
         };
         peer.put_back(std::mem::take(&mut self.arrived));
-        self.base = told["position"].as_u64().unwrap_or_default();
+        self.base = reported["position"].as_u64().unwrap_or_default();
         (self.position, self.session, self.peer) = (self.base, session, Some(peer));
         resumed
     }

@@ -104,8 +104,8 @@ async fn names_and_passwords_have_rules() {
         ("ann", long.as_str(), "/password"),
         ("annabell", "AnnaBell", "/password"),
     ] {
-        let wish = json!({ "username": name, "password": password });
-        let (code, details) = refused(&mut peer, "auth:register", wish).await;
+        let params = json!({ "username": name, "password": password });
+        let (code, details) = refused(&mut peer, "auth:register", params).await;
         assert_eq!(code, "VALIDATION_ERROR", "{name} {password}");
         let said = details.to_string();
         assert!(said.contains(place) && !said.contains(password), "{said}");
@@ -119,10 +119,10 @@ async fn names_and_passwords_have_rules() {
 #[tokio::test]
 async fn of_many_who_want_one_name_one_gets_it() {
     let server = server();
-    let wish = json!({ "username": "ann", "password": PASSWORD });
+    let params = json!({ "username": "ann", "password": PASSWORD });
     let tries = (0..20).map(|_| async {
         let mut peer = server.peer().await;
-        peer.request("auth:register", &wish).await.is_ok()
+        peer.request("auth:register", &params).await.is_ok()
     });
     let made = futures_util::future::join_all(tries).await.into_iter().filter(|made| *made).count();
     assert_eq!(made, 1);
@@ -131,7 +131,7 @@ async fn of_many_who_want_one_name_one_gets_it() {
 }
 
 #[tokio::test]
-async fn which_of_name_and_password_is_wrong_is_not_told() {
+async fn which_of_name_and_password_is_wrong_is_not_reported() {
     let server = server();
     logged_in(&server, "ann").await;
     let answer = |name: &'static str, password: &'static str| {
@@ -257,8 +257,8 @@ async fn an_answer_that_was_lost_comes_again_for_a_minute_where_it_was_asked() {
     };
     let server = TestServer::start_with(configure, move |builder| builder.clock(clock));
     let refresh = async |token: &Value, from: &str| {
-        let (wish, from) = (json!({ "refresh_token": token }), [("x-forwarded-for", from)]);
-        let answer = call(&server, "POST", "/api/v1/auth/refresh", "", Some(&wish), &from).await;
+        let (params, from) = (json!({ "refresh_token": token }), [("x-forwarded-for", from)]);
+        let answer = call(&server, "POST", "/api/v1/auth/refresh", "", Some(&params), &from).await;
         (answer.status, answer.json())
     };
     for (name, late_ms, from, status) in [
@@ -351,8 +351,8 @@ async fn an_access_token_ends_and_others_are_none() {
 async fn an_api_key_may_what_its_scopes_and_its_owner_may() {
     let server = server();
     let ann = with(&server, &text(&logged_in(&server, "ann").await["accessToken"]));
-    let wish = json!({ "name": "reader", "scopes": ["kv:get", "admin:users"] });
-    let (status, key) = ann.post("/api/v1/auth/keys", wish).await;
+    let params = json!({ "name": "reader", "scopes": ["kv:get", "admin:users"] });
+    let (status, key) = ann.post("/api/v1/auth/keys", params).await;
     let secret = text(&key["key"]);
     assert!(status == 201 && secret.starts_with("hk_"), "{key}");
     let by_key = with(&server, &secret);
@@ -395,15 +395,15 @@ async fn an_api_key_may_what_its_scopes_and_its_owner_may() {
 async fn an_api_key_ends_and_has_rules() {
     let server = server_with(|config| config.auth.keys_max = 2);
     let ann = with(&server, &text(&logged_in(&server, "ann").await["accessToken"]));
-    for (wish, field) in [
+    for (params, field) in [
         (json!({ "name": "", "scopes": ["*"] }), "name"),
         (json!({ "name": "x" }), "scopes"),
         (json!({ "name": "x", "scopes": [] }), "scopes"),
         (json!({ "name": "x", "scopes": ["kv:"] }), "scopes"),
         (json!({ "name": "x", "scopes": ["*"], "ttl": 0 }), "ttl"),
     ] {
-        let (status, answer) = ann.post("/api/v1/auth/keys", wish.clone()).await;
-        assert_eq!((status, &answer["error"]["details"][0]["field"]), (400, &json!(field)), "{wish}");
+        let (status, answer) = ann.post("/api/v1/auth/keys", params.clone()).await;
+        assert_eq!((status, &answer["error"]["details"][0]["field"]), (400, &json!(field)), "{params}");
     }
     let (_, key) = ann.post("/api/v1/auth/keys", json!({ "name": "short", "scopes": ["*"], "ttl": 1 })).await;
     let by_key = with(&server, &text(&key["key"]));
@@ -426,12 +426,15 @@ async fn an_api_key_ends_and_has_rules() {
 #[tokio::test]
 async fn registration_can_be_closed() {
     let server = server_with(|config| config.auth.registration = false);
-    let wish = json!({ "username": "ann", "password": PASSWORD });
-    assert_eq!(refused(&mut server.peer().await, "auth:register", wish.clone()).await.0, "PERMISSION_DENIED");
+    let params = json!({ "username": "ann", "password": PASSWORD });
+    assert_eq!(
+        refused(&mut server.peer().await, "auth:register", params.clone()).await.0,
+        "PERMISSION_DENIED"
+    );
     let root = with(&server, &admin(&server).await);
-    let (status, made) = root.post("/admin/users", wish.clone()).await;
+    let (status, made) = root.post("/admin/users", params.clone()).await;
     assert_eq!((status, &made["roles"]), (201, &json!(["user"])));
-    assert_eq!(with(&server, "").post("/api/v1/auth/login", wish).await.0, 200);
+    assert_eq!(with(&server, "").post("/api/v1/auth/login", params).await.0, 200);
 }
 
 #[tokio::test]

@@ -58,16 +58,21 @@ async fn what_does_not_fit_is_not_repeated_where_it_may_be_a_secret() {
             let (status, answer) = nobody.post(&format!("/api/v1/rpc/{method}"), payload.clone()).await;
             assert!((400..500).contains(&status), "{method}: {answer}");
             let (_, details) = refused(&mut peer, method, payload.clone()).await;
-            for told in [answer.to_string(), details.to_string()] {
-                assert!(!told.contains("hunter2") && !told.contains("987654321"), "{method}: {told}");
+            for reported in [answer.to_string(), details.to_string()] {
+                assert!(
+                    !reported.contains("hunter2") && !reported.contains("987654321"),
+                    "{method}: {reported}"
+                );
             }
         }
         for path in ["login", "register", "refresh"] {
             let (status, answer) = nobody.post(&format!("/api/v1/auth/{path}"), payload.clone()).await;
-            let told = answer.to_string();
+            let reported = answer.to_string();
             assert!(
-                (400..500).contains(&status) && !told.contains("hunter2") && !told.contains("987654321"),
-                "{path}: {told}"
+                (400..500).contains(&status)
+                    && !reported.contains("hunter2")
+                    && !reported.contains("987654321"),
+                "{path}: {reported}"
             );
         }
     }
@@ -80,9 +85,9 @@ async fn who_loses_a_right_does_not_get_what_it_still_waits_for() {
     for what in ["logout", "disable"] {
         let token = text(&logged_in(&server, &format!("ann-{what}")).await["accessToken"]);
         let ann = with(&server, &token);
-        let wish = json!({ "ms": 20_000 });
+        let params = json!({ "ms": 20_000 });
         let began = Instant::now();
-        let (slow, ()) = tokio::join!(ann.post("/api/v1/rpc/demo:slow", wish), async {
+        let (slow, ()) = tokio::join!(ann.post("/api/v1/rpc/demo:slow", params), async {
             until("it runs", || server.connection_metrics().in_flight.get() == 1).await;
             match what {
                 "logout" => drop(ann.post("/api/v1/auth/logout", Value::Null).await),
@@ -101,7 +106,7 @@ async fn fails_late(ctx: Context, _: NoParams) -> Result<Value, MethodError> {
 }
 
 #[tokio::test]
-async fn a_stream_tells_a_late_failure_and_whoever_hangs_up_cancels() {
+async fn a_stream_tells_a_late_failure_and_a_caller_that_hangs_up_cancels() {
     static CANCELLED: AtomicBool = AtomicBool::new(false);
     let waits = |ctx: Context, _: NoParams| async move {
         ctx.progress(1.0, None, None)?;
@@ -117,14 +122,14 @@ async fn a_stream_tells_a_late_failure_and_whoever_hangs_up_cancels() {
     );
     let events = [("accept", "text/event-stream")];
     let answer = call(&server, "POST", "/api/v1/rpc/app:late", "", Some(&json!(null)), &events).await;
-    let told = String::from_utf8(answer.body).unwrap();
+    let reported = String::from_utf8(answer.body).unwrap();
     assert_eq!(answer.status, 200, "it had begun");
-    let (progress, error) = told.split_once("\n\n").unwrap();
+    let (progress, error) = reported.split_once("\n\n").unwrap();
     assert!(
         progress.starts_with("event: progress\ndata: ") && progress.contains("\"progress\":50"),
-        "{told}"
+        "{reported}"
     );
-    assert!(error.starts_with("event: error\ndata: ") && error.contains("\"APP_LATE\""), "{told}");
+    assert!(error.starts_with("event: error\ndata: ") && error.contains("\"APP_LATE\""), "{reported}");
     let mut socket = std::net::TcpStream::connect(server.address()).unwrap();
     let head = "POST /api/v1/rpc/app:waits HTTP/1.1\r\nhost: localhost\r\naccept: text/event-stream\r\n\
                 content-type: application/json\r\ncontent-length: 4\r\n\r\nnull";
@@ -158,17 +163,17 @@ async fn what_the_server_is_told_is_recorded_when_it_changes() {
         std::fs::rename(kept, data).unwrap();
     };
     let first = start(5);
-    let told = records(&first).await;
-    assert_eq!((told.len(), &told[0]["caller"]["face"]), (1, &json!("server")));
-    assert_eq!(told[0]["after"]["auth"]["admin_password"], "***", "{}", told[0]);
+    let reported = records(&first).await;
+    assert_eq!((reported.len(), &reported[0]["caller"]["face"]), (1, &json!("server")));
+    assert_eq!(reported[0]["after"]["auth"]["admin_password"], "***", "{}", reported[0]);
     keep(first);
     let same = start(5);
     assert_eq!(records(&same).await.len(), 1, "nothing has changed");
     keep(same);
     let other = start(6);
-    let told = records(&other).await;
+    let reported = records(&other).await;
     let change = json!([{ "auth": { "keys_max": 5 } }, { "auth": { "keys_max": 6 } }]);
-    assert_eq!(json!([told[0]["before"], told[0]["after"]]), change);
+    assert_eq!(json!([reported[0]["before"], reported[0]["after"]]), change);
     let intact = with(&other, &admin(&other).await).get("/admin/audit/verify").await.1;
     assert_eq!(intact["intact"], true, "{intact}");
 }
@@ -195,7 +200,7 @@ async fn what_was_taken_is_written_down_after_the_interval() {
 }
 
 #[tokio::test]
-async fn whoever_is_let_in_again_has_to_log_in_again() {
+async fn a_caller_that_is_let_in_again_has_to_log_in_again() {
     let server = server();
     let root = with(&server, &admin(&server).await);
     let given = logged_in(&server, "ann").await;

@@ -22,7 +22,7 @@ pub(crate) async fn closed(peer: &mut Client) -> u16 {
     }
 }
 
-async fn told(peer: &mut Client, wanted: &str) -> Value {
+async fn reported(peer: &mut Client, wanted: &str) -> Value {
     let fits =
         |received: &Received| matches!(received, Received::Notification { topic, .. } if topic == wanted);
     match peer.expect(fits).await.unwrap() {
@@ -66,7 +66,7 @@ async fn a_socket_says_who_it_is_in_three_ways() {
     );
     let resume = Some(Resume { access_token: Some("x.y.z".into()), ..Resume::default() });
     let mut peer = server.connect(&ClientOptions { resume, ..ClientOptions::default() }).await;
-    assert_eq!(told(&mut peer, "auth:expired").await["reason"], "invalid");
+    assert_eq!(reported(&mut peer, "auth:expired").await["reason"], "invalid");
     assert_eq!(peer.request("demo:echo", &json!(1)).await.unwrap(), 1, "and it is nobody in particular");
 }
 
@@ -89,14 +89,14 @@ async fn a_session_does_not_change_hands() {
 }
 
 #[tokio::test]
-async fn a_token_that_ends_is_told_and_refreshed_without_a_reconnect() {
+async fn a_token_that_ends_is_reported_and_refreshed_without_a_reconnect() {
     let server = server_with(|config| {
         config.auth.access_lifetime = DurationOption::secs(1);
         config.auth.grace = DurationOption::secs(30);
     });
     let given = logged_in(&server, "ann").await;
     let mut peer = peer_of(&server, &text(&given["accessToken"])).await;
-    let expired = told(&mut peer, "auth:expired").await;
+    let expired = reported(&mut peer, "auth:expired").await;
     assert_eq!(expired, json!({ "reason": "expired", "graceMs": 30_000 }));
     // There is a while left, in which everything goes on.
     assert_eq!(peer.request("kv:get", &json!({ "key": "a" })).await.unwrap(), Value::Null);
@@ -104,7 +104,7 @@ async fn a_token_that_ends_is_told_and_refreshed_without_a_reconnect() {
         peer.request("auth:refresh", &json!({ "refreshToken": given["refreshToken"] })).await.unwrap();
     assert_eq!(fresh["username"], "ann");
     // Of the new one it is told again: the old end has not closed it.
-    assert_eq!(told(&mut peer, "auth:expired").await["reason"], "expired");
+    assert_eq!(reported(&mut peer, "auth:expired").await["reason"], "expired");
     assert_eq!(peer.request("auth:me", &json!({})).await.unwrap()["username"], "ann");
 }
 
@@ -125,12 +125,12 @@ async fn a_token_that_ends_and_is_not_replaced_closes_the_socket_and_keeps_the_s
         ClientOptions { resume, ..ClientOptions::default() }
     };
     let mut stranger = server.connect(&with_token(None)).await;
-    let hello = told(&mut stranger, "hello").await;
+    let hello = reported(&mut stranger, "hello").await;
     assert_eq!(hello["recovery"]["reason"], "other_principal");
     let refresh = json!({ "refresh_token": given["refreshToken"] });
     let fresh = with(&server, "").post("/api/v1/auth/refresh", refresh).await.1;
     let mut back = server.connect(&with_token(Some(text(&fresh["token"])))).await;
-    assert_eq!(told(&mut back, "hello").await["recovery"]["recovered"], true);
+    assert_eq!(reported(&mut back, "hello").await["recovery"]["recovered"], true);
     assert_eq!(back.request("starling:get", &json!({ "name": "a" })).await.unwrap()["value"], 1);
     assert_eq!(back.request("auth:me", &json!({})).await.unwrap()["username"], "ann");
 }
@@ -168,19 +168,19 @@ async fn a_revoked_login_is_out_within_a_second_and_does_not_come_back() {
             _ => {
                 let claims = token.split('.').nth(1).unwrap();
                 let claims: Value = serde_json::from_slice(&base64url(claims)).unwrap();
-                let wish = json!({ "user": name, "jti": claims["jti"] });
-                root.post("/api/v1/rpc/users:revokeToken", wish).await
+                let params = json!({ "user": name, "jti": claims["jti"] });
+                root.post("/api/v1/rpc/users:revokeToken", params).await
             }
         };
         let began = std::time::Instant::now();
         assert_eq!(status, 200, "{way}: {answer}");
-        assert_eq!(told(&mut peer, "auth:expired").await["reason"], "revoked", "{way}");
+        assert_eq!(reported(&mut peer, "auth:expired").await["reason"], "revoked", "{way}");
         assert_eq!(closed(&mut peer).await, 4013, "{way}");
         assert!(began.elapsed() < Duration::from_secs(1), "{way} took {:?}", began.elapsed());
         assert_eq!(with(&server, &token).get("/api/v1/auth/me").await.0, 401, "{way}");
         let resume = Some(Resume { token: text(&state["token"]), ..Resume::default() });
         let mut back = server.connect(&ClientOptions { resume, ..ClientOptions::default() }).await;
-        let hello = told(&mut back, "hello").await;
+        let hello = reported(&mut back, "hello").await;
         assert_eq!(hello["recovery"]["reason"], "revoked", "{way}: {hello}");
     }
 }
@@ -191,7 +191,7 @@ fn base64url(text: &str) -> Vec<u8> {
 }
 
 #[tokio::test]
-async fn whoever_logs_out_everywhere_hears_so_and_stays_connected() {
+async fn a_caller_that_logs_out_everywhere_hears_so_and_stays_connected() {
     let server = server();
     let token = text(&logged_in(&server, "ann").await["accessToken"]);
     let (mut one, mut other) = (peer_of(&server, &token).await, peer_of(&server, &token).await);
@@ -228,7 +228,7 @@ async fn roles_change_what_open_sessions_may() {
     let reader = json!({ "permissions": ["topic:subscribe:news"], "description": "reads" });
     assert_eq!(root.put("/admin/roles/reader", reader).await.0, 200);
     assert_eq!(root.post("/admin/users/ann/roles", json!({ "role": "reader" })).await.0, 200);
-    let changed = told(&mut ann, "auth:changed").await;
+    let changed = reported(&mut ann, "auth:changed").await;
     assert_eq!(changed["roles"], json!(["user", "reader"]));
     ann.request("topic:subscribe", &subscribe).await.unwrap();
     ann.request("topic:subscribe", &json!({ "topic": "club:one" })).await.unwrap();
@@ -238,14 +238,17 @@ async fn roles_change_what_open_sessions_may() {
         root.put("/admin/roles/reader", json!({ "permissions": ["topic:publish:news"] })).await.0,
         200
     );
-    assert_eq!(told(&mut ann, "topic:ended").await, json!({ "topic": "news:today", "reason": "permission" }));
+    assert_eq!(
+        reported(&mut ann, "topic:ended").await,
+        json!({ "topic": "news:today", "reason": "permission" })
+    );
     assert_eq!(refused(&mut ann, "topic:subscribe", subscribe.clone()).await.0, "PERMISSION_DENIED");
     ann.request("topic:publish", &json!({ "topic": "news:today", "data": 1 })).await.unwrap();
     // It is deleted, and with it what it gave; one of that name that is made later gives nothing.
     assert_eq!(root.delete("/admin/roles/reader").await.0, 200);
     // What the role grants had changed before that.
-    assert_eq!(told(&mut ann, "auth:changed").await["roles"], json!(["user", "reader"]));
-    assert_eq!(told(&mut ann, "auth:changed").await["roles"], json!(["user"]));
+    assert_eq!(reported(&mut ann, "auth:changed").await["roles"], json!(["user", "reader"]));
+    assert_eq!(reported(&mut ann, "auth:changed").await["roles"], json!(["user"]));
     assert_eq!(
         root.put("/admin/roles/reader", json!({ "permissions": ["topic:publish:news"] })).await.0,
         200
@@ -256,12 +259,12 @@ async fn roles_change_what_open_sessions_may() {
     );
     // Without any role, a watch ends with the next change.
     assert_eq!(root.delete("/admin/users/ann/roles/user").await.0, 200);
-    told(&mut ann, "auth:changed").await;
+    reported(&mut ann, "auth:changed").await;
     assert_eq!(root.put("/api/v1/kv/a", json!({ "value": 1 })).await.0, 200);
-    assert_eq!(told(&mut ann, "kv:ended").await["reason"], "permission");
+    assert_eq!(reported(&mut ann, "kv:ended").await["reason"], "permission");
     // Logged out, what is for users is over.
     ann.request("auth:logout", &json!({})).await.unwrap();
-    assert_eq!(told(&mut ann, "topic:ended").await["topic"], "club:one");
+    assert_eq!(reported(&mut ann, "topic:ended").await["topic"], "club:one");
 }
 
 #[tokio::test]
@@ -278,13 +281,13 @@ async fn a_session_that_comes_back_may_what_its_owner_may_then() {
         ClientOptions { resume, ..ClientOptions::default() }
     };
     let mut back = server.connect(&resume(None)).await;
-    assert_eq!(told(&mut back, "hello").await["recovery"]["recovered"], true);
+    assert_eq!(reported(&mut back, "hello").await["recovery"]["recovered"], true);
     assert_eq!(refused(&mut back, "kv:get", json!({ "key": "a" })).await.0, "PERMISSION_DENIED");
     drop(back);
     // Nobody takes up a session of somebody else, whatever they may.
     let other = admin(&server).await;
     let mut thief = server.connect(&resume(Some(other))).await;
-    assert_eq!(told(&mut thief, "hello").await["recovery"]["reason"], "other_principal");
+    assert_eq!(reported(&mut thief, "hello").await["recovery"]["reason"], "other_principal");
     assert_eq!(thief.request("auth:me", &json!({})).await.unwrap()["username"], "root", "it is who it is");
 }
 
@@ -306,9 +309,9 @@ async fn a_session_that_is_cut_right_after_its_login_goes_on() {
     drop(peer);
     // The token is from before the login: alone it proves nothing of who has logged in.
     let mut thief = server.connect(&resume(&before, None)).await;
-    assert_eq!(told(&mut thief, "hello").await["recovery"]["reason"], "other_principal");
+    assert_eq!(reported(&mut thief, "hello").await["recovery"]["reason"], "other_principal");
     let mut back = server.connect(&resume(&before, Some(&given["accessToken"]))).await;
-    assert_eq!(told(&mut back, "hello").await["recovery"]["recovered"], true);
+    assert_eq!(reported(&mut back, "hello").await["recovery"]["recovered"], true);
     assert_eq!(back.request("starling:get", &json!({ "name": "a" })).await.unwrap()["value"], 1);
     assert_eq!(back.request("auth:me", &json!({})).await.unwrap()["username"], "ann");
     // Nor is it ended when the logout was the last that happened.
@@ -316,12 +319,12 @@ async fn a_session_that_is_cut_right_after_its_login_goes_on() {
     back.request("auth:logout", &json!({})).await.unwrap();
     drop(back);
     let mut back = server.connect(&resume(&after, None)).await;
-    assert_eq!(told(&mut back, "hello").await["recovery"]["recovered"], true);
+    assert_eq!(reported(&mut back, "hello").await["recovery"]["recovered"], true);
     assert_eq!(refused(&mut back, "auth:me", json!({})).await.0, "UNAUTHENTICATED");
 }
 
 #[tokio::test]
-async fn whoever_comes_back_to_a_session_of_nobody_may_log_in_by_that() {
+async fn a_caller_that_comes_back_to_a_session_of_nobody_may_log_in_by_that() {
     let server = server();
     let given = logged_in(&server, "ann").await;
     let mut peer = server.peer().await;
@@ -331,7 +334,7 @@ async fn whoever_comes_back_to_a_session_of_nobody_may_log_in_by_that() {
     let access_token = Some(text(&given["accessToken"]));
     let resume = Some(Resume { token: text(&state["token"]), access_token, ..Resume::default() });
     let mut back = server.connect(&ClientOptions { resume, ..ClientOptions::default() }).await;
-    assert_eq!(told(&mut back, "hello").await["recovery"]["recovered"], true);
+    assert_eq!(reported(&mut back, "hello").await["recovery"]["recovered"], true);
     assert_eq!(back.request("starling:get", &json!({ "name": "a" })).await.unwrap()["value"], 1);
     assert_eq!(back.request("auth:me", &json!({})).await.unwrap()["username"], "ann");
 }
@@ -359,7 +362,7 @@ async fn accounts_and_sessions_survive_a_restart() {
     let second = at(directory.path().join("data"));
     let resume = Some(Resume { token: text(&state["token"]), ..Resume::default() });
     let mut back = second.connect(&ClientOptions { resume, ..ClientOptions::default() }).await;
-    assert_eq!(told(&mut back, "hello").await["recovery"]["recovered"], true);
+    assert_eq!(reported(&mut back, "hello").await["recovery"]["recovered"], true);
     assert_eq!(back.request("auth:me", &json!({})).await.unwrap()["username"], "ann");
     // What happens now is felt by a session of the process before.
     with(&second, &token).post("/api/v1/auth/logout", Value::Null).await;
@@ -422,8 +425,8 @@ async fn an_expired_token_does_not_keep_anybody_from_the_next_one() {
     // A refresh token of somebody else is refused on a socket, and stays good.
     let bob = logged_in(&server, "bob").await;
     let mut ann = peer_of(&server, &text(&given["accessToken"])).await;
-    let wish = json!({ "refreshToken": bob["refreshToken"] });
-    assert_eq!(refused(&mut ann, "auth:refresh", wish).await.0, "CONFLICT");
+    let params = json!({ "refreshToken": bob["refreshToken"] });
+    assert_eq!(refused(&mut ann, "auth:refresh", params).await.0, "CONFLICT");
     let refresh = json!({ "refresh_token": bob["refreshToken"] });
     assert_eq!(with(&server, "").post("/api/v1/auth/refresh", refresh).await.0, 200);
     // And whoever knows no more than the id of a login cannot end it.

@@ -83,8 +83,8 @@ fn example(name: &str) -> Value {
 #[tokio::test]
 async fn universes_are_made_looked_at_and_deleted() {
     let server = TestServer::start();
-    let wish = json!({ "count": 3, "config": { "initialState": { "a": { "b": 1 } }, "metadata": { "owner": "ann" }, "type": "test" } });
-    let (status, made) = post(&server, "/api/universes/create", wish).await;
+    let arguments = json!({ "count": 3, "config": { "initialState": { "a": { "b": 1 } }, "metadata": { "owner": "ann" }, "type": "test" } });
+    let (status, made) = post(&server, "/api/universes/create", arguments).await;
     assert_eq!(status, 200, "{made}");
     same_shape(&made, &example("create"), "create");
     let universes = made["data"]["universes"].as_array().unwrap();
@@ -170,11 +170,11 @@ async fn every_operation_answers_in_its_shape() {
     assert_eq!(found["data"]["state"], json!({ "n": 1 }));
     assert_eq!(found["data"]["snapshots"][1]["id"], snapshots[1]);
 
-    let wish = json!([
+    let arguments = json!([
         { "universeId": ids[0], "operation": "update", "params": { "updates": { "b": 1 } } },
         { "universeId": ids[0], "operation": "fly", "params": {} },
     ]);
-    let (status, batch) = post(&server, "/api/universes/batch", wish).await;
+    let (status, batch) = post(&server, "/api/universes/batch", arguments).await;
     assert_eq!(status, 200);
     let results = batch["data"]["results"].as_array().unwrap();
     assert_eq!((&results[0]["success"], &results[1]["success"]), (&json!(true), &json!(false)));
@@ -221,10 +221,10 @@ async fn mistakes_have_the_right_status_and_say_what_was_wrong() {
             "not a universe id",
         ),
     ] {
-        let (found, told) = post(&server, path, body).await;
-        let said = told["error"].as_str().unwrap_or_default();
-        assert!(found == status && said.contains(text), "{path}: {found} {told}");
-        assert_eq!((&told["success"], told["requestId"].is_string()), (&json!(false), true));
+        let (found, reported) = post(&server, path, body).await;
+        let said = reported["error"].as_str().unwrap_or_default();
+        assert!(found == status && said.contains(text), "{path}: {found} {reported}");
+        assert_eq!((&reported["success"], reported["requestId"].is_string()), (&json!(false), true));
     }
     let (status, _, body) = send(&server, "POST", "/api/universes/create", "{not json", &[]).await;
     assert_eq!((status, String::from_utf8_lossy(&body).contains("is not JSON")), (400, true));
@@ -233,9 +233,9 @@ async fn mistakes_have_the_right_status_and_say_what_was_wrong() {
     let (head, body) = tokio::task::spawn_blocking(move || raw(&url, head)).await.unwrap();
     assert!(head.contains("413 payload too large"), "{head}");
     assert!(String::from_utf8_lossy(&body).contains("at most 10485760 bytes"), "{head}");
-    let (status, told) = read(&get(&server, "/api/nothing").await);
-    assert_eq!((status, &told["error"]), (404, &json!("Endpoint not found")));
-    assert!(told["availableEndpoints"].as_array().unwrap().len() >= 6);
+    let (status, reported) = read(&get(&server, "/api/nothing").await);
+    assert_eq!((status, &reported["error"]), (404, &json!("Endpoint not found")));
+    assert!(reported["availableEndpoints"].as_array().unwrap().len() >= 6);
     let (status, headers, _) = ask(&server, "GET", "/api/universes/create", &[]).await;
     assert_eq!((status, headers["allow"].as_str()), (405, "POST"));
 }
@@ -267,7 +267,7 @@ async fn numbers_are_measured_or_null() {
 }
 
 #[tokio::test]
-async fn requests_are_counted_by_address_and_told_in_headers() {
+async fn requests_are_counted_by_address_and_reported_in_headers() {
     let server = TestServer::start_with(|config| config.gateway.api_requests_max = 3, |builder| builder);
     for left in ["2", "1", "0"] {
         let (status, headers, _) = get(&server, "/api/universes").await;
@@ -375,11 +375,11 @@ fn raw(address: &str, request: &str) -> (String, Vec<u8>) {
 async fn without_everyone_nothing_is_open() {
     let server = TestServer::start_with(|config| config.universes.everyone = false, |builder| builder);
     for path in ["/api/universes", "/api/metrics", "/api/benchmarks"] {
-        let (status, told) = read(&get(&server, path).await);
-        assert_eq!((status, &told["code"]), (403, &json!("PERMISSION_DENIED")), "{path}");
+        let (status, reported) = read(&get(&server, path).await);
+        assert_eq!((status, &reported["code"]), (403, &json!("PERMISSION_DENIED")), "{path}");
     }
-    let (status, told) = post(&server, "/api/universes/create", json!({})).await;
-    assert_eq!((status, &told["details"]["permission"]), (403, &json!("universe:write")));
+    let (status, reported) = post(&server, "/api/universes/create", json!({})).await;
+    assert_eq!((status, &reported["details"]["permission"]), (403, &json!("universe:write")));
     let off = TestServer::start_with(|config| config.universes.enabled = false, |builder| builder);
     assert_eq!(get(&off, "/api/universes").await.0, 404);
 }

@@ -272,9 +272,10 @@ async fn one_answer_takes_no_endless_memory() {
     );
     let mut many = vec!["MGET"];
     many.resize(301, "k");
-    let told = send(&server, format!("{}PING\r\nQUIT\r\n", array(&many)).as_bytes()).await;
+    let reported = send(&server, format!("{}PING\r\nQUIT\r\n", array(&many)).as_bytes()).await;
     assert!(
-        told.starts_with("-ERR the values have 314572800 bytes") && told.ends_with("+PONG\r\n+OK\r\n"),
-        "{told:.200}"
+        reported.starts_with("-ERR the values have 314572800 bytes")
+            && reported.ends_with("+PONG\r\n+OK\r\n"),
+        "{reported:.200}"
     );
 }

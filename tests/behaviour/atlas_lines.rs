@@ -178,7 +178,7 @@ async fn a_line_without_an_end_is_refused_and_others_go_on() {
 }
 
 #[tokio::test]
-async fn a_password_comes_first_and_too_many_connections_are_told() {
+async fn a_password_comes_first_and_too_many_connections_are_reported() {
     let server = TestServer::start_with(
         |config| {
             config.atlas.listen = "127.0.0.1:0".into();

@@ -87,7 +87,7 @@ fn it_is_opened_to_others_only_with_a_password_or_tls() {
 }
 
 #[tokio::test]
-async fn a_silent_connection_is_closed_if_that_is_wished() {
+async fn a_silent_connection_is_closed_if_that_is_configured() {
     let server = TestServer::start_with(
         |config| {
             config.atlas.listen = "127.0.0.1:0".into();
@@ -120,7 +120,7 @@ async fn at_the_end_what_was_asked_is_answered_and_connections_are_closed() {
 }
 
 #[tokio::test]
-async fn whoever_does_not_say_the_password_in_time_leaves_the_place_to_others() {
+async fn a_caller_that_does_not_say_the_password_in_time_leaves_the_place_to_others() {
     let change = |config: &mut helios::config::Config| {
         config.atlas.listen = "127.0.0.1:0".into();
         config.atlas.password = "p".into();

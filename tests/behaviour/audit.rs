@@ -93,7 +93,7 @@ async fn every_change_is_recorded_with_who_what_and_from_where() {
 }
 
 #[tokio::test]
-async fn whoever_touches_a_record_is_found_out() {
+async fn a_caller_that_touches_a_record_is_found_out() {
     let server = server();
     let root = with(&server, &admin(&server).await);
     for name in ["ann", "bob"] {

@@ -116,9 +116,9 @@ async fn a_service_manager_learns_when_the_server_is_ready() {
     manager.set_read_timeout(Some(PATIENCE)).unwrap();
     let path = place.path().join("notify").to_str().unwrap().to_owned();
     let server = Process::with_variables("notify", &[("NOTIFY_SOCKET", &path)]);
-    let mut told = [0; 64];
-    let length = manager.recv(&mut told).unwrap();
-    assert_eq!(&told[..length], b"READY=1");
+    let mut reported = [0; 64];
+    let length = manager.recv(&mut reported).unwrap();
+    assert_eq!(&reported[..length], b"READY=1");
     assert_eq!(status(&server, "GET /ready", "").await, 200);
 }
 
@@ -366,13 +366,13 @@ async fn a_page_under_development_is_let_in_beside_those_of_the_server() {
 }
 
 #[test]
-fn a_server_that_is_not_there_is_told_with_what_can_be_done() {
-    let told = err(&run(&["kv", "get", "a", "--url", "ws://127.0.0.1:1/ws"]));
-    assert!(told.contains("cannot connect") && told.contains("`helios` starts one"), "{told}");
+fn a_server_that_is_not_there_is_reported_with_what_can_be_done() {
+    let reported = err(&run(&["kv", "get", "a", "--url", "ws://127.0.0.1:1/ws"]));
+    assert!(reported.contains("cannot connect") && reported.contains("`helios` starts one"), "{reported}");
 }
 
 #[test]
-fn whoever_wants_to_read_no_more_is_no_failure() {
+fn a_caller_that_wants_to_read_no_more_is_no_failure() {
     for arguments in [&["completions", "bash"][..], &["default-config"], &["version"], &["--help"]] {
         let (reader, writer) = std::io::pipe().unwrap();
         drop(reader);

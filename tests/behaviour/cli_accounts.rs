@@ -19,7 +19,7 @@ fn run(args: &[&str], environment: &[(&str, &str)], input: &str) -> Output {
     child.wait_with_output().unwrap()
 }
 
-fn told(output: &Output) -> String {
+fn reported(output: &Output) -> String {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout.clone()).unwrap().trim().to_owned()
 }
@@ -39,37 +39,38 @@ async fn asked(server: &TestServer, key: &str, args: &[&str], input: &str) -> Ou
 async fn accounts_are_looked_after_from_the_command_line() {
     let server = server();
     let root =
-        told(&asked(&server, "", &["auth", "login", "root", "--print-token"], "root password\n").await);
+        reported(&asked(&server, "", &["auth", "login", "root", "--print-token"], "root password\n").await);
     let wrong = asked(&server, "", &["auth", "login", "root"], "no\n").await;
     assert!(
         String::from_utf8_lossy(&wrong.stderr).contains("INVALID_CREDENTIALS") && !wrong.status.success()
     );
     let short = asked(&server, "", &["auth", "register", "ann"], "short\n").await;
     assert!(String::from_utf8_lossy(&short.stderr).contains("/password: must have 8 to 72 bytes"));
-    told(&asked(&server, "", &["auth", "register", "ann"], "correct horse\n").await);
-    told(&asked(&server, &root, &["role", "set", "keeper", "kv:*", "--description", "keeps"], "").await);
-    told(&asked(&server, &root, &["role", "assign", "ann", "keeper"], "").await);
-    let listed = told(&asked(&server, &root, &["user", "list"], "").await);
+    reported(&asked(&server, "", &["auth", "register", "ann"], "correct horse\n").await);
+    reported(&asked(&server, &root, &["role", "set", "keeper", "kv:*", "--description", "keeps"], "").await);
+    reported(&asked(&server, &root, &["role", "assign", "ann", "keeper"], "").await);
+    let listed = reported(&asked(&server, &root, &["user", "list"], "").await);
     assert!(listed.lines().any(|line| line.contains("ann") && line.contains("user, keeper")), "{listed}");
-    assert!(told(&asked(&server, &root, &["role", "list"], "").await).contains("keeper"));
+    assert!(reported(&asked(&server, &root, &["role", "list"], "").await).contains("keeper"));
     let explained = asked(&server, &root, &["auth", "explain", "ann", "kv:set"], "").await;
-    assert!(told(&explained).starts_with("ann may call kv:set: user grants it"));
+    assert!(reported(&explained).starts_with("ann may call kv:set: user grants it"));
     let denied = asked(&server, &root, &["auth", "explain", "ann", "users:list"], "").await;
     assert_eq!(denied.status.code(), Some(1));
     assert!(String::from_utf8_lossy(&denied.stdout).contains("none of its roles grants admin:users"));
-    let ann = told(&asked(&server, "", &["auth", "login", "ann", "--print-token"], "correct horse\n").await);
+    let ann =
+        reported(&asked(&server, "", &["auth", "login", "ann", "--print-token"], "correct horse\n").await);
     let key: Value =
-        serde_json::from_str(&told(&asked(&server, &ann, &["key", "create", "ci", "kv:get"], "").await))
+        serde_json::from_str(&reported(&asked(&server, &ann, &["key", "create", "ci", "kv:get"], "").await))
             .unwrap();
     let by_key = text(&key["key"]);
-    assert_eq!(told(&asked(&server, &by_key, &["call", "kv:get", r#"{"key":"a"}"#], "").await), "null");
-    told(&asked(&server, &ann, &["kv", "set", "a", "1"], "").await);
+    assert_eq!(reported(&asked(&server, &by_key, &["call", "kv:get", r#"{"key":"a"}"#], "").await), "null");
+    reported(&asked(&server, &ann, &["kv", "set", "a", "1"], "").await);
     assert!(!asked(&server, &by_key, &["kv", "set", "a", "2"], "").await.status.success());
-    told(&asked(&server, &root, &["user", "disable", "ann"], "").await);
+    reported(&asked(&server, &root, &["user", "disable", "ann"], "").await);
     assert!(!asked(&server, &by_key, &["auth", "me"], "").await.status.success());
-    let records = told(&asked(&server, &root, &["audit", "list", "--target", "user:ann"], "").await);
+    let records = reported(&asked(&server, &root, &["audit", "list", "--target", "user:ann"], "").await);
     assert!(records.lines().next().unwrap().contains("user.disable"), "{records}");
-    assert!(told(&asked(&server, &root, &["audit", "verify"], "").await).contains("\"intact\": true"));
+    assert!(reported(&asked(&server, &root, &["audit", "verify"], "").await).contains("\"intact\": true"));
 }
 
 #[tokio::test]
@@ -89,24 +90,24 @@ async fn a_login_is_saved_for_its_server_until_the_logout() {
     let errors = |output: &Output| String::from_utf8_lossy(&output.stderr).into_owned();
     let nobody = helios(&server, &["kv", "get", "a"], "").await;
     assert!(errors(&nobody).contains("helios auth login NAME"), "{}", errors(&nobody));
-    let said = told(&helios(&server, &["auth", "login", "root"], "root password\n").await);
+    let said = reported(&helios(&server, &["auth", "login", "root"], "root password\n").await);
     assert_eq!(said, format!("Logged in as root at {}.", server.ws_url()));
-    assert!(told(&helios(&server, &["auth", "whoami"], "").await).contains(r#""username": "root""#));
-    told(&helios(&server, &["kv", "set", "a", "1"], "").await);
+    assert!(reported(&helios(&server, &["auth", "whoami"], "").await).contains(r#""username": "root""#));
+    reported(&helios(&server, &["kv", "set", "a", "1"], "").await);
     assert!(!helios(&other, &["kv", "set", "a", "1"], "").await.status.success(), "it is another server");
-    told(&helios(&server, &["auth", "logout"], "").await);
+    reported(&helios(&server, &["auth", "logout"], "").await);
     assert!(!helios(&server, &["kv", "set", "a", "2"], "").await.status.success());
     let again = helios(&server, &["auth", "logout"], "").await;
     assert!(errors(&again).contains("not logged in at ws://"), "{}", errors(&again));
 
     // Another server at the same address, as after a new data directory.
-    told(&helios(&server, &["auth", "login", "root"], "root password\n").await);
+    reported(&helios(&server, &["auth", "login", "root"], "root password\n").await);
     let logins = std::path::Path::new(&home).join("helios/logins");
     let file = |server: &TestServer| logins.join(format!("ws_{}.json", server.address().replace(':', "_")));
     std::fs::rename(file(&server), file(&other)).unwrap();
     let stale = helios(&other, &["kv", "get", "a"], "").await;
     assert!(errors(&stale).contains("`helios auth logout` forgets a saved login"), "{}", errors(&stale));
-    told(&helios(&other, &["auth", "logout"], "").await);
+    reported(&helios(&other, &["auth", "logout"], "").await);
 }
 
 #[tokio::test]
@@ -128,11 +129,11 @@ fn an_administrator_is_made_before_the_first_start_and_the_log_is_verified_after
     let data = data.to_str().unwrap();
     let make = |input: &str| run(&["admin", "create", "root", "--data-dir", data], &[], input);
     assert!(!make("short\n").status.success());
-    assert_eq!(told(&make("a long password\n")), "root is an administrator.");
+    assert_eq!(reported(&make("a long password\n")), "root is an administrator.");
     let again = make("another password\n");
     assert!(String::from_utf8_lossy(&again.stderr).contains("there is a user root already"));
     let verified: Value =
-        serde_json::from_str(&told(&run(&["audit", "verify", "--data-dir", data], &[], ""))).unwrap();
+        serde_json::from_str(&reported(&run(&["audit", "verify", "--data-dir", data], &[], ""))).unwrap();
     assert_eq!((&verified["intact"], &verified["log"]["last"]), (&json!(true), &json!(4)), "{verified}");
     let nowhere = run(&["audit", "verify", "--data-dir", "/nowhere/at/all"], &[], "");
     assert!(String::from_utf8_lossy(&nowhere.stderr).contains("there is no data directory"));
@@ -154,10 +155,10 @@ async fn the_port_of_the_store_knows_accounts() {
     });
     let root = with(&server, &admin(&server).await);
     let ann = with(&server, &text(&logged_in(&server, "ann").await["accessToken"]));
-    let wish = |scope: &str| json!({ "name": "port", "scopes": [scope] });
-    let mine = root.post("/api/v1/auth/keys", wish("atlas:access")).await.1;
-    let narrow = root.post("/api/v1/auth/keys", wish("kv:get")).await.1;
-    let hers = ann.post("/api/v1/auth/keys", wish("*")).await.1;
+    let params = |scope: &str| json!({ "name": "port", "scopes": [scope] });
+    let mine = root.post("/api/v1/auth/keys", params("atlas:access")).await.1;
+    let narrow = root.post("/api/v1/auth/keys", params("kv:get")).await.1;
+    let hers = ann.post("/api/v1/auth/keys", params("*")).await.1;
     let mut stream = tokio::net::TcpStream::connect(server.atlas_address().unwrap()).await.unwrap();
     assert!(port(&mut stream, "GET a").await.starts_with("-NOAUTH"));
     for (name, key) in [

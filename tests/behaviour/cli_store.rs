@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
-use helios::store::{Command as Ask, Store, StoreDeps, StoreOptions, Value, Work};
+use helios::store::{Command as Ask, Store, StoreDeps, StoreOptions, StoreWork, Value};
 use helios::testing::TestServer;
 use serde_json::Value as Json;
 
@@ -21,7 +21,7 @@ fn store(directory: &Path) {
     let store = Store::open(&options, StoreDeps::default()).unwrap();
     for number in 0..10_u8 {
         let command = Ask::set(&[b'0' + number][..], Value::bytes(&b"value"[..]));
-        store.run_all_blocking(vec![Work::One(command)]).unwrap();
+        store.run_all_blocking(vec![StoreWork::One(command)]).unwrap();
     }
 }
 
@@ -48,9 +48,9 @@ fn check_and_repair_tell_people_and_programs() {
 
     let serve = run(&["serve", "--listen", "127.0.0.1:0", "--data-dir", dir]);
     assert_eq!(serve.status.code(), Some(1));
-    let told = text(&serve);
-    assert!(told.contains(&format!("damaged at byte {offset}")), "{told}");
-    assert!(told.contains("helios aof repair"), "{told}");
+    let reported = text(&serve);
+    assert!(reported.contains(&format!("damaged at byte {offset}")), "{reported}");
+    assert!(reported.contains("helios aof repair"), "{reported}");
 
     let planned = run(&["aof", "repair", dir]);
     assert!(

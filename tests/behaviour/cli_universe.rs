@@ -11,13 +11,13 @@ fn helios(server: &TestServer, args: &[&str]) -> Output {
     command.arg("universe").args(args).env("HELIOS_URL", server.ws_url()).output().unwrap()
 }
 
-fn told(output: &Output) -> String {
+fn reported(output: &Output) -> String {
     assert!(output.stderr.is_empty(), "{}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout.clone()).unwrap().trim().to_owned()
 }
 
 fn json_of(output: &Output) -> Value {
-    serde_json::from_str(&told(output)).unwrap()
+    serde_json::from_str(&reported(output)).unwrap()
 }
 
 fn write(folder: &Path, name: &str, text: &str) {
@@ -39,7 +39,7 @@ fn a_folder_is_committed_changed_compared_and_written_out() {
     std::fs::write(folder.path().join("large"), vec![7; 1_500_000]).unwrap();
     #[cfg(unix)]
     std::os::unix::fs::symlink("/etc/passwd", folder.path().join("link")).unwrap();
-    let id = told(&helios(&server, &["create", r#"{"title": "project"}"#, "--name", "mine"]));
+    let id = reported(&helios(&server, &["create", r#"{"title": "project"}"#, "--name", "mine"]));
     let first = json_of(&helios(&server, &["commit", &id, "--work", work, "-m", "first", "--tag", "v1"]));
     assert!(first["snapshot_id"].as_str().unwrap().starts_with("blake3:"), "{first}");
     assert_eq!(first["insight"]["changed"], 3);
@@ -69,7 +69,7 @@ fn a_folder_is_committed_changed_compared_and_written_out() {
     assert_eq!(state, json!({ "title": "project" }));
     helios(&server, &["restore", &id, "v1"]);
     assert_eq!(helios(&server, &["diff", &id, "v1"]).status.code(), Some(0));
-    let log = told(&helios(&server, &["log", &id]));
+    let log = reported(&helios(&server, &["log", &id]));
     let messages: Vec<Value> =
         log.lines().map(|line| serde_json::from_str::<Value>(line).unwrap()["message"].clone()).collect();
     assert_eq!(messages, ["second", "first", "created"]);
@@ -81,27 +81,27 @@ fn a_folder_is_committed_changed_compared_and_written_out() {
         "{refused:?}"
     );
     assert_eq!(helios(&server, &["diff", &id, "v1"]).status.code(), Some(0), "nothing has changed");
-    assert_eq!(told(&helios(&server, &["list"])).lines().count(), 1, "the fork on the way is gone");
+    assert_eq!(reported(&helios(&server, &["list"])).lines().count(), 1, "the fork on the way is gone");
 }
 
 #[test]
-fn forks_are_merged_and_conflicts_told_by_the_exit_code() {
+fn forks_are_merged_and_conflicts_reported_by_the_exit_code() {
     let server = TestServer::start();
-    let base = told(&helios(&server, &["create", r#"{"x": 1, "y": 1}"#]));
-    let forks = told(&helios(&server, &["fork", &base, "--count", "2"]));
+    let base = reported(&helios(&server, &["create", r#"{"x": 1, "y": 1}"#]));
+    let forks = reported(&helios(&server, &["fork", &base, "--count", "2"]));
     let forks: Vec<&str> = forks.lines().collect();
-    told(&helios(&server, &["update", forks[0], r#"{"x": 2}"#]));
-    told(&helios(&server, &["update", forks[1], r#"{"x": 3, "y": 3}"#]));
-    told(&helios(&server, &["merge", &base, forks[0]]));
+    reported(&helios(&server, &["update", forks[0], r#"{"x": 2}"#]));
+    reported(&helios(&server, &["update", forks[1], r#"{"x": 3, "y": 3}"#]));
+    reported(&helios(&server, &["merge", &base, forks[0]]));
     let conflict = helios(&server, &["merge", &base, forks[1]]);
     assert_eq!(conflict.status.code(), Some(1));
     let line: Value = serde_json::from_slice(&conflict.stdout).unwrap();
     assert_eq!(line, json!({ "path": "/x", "base": 1, "ours": 2, "theirs": 3 }));
     assert!(String::from_utf8_lossy(&conflict.stderr).contains("nothing was merged"));
-    told(&helios(&server, &["merge", &base, forks[1], "--on-conflict", "theirs"]));
+    reported(&helios(&server, &["merge", &base, forks[1], "--on-conflict", "theirs"]));
     assert_eq!(json_of(&helios(&server, &["get", &base])), json!({ "x": 3, "y": 3 }));
-    assert_eq!(told(&helios(&server, &["get", &base, "/y"])), "3");
-    assert_eq!(told(&helios(&server, &["list"])).lines().count(), 3);
+    assert_eq!(reported(&helios(&server, &["get", &base, "/y"])), "3");
+    assert_eq!(reported(&helios(&server, &["list"])).lines().count(), 3);
     assert_eq!(json_of(&helios(&server, &["delete", &base]))["removedCount"], 3);
     assert_eq!(json_of(&helios(&server, &["stats"]))["universes"], 0);
     let wrong = helios(&server, &["get", &base]);

@@ -73,17 +73,17 @@ fn a_rolling_restart_loses_nothing_and_refuses_nobody_for_long() {
             cluster.leader();
         }
         ended.store(true, Ordering::Relaxed);
-        let told = clients.map(|client| client.join().unwrap());
-        let (answered, unknown) = told.iter().fold((0, 0), |(a, u), client| (a + client.0, u + client.1));
+        let reported = clients.map(|client| client.join().unwrap());
+        let (answered, unknown) = reported.iter().fold((0, 0), |(a, u), client| (a + client.0, u + client.1));
         let counter: u64 = cluster.ask(0, "GET counter").split(' ').next_back().unwrap().parse().unwrap();
         assert!(
             (answered..=answered + unknown).contains(&counter),
             "{counter} of {answered} to {unknown} more"
         );
-        assert!(told.iter().all(|client| client.0 > 0), "{told:?}");
+        assert!(reported.iter().all(|client| client.0 > 0), "{reported:?}");
         println!(
             "{answered} writes, {unknown} without an answer, longest pause {:?}",
-            told.map(|client| client.2)
+            reported.map(|client| client.2)
         );
     });
 }

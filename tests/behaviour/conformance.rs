@@ -63,16 +63,16 @@ fn described(message: &Incoming<'_>) -> Value {
             put(&mut object, "data", notification.data);
             put(&mut object, "peer", notification.peer);
             if let Some(published) = &notification.published {
-                let mut told = Map::from_iter([("position".into(), published.position.as_ref().into())]);
+                let mut reported = Map::from_iter([("position".into(), published.position.as_ref().into())]);
                 if let Some(at) = published.at_ms {
-                    told.insert("at".into(), at.into());
+                    reported.insert("at".into(), at.into());
                 }
                 if let Some(pattern) = &published.pattern {
-                    told.insert("pattern".into(), pattern.as_ref().into());
+                    reported.insert("pattern".into(), pattern.as_ref().into());
                 }
-                put(&mut told, "tags", published.tags);
-                put(&mut told, "from", published.from);
-                object.insert("published".into(), told.into());
+                put(&mut reported, "tags", published.tags);
+                put(&mut reported, "from", published.from);
+                object.insert("published".into(), reported.into());
             }
         }
         Incoming::Error(error) => {

@@ -109,14 +109,14 @@ async fn a_broadcast_reaches_those_for_whom_the_filter_holds() {
 async fn a_second_hook_comes_after_the_first_and_replaces_nothing() {
     let seen: Arc<Mutex<Vec<&str>>> = Arc::default();
     let (one, two) = (Arc::clone(&seen), Arc::clone(&seen));
-    let (begun, again) = (Arc::clone(&seen), Arc::clone(&seen));
+    let (started, again) = (Arc::clone(&seen), Arc::clone(&seen));
     let server = TestServer::start_with(
         |_| {},
         move |builder| {
             builder
                 .on_text(move |_, _| one.lock().push("first"))
                 .on_text(move |_, _| two.lock().push("second"))
-                .on_session(move |_, _| begun.lock().push("session"))
+                .on_session(move |_, _| started.lock().push("session"))
                 .on_session(move |_, _| again.lock().push("session again"))
         },
     );

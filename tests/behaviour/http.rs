@@ -38,7 +38,7 @@ pub(crate) async fn get(server: &TestServer, path: &str) -> Answer {
 }
 
 #[tokio::test]
-async fn health_and_readiness_are_told() {
+async fn health_and_readiness_are_reported() {
     let server = TestServer::start();
     let _peer = server.peer().await;
     let (status, headers, body) = get(&server, "/health").await;

@@ -61,7 +61,7 @@ async fn silent_connections_give_way() {
 }
 
 #[tokio::test]
-async fn whoever_reads_nothing_gives_way() {
+async fn a_caller_that_reads_nothing_gives_way() {
     let server = server();
     let requests = "GET /docs/swagger-ui-bundle.js HTTP/1.1\r\nhost: localhost\r\n\r\n".repeat(4);
     let _stuck = crowd(&server, 60, &requests, false);
@@ -90,7 +90,7 @@ async fn long_polls_are_counted_apart_and_bounded() {
 }
 
 #[tokio::test]
-async fn whoever_waits_for_places_takes_none_from_others() {
+async fn a_caller_that_waits_for_places_takes_none_from_others() {
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     let server = server();
     let _silent = crowd(&server, 500, "", false);
@@ -106,7 +106,7 @@ async fn whoever_waits_for_places_takes_none_from_others() {
 }
 
 #[tokio::test]
-async fn whoever_gets_no_place_is_told_so() {
+async fn a_caller_that_gets_no_place_is_told_so() {
     let server = server();
     let slow = "POST /api/v1/rpc/demo:slow HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\n\
                 content-length: 11\r\n\r\n{\"ms\":9000}";

@@ -5,7 +5,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 /// What a server answers to these bytes until it closes, or until the head is there if it does not.
-async fn told(server: &TestServer, request: &str, to_its_end: bool) -> String {
+async fn reported(server: &TestServer, request: &str, to_its_end: bool) -> String {
     let mut socket = TcpStream::connect(server.address()).await.unwrap();
     socket.write_all(request.as_bytes()).await.unwrap();
     let mut answer = Vec::new();
@@ -40,17 +40,17 @@ async fn a_refusal_arrives_while_the_body_is_still_being_sent() {
 async fn who_asks_before_sending_is_refused_before_sending() {
     let server = TestServer::start();
     let asked = |bytes: usize| format!("{PUT}Content-Length: {bytes}\r\nExpect: 100-continue\r\n\r\n");
-    let answer = told(&server, &asked(99_999_999), true).await;
+    let answer = reported(&server, &asked(99_999_999), true).await;
     assert!(answer.starts_with("http/1.1 413") && answer.contains("connection: close"), "{answer}");
-    assert!(told(&server, &asked(12), false).await.starts_with("http/1.1 100"));
+    assert!(reported(&server, &asked(12), false).await.starts_with("http/1.1 100"));
 }
 
 #[tokio::test]
-async fn offers_of_other_protocols_are_answered_and_the_close_is_told() {
+async fn offers_of_other_protocols_are_answered_and_the_close_is_reported() {
     let server = TestServer::start();
     let offer = "GET /health HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\n\
                  HTTP2-Settings: AAMAAABkAAQAoAAAAAIAAAAA\r\n\r\n";
-    let answer = told(&server, offer, true).await;
+    let answer = reported(&server, offer, true).await;
     assert!(answer.starts_with("http/1.1 200") && answer.contains("connection: close"), "{answer}");
     assert!(!answer.contains("connection: upgrade"), "{answer}");
 }
@@ -66,14 +66,14 @@ fn handshake(version: &str, more: &str) -> String {
 async fn handshakes_have_ids_and_begin_with_http_1_1() {
     let server = TestServer::start();
     let id = "e996f0d2-4115-4a64-b77f-e4ae77b0808c";
-    let answer = told(&server, &handshake("1.1", &format!("X-Request-Id: {id}\r\n")), false).await;
+    let answer = reported(&server, &handshake("1.1", &format!("X-Request-Id: {id}\r\n")), false).await;
     assert!(
         answer.starts_with("http/1.1 101") && answer.contains(&format!("x-request-id: {id}")),
         "{answer}"
     );
-    let refused = told(&server, &handshake("1.1", "Origin: https://evil.example\r\n"), true).await;
+    let refused = reported(&server, &handshake("1.1", "Origin: https://evil.example\r\n"), true).await;
     assert!(refused.starts_with("http/1.1 403") && refused.contains("x-request-id: "), "{refused}");
-    let old = told(&server, &handshake("1.0", ""), true).await;
+    let old = reported(&server, &handshake("1.0", ""), true).await;
     assert!(old.contains(" 426 ") && old.contains("http/1.1"), "{old}");
 }
 
@@ -95,7 +95,7 @@ async fn what_nobody_will_read_is_refused_before_it_is_sent() {
         let request = format!(
             "POST /api/v1/{path} HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 9000000\r\n\r\n"
         );
-        let answer = told(&server, &request, false).await;
+        let answer = reported(&server, &request, false).await;
         assert!(answer.starts_with(&format!("http/1.1 {status}")), "{path}: {answer}");
     }
 }

@@ -164,9 +164,9 @@ async fn an_application_that_fails_is_spared_and_comes_back() {
     }
     // A call that waits takes the whole timeout; one that does not may be late by chance.
     crate::wait::found("nobody waits for it any more", async || {
-        let begun = Instant::now();
+        let started = Instant::now();
         assert!(peer.request("slow:call", &json!({})).await.is_err());
-        (begun.elapsed() < Duration::from_millis(50)).then_some(())
+        (started.elapsed() < Duration::from_millis(50)).then_some(())
     })
     .await;
     broken.store(false, std::sync::atomic::Ordering::SeqCst);

@@ -46,14 +46,14 @@ pub(crate) fn held(lease: &Value) -> Value {
     json!({ "id": lease["id"], "leaseToken": lease["leaseToken"] })
 }
 
-pub(crate) fn with(mut wish: Value, more: Value) -> Value {
-    wish.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
-    wish
+pub(crate) fn with(mut params: Value, more: Value) -> Value {
+    params.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
+    params
 }
 
 pub(crate) async fn enqueue(peer: &mut Client, kind: &str, more: Value) -> String {
-    let wish = with(json!({ "type": kind, "payload": { "n": 1 } }), more);
-    text(&ask(peer, "jobs:enqueue", wish).await["id"])
+    let params = with(json!({ "type": kind, "payload": { "n": 1 } }), more);
+    text(&ask(peer, "jobs:enqueue", params).await["id"])
 }
 
 pub(crate) async fn job(peer: &mut Client, id: &str) -> Value {
@@ -131,9 +131,9 @@ async fn a_job_is_brought_to_a_worker_told_about_and_done() {
     // The one who listened heard all of it in order.
     let mut heard = Vec::new();
     while heard.last() != Some(&"acked".to_owned()) {
-        let told =
+        let reported =
             boss.expect(|it| matches!(it, Received::Notification { published: Some(_), .. })).await.unwrap();
-        let Received::Notification { data, .. } = told else { unreachable!() };
+        let Received::Notification { data, .. } = reported else { unreachable!() };
         assert_eq!((&data["id"], &data["type"]), (&json!(id), &json!("mail.send")));
         heard.push(text(&data["event"]));
     }
@@ -280,17 +280,17 @@ async fn delays_and_times_are_kept() {
 async fn the_same_twice_is_one_for_a_while() {
     let (server, clock) = at_will(|_| {});
     let mut peer = server.peer().await;
-    let wish = |more: Value| with(json!({ "type": "a", "dedupId": "order-1" }), more);
-    let first = ask(&mut peer, "jobs:enqueue", wish(json!({}))).await;
-    let second = ask(&mut peer, "jobs:enqueue", wish(json!({}))).await;
+    let params = |more: Value| with(json!({ "type": "a", "dedupId": "order-1" }), more);
+    let first = ask(&mut peer, "jobs:enqueue", params(json!({}))).await;
+    let second = ask(&mut peer, "jobs:enqueue", params(json!({}))).await;
     assert_eq!((&second["id"], &second["duplicate"]), (&first["id"], &json!(true)));
-    let (code, details) = refused(&mut peer, "jobs:enqueue", wish(json!({ "dedupReject": true }))).await;
+    let (code, details) = refused(&mut peer, "jobs:enqueue", params(json!({ "dedupReject": true }))).await;
     assert_eq!((code.as_str(), &details["id"]), ("CONFLICT", &first["id"]));
     clock.advance_ms(3_600_000);
-    let later = ask(&mut peer, "jobs:enqueue", wish(json!({ "dedupRelease": true }))).await;
+    let later = ask(&mut peer, "jobs:enqueue", params(json!({ "dedupRelease": true }))).await;
     assert_eq!(later["duplicate"], false, "an hour later it is another one");
     ask(&mut peer, "jobs:cancel", json!({ "id": later["id"] })).await;
-    let free = ask(&mut peer, "jobs:enqueue", wish(json!({}))).await;
+    let free = ask(&mut peer, "jobs:enqueue", params(json!({}))).await;
     assert_eq!(free["duplicate"], false, "its end made the id free");
 }
 
@@ -348,10 +348,10 @@ async fn what_is_wrong_is_named_with_its_place() {
         let (code, details) =
             refused(&mut peer, "jobs:enqueue", with(json!({ "type": "a" }), more.clone())).await;
         assert_eq!(code, "VALIDATION_ERROR", "{more}");
-        let told = details["errors"].to_string();
+        let reported = details["errors"].to_string();
         assert!(
-            told.contains(place) || (place == "/type" && told.contains("is not a job type")),
-            "{more}: {told}"
+            reported.contains(place) || (place == "/type" && reported.contains("is not a job type")),
+            "{more}: {reported}"
         );
     }
     for (method, payload) in [
@@ -437,8 +437,8 @@ async fn no_more_of_a_type_are_leased_than_its_rules_allow() {
         enqueue(&mut peer, "slow", json!({})).await;
     }
     let take = async |peer: &mut Client, kind: &str, wait: u64| {
-        let wish = json!({ "worker": "w", "types": [kind], "max": 10, "waitMs": wait });
-        ask(peer, "jobs:lease", wish).await["jobs"].as_array().unwrap().clone()
+        let params = json!({ "worker": "w", "types": [kind], "max": 10, "waitMs": wait });
+        ask(peer, "jobs:lease", params).await["jobs"].as_array().unwrap().clone()
     };
     let few = take(&mut peer, "few", 0).await;
     assert_eq!(few.len(), 2);
@@ -600,9 +600,9 @@ async fn events_are_chosen_by_their_tags() {
             ask(&mut boss, "jobs:lease", json!({ "worker": "w", "types": [kind] })).await["jobs"][0].clone();
         ask(&mut boss, "jobs:ack", held(&given)).await;
     }
-    let told =
+    let reported =
         listener.expect(|it| matches!(it, Received::Notification { published: Some(_), .. })).await.unwrap();
-    let Received::Notification { data, topic, .. } = told else { unreachable!() };
+    let Received::Notification { data, topic, .. } = reported else { unreachable!() };
     assert_eq!(
         (topic.as_str(), &data["type"], &data["event"]),
         ("jobs:events", &json!("a"), &json!("acked"))
@@ -613,7 +613,7 @@ async fn events_are_chosen_by_their_tags() {
 }
 
 #[tokio::test]
-async fn whoever_waits_and_hangs_up_takes_nothing_along() {
+async fn a_caller_that_waits_and_hangs_up_takes_nothing_along() {
     let server = TestServer::start();
     let mut boss = server.peer().await;
     for round in 0..20 {
@@ -639,8 +639,8 @@ async fn delays_and_schedules_go_by_a_clock_that_was_put_right() {
         .await;
     let fired = async |peer: &mut Client, times: u64| {
         let look = async || {
-            let told = ask(peer, "jobs:schedules", json!({})).await;
-            (told["schedules"][0]["fired"] == times).then_some(())
+            let reported = ask(peer, "jobs:schedules", json!({})).await;
+            (reported["schedules"][0]["fired"] == times).then_some(())
         };
         found("it fires", look).await;
     };
@@ -649,8 +649,8 @@ async fn delays_and_schedules_go_by_a_clock_that_was_put_right() {
     clock.set_ms(clock.now_ms() - 3_600_000);
     let soon = enqueue(&mut peer, "a", json!({ "delayMs": 1_000, "visibilityTimeout": 5 })).await;
     clock.advance_ms(1_000);
-    let wish = json!({ "worker": "w", "types": ["a"], "waitMs": 5_000 });
-    let lease = ask(&mut peer, "jobs:lease", wish.clone()).await["jobs"][0].clone();
+    let params = json!({ "worker": "w", "types": ["a"], "waitMs": 5_000 });
+    let lease = ask(&mut peer, "jobs:lease", params.clone()).await["jobs"][0].clone();
     assert_eq!(lease["id"], json!(soon), "its second is over");
     assert_eq!(lease["leaseUntil"], clock.now_ms() + 5_000, "and a lease ends by the corrected clock");
     clock.advance_ms(90_000);

@@ -61,7 +61,7 @@ async fn an_account_sees_and_cancels_its_own_jobs_alone() {
 }
 
 #[tokio::test]
-async fn what_comes_of_a_job_may_do_no_more_than_whoever_enqueued_it() {
+async fn what_comes_of_a_job_may_do_no_more_than_a_caller_that_enqueued_it() {
     let server = server_with(|config| {
         (config.jobs.everyone, config.kv.everyone) = (false, false);
         config.topics.namespaces.insert("news".into(), durable("permission"));
@@ -131,8 +131,8 @@ async fn one_account_has_a_share_of_the_jobs_that_may_wait() {
     for more in [json!({}), json!({}), json!({ "delayMs": 60_000 })] {
         enqueue(&mut ann, "a", more).await;
     }
-    let wish = json!({ "type": "a" });
-    let (code, details) = refused(&mut ann, "jobs:enqueue", wish.clone()).await;
+    let params = json!({ "type": "a" });
+    let (code, details) = refused(&mut ann, "jobs:enqueue", params.clone()).await;
     assert_eq!((code.as_str(), &details["limit"]), ("QUEUE_FULL", &json!(3)));
     enqueue(&mut bob, "a", json!({})).await;
     // What runs does not wait, and what comes back does.
@@ -141,7 +141,7 @@ async fn one_account_has_a_share_of_the_jobs_that_may_wait() {
     enqueue(&mut ann, "a", json!({})).await;
     let held = json!({ "id": lease["id"], "leaseToken": lease["leaseToken"] });
     ask(&mut root, "jobs:release", held).await;
-    assert_eq!(refused(&mut ann, "jobs:enqueue", wish).await.0, "QUEUE_FULL");
+    assert_eq!(refused(&mut ann, "jobs:enqueue", params).await.0, "QUEUE_FULL");
     assert_eq!(server.store().view().count(b"queue:share:"), 2, "one key for each owner");
     let jobs = ask(&mut root, "jobs:list", json!({ "status": "PENDING" })).await;
     for job in jobs["jobs"].as_array().unwrap() {
@@ -155,8 +155,8 @@ async fn a_waiting_job_of_an_earlier_version_counts_against_the_share_until_it_r
     let server = server_with(|config| (config.jobs.waiting_max, config.jobs.waiting_share) = (10, 20));
     let mut root = peer_of(&server, &admin(&server).await).await;
     let mut ann = peer_of(&server, &text(&logged_in(&server, "ann").await["accessToken"])).await;
-    let wish = json!({ "type": "a" });
-    let old = text(&ask(&mut ann, "jobs:enqueue", wish.clone()).await["id"]);
+    let params = json!({ "type": "a" });
+    let old = text(&ask(&mut ann, "jobs:enqueue", params.clone()).await["id"]);
     // Up to 0.2.0 there was a key for each waiting job, and no counter.
     let counter = server.store().view().prefix(b"queue:share:").next().unwrap().0.to_vec();
     let subject = str::from_utf8(&counter[b"queue:share:".len()..]).unwrap();
@@ -165,8 +165,8 @@ async fn a_waiting_job_of_an_earlier_version_counts_against_the_share_until_it_r
         server.store().run(command).await.unwrap().unwrap();
     }
     for _ in 0..2 {
-        ask(&mut ann, "jobs:enqueue", wish.clone()).await;
-        assert_eq!(refused(&mut ann, "jobs:enqueue", wish.clone()).await.0, "QUEUE_FULL");
+        ask(&mut ann, "jobs:enqueue", params.clone()).await;
+        assert_eq!(refused(&mut ann, "jobs:enqueue", params.clone()).await.0, "QUEUE_FULL");
         ask(&mut root, "jobs:lease", json!({ "worker": "w" })).await;
     }
     assert_eq!(server.store().view().count(b"queue:waiting:"), 0);
@@ -177,13 +177,13 @@ async fn leases_of(server: &TestServer, types: usize) -> f64 {
     let mut peer = server.peer().await;
     enqueue_types(&mut peer, types).await;
     const ROUNDS: usize = 200;
-    let begun = Instant::now();
+    let started = Instant::now();
     for _ in 0..ROUNDS {
         let lease = ask(&mut peer, "jobs:lease", json!({ "worker": "w" })).await["jobs"][0].clone();
         let held = json!({ "id": lease["id"], "leaseToken": lease["leaseToken"] });
         assert_eq!(ask(&mut peer, "jobs:ack", held).await["status"], "DONE");
     }
-    ROUNDS as f64 / begun.elapsed().as_secs_f64()
+    ROUNDS as f64 / started.elapsed().as_secs_f64()
 }
 
 /// One job of each of so many types.
@@ -212,8 +212,8 @@ async fn no_cursor_names_a_job_of_somebody_else() {
     let last = enqueue(&mut ann, "z", json!({})).await;
     let first = ask(&mut ann, "jobs:list", json!({ "status": "PENDING", "limit": 1 })).await;
     assert!(!text(&first["cursor"]).contains("hidden"), "{first}");
-    let wish = json!({ "status": "PENDING", "limit": 1, "cursor": first["cursor"] });
-    let next = ask(&mut ann, "jobs:list", wish).await;
+    let params = json!({ "status": "PENDING", "limit": 1, "cursor": first["cursor"] });
+    let next = ask(&mut ann, "jobs:list", params).await;
     assert_eq!((&next["jobs"][0]["id"], &next["cursor"]), (&json!(last), &Value::Null));
 }
 
@@ -237,24 +237,27 @@ async fn nobody_takes_the_dedup_id_of_somebody_else() {
     let server = closed();
     let mut ann = peer_of(&server, &text(&logged_in(&server, "ann").await["accessToken"])).await;
     let mut bob = peer_of(&server, &text(&logged_in(&server, "bob").await["accessToken"])).await;
-    let wish = |kind: &str| json!({ "type": kind, "dedupId": "order-1" });
-    assert_eq!(ask(&mut ann, "jobs:enqueue", wish("a")).await["duplicate"], false);
-    assert_eq!(ask(&mut bob, "jobs:enqueue", wish("a")).await["duplicate"], false, "somebody else");
-    assert_eq!(ask(&mut ann, "jobs:enqueue", wish("b")).await["duplicate"], false, "another type");
-    assert_eq!(ask(&mut ann, "jobs:enqueue", wish("a")).await["duplicate"], true);
+    let params = |kind: &str| json!({ "type": kind, "dedupId": "order-1" });
+    assert_eq!(ask(&mut ann, "jobs:enqueue", params("a")).await["duplicate"], false);
+    assert_eq!(ask(&mut bob, "jobs:enqueue", params("a")).await["duplicate"], false, "somebody else");
+    assert_eq!(ask(&mut ann, "jobs:enqueue", params("b")).await["duplicate"], false, "another type");
+    assert_eq!(ask(&mut ann, "jobs:enqueue", params("a")).await["duplicate"], true);
 }
 
 #[tokio::test]
-async fn jobs_of_very_many_types_are_told_in_short() {
+async fn jobs_of_very_many_types_are_reported_in_short() {
     let server = TestServer::start();
     let mut peer = server.peer().await;
     enqueue_types(&mut peer, 12_000).await;
-    let told = ask(&mut peer, "jobs:stats", json!({})).await;
-    assert_eq!((&told["counts"]["ready"], told["types"].as_object().unwrap().len()), (&json!(12_000), 1_000));
+    let reported = ask(&mut peer, "jobs:stats", json!({})).await;
+    assert_eq!(
+        (&reported["counts"]["ready"], reported["types"].as_object().unwrap().len()),
+        (&json!(12_000), 1_000)
+    );
     let types: Vec<String> = (0..1_001).map(|number| format!("t{number}")).collect();
     for (method, more) in [("jobs:lease", "max"), ("jobs:work", "concurrency")] {
-        let wish = json!({ "worker": "w", "types": types, more: 1 });
-        let (code, details) = refused(&mut peer, method, wish).await;
+        let params = json!({ "worker": "w", "types": types, more: 1 });
+        let (code, details) = refused(&mut peer, method, params).await;
         assert!(
             code == "VALIDATION_ERROR" && details.to_string().contains("1000 types"),
             "{method}: {details}"

@@ -18,8 +18,8 @@ use crate::rest::with;
 use crate::wait::{found, until};
 
 /// A job from its beginning to its end.
-async fn over(peer: &mut Client, wish: Value) -> Value {
-    let id = ask(peer, "jobs:enqueue", wish).await["id"].clone();
+async fn over(peer: &mut Client, params: Value) -> Value {
+    let id = ask(peer, "jobs:enqueue", params).await["id"].clone();
     let ended = async || {
         let job = ask(peer, "jobs:get", json!({ "id": id })).await;
         job["completedAt"].is_u64().then_some(job)
@@ -57,8 +57,8 @@ async fn a_job_goes_its_way_over_http() {
         job["created_at"].is_u64() && job["last_updated"].is_u64() && job["history"] == json!([]),
         "{job}"
     );
-    let wish = json!({ "worker_id": "w", "types": ["mail"], "max": 5, "wait": 0.5 });
-    let leased = http.post("/api/v1/jobs/lease", wish.clone()).await.1["jobs"][0].clone();
+    let params = json!({ "worker_id": "w", "types": ["mail"], "max": 5, "wait": 0.5 });
+    let leased = http.post("/api/v1/jobs/lease", params.clone()).await.1["jobs"][0].clone();
     assert_eq!((&leased["id"], &leased["attempts"]), (&made["job_id"], &json!(1)));
     assert_eq!(
         http.post("/api/v1/jobs/lease", json!({ "worker_id": "w" })).await,
@@ -70,8 +70,9 @@ async fn a_job_goes_its_way_over_http() {
         body.as_object_mut().unwrap().extend(extra.as_object().unwrap().clone());
         body
     };
-    let told = http.post(&format!("{path}/progress"), more(json!({ "progress": 30, "message": "on" }))).await;
-    assert_eq!(told, (200, json!({ "told": true })));
+    let reported =
+        http.post(&format!("{path}/progress"), more(json!({ "progress": 30, "message": "on" }))).await;
+    assert_eq!(reported, (200, json!({ "told": true })));
     assert_eq!(http.get(&path).await.1["progress"]["progress"], 30.0);
     let (_, until_) = http.post(&format!("{path}/extend"), more(json!({ "seconds": 600 }))).await;
     assert!(until_["lease_until"].as_u64() > leased["lease_until"].as_u64(), "{until_}");
@@ -80,7 +81,7 @@ async fn a_job_goes_its_way_over_http() {
     assert_eq!((status, &nacked["status"]), (200, &json!("PENDING")));
     let (status, stale) = http.post(&format!("{path}/ack"), token.clone()).await;
     assert_eq!((status, &stale["error"]["code"]), (409, &json!("LEASE_LOST")));
-    let leased = http.post("/api/v1/jobs/lease", wish).await.1["jobs"][0].clone();
+    let leased = http.post("/api/v1/jobs/lease", params).await.1["jobs"][0].clone();
     let ack = json!({ "lease_token": leased["lease_token"], "result": { "sent": 1 }, "effects": [{ "op": "set", "key": "sent", "value": 1 }] });
     assert_eq!(http.post(&format!("{path}/ack"), ack).await.1["status"], "DONE");
     assert_eq!(http.get("/api/v1/kv/sent").await.1["value"], 1);
@@ -308,9 +309,9 @@ async fn what_waits_and_what_is_leased_survive_a_restart() {
     let first = lives.start(|_| {});
     let mut peer = first.peer().await;
     let enqueue = async |peer: &mut Client, more: Value| {
-        let mut wish = json!({ "type": "a", "visibilityTimeout": 100, "maxAttempts": 2 });
-        wish.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
-        text(&ask(peer, "jobs:enqueue", wish).await["id"])
+        let mut params = json!({ "type": "a", "visibilityTimeout": 100, "maxAttempts": 2 });
+        params.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
+        text(&ask(peer, "jobs:enqueue", params).await["id"])
     };
     let (leased, waiting) =
         (enqueue(&mut peer, json!({ "priority": 9 })).await, enqueue(&mut peer, json!({})).await);
@@ -408,7 +409,7 @@ fn helios(url: &str, args: &[&str]) -> Output {
     command.output().unwrap()
 }
 
-fn told(output: &Output) -> String {
+fn reported(output: &Output) -> String {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout.clone()).unwrap().trim().to_owned()
 }
@@ -417,25 +418,25 @@ fn told(output: &Output) -> String {
 fn jobs_are_looked_after_from_the_command_line() {
     let server = TestServer::start();
     let jobs = |args: &[&str]| helios(server.ws_url(), &[&["jobs"], args].concat());
-    let id = told(&jobs(&["enqueue", "mail", r#"{"to":"ann"}"#, "--priority", "-3"]));
-    let later = told(&jobs(&["enqueue", "mail", "--delay", "1h"]));
-    let listed = told(&jobs(&["list", "--status", "pending"]));
+    let id = reported(&jobs(&["enqueue", "mail", r#"{"to":"ann"}"#, "--priority", "-3"]));
+    let later = reported(&jobs(&["enqueue", "mail", "--delay", "1h"]));
+    let listed = reported(&jobs(&["list", "--status", "pending"]));
     assert!(listed.lines().count() == 2 && listed.contains(&id) && listed.contains("0/3"), "{listed}");
-    let shown: Value = serde_json::from_str(&told(&jobs(&["show", &id]))).unwrap();
+    let shown: Value = serde_json::from_str(&reported(&jobs(&["show", &id]))).unwrap();
     assert_eq!((&shown["payload"], &shown["priority"]), (&json!({ "to": "ann" }), &json!(-3)));
-    assert_eq!(told(&jobs(&["cancel", &id, "--reason", "no"])), format!("{id} CANCELLED"));
-    assert_eq!(told(&jobs(&["retry", &id, &later])), format!("{id} PENDING\n{later} PENDING"));
-    let stats = told(&jobs(&["stats"]));
+    assert_eq!(reported(&jobs(&["cancel", &id, "--reason", "no"])), format!("{id} CANCELLED"));
+    assert_eq!(reported(&jobs(&["retry", &id, &later])), format!("{id} PENDING\n{later} PENDING"));
+    let stats = reported(&jobs(&["stats"]));
     let row: Vec<&str> =
         stats.lines().find(|line| line.starts_with("mail")).unwrap().split_whitespace().collect();
     assert_eq!(row, ["mail", "2", "0", "0", "0", "0", "0", "0"]);
-    assert_eq!(told(&jobs(&["dlq"])), "");
-    assert_eq!(told(&jobs(&["dlq", "replay"])), "0 replayed");
-    assert_eq!(told(&jobs(&["dlq", "purge", "--type", "mail"])), "0 purged");
-    let set = told(&jobs(&["schedules", "set", "n", "0 3 * * *", "mail", "--timezone", "Asia/Tokyo"]));
+    assert_eq!(reported(&jobs(&["dlq"])), "");
+    assert_eq!(reported(&jobs(&["dlq", "replay"])), "0 replayed");
+    assert_eq!(reported(&jobs(&["dlq", "purge", "--type", "mail"])), "0 purged");
+    let set = reported(&jobs(&["schedules", "set", "n", "0 3 * * *", "mail", "--timezone", "Asia/Tokyo"]));
     assert!(set.starts_with("n  0 3 * * *  Asia/Tokyo  mail  next 20"), "{set}");
-    assert_eq!(told(&jobs(&["schedules"])), set);
-    told(&jobs(&["schedules", "remove", "n"]));
+    assert_eq!(reported(&jobs(&["schedules"])), set);
+    reported(&jobs(&["schedules", "remove", "n"]));
     let wrong = jobs(&["show", "1"]);
     assert!(
         !wrong.status.success() && String::from_utf8_lossy(&wrong.stderr).contains("is not a job ID"),
@@ -554,8 +555,8 @@ async fn the_worker_gives_back_what_does_not_end_in_time_and_refuses_what_it_may
     let mut peer = server.peer().await;
     let hand = Hand::start(&server, &["--shell", "--grace", "50ms", "--concurrency", "2"]);
     let slow = sleeping_job(&mut peer, "60").await;
-    let (code, told) = tokio::task::spawn_blocking(move || hand.stop()).await.unwrap();
-    assert!(code == Some(0) && told.contains("1 jobs were released"), "{code:?} {told}");
+    let (code, reported) = tokio::task::spawn_blocking(move || hand.stop()).await.unwrap();
+    assert!(code == Some(0) && reported.contains("1 jobs were released"), "{code:?} {reported}");
     let job = ask(&mut peer, "jobs:get", json!({ "id": slow["id"] })).await;
     assert_eq!((&job["status"], &job["attempts"]), (&json!("PENDING"), &json!(0)));
     let url = server.ws_url().to_owned();
@@ -573,20 +574,20 @@ async fn commands_end_with_their_job_and_with_their_worker() {
     let mut peer = server.peer().await;
     let files = tempfile::tempdir().unwrap();
     let hand = Hand::start(&server, &["--shell", "--grace", "50ms"]);
-    let begun = async |peer: &mut Client, name: &str| {
+    let started = async |peer: &mut Client, name: &str| {
         let file = files.path().join(name);
         let command = format!("echo $$ > {}; sleep 60; true", file.display());
-        let wish = json!({ "type": "shell", "payload": { "command": command } });
-        let id = ask(peer, "jobs:enqueue", wish).await["id"].clone();
+        let params = json!({ "type": "shell", "payload": { "command": command } });
+        let id = ask(peer, "jobs:enqueue", params).await["id"].clone();
         let read = async || std::fs::read_to_string(&file).ok().filter(|pid| pid.ends_with('\n'));
         (id, found("it runs", read).await.trim().to_owned())
     };
     let runs =
         |pid: &str| Command::new("kill").args(["-0", pid]).stderr(Stdio::null()).status().unwrap().success();
-    let (id, pid) = begun(&mut peer, "cancelled").await;
+    let (id, pid) = started(&mut peer, "cancelled").await;
     ask(&mut peer, "jobs:cancel", json!({ "id": id })).await;
     until("it has ended with its job", || !runs(&pid)).await;
-    let (_, pid) = begun(&mut peer, "left").await;
+    let (_, pid) = started(&mut peer, "left").await;
     let stopped = tokio::task::spawn_blocking(move || hand.stop());
     until("it has ended with its worker", || !runs(&pid)).await;
     assert_eq!(stopped.await.unwrap().0, Some(0));

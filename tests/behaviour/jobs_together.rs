@@ -57,11 +57,11 @@ async fn several_are_enqueued_leased_and_acknowledged_at_once_each_for_itself() 
     let topicless =
         with(held(&leases[2]), json!({ "effects": [{ "op": "publish", "topic": "?", "data": 1 }] }));
     let acks = json!({ "acks": [with_effect, wrong, topicless, with_effect] });
-    let told = ask(&mut worker, "jobs:ackEach", acks).await["acks"].clone();
-    assert_eq!((&told[0]["status"], &told[0]["repeated"]), (&json!("DONE"), &json!(false)));
-    assert_eq!(told[1]["error"]["code"], "LEASE_LOST");
-    assert_eq!(told[2]["error"]["code"], "PERMISSION_DENIED");
-    assert_eq!((&told[3]["status"], &told[3]["repeated"]), (&json!("DONE"), &json!(true)));
+    let reported = ask(&mut worker, "jobs:ackEach", acks).await["acks"].clone();
+    assert_eq!((&reported[0]["status"], &reported[0]["repeated"]), (&json!("DONE"), &json!(false)));
+    assert_eq!(reported[1]["error"]["code"], "LEASE_LOST");
+    assert_eq!(reported[2]["error"]["code"], "PERMISSION_DENIED");
+    assert_eq!((&reported[3]["status"], &reported[3]["repeated"]), (&json!("DONE"), &json!(true)));
     assert_eq!(ask(&mut boss, "kv:get", json!({ "key": "of" })).await["value"], 1);
     assert_eq!(job(&mut boss, ids[0]).await["result"], 7);
     until("the next one is brought", || {

@@ -37,7 +37,7 @@ async fn a_job_that_takes_its_workers_down_waits_between_its_attempts() {
 }
 
 #[tokio::test]
-async fn nothing_is_leased_to_whoever_has_closed_its_side() {
+async fn nothing_is_leased_to_a_caller_that_has_closed_its_side() {
     let server = TestServer::start();
     let mut boss = server.peer().await;
     let mut socket = TcpStream::connect(server.address()).await.unwrap();
@@ -70,8 +70,8 @@ async fn pages_of_jobs_fit_into_a_message_and_cursors_are_checked() {
     }
     let (mut listed, mut pages, mut cursor) = (0, 0, Value::Null);
     loop {
-        let wish = json!({ "status": "FAILED", "limit": 500, "cursor": cursor });
-        let page = ask(&mut boss, "jobs:list", wish).await;
+        let params = json!({ "status": "FAILED", "limit": 500, "cursor": cursor });
+        let page = ask(&mut boss, "jobs:list", params).await;
         assert!(page.to_string().len() < 1_048_576);
         (listed, pages) = (listed + page["jobs"].as_array().unwrap().len(), pages + 1);
         cursor = page["cursor"].clone();
@@ -81,9 +81,9 @@ async fn pages_of_jobs_fit_into_a_message_and_cursors_are_checked() {
     }
     assert!(listed == 80 && pages > 1, "{listed} on {pages} pages");
     for (method, cursor) in [("jobs:list", "zzz"), ("jobs:list", "queue:done:a/1"), ("kv:scan", "zzzz")] {
-        let wish = json!({ "cursor": cursor, "prefix": "a" });
-        let wish = if method == "jobs:list" { json!({ "cursor": cursor }) } else { wish };
-        let (code, details) = refused(&mut boss, method, wish).await;
+        let params = json!({ "cursor": cursor, "prefix": "a" });
+        let params = if method == "jobs:list" { json!({ "cursor": cursor }) } else { params };
+        let (code, details) = refused(&mut boss, method, params).await;
         assert_eq!(code, "VALIDATION_ERROR", "{method} {cursor}");
         assert!(details.to_string().contains("/cursor"), "{details}");
     }
@@ -148,11 +148,12 @@ async fn of_two_workers_who_take_one_name_at_once_one_has_it() {
     let mut boss = server.peer().await;
     for round in 0..30 {
         let (mut one, mut other) = (server.peer().await, server.peer().await);
-        let wish = json!({ "worker": format!("w{round}"), "concurrency": 1 });
-        let _ = tokio::join!(one.request("jobs:work", &wish), other.request("jobs:work", &wish));
-        let told = ask(&mut boss, "jobs:stats", json!({})).await["workers"].clone();
-        let seats = told.as_array().unwrap().iter().filter(|it| it["worker"] == wish["worker"]).count();
-        assert_eq!(seats, 1, "{told}");
+        let params = json!({ "worker": format!("w{round}"), "concurrency": 1 });
+        let _ = tokio::join!(one.request("jobs:work", &params), other.request("jobs:work", &params));
+        let reported = ask(&mut boss, "jobs:stats", json!({})).await["workers"].clone();
+        let registered =
+            reported.as_array().unwrap().iter().filter(|it| it["worker"] == params["worker"]).count();
+        assert_eq!(registered, 1, "{reported}");
     }
 }
 
@@ -196,7 +197,7 @@ async fn jobs_that_come_one_by_one_go_round() {
 }
 
 #[tokio::test]
-async fn a_long_job_that_failed_often_is_still_leased_and_told() {
+async fn a_long_job_that_failed_often_is_still_leased_and_reported() {
     let server =
         TestServer::start_with(|config| config.jobs.backoff = DurationOption::millis(0), |builder| builder);
     let mut peer = server.peer().await;

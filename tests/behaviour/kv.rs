@@ -204,18 +204,18 @@ async fn a_watch_goes_on_where_it_was_after_a_break() {
     ask(&mut writer, "kv:set", json!({"key": "room:1", "value": "a"})).await;
     ask(&mut writer, "kv:set", json!({"key": "other", "value": "a"})).await;
     let mut watcher = server.peer().await;
-    let begun = ask(&mut watcher, "kv:watch", json!({"prefix": "room:"})).await;
-    assert_eq!(begun["entries"].as_array().unwrap().len(), 1);
-    assert_eq!((&begun["entries"][0]["value"], &begun["cursor"]), (&json!("a"), &Value::Null));
+    let started = ask(&mut watcher, "kv:watch", json!({"prefix": "room:"})).await;
+    assert_eq!(started["entries"].as_array().unwrap().len(), 1);
+    assert_eq!((&started["entries"][0]["value"], &started["cursor"]), (&json!("a"), &Value::Null));
     ask(&mut writer, "kv:set", json!({"key": "other", "value": "b"})).await;
     ask(&mut writer, "kv:set", json!({"key": "room:2", "value": "b", "ttlMs": 1_000})).await;
-    let told = changes(&mut watcher).await;
-    assert_eq!(told["changes"][0]["key"], "room:2");
-    assert_eq!(told["changes"][0]["op"], "set");
-    assert!(told["changes"][0]["expiresAt"].is_u64());
-    let told = changes(&mut watcher).await;
-    assert_eq!(told["changes"], json!([{"key": "room:2", "op": "delete", "expired": true}]));
-    let position = told["position"].clone();
+    let reported = changes(&mut watcher).await;
+    assert_eq!(reported["changes"][0]["key"], "room:2");
+    assert_eq!(reported["changes"][0]["op"], "set");
+    assert!(reported["changes"][0]["expiresAt"].is_u64());
+    let reported = changes(&mut watcher).await;
+    assert_eq!(reported["changes"], json!([{"key": "room:2", "op": "delete", "expired": true}]));
+    let position = reported["position"].clone();
     drop(watcher);
 
     let operations =
@@ -224,9 +224,9 @@ async fn a_watch_goes_on_where_it_was_after_a_break() {
     let mut watcher = server.peer().await;
     let again = ask(&mut watcher, "kv:watch", json!({"prefix": "room:", "from": position})).await;
     assert!(again.get("entries").is_none());
-    let told = changes(&mut watcher).await;
+    let reported = changes(&mut watcher).await;
     assert_eq!(
-        told["changes"],
+        reported["changes"],
         json!([
             {"key": "room:1", "op": "delete", "expired": false},
             {"key": "room:bell", "op": "emit", "value": 3, "encoding": "json"},
@@ -283,7 +283,7 @@ async fn what_disconnected_sessions_miss_alike_is_in_memory_once() {
 }
 
 #[tokio::test]
-async fn what_is_too_long_for_a_message_is_told_without_its_value() {
+async fn what_is_too_long_for_a_message_is_reported_without_its_value() {
     let server = TestServer::start();
     let set = |key: &str, bytes: usize| {
         let key = format!("kv:{key}").into_bytes();
@@ -293,15 +293,15 @@ async fn what_is_too_long_for_a_message_is_told_without_its_value() {
     set("w:long", 2_000_000).await.unwrap().unwrap();
     set("w:short", 3).await.unwrap().unwrap();
     let mut peer = server.peer().await;
-    let begun = ask(&mut peer, "kv:watch", json!({"prefix": "w:"})).await;
+    let started = ask(&mut peer, "kv:watch", json!({"prefix": "w:"})).await;
     let shown = |entry: &Value| (entry["key"].clone(), entry["valueOmitted"].clone());
-    let entries: Vec<_> = begun["entries"].as_array().unwrap().iter().map(shown).collect();
+    let entries: Vec<_> = started["entries"].as_array().unwrap().iter().map(shown).collect();
     assert_eq!(entries, [(json!("w:long"), json!(true)), (json!("w:short"), Value::Null)]);
     for (key, bytes) in [("w:1", 5), ("w:2", 400_000), ("w:3", 5)] {
         set(key, bytes).await.unwrap().unwrap();
-        let told = changes(&mut peer).await;
-        assert_eq!(told["changes"][0]["key"], key);
-        assert_eq!(told["changes"][0]["valueOmitted"] == true, bytes > 100_000, "{key}");
+        let reported = changes(&mut peer).await;
+        assert_eq!(reported["changes"][0]["key"], key);
+        assert_eq!(reported["changes"][0]["valueOmitted"] == true, bytes > 100_000, "{key}");
     }
     let page = ask(&mut peer, "kv:scan", json!({"prefix": "w:"})).await;
     assert_eq!(page["entries"].as_array().unwrap().len(), 5);

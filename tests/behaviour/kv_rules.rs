@@ -21,11 +21,11 @@ async fn keys_of_a_user_are_nobody_elses() {
     assert_eq!(root.get("/api/v1/kv/user:anna:note").await.0, 200, "whoever may everything reaches all");
     let is_change =
         |it: &Received| matches!(it, Received::Notification { topic, .. } if topic == "kv:changes");
-    let Received::Notification { data: told, .. } = watching.expect(is_change).await.unwrap() else {
+    let Received::Notification { data: reported, .. } = watching.expect(is_change).await.unwrap() else {
         unreachable!("it was asked for")
     };
     let keys: Vec<&str> =
-        told["changes"].as_array().unwrap().iter().filter_map(|change| change["key"].as_str()).collect();
+        reported["changes"].as_array().unwrap().iter().filter_map(|change| change["key"].as_str()).collect();
     assert_eq!(keys, ["shared"], "a watch tells what its owner may read");
 
     let mut other = peer_of(&server, &bert).await;
@@ -52,8 +52,8 @@ async fn keys_of_a_user_are_nobody_elses() {
     let listed = other.request("kv:scan", &json!({ "prefix": "" })).await.unwrap();
     let keys: Vec<&Value> = listed["entries"].as_array().unwrap().iter().map(|entry| &entry["key"]).collect();
     assert_eq!(keys, [&json!("shared")]);
-    let begun = other.request("kv:watch", &json!({ "prefix": "user:" })).await.unwrap();
-    assert_eq!(begun["entries"], json!([]));
+    let started = other.request("kv:watch", &json!({ "prefix": "user:" })).await.unwrap();
+    assert_eq!(started["entries"], json!([]));
     assert_eq!(anna.get("/api/v1/kv/user:anna:note").await.1["value"], "mine", "nothing has changed");
 }
 
@@ -103,14 +103,14 @@ async fn no_cursor_names_a_key_of_somebody_else() {
     }
     let (mut seen, mut cursor) = (Vec::new(), Value::Null);
     loop {
-        let wish = json!({ "prefix": "", "limit": 1, "cursor": cursor });
-        let page = bert.request("kv:scan", &wish).await.unwrap();
+        let params = json!({ "prefix": "", "limit": 1, "cursor": cursor });
+        let page = bert.request("kv:scan", &params).await.unwrap();
         seen.extend(page["entries"].as_array().unwrap().iter().map(|entry| text(&entry["key"])));
         cursor = page["cursor"].clone();
-        let Some(told) = cursor.as_str() else { break };
-        let told = base64::engine::general_purpose::URL_SAFE_NO_PAD.decode(told).unwrap();
-        let told = String::from_utf8_lossy(&told).into_owned();
-        assert!(["anna", "carl", "bert!"].iter().all(|other| !told.contains(other)), "{told}");
+        let Some(reported) = cursor.as_str() else { break };
+        let reported = base64::engine::general_purpose::URL_SAFE_NO_PAD.decode(reported).unwrap();
+        let reported = String::from_utf8_lossy(&reported).into_owned();
+        assert!(["anna", "carl", "bert!"].iter().all(|other| !reported.contains(other)), "{reported}");
     }
     assert_eq!(seen, ["a", "user:bert", "user:bert:1", "z"]);
 }

@@ -83,11 +83,11 @@ async fn nesting_costs_no_stack() {
 async fn notifications_look_as_existing_clients_want_them() {
     let server = TestServer::start();
     let mut socket = RawSocket::open(server.address(), "/").await;
-    let told =
+    let received =
         ask(&mut socket, &request("demo:topic", r#","payload":{"topic":"demo:news","data":{"hello":1}}"#))
             .await;
     assert_eq!(
-        told,
+        received,
         r#"{"protocol":"helios-starling","version":"1.0.0","type":"notification","requestId":null,"notification":{"topic":"demo:news","data":{"hello":1}}}"#
     );
     answer(&mut socket).await;
@@ -224,7 +224,7 @@ async fn a_message_over_the_limit_is_answered_in_the_compact_codec_too() {
 }
 
 #[tokio::test]
-async fn whoever_notifies_nobody_is_told_once() {
+async fn a_caller_that_notifies_nobody_is_told_once() {
     let server = TestServer::start();
     let options = ClientOptions { timeout: Duration::from_secs(5), ..ClientOptions::default() };
     let mut ann = server.connect(&options).await;

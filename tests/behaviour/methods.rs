@@ -93,9 +93,9 @@ async fn a_panic_fails_its_request_and_nothing_else() {
 }
 
 #[tokio::test]
-async fn a_slow_method_is_given_up_and_told() {
-    let told = Arc::new(AtomicBool::new(false));
-    let seen = Arc::clone(&told);
+async fn a_slow_method_is_given_up_and_reported() {
+    let reported = Arc::new(AtomicBool::new(false));
+    let seen = Arc::clone(&reported);
     let server = server(move |builder| {
         let options = MethodOptions::default().with_timeout(Duration::from_millis(50));
         builder.method_with("slow:method", options, move |ctx: Context, _: NoParams| {
@@ -117,14 +117,14 @@ async fn a_slow_method_is_given_up_and_told() {
         (error.code.as_str(), error.message.as_str()),
         ("REQUEST_TIMEOUT", "Method execution timed out after 50ms")
     );
-    until("the handler was told", || told.load(Ordering::SeqCst)).await;
+    until("the handler was told", || reported.load(Ordering::SeqCst)).await;
     until("nothing runs any more", || server.connection_metrics().in_flight.get() == 0).await;
 }
 
 #[tokio::test]
 async fn a_handler_is_told_when_the_peer_has_gone_and_may_finish() {
-    let (told, done) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicBool::new(false)));
-    let (seen, finished) = (Arc::clone(&told), Arc::clone(&done));
+    let (reported, done) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicBool::new(false)));
+    let (seen, finished) = (Arc::clone(&reported), Arc::clone(&done));
     let server = server(move |builder| {
         builder.method("work:long", move |ctx: Context, _: NoParams| {
             let (seen, finished) = (Arc::clone(&seen), Arc::clone(&finished));
@@ -144,7 +144,7 @@ async fn a_handler_is_told_when_the_peer_has_gone_and_may_finish() {
         .await
         .unwrap();
     drop(peer);
-    until("it was told", || told.load(Ordering::SeqCst)).await;
+    until("it was told", || reported.load(Ordering::SeqCst)).await;
     until("it finished", || done.load(Ordering::SeqCst)).await;
 }
 

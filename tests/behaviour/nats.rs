@@ -130,7 +130,7 @@ async fn what_a_cut_link_loses_is_fetched_in_order() {
 }
 
 #[tokio::test]
-async fn without_nats_local_delivery_goes_on_and_the_gap_is_told_also_to_those_who_are_away() {
+async fn without_nats_local_delivery_goes_on_and_the_gap_is_reported_also_to_those_who_are_away() {
     let Some(mut nats) = Nats::start().await else { return };
     let (here, there) = (server(&nats.address, hasty), server(&nats.address, hasty));
     let (mut ann, mut bob, mut away) =

@@ -18,8 +18,8 @@ fn all() -> Value {
     serde_json::from_str(&format!("{{\"all\":[{}]}}", NUMBERS.join(","))).unwrap()
 }
 
-fn kept(way: &str, told: &Value) {
-    let text = told.to_string();
+fn kept(way: &str, reported: &Value) {
+    let text = reported.to_string();
     NUMBERS.iter().for_each(|number| assert!(text.contains(number), "{way}: {number} is not in {text}"));
 }
 

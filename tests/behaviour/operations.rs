@@ -51,10 +51,10 @@ async fn every_command_of_the_page_works() {
     // Without a number it goes on until Ctrl-C. The server ends the job that the page began.
     let script = script.replace("helios top ", "helios top --count 1 ") + "kill $!; wait $!\n";
     let text = run(&script, home.path(), "correct horse battery\n");
-    for told in
+    for reported in
         ["requests/s", "version 2 is in effect", "ok       configuration  helios.toml is valid", "intact"]
     {
-        assert!(text.contains(told), "no {told} in {text}");
+        assert!(text.contains(reported), "no {reported} in {text}");
     }
     assert_eq!(get(&start(&home.path().join("restored")), "greeting").await, "hello");
 
@@ -96,8 +96,8 @@ fn a_file_of_a_compatible_server_is_translated_as_the_page_says() {
     assert!(include_str!("../../docs/operations.md").contains(command));
     let home = tempfile::tempdir().unwrap();
     std::fs::write(home.path().join("old.yaml"), "atlas: {aof_fsync: everysec}\n").unwrap();
-    let told = run(&format!("{command}\nhelios check-config --config helios.toml"), home.path(), "");
-    assert_eq!(told.matches("atlas.aof_fsync is read as store.sync_mode").count(), 1, "{told}");
+    let reported = run(&format!("{command}\nhelios check-config --config helios.toml"), home.path(), "");
+    assert_eq!(reported.matches("atlas.aof_fsync is read as store.sync_mode").count(), 1, "{reported}");
     let written = std::fs::read_to_string(home.path().join("helios.toml")).unwrap();
     assert!(written.contains("sync_mode") && !written.contains("aof_fsync"), "{written}");
 }

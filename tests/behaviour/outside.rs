@@ -41,11 +41,11 @@ async fn workers_of_two_containers_have_a_seat_each() {
         Killed(command.env("HELIOS_URL", server.ws_url()).stderr(Stdio::null()).spawn().unwrap())
     };
     let (_both, mut boss) = ([work(), work()], server.peer().await);
-    let seats = async || {
-        let told = workers(&ask(&mut boss, "jobs:stats", json!({})).await).as_array().unwrap().clone();
-        (told.len() == 2).then_some(told)
+    let registered = async || {
+        let reported = workers(&ask(&mut boss, "jobs:stats", json!({})).await).as_array().unwrap().clone();
+        (reported.len() == 2).then_some(reported)
     };
-    for worker in found("both work", seats).await {
+    for worker in found("both work", registered).await {
         assert!(worker["worker"].as_str().unwrap().starts_with("worker-1-"), "each is process 1: {worker}");
     }
 }

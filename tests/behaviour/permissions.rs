@@ -161,7 +161,7 @@ async fn every_method_asks_every_role() {
 }
 
 #[tokio::test]
-async fn why_somebody_may_or_may_not_is_told() {
+async fn why_somebody_may_or_may_not_is_reported() {
     let server = server();
     let root = with(&server, &admin(&server).await);
     let token = text(&logged_in(&server, "ann").await["accessToken"]);
@@ -204,15 +204,15 @@ async fn why_somebody_may_or_may_not_is_told() {
 async fn roles_have_rules_and_one_administrator_stays() {
     let server = server();
     let root = with(&server, &admin(&server).await);
-    for (wish, field) in [
+    for (params, field) in [
         (json!({ "permissions": ["kv"] }), ""),
         (json!({ "permissions": ["k v:get"] }), "permissions"),
         (json!({ "permissions": ["kv:get*"] }), "permissions"),
         (json!({ "permissions": [], "description": "x".repeat(300) }), "description"),
     ] {
-        let (status, answer) = root.put("/admin/roles/x", wish.clone()).await;
+        let (status, answer) = root.put("/admin/roles/x", params.clone()).await;
         let expected = if field.is_empty() { 200 } else { 400 };
-        assert_eq!(status, expected, "{wish}");
+        assert_eq!(status, expected, "{params}");
         assert!(field.is_empty() || answer["error"]["details"][0]["field"] == field, "{answer}");
     }
     assert_eq!(root.put("/admin/roles/a%20b", json!({ "permissions": [] })).await.0, 400);

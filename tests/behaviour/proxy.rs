@@ -170,14 +170,14 @@ async fn notifications_and_errors_are_forwarded_too() {
     let ((mut caller, caller_id), (mut target, target_id)) = (joined(&server).await, joined(&server).await);
     let to = json!({"starling": target_id});
     let (peer, data) = (Payload::json(&to).unwrap(), Payload::json(&json!({"n": 1})).unwrap());
-    let told = Outgoing::Notification {
+    let reported = Outgoing::Notification {
         request_id: None,
         topic: "news:x",
         progress: false,
         data: Some(data.as_raw()),
         peer: Some(peer.as_raw()),
     };
-    caller.send(&told).await.unwrap();
+    caller.send(&reported).await.unwrap();
     let Received::Notification { request_id, topic, data, peer: from, .. } = target.receive().await.unwrap()
     else {
         panic!()

@@ -14,7 +14,7 @@ use crate::rest::{call, with};
 use crate::wait::{found, until};
 
 /// Waits for a notification on a topic whose data contain a text, and gives the data.
-async fn told(peer: &mut Client, topic: &str, part: &str) -> Value {
+async fn reported(peer: &mut Client, topic: &str, part: &str) -> Value {
     let fits = |it: &Received| matches!(it, Received::Notification { topic: of, data, .. } if of == topic && data.to_string().contains(part));
     match peer.expect(fits).await.unwrap() {
         Received::Notification { data, .. } => data,
@@ -146,7 +146,7 @@ async fn the_leaderboard_has_what_was_measured_and_nothing_else() {
     let (status, asked) = http.post("/api/v1/benchmarks/nas", Value::Null).await;
     let jobs = asked["data"]["jobs"].as_array().unwrap_or_else(|| panic!("{asked}")).len();
     assert_eq!((status, jobs), (202, 3), "each algorithm for tables, on one instance");
-    let moved = told(&mut peer, "research:events", "leaderboard.updated").await;
+    let moved = reported(&mut peer, "research:events", "leaderboard.updated").await;
     assert_eq!(moved["data"]["domain"], "nas");
     let ranked = found("all are ranked", async || {
         let (_, board) = http.get("/api/v1/leaderboard/nas").await;
@@ -296,13 +296,13 @@ async fn a_project_shows_each_member_what_its_role_may_see() {
     let comment = json!({ "content": "Is this so, @bob?" });
     let (status, comment) = ann_http.post(&format!("{path}/comments"), comment).await;
     assert_eq!(status, 201);
-    told(&mut bob_socket, &text(&topic["topic"]), "Is this so").await;
+    reported(&mut bob_socket, &text(&topic["topic"]), "Is this so").await;
     let (_, notes) = bob_http.get("/api/v1/users/me/notifications").await;
     let own = json!({ "topic": notes["meta"]["topic"] });
     bob_socket.request("topic:subscribe", &own).await.unwrap();
     let again = json!({ "content": "And this, @bob?" });
     ann_http.post(&format!("{path}/comments"), again).await;
-    told(&mut bob_socket, &text(&own["topic"]), "has commented").await;
+    reported(&mut bob_socket, &text(&own["topic"]), "has commented").await;
     assert_eq!((&notes["meta"]["total"], &notes["data"][0]["about"]), (&json!(2), &comment["data"]["id"]));
     let reaction = format!("/api/v1/comments/{}/reactions/%F0%9F%91%8D", text(&comment["data"]["id"]));
     for _ in 0..2 {
@@ -313,7 +313,7 @@ async fn a_project_shows_each_member_what_its_role_may_see() {
     assert_eq!(bob_http.patch(&path, json!({ "name": "Mine" })).await.0, 403);
     // Whoever leaves hears nothing more.
     assert_eq!(ann_http.delete(&format!("{path}/collaborators/bob")).await.0, 200);
-    told(&mut bob_socket, "topic:ended", "permission").await;
+    reported(&mut bob_socket, "topic:ended", "permission").await;
     let (_, activity) = ann_http.get(&format!("{path}/activity?limit=2")).await;
     let actions: Vec<_> = activity["data"].as_array().unwrap().iter().map(|it| &it["action"]).collect();
     assert_eq!(actions, ["project.member.remove", "comment.react"], "{activity}");
@@ -442,7 +442,7 @@ async fn hypotheses_are_encrypted_where_they_are_stored() {
     let universe = json!({ "universe": universe.await });
     // What waits for a client that is away may be stored too: events have only ids.
     for kind in ["validation.completed", "study.updated"] {
-        let event = told(&mut peer, "research:events", kind).await;
+        let event = reported(&mut peer, "research:events", kind).await;
         let members: Vec<_> = event["data"].as_object().unwrap().keys().cloned().collect();
         assert_eq!(members, ["id", "project"], "{event}");
     }

@@ -150,7 +150,7 @@ async fn a_model_is_asked_only_if_there_is_one_and_its_answer_says_whose_it_is()
 }
 
 #[tokio::test]
-async fn whoever_is_invited_to_a_project_decides() {
+async fn a_caller_that_is_invited_to_a_project_decides() {
     let server = server_with(|_| {});
     let (ann, bob) = (
         with(&server, &text(&logged_in(&server, "ann").await["accessToken"])),
@@ -182,7 +182,7 @@ async fn whoever_is_invited_to_a_project_decides() {
 }
 
 #[tokio::test]
-async fn an_invitation_ends_with_the_rights_of_whoever_made_it() {
+async fn an_invitation_ends_with_the_rights_of_a_caller_that_made_it() {
     let server = server_with(|_| {});
     let mut users = Vec::new();
     for name in ["ann", "bob", "eve"] {
@@ -225,11 +225,11 @@ async fn a_private_project_is_private_on_every_face() {
     let claim = json!({ "text": SECRET, "domain": "ml", "project": project });
     let (status, stated) = ann.post("/api/v1/hypotheses", claim).await;
     assert_eq!(status, 201, "{stated}");
-    let told = socket.expect(
+    let reported = socket.expect(
         |it| matches!(it, Received::Notification { data, .. } if data["type"] == "hypothesis.created"),
     );
-    let told = format!("{:?}", told.await.unwrap());
-    assert!(told.contains(&text(&stated["data"]["id"])) && !told.contains("Turbines"), "{told}");
+    let reported = format!("{:?}", reported.await.unwrap());
+    assert!(reported.contains(&text(&stated["data"]["id"])) && !reported.contains("Turbines"), "{reported}");
     let filter = json!({ "kind": "hypotheses", "format": "csv", "filters": { "project": project } });
     for (path, body) in [
         ("/api/v1/rpc/research:export", filter.clone()),

@@ -51,7 +51,7 @@ async fn comments_have_answers_that_outlive_what_they_answer() {
 }
 
 #[tokio::test]
-async fn a_shared_result_is_told_to_the_members_and_a_project_gets_another_owner() {
+async fn a_shared_result_is_reported_to_the_members_and_a_project_gets_another_owner() {
     let server = server_with(|_| {});
     let (ann, bob, path) = team(&server, "editor").await;
     let claim = json!({ "text": "Tours get shorter", "domain": "optimization" });
@@ -61,8 +61,11 @@ async fn a_shared_result_is_told_to_the_members_and_a_project_gets_another_owner
     let shared = ann.post(&format!("{path}/share"), json!({ "result_id": result })).await;
     assert_eq!(shared.1["data"]["results"][0]["result_id"], result, "{}", shared.1);
     let (_, notes) = bob.get("/api/v1/users/me/notifications").await;
-    let told = notes["data"].as_array().unwrap().iter().find(|it| it["kind"] == "result").unwrap();
-    assert_eq!((&told["about"], &told["text"]), (&result, &json!("ann has shared a result in Tours")));
+    let reported = notes["data"].as_array().unwrap().iter().find(|it| it["kind"] == "result").unwrap();
+    assert_eq!(
+        (&reported["about"], &reported["text"]),
+        (&result, &json!("ann has shared a result in Tours"))
+    );
     assert_eq!(bob.patch(&path, json!({ "owner_id": "bob" })).await.0, 403, "only its owner gives it away");
     assert_eq!(
         ann.patch(&path, json!({ "owner_id": "bob" })).await.1["data"]["collaborators"][0]["name"],
@@ -149,7 +152,7 @@ async fn an_export_has_the_parts_and_rows_that_were_asked_for() {
 }
 
 #[tokio::test]
-async fn a_recorded_failure_warns_whoever_tries_the_same() {
+async fn a_recorded_failure_warns_a_caller_that_tries_the_same() {
     let server = server_with(|_| {});
     let (ann, ..) = team(&server, "viewer").await;
     let failure = json!({

@@ -267,8 +267,8 @@ async fn publications_come_from_http_too() {
     let publication = json!({ "topic": "room:one", "data": { "text": "hi" } });
     assert_eq!(with(&server, "").post("/api/v1/publish", publication.clone()).await.0, 401);
     let ann = with(&server, &text(&logged_in(&server, "ann").await["accessToken"]));
-    let (status, told) = ann.post("/api/v1/publish", publication).await;
-    assert_eq!((status, &told["data"]["delivered"]), (200, &json!(1)), "{told}");
+    let (status, reported) = ann.post("/api/v1/publish", publication).await;
+    assert_eq!((status, &reported["data"]["delivered"]), (200, &json!(1)), "{reported}");
     let fits = |it: &helios::client::Received| matches!(it, helios::client::Received::Notification { topic, .. } if topic == "room:one");
     peer.expect(fits).await.unwrap();
 }
@@ -524,7 +524,7 @@ async fn each_coding_has_its_tag_and_caches_hear_of_all() {
 }
 
 #[tokio::test]
-async fn events_are_for_whoever_wants_them() {
+async fn events_are_for_a_caller_that_wants_them() {
     let server = server();
     for (accept, kind) in [
         ("text/event-stream", "text/event-stream"),

@@ -204,8 +204,12 @@ async fn messages_that_are_lost_are_told_of_also_after_a_kill() {
     let hello = peer.receive().await.unwrap();
     let helios::client::Received::Notification { data: hello, .. } = hello else { panic!("{hello:?}") };
     assert_eq!(hello["session"], ann.session());
-    let told = &hello["recovery"];
-    assert_eq!((&told["recovered"], &told["reason"]), (&json!(false), &json!("messages_lost")), "{hello}");
+    let reported = &hello["recovery"];
+    assert_eq!(
+        (&reported["recovered"], &reported["reason"]),
+        (&json!(false), &json!("messages_lost")),
+        "{hello}"
+    );
 }
 
 #[tokio::test]
@@ -406,12 +410,12 @@ async fn add(url: tokio::sync::watch::Receiver<String>, key: usize) -> u64 {
 async fn a_rolling_restart_loses_no_request_and_no_session() {
     let directory = tempfile::tempdir().unwrap();
     let first = Server::start(directory.path());
-    let (told, url) = tokio::sync::watch::channel(first.url.clone());
+    let (reported, url) = tokio::sync::watch::channel(first.url.clone());
     let adding: Vec<_> = (0..12).map(|key| tokio::spawn(add(url.clone(), key))).collect();
     tokio::time::sleep(Duration::from_millis(150)).await;
     first.stop().await;
     let second = Server::start(directory.path());
-    told.send(second.url.clone()).unwrap();
+    reported.send(second.url.clone()).unwrap();
     let mut answered = Vec::new();
     for task in adding {
         answered.push(task.await.unwrap());

@@ -203,9 +203,9 @@ async fn a_proxy_starts_with_one_command() {
     command.args(["proxy", "--to", &to, "--listen", ":0", "--admin", ":0"]).current_dir(directory.path());
     let mut child = command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
     let mut lines = BufReader::new(child.stderr.take().unwrap()).lines().map_while(Result::ok);
-    let told =
+    let reported =
         lines.find_map(|line| line.split_once("Proxy  ").map(|(_, url)| url.trim().to_owned())).unwrap();
-    let proxy = told.trim_start_matches("http://").trim_end_matches('/').parse().unwrap();
+    let proxy = reported.trim_start_matches("http://").trim_end_matches('/').parse().unwrap();
     assert_eq!(get(proxy).await, (200, "one".into()));
     assert!(Command::new("kill").args(["-TERM", &child.id().to_string()]).status().unwrap().success());
     assert!(tokio::task::spawn_blocking(move || child.wait()).await.unwrap().unwrap().success());

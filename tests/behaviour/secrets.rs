@@ -47,8 +47,8 @@ async fn the_logs_of_a_whole_story_hold_no_secret() {
     let refreshed = json!({ "refreshToken": given["refreshToken"] });
     let again = peer.request("auth:refresh", &refreshed).await.unwrap();
     let state = peer.request("starling:state", &Value::Null).await.unwrap();
-    let wish = json!({ "name": "k", "scopes": ["*"] });
-    let key = peer.request("auth:createKey", &wish).await.unwrap();
+    let params = json!({ "name": "k", "scopes": ["*"] });
+    let key = peer.request("auth:createKey", &params).await.unwrap();
     let text = |value: &Value| value.as_str().unwrap().to_owned();
     let credential = Some(Credential(text(&key["key"])));
     let mut other =

@@ -244,7 +244,7 @@ async fn a_connection_that_is_taken_over_is_closed_with_its_own_code() {
 }
 
 #[tokio::test]
-async fn two_tabs_with_one_token_are_told_apart() {
+async fn two_tabs_with_one_token_are_distinguished() {
     let server = TestServer::start();
     // Whether it was cut off before or not.
     for cuts in 0..2 {
@@ -287,7 +287,7 @@ async fn a_tab_that_does_not_answer_loses_its_session_to_the_one_that_does() {
 }
 
 #[tokio::test]
-async fn what_is_acknowledged_is_not_sent_again_and_what_does_not_fit_is_told() {
+async fn what_is_acknowledged_is_not_sent_again_and_what_does_not_fit_is_reported() {
     let server = TestServer::start_with(|config| config.sessions.buffer_messages_max = 5, |b| b);
     let mut ann = MockStarling::connect(server.ws_url()).await;
     for n in 0..4 {
@@ -339,8 +339,8 @@ async fn what_waits_for_everybody_who_is_away_is_bounded_together() {
     }
     until("all are away", || server.starlings().filter(|it| !it.is_connected()).len() == 4).await;
     let everybody = server.starlings().filter(|_| true);
-    let told = everybody.iter().filter(|it| it.notify("news", &"x".repeat(20 * 1_024)).is_ok());
-    assert_eq!(told.count(), 3);
+    let reported = everybody.iter().filter(|it| it.notify("news", &"x".repeat(20 * 1_024)).is_ok());
+    assert_eq!(reported.count(), 3);
     assert!(waiting() > 60 * 1_024 && waiting() <= 64 * 1_024, "{}", waiting());
     let mut whole = 0;
     for ann in &mut away {
@@ -496,7 +496,7 @@ async fn what_is_sent_behind_a_call_that_is_written_down_begins_after_it() {
 }
 
 #[tokio::test]
-async fn whoever_sends_much_behind_a_slow_call_is_read_later_and_not_closed() {
+async fn a_caller_that_sends_much_behind_a_slow_call_is_read_later_and_not_closed() {
     // More than may wait; the rest fits into the buffers of the socket.
     const MANY: usize = 10_300;
     let heard = Arc::new(AtomicUsize::new(0));
@@ -549,9 +549,9 @@ async fn what_waits_behind_a_call_is_acknowledged_once_it_was_handled() {
 }
 
 #[tokio::test]
-async fn the_life_of_a_session_is_told_once_for_each_event() {
+async fn the_life_of_a_session_is_reported_once_for_each_event() {
     let seen: Arc<Mutex<Vec<String>>> = Arc::default();
-    let told = Arc::clone(&seen);
+    let reported = Arc::clone(&seen);
     let server = TestServer::start_with(
         |config| config.sessions.disconnection_ttl = DurationOption::millis(200),
         move |builder| {
@@ -561,7 +561,7 @@ async fn the_life_of_a_session_is_told_once_for_each_event() {
                     SessionEvent::Recovered { replayed, .. } => format!(" {replayed}"),
                     _ => String::new(),
                 };
-                told.lock().push(format!("{}{detail}", event.name()));
+                reported.lock().push(format!("{}{detail}", event.name()));
             })
         },
     );
@@ -710,7 +710,7 @@ async fn an_attempt_that_was_slow_to_arrive_does_not_beat_a_later_one() {
 }
 
 #[tokio::test]
-async fn a_store_that_refuses_is_told_and_stops_nobody() {
+async fn a_store_that_refuses_is_reported_and_stops_nobody() {
     let server =
         TestServer::start_with(|config| config.store.data_bytes_max = ByteSize(200), |builder| builder);
     let mut peer = server.peer().await;
@@ -801,13 +801,13 @@ async fn every_metric_of_sessions_moves() {
 #[tokio::test]
 async fn states_come_back_from_the_token_checked_and_whole_or_not_at_all() {
     let restored: Arc<Mutex<Vec<(String, Value)>>> = Arc::default();
-    let told = Arc::clone(&restored);
+    let reported = Arc::clone(&restored);
     let ttl = DurationOption::millis(100);
     let server = TestServer::start_with(
         move |config| config.sessions.disconnection_ttl = ttl,
         move |builder| {
             let provider = |name: &'static str, value: Value| {
-                let told = Arc::clone(&told);
+                let reported = Arc::clone(&reported);
                 helios::session::StateProvider::new(
                     name,
                     move |_| {
@@ -815,7 +815,7 @@ async fn states_come_back_from_the_token_checked_and_whole_or_not_at_all() {
                         async move { Ok(value) }
                     },
                     move |_, value| {
-                        told.lock().push((name.to_owned(), value));
+                        reported.lock().push((name.to_owned(), value));
                         async { Ok(()) }
                     },
                 )
@@ -850,8 +850,8 @@ async fn what_is_said_while_states_are_restored_comes() {
                     |starling: Starling, cart| async move {
                         for number in 1..=2 {
                             let data = json!({ "cart": cart, "number": number });
-                            let told = starling.notify("cart:restored", &data);
-                            told.map_err(|error| MethodError::new("APP_NOT_TOLD", error.to_string()))?;
+                            let reported = starling.notify("cart:restored", &data);
+                            reported.map_err(|error| MethodError::new("APP_NOT_TOLD", error.to_string()))?;
                         }
                         Ok(())
                     },

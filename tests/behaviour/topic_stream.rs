@@ -158,7 +158,7 @@ async fn a_program_polls_and_misses_nothing() {
 }
 
 #[tokio::test]
-async fn a_stream_is_for_whoever_may_subscribe_and_ends_with_the_server() {
+async fn a_stream_is_for_a_caller_that_may_subscribe_and_ends_with_the_server() {
     let mut server = server();
     assert_eq!(get(&server, "/api/v1/topics/other:a/stream").await.0, 401);
     assert_eq!(get(&server, "/api/v1/topics/news:a*/stream").await.0, 400);

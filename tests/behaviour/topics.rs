@@ -83,8 +83,8 @@ async fn a_publication_gets_to_every_subscriber_and_is_counted() {
     let mut cat = server.connect(&options).await;
     let mut dan = server.plain_peer().await;
     for peer in [&mut bob, &mut cat, &mut dan] {
-        let told = subscribe(peer, "demo:news").await;
-        assert!(told["position"].is_string() && told["topic"] == "demo:news", "{told}");
+        let reported = subscribe(peer, "demo:news").await;
+        assert!(reported["position"].is_string() && reported["topic"] == "demo:news", "{reported}");
     }
     let data = json!({ "text": "häh", "n": [1, 2.5, null] });
     let answer = publish(&mut ann, "demo:news", data.clone()).await;
@@ -125,16 +125,16 @@ async fn a_plain_notification_to_a_subscriber_is_what_existing_clients_know() {
     raw.write(&frame(0x81, request.to_string().as_bytes())).await;
     let answer: Value = serde_json::from_slice(&raw.frame().await.unwrap().payload).unwrap();
     assert_eq!(answer["success"], true);
-    let wish = json!({ "topic": "demo:a", "data": { "x": 1 } });
-    server.peer().await.request("topic:publish", &wish).await.unwrap();
-    let mut told: Value = serde_json::from_slice(&raw.frame().await.unwrap().payload).unwrap();
-    assert!(told["timestamp"].as_u64().unwrap() > 1_700_000_000_000);
-    told["timestamp"] = Value::Null;
+    let params = json!({ "topic": "demo:a", "data": { "x": 1 } });
+    server.peer().await.request("topic:publish", &params).await.unwrap();
+    let mut reported: Value = serde_json::from_slice(&raw.frame().await.unwrap().payload).unwrap();
+    assert!(reported["timestamp"].as_u64().unwrap() > 1_700_000_000_000);
+    reported["timestamp"] = Value::Null;
     let wanted = json!({
         "protocol": "helios-starling", "version": "1.0.0", "timestamp": null, "type": "notification",
         "requestId": null, "notification": { "topic": "demo:a", "data": { "x": 1 } },
     });
-    assert_eq!(told, wanted);
+    assert_eq!(reported, wanted);
 }
 
 #[tokio::test]
@@ -149,8 +149,8 @@ async fn publications_keep_their_order_for_everybody() {
     let mut ann = server.peer().await;
     let mut last = None;
     for number in 0..500 {
-        let wish = json!({ "topic": "demo:order", "data": number });
-        last = Some(ann.send_request("topic:publish", Some(&wish)).await.unwrap());
+        let params = json!({ "topic": "demo:order", "data": number });
+        last = Some(ann.send_request("topic:publish", Some(&params)).await.unwrap());
     }
     ann.answer(&last.unwrap()).await.unwrap();
     let wanted: Vec<i64> = (0..500).collect();
@@ -171,9 +171,9 @@ async fn what_came_after_a_position_is_sent_again_behind_the_answer() {
         all
     };
     let since = json!({ "topic": "demo:past", "since": positions[1] });
-    let told = bob.request("topic:subscribe", &since).await.unwrap();
+    let reported = bob.request("topic:subscribe", &since).await.unwrap();
     assert_eq!(
-        (&told["recovered"], &told["replayed"], &told["position"]),
+        (&reported["recovered"], &reported["replayed"], &reported["position"]),
         (&json!(true), &json!(3), &positions[1])
     );
     publish(&mut ann, "demo:past", json!(6)).await;
@@ -194,7 +194,7 @@ async fn what_came_after_a_position_is_sent_again_behind_the_answer() {
 }
 
 #[tokio::test]
-async fn a_position_that_is_not_kept_is_told_by_its_reason() {
+async fn a_position_that_is_not_kept_is_reported_by_its_reason() {
     let rules = NamespaceOptions { history_size: 2, ..NamespaceOptions::open() };
     let server = server_with("few", rules);
     let (mut ann, mut bob) = (server.peer().await, server.peer().await);
@@ -203,13 +203,13 @@ async fn a_position_that_is_not_kept_is_told_by_its_reason() {
         publish(&mut ann, "few:a", json!(number)).await;
     }
     let ask = |since: Value| json!({ "topic": "few:a", "since": since });
-    let told = bob.request("topic:subscribe", &ask(first.clone())).await.unwrap();
-    assert_eq!((&told["recovered"], &told["reason"]), (&json!(false), &json!("history_expired")));
+    let reported = bob.request("topic:subscribe", &ask(first.clone())).await.unwrap();
+    assert_eq!((&reported["recovered"], &reported["reason"]), (&json!(false), &json!("history_expired")));
     let epoch = first.as_str().unwrap().split('-').next().unwrap().to_owned();
-    let told = bob.request("topic:subscribe", &ask(json!(format!("{epoch}-ff")))).await.unwrap();
-    assert_eq!(told["reason"], "position_ahead");
-    let told = bob.request("topic:subscribe", &ask(json!("00000000-1"))).await.unwrap();
-    assert_eq!(told["reason"], "other_history");
+    let reported = bob.request("topic:subscribe", &ask(json!(format!("{epoch}-ff")))).await.unwrap();
+    assert_eq!(reported["reason"], "position_ahead");
+    let reported = bob.request("topic:subscribe", &ask(json!("00000000-1"))).await.unwrap();
+    assert_eq!(reported["reason"], "other_history");
     let (code, details) = refusal(bob.request("topic:subscribe", &ask(json!("x"))).await);
     assert_eq!(
         (code.as_str(), &details["errors"][0]),
@@ -263,14 +263,14 @@ async fn an_answer_lets_out_what_its_own_subscription_gets() {
     let (mut ann, mut bob) = (server.peer().await, MockStarling::connect(server.ws_url()).await);
     for round in 0..10 {
         let name = format!("demo:a{round}");
-        let (topic, begun) = (json!({ "topic": name }), || server.hub().subscribers(&name) == 1);
+        let (topic, started) = (json!({ "topic": name }), || server.hub().subscribers(&name) == 1);
         let disk = slow_disk(&server).await;
         // As a page does that mounts twice.
         bob.peer().send_request("topic:subscribe", Some(&topic)).await.unwrap();
-        until("it has begun", begun).await;
+        until("it has begun", started).await;
         bob.request("topic:unsubscribe", topic.clone()).await.unwrap();
         let second = bob.peer().send_request("topic:subscribe", Some(&topic)).await.unwrap().to_string();
-        until("it has begun again", begun).await;
+        until("it has begun again", started).await;
         publish(&mut ann, &name, json!(round)).await;
         drop(disk);
         // A client takes what comes before the second answer for something of the first subscription.
@@ -303,7 +303,7 @@ async fn what_a_subscription_gets_waits_for_its_answer_also_over_a_break() {
 }
 
 #[tokio::test]
-async fn a_gap_after_a_break_is_told() {
+async fn a_gap_after_a_break_is_reported() {
     let rules = NamespaceOptions { history_size: 0, ..NamespaceOptions::open() };
     let server = server_with("now", rules);
     let mut ann = server.peer().await;
@@ -316,8 +316,8 @@ async fn a_gap_after_a_break_is_told() {
     bob.cut();
     until("nobody listens", || server.hub().subscribers("now:a") == 0).await;
     publish(&mut ann, "now:a", json!(2)).await;
-    let told = bob.resume().await.topics["now:a"].clone();
-    assert_eq!((&told["recovered"], &told["reason"]), (&json!(false), &json!("history_expired")));
+    let reported = bob.resume().await.topics["now:a"].clone();
+    assert_eq!((&reported["recovered"], &reported["reason"]), (&json!(false), &json!("history_expired")));
     publish(&mut ann, "now:a", json!(3)).await;
     assert_eq!(bob.expect_publication("now:a").await, 3);
 }
@@ -388,8 +388,8 @@ async fn a_pattern_that_was_cut_is_told_of_the_gap() {
     let mut bob = MockStarling::connect(server.ws_url()).await;
     bob.subscribe("demo:*").await;
     bob.cut();
-    let told = bob.resume().await.topics["demo:*"].clone();
-    assert_eq!((&told["recovered"], &told["reason"]), (&json!(false), &json!("pattern")));
+    let reported = bob.resume().await.topics["demo:*"].clone();
+    assert_eq!((&reported["recovered"], &reported["reason"]), (&json!(false), &json!("pattern")));
     server.peer().await.request("topic:publish", &json!({ "topic": "demo:x", "data": 1 })).await.unwrap();
     assert_eq!(bob.expect_publication("demo:x").await, 1);
 }
@@ -398,8 +398,8 @@ async fn a_pattern_that_was_cut_is_told_of_the_gap() {
 async fn filters_choose_by_tags_where_it_is_published() {
     let server = TestServer::start();
     let (mut ann, mut bob) = (server.peer().await, server.peer().await);
-    let wish = json!({ "topic": "demo:log", "filter": { "level": ["warn", "error"], "room": "a" } });
-    bob.request("topic:subscribe", &wish).await.unwrap();
+    let params = json!({ "topic": "demo:log", "filter": { "level": ["warn", "error"], "room": "a" } });
+    bob.request("topic:subscribe", &params).await.unwrap();
     let tagged = |number: i64, tags: Value| json!({ "topic": "demo:log", "data": number, "tags": tags });
     let mut delivered = Vec::new();
     let mut first = Value::Null;
@@ -492,21 +492,21 @@ async fn only_whom_the_namespace_admits_gets_in() {
     for topic in ["members:a", "inbox:ann", "asked:ann"] {
         subscribe(&mut ann, topic).await;
     }
-    let wish = |topic: &str| json!({ "topic": topic, "data": 1 });
-    let (code, details) = refusal(bob.request("topic:publish", &wish("members:a")).await);
+    let params = |topic: &str| json!({ "topic": topic, "data": 1 });
+    let (code, details) = refusal(bob.request("topic:publish", &params("members:a")).await);
     assert_eq!(
         (code.as_str(), &details["permission"]),
         ("PERMISSION_DENIED", &json!("topic:publish:members"))
     );
-    let (code, details) = refusal(ann.request("topic:publish", &wish("asked:ann")).await);
+    let (code, details) = refusal(ann.request("topic:publish", &params("asked:ann")).await);
     assert_eq!((code.as_str(), &details["action"]), ("PERMISSION_DENIED", &json!("publish")));
-    assert_eq!(ann.request("topic:publish", &wish("members:a")).await.unwrap()["delivered"], 1);
-    assert_eq!(nobody.request("topic:publish", &wish("inbox:ann")).await.unwrap()["delivered"], 1);
+    assert_eq!(ann.request("topic:publish", &params("members:a")).await.unwrap()["delivered"], 1);
+    assert_eq!(nobody.request("topic:publish", &params("inbox:ann")).await.unwrap()["delivered"], 1);
     assert!(matches!(Access::Method("a:b".into()).to_string().as_str(), "method a:b"));
     // The program itself may always.
     let data = helios::protocol::Payload::json(&1).unwrap();
-    let wish = helios::hub::PublishRequest::new("closed:a", data);
-    server.hub().publish(wish).await.unwrap();
+    let params = helios::hub::PublishRequest::new("closed:a", data);
+    server.hub().publish(params).await.unwrap();
 }
 
 #[tokio::test]
@@ -518,17 +518,22 @@ async fn a_method_publishes_in_the_name_of_the_server() {
         },
         |builder| {
             builder.method("app:say", |ctx: Context, topic: String| async move {
-                let told = ctx.publish(&topic, &json!({ "said": true })).await?;
-                Ok::<_, MethodError>(json!({ "delivered": told.delivered, "position": told.position }))
+                let reported = ctx.publish(&topic, &json!({ "said": true })).await?;
+                Ok::<_, MethodError>(
+                    json!({ "delivered": reported.delivered, "position": reported.position }),
+                )
             })
         },
     );
     let (mut ann, mut bob) = (server.peer().await, server.peer().await);
     subscribe(&mut bob, "news:a").await;
-    let told = ann.request("app:say", &json!("news:a")).await.unwrap();
+    let reported = ann.request("app:say", &json!("news:a")).await.unwrap();
     let (topic, data, place) = publication(&mut bob).await;
     assert_eq!((topic.as_str(), data), ("news:a", json!({ "said": true })));
-    assert_eq!((&told["delivered"], json!(place.unwrap().position)), (&json!(1), told["position"].clone()));
+    assert_eq!(
+        (&reported["delivered"], json!(place.unwrap().position)),
+        (&json!(1), reported["position"].clone())
+    );
     let (code, _) = refusal(ann.request("topic:publish", &json!({ "topic": "news:a", "data": 1 })).await);
     assert_eq!(code, "PERMISSION_DENIED");
     let (code, _) = refusal(ann.request("app:say", &json!("closed:a")).await);
@@ -546,15 +551,15 @@ async fn length_rate_and_number_are_bounded() {
         |builder| builder,
     );
     let mut ann = server.peer().await;
-    let wish = |length: usize| json!({ "topic": "tight:a", "data": "x".repeat(length) });
-    let (_, details) = refusal(ann.request("topic:publish", &wish(99)).await);
+    let params = |length: usize| json!({ "topic": "tight:a", "data": "x".repeat(length) });
+    let (_, details) = refusal(ann.request("topic:publish", &params(99)).await);
     assert_eq!(
         details["errors"][0],
         "/data: the data of a publication may have at most 100 bytes here, not 101"
     );
     publish(&mut ann, "tight:a", json!(1)).await;
     publish(&mut ann, "tight:a", json!(1)).await;
-    let (code, details) = refusal(ann.request("topic:publish", &wish(1)).await);
+    let (code, details) = refusal(ann.request("topic:publish", &params(1)).await);
     assert_eq!(code, "RATE_LIMIT_EXCEEDED");
     assert!(details["retryAfterMs"].as_u64().unwrap() > 0 && details["perSecond"] == 3, "{details}");
     subscribe(&mut ann, "demo:a").await;
@@ -562,8 +567,8 @@ async fn length_rate_and_number_are_bounded() {
     let (code, details) = refusal(ann.request("topic:subscribe", &many).await);
     assert_eq!((code.as_str(), &details["limit"]), ("QUOTA_EXCEEDED", &json!(2)));
     assert_eq!(server.hub().subscribers("demo:b"), 0, "all of them or none");
-    let told = ann.request("topic:subscribe", &json!({ "topics": ["demo:a", "demo:b"] })).await.unwrap();
-    assert!(told["subscriptions"]["demo:b"]["position"].is_string());
+    let reported = ann.request("topic:subscribe", &json!({ "topics": ["demo:a", "demo:b"] })).await.unwrap();
+    assert!(reported["subscriptions"]["demo:b"]["position"].is_string());
     for wrong in [
         json!({}),
         json!({ "topics": [] }),
@@ -657,8 +662,8 @@ async fn a_burst_that_is_longer_than_an_outbox_closes_nobody_who_reads() {
         let mut last = None;
         for number in 0..60 {
             let data = json!({ "n": number, "pad": "x".repeat(60_000) });
-            let wish = json!({ "topic": "demo:burst", "data": data });
-            last = Some(ann.send_request("topic:publish", Some(&wish)).await.unwrap());
+            let params = json!({ "topic": "demo:burst", "data": data });
+            last = Some(ann.send_request("topic:publish", Some(&params)).await.unwrap());
         }
         ann.answer(&last.unwrap()).await.unwrap();
     };
@@ -702,7 +707,7 @@ async fn a_subscription_that_fails_leaves_the_others_as_they_were() {
 }
 
 #[tokio::test]
-async fn whoever_loses_a_right_while_a_rule_is_asked_does_not_stay_subscribed() {
+async fn a_caller_that_loses_a_right_while_a_rule_is_asked_does_not_stay_subscribed() {
     let rules =
         NamespaceOptions { subscribe: "method chat:may".parse().unwrap(), ..NamespaceOptions::open() };
     let server = TestServer::start_with(
@@ -746,15 +751,15 @@ async fn what_was_asked_last_about_a_topic_counts() {
         },
     );
     let (mut ann, mut bob) = (server.peer().await, server.peer().await);
-    let wish = |level: &str| json!({ "topic": "chat:a", "filter": { "level": level } });
-    let first = bob.send_request("topic:subscribe", Some(&wish("warn"))).await.unwrap();
+    let params = |level: &str| json!({ "topic": "chat:a", "filter": { "level": level } });
+    let first = bob.send_request("topic:subscribe", Some(&params("warn"))).await.unwrap();
     until("the rule is asked", || asked.load(Ordering::SeqCst) == 1).await;
-    bob.request("topic:subscribe", &wish("error")).await.unwrap();
+    bob.request("topic:subscribe", &params("error")).await.unwrap();
     slow.store(false, Ordering::SeqCst);
     assert_eq!(refusal(bob.answer(&first).await).0, "CONFLICT");
     for (level, delivered) in [("warn", 0), ("error", 1)] {
-        let told = json!({ "topic": "chat:a", "data": 1, "tags": { "level": level } });
-        assert_eq!(ann.request("topic:publish", &told).await.unwrap()["delivered"], delivered, "{level}");
+        let reported = json!({ "topic": "chat:a", "data": 1, "tags": { "level": level } });
+        assert_eq!(ann.request("topic:publish", &reported).await.unwrap()["delivered"], delivered, "{level}");
     }
 }
 
@@ -790,8 +795,9 @@ async fn history_ends_with_its_age_and_idle_topics_are_forgotten() {
         .await;
     let new = publish(&mut ann, "brief:a", json!(2)).await["position"].clone();
     assert_ne!(new, old, "no position means two things");
-    let told = ann.request("topic:subscribe", &json!({ "topic": "brief:a", "since": old })).await.unwrap();
-    assert_eq!((&told["recovered"], &told["replayed"]), (&json!(true), &json!(1)));
+    let reported =
+        ann.request("topic:subscribe", &json!({ "topic": "brief:a", "since": old })).await.unwrap();
+    assert_eq!((&reported["recovered"], &reported["replayed"]), (&json!(true), &json!(1)));
 }
 
 #[tokio::test]
@@ -863,7 +869,7 @@ async fn counts_and_lists_are_true() {
 }
 
 #[tokio::test]
-async fn the_numbers_of_the_server_are_told_each_second() {
+async fn the_numbers_of_the_server_are_reported_each_second() {
     let server = TestServer::start();
     let mut ann = server.peer().await;
     let first = ann.request("metrics:subscribe", &Value::Null).await.unwrap();
@@ -893,11 +899,11 @@ async fn a_broadcast_chooses_by_role_and_groups() {
         peer.request("starling:set", &json!({ "name": "role", "value": role })).await.unwrap();
         peer.request("starling:set", &json!({ "name": "groups", "value": groups })).await.unwrap();
     }
-    let told = server.starlings().broadcast("system:notice", &json!("hello"), |starling| {
+    let reported = server.starlings().broadcast("system:notice", &json!("hello"), |starling| {
         let groups: Vec<String> = starling.get("groups").unwrap_or_default();
         starling.get::<String>("role").as_deref() == Some("admin") && groups.iter().any(|group| group == "eu")
     });
-    assert_eq!(told.unwrap(), 1);
+    assert_eq!(reported.unwrap(), 1);
     assert_eq!(publication(&mut ann).await.0, "system:notice");
     expect_nothing(&mut bob).await;
     expect_nothing(&mut cat).await;

@@ -40,10 +40,10 @@ async fn what_a_subscriber_cannot_read_is_not_published() {
             let answered =
                 writer.expect(|it| matches!(it, Received::Response { id: of, .. } if *of == id)).await;
             let Received::Response { result: Err(failure), .. } = answered.unwrap() else { panic!("{data}") };
-            let told = failure.details.to_string();
+            let reported = failure.details.to_string();
             assert!(
-                failure.code == "VALIDATION_ERROR" && told.contains("/data") && told.contains(why),
-                "{told}"
+                failure.code == "VALIDATION_ERROR" && reported.contains("/data") && reported.contains(why),
+                "{reported}"
             );
         }
         writer.request("topic:publish", &json!({ "topic": topic, "data": "\u{1f600}" })).await.unwrap();

@@ -81,8 +81,8 @@ async fn a_durable_history_survives_a_kill_and_subscribers_go_on_where_they_were
     let data: Vec<i64> =
         history["publications"].as_array().unwrap().iter().map(|it| it["data"].as_i64().unwrap()).collect();
     assert_eq!(data, [4, 5, 6, 7, 8], "no more than the namespace keeps");
-    let told = ann.request("topic:subscribe", &since).await.unwrap();
-    assert_eq!((&told["recovered"], &told["replayed"]), (&json!(true), &json!(5)));
+    let reported = ann.request("topic:subscribe", &since).await.unwrap();
+    assert_eq!((&reported["recovered"], &reported["replayed"]), (&json!(true), &json!(5)));
 }
 
 #[tokio::test]
@@ -217,7 +217,7 @@ async fn a_position_from_after_a_backup_is_of_another_history_once_it_is_restore
     for number in 3..6 {
         publish(&mut ann, json!(number)).await;
     }
-    let wish = json!({ "topic": "chat:a", "since": seen });
-    let told = ann.request("topic:subscribe", &wish).await.unwrap();
-    assert_eq!(told["recovered"], false, "{told}");
+    let params = json!({ "topic": "chat:a", "since": seen });
+    let reported = ann.request("topic:subscribe", &params).await.unwrap();
+    assert_eq!(reported["recovered"], false, "{reported}");
 }

@@ -60,18 +60,18 @@ async fn here(peer: &mut Client, by: &str) -> Value {
 }
 
 #[tokio::test]
-async fn who_comes_and_leaves_is_told_once_for_each_user() {
+async fn who_comes_and_leaves_is_reported_once_for_each_user() {
     let server = server(DurationOption::millis(100));
     let mut ann = user(&server, "ann").await;
-    let told = enter(&mut ann, "room:a").await;
-    assert_eq!(told["presence"]["users"], 1);
+    let reported = enter(&mut ann, "room:a").await;
+    assert_eq!(reported["presence"]["users"], 1);
     assert_eq!(difference(&mut ann).await.0, ["ann"]);
     let (mut bob, mut again) = (user(&server, "bob").await, user(&server, "bob").await);
     enter(&mut bob, "room:a").await;
     enter(&mut again, "room:a").await;
-    let (joined, left, told) = difference(&mut ann).await;
+    let (joined, left, reported) = difference(&mut ann).await;
     assert_eq!((joined, left.len()), (vec!["bob".to_owned()], 0));
-    assert_eq!((&told["users"], &told["topic"]), (&json!(2), &json!("room:a")));
+    assert_eq!((&reported["users"], &reported["topic"]), (&json!(2), &json!("room:a")));
     let page = here(&mut ann, "user").await;
     assert_eq!(
         (&page["users"], &page["sessions"], &page["members"][1]["sessions"]),
@@ -135,8 +135,8 @@ async fn sessions_without_a_name_count_by_themselves() {
     let server = server(DurationOption::millis(50));
     let mut ann = server.peer().await;
     enter(&mut ann, "room:a").await;
-    let (joined, _, told) = difference(&mut ann).await;
-    assert_eq!((joined.len(), &told["users"], &told["anonymous"]), (1, &json!(0), &json!(1)));
+    let (joined, _, reported) = difference(&mut ann).await;
+    assert_eq!((joined.len(), &reported["users"], &reported["anonymous"]), (1, &json!(0), &json!(1)));
     let mut dan = server.plain_peer().await;
     dan.request("topic:subscribe", &json!({ "topic": "room:a" })).await.unwrap();
     let (joined, _, _) = difference(&mut ann).await;

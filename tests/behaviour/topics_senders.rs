@@ -1,4 +1,4 @@
-//! Who has published something, as the server says it: in what is told, and in the history.
+//! The sender of a publication, in deliveries and in the history.
 
 use helios::client::{Client, ClientOptions, Credential, Received};
 use helios::hub::{Access, NamespaceOptions, PublishRequest, SenderOption};
@@ -43,41 +43,41 @@ async fn a_publication_says_who_it_is_from() {
             reader.request("topic:subscribe", &json!({ "topic": topic })).await.unwrap();
         }
         // Whatever the data claims.
-        let wish =
+        let params =
             |topic: &str| json!({ "topic": topic, "data": { "by": "dave", "from": { "user": "dave" } } });
         for (topic, expected) in [
             ("chat:a", json!({ "user": "ann" })),
             ("poll:a", Value::Null),
             ("log:a", json!({ "user": "ann" })),
         ] {
-            ann.request("topic:publish", &wish(topic)).await.unwrap();
+            ann.request("topic:publish", &params(topic)).await.unwrap();
             assert_eq!(from(&mut reader, topic).await, expected, "{topic}");
             let last = json!({ "topic": topic, "limit": 1 });
             let history = reader.request("topic:history", &last).await.unwrap();
-            let told = history["publications"][0].get("from").cloned().unwrap_or_default();
-            assert_eq!(told, expected, "{topic}: {history}");
+            let reported = history["publications"][0].get("from").cloned().unwrap_or_default();
+            assert_eq!(reported, expected, "{topic}: {history}");
         }
         // One session is told from another, and stays the same.
-        ann.request("topic:publish", &wish("desk:a")).await.unwrap();
-        let told = from(&mut reader, "desk:a").await;
-        assert!(told["user"] == "ann" && told["session"].is_string(), "{told}");
-        assert!(known.is_null() || known == told["session"], "{told}");
-        known = told["session"].clone();
+        ann.request("topic:publish", &params("desk:a")).await.unwrap();
+        let reported = from(&mut reader, "desk:a").await;
+        assert!(reported["user"] == "ann" && reported["session"].is_string(), "{reported}");
+        assert!(known.is_null() || known == reported["session"], "{reported}");
+        known = reported["session"].clone();
         // Who has no name has none; who has no session has none; the server itself is nobody.
-        nobody.request("topic:publish", &wish("chat:a")).await.unwrap();
+        nobody.request("topic:publish", &params("chat:a")).await.unwrap();
         assert_eq!(from(&mut reader, "chat:a").await, Value::Null);
-        nobody.request("topic:publish", &wish("desk:a")).await.unwrap();
-        let told = from(&mut reader, "desk:a").await;
+        nobody.request("topic:publish", &params("desk:a")).await.unwrap();
+        let reported = from(&mut reader, "desk:a").await;
         assert!(
-            told.get("user").is_none() && told["session"].is_string() && told["session"] != known,
-            "{told}"
+            reported.get("user").is_none() && reported["session"].is_string() && reported["session"] != known,
+            "{reported}"
         );
         let http = with(&server, &token);
-        assert_eq!(http.post("/api/v1/publish", wish("desk:a")).await.0, 200);
+        assert_eq!(http.post("/api/v1/publish", params("desk:a")).await.0, 200);
         assert_eq!(from(&mut reader, "desk:a").await, json!({ "user": "ann" }));
         let data = helios::protocol::Payload::json(&1).unwrap();
-        let wish_of = PublishRequest::new("news:a", data);
-        server.hub().publish(wish_of).await.unwrap();
+        let params_of = PublishRequest::new("news:a", data);
+        server.hub().publish(params_of).await.unwrap();
         assert_eq!(from(&mut reader, "news:a").await, Value::Null);
         // With a commit too.
         let publish = json!({ "op": "publish", "topic": "log:a", "data": 1 });
@@ -96,7 +96,7 @@ async fn who_sends_a_sender_of_its_own_is_refused() {
 }
 
 #[tokio::test]
-async fn what_comes_of_a_job_is_from_whoever_enqueued_it() {
+async fn what_comes_of_a_job_is_from_a_caller_that_enqueued_it() {
     let server = server();
     let token = admin(&server).await;
     let mut worker = peer_of(&server, &token).await;

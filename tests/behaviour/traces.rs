@@ -235,9 +235,9 @@ async fn spans_of_the_proxy_and_of_hooks_arrive_and_their_servers_are_told_the_t
     let method = found("the method has a span", async || named("app:greet")).await;
     let hook = collector.span("hook", &method.span_id).await;
     // Each server can go on with the trace.
-    let told = |span: &Span| format!("traceparent: 00-{}-{}-01", hex(&span.trace_id), hex(&span.span_id));
+    let reported = |span: &Span| format!("traceparent: 00-{}-{}-01", hex(&span.trace_id), hex(&span.span_id));
     let heads: Vec<String> = seen.lock().iter().map(|(head, _)| head.to_lowercase()).collect();
-    assert!(heads[0].contains(&told(&forwarded)) && heads[1].contains(&told(&hook)), "{heads:?}");
+    assert!(heads[0].contains(&reported(&forwarded)) && heads[1].contains(&reported(&hook)), "{heads:?}");
     assert!(heads[0].contains("tracestate: vendor=1"), "{heads:?}");
 }
 

@@ -70,10 +70,10 @@ async fn keys_go_their_own_way_in_a_fork_and_come_back_in_one_commit() {
     let watched = ask(&mut peer, "kv:watch", json!({ "prefix": "n" })).await;
     let merged = ask(&mut peer, "universe:merge", json!({ "target": "main", "sources": [id] })).await;
     assert_eq!(merged["changes"], 5);
-    let told = peer.expect(
+    let reported = peer.expect(
         |it| matches!(it, helios::client::Received::Notification { topic, .. } if topic == "kv:changes"),
     );
-    let helios::client::Received::Notification { data, .. } = told.await.unwrap() else { unreachable!() };
+    let helios::client::Received::Notification { data, .. } = reported.await.unwrap() else { unreachable!() };
     assert_eq!(
         (&data["watch"], data["changes"].as_array().unwrap().len()),
         (&watched["watch"], 5),
@@ -106,12 +106,12 @@ async fn keys_that_both_have_changed_are_a_conflict() {
         set(&mut peer, universe, "same", json!("both")).await;
     }
     set(&mut peer, &id, "b", json!(2)).await;
-    let wish = json!({ "target": "main", "sources": [id] });
-    let (code, details) = refused(&mut peer, "universe:merge", wish.clone()).await;
+    let params = json!({ "target": "main", "sources": [id] });
+    let (code, details) = refused(&mut peer, "universe:merge", params.clone()).await;
     let conflict = json!([{ "path": "kv:a", "base": 0, "ours": 1, "theirs": 2 }]);
     assert_eq!((code.as_str(), &details["conflicts"]), ("MERGE_CONFLICT", &conflict));
     assert_eq!(get(&mut peer, "main", "b").await, 0, "nothing has happened");
-    let mut resolved = wish.clone();
+    let mut resolved = params.clone();
     resolved["resolutions"] = json!({ "kv:a": { "value": 3 } });
     assert_eq!(ask(&mut peer, "universe:merge", resolved).await["changes"], 2);
     assert_eq!((get(&mut peer, "main", "a").await, get(&mut peer, "main", "b").await), (json!(3), json!(2)));
@@ -163,8 +163,11 @@ async fn what_does_not_fit_is_named() {
         ),
     ] {
         let (code, details) = refused(&mut peer, method, payload.clone()).await;
-        let told = details.to_string().replace("\\\"", "\"");
-        assert!(code == "VALIDATION_ERROR" && told.contains(text), "{method} {payload}: {code} {told}");
+        let reported = details.to_string().replace("\\\"", "\"");
+        assert!(
+            code == "VALIDATION_ERROR" && reported.contains(text),
+            "{method} {payload}: {code} {reported}"
+        );
     }
     let closed = TestServer::start_with(|config| config.universes.everyone = false, |builder| builder);
     let mut peer = closed.peer().await;
@@ -192,11 +195,11 @@ async fn who_may_not_read_keys_sees_their_names_only() {
     ask(&mut ann, "kv:set", json!({ "key": "secret", "value": "word" })).await;
     let id = fork(&mut ann).await;
     let empty = crate::universes::create(&mut ann, json!({})).await;
-    let wish = json!({ "from": empty, "to": id, "values": true });
-    let seen = ask(&mut ann, "universe:diff", wish.clone()).await;
+    let params = json!({ "from": empty, "to": id, "values": true });
+    let seen = ask(&mut ann, "universe:diff", params.clone()).await;
     assert_eq!(seen["added"], json!([{ "path": "kv:secret", "after": "word" }]));
     let mut other = server.peer().await;
-    let seen = ask(&mut other, "universe:diff", wish).await;
+    let seen = ask(&mut other, "universe:diff", params).await;
     assert_eq!(seen["added"], json!([{ "path": "kv:secret" }]));
     ask(&mut ann, "kv:set", json!({ "key": "secret", "value": "other", "universe": id })).await;
     let apart = ask(&mut ann, "universe:fork", json!({ "universe": empty })).await;
@@ -214,8 +217,8 @@ async fn the_version_that_a_write_answers_is_the_one_that_is_read() {
     let mut peer = server.peer().await;
     let id = fork(&mut peer).await;
     for value in [1, 1, 2, 2] {
-        let told = set(&mut peer, &id, "a", json!(value)).await;
+        let reported = set(&mut peer, &id, "a", json!(value)).await;
         let read = ask(&mut peer, "kv:get", json!({ "key": "a", "universe": id })).await;
-        assert_eq!(read["version"], told, "{value}");
+        assert_eq!(read["version"], reported, "{value}");
     }
 }

@@ -60,8 +60,8 @@ async fn forks_share_a_beginning_and_go_their_own_ways() {
     }
     let first = forks[0]["id"].as_str().unwrap();
     let updates = json!({ "deep": { "b": [3] } });
-    let told = ask(&mut peer, "universe:update", json!({ "universe": first, "updates": updates })).await;
-    assert_eq!(told["changes"], 1);
+    let reported = ask(&mut peer, "universe:update", json!({ "universe": first, "updates": updates })).await;
+    assert_eq!(reported["changes"], 1);
     assert_eq!(state(&mut peer, first).await["deep"], json!({ "b": [3], "empty": {} }));
     assert_eq!(state(&mut peer, &base).await["deep"]["b"], json!([1, 2]));
     let part = ask(&mut peer, "universe:get", json!({ "universe": first, "pointer": "/deep/b" })).await;
@@ -91,11 +91,11 @@ async fn commits_are_kept_and_gone_back_to_by_any_of_their_names() {
     for step in 1..=3 {
         ask(&mut peer, "universe:update", json!({ "universe": id, "updates": { "step": step } })).await;
         let message = format!("step {step}");
-        let wish = json!({ "universe": id, "message": message, "author": "ann", "tags": ["t"] });
-        let told = ask(&mut peer, "universe:commit", wish).await;
-        assert!(told["insight"]["addedBytes"].as_u64().unwrap() > 0, "{told}");
-        assert_eq!(told["insight"]["changed"], 1);
-        kept.push(told);
+        let params = json!({ "universe": id, "message": message, "author": "ann", "tags": ["t"] });
+        let reported = ask(&mut peer, "universe:commit", params).await;
+        assert!(reported["insight"]["addedBytes"].as_u64().unwrap() > 0, "{reported}");
+        assert_eq!(reported["insight"]["changed"], 1);
+        kept.push(reported);
     }
     ask(&mut peer, "universe:tag", json!({ "name": "v1", "at": kept[0]["commitId"] })).await;
     let log = ask(&mut peer, "universe:log", json!({ "universe": id, "limit": 3 })).await;
@@ -111,8 +111,8 @@ async fn commits_are_kept_and_gone_back_to_by_any_of_their_names() {
     let names = [&kept[0]["snapshotId"], &kept[0]["commitId"], &commits[2]["alias"], &json!("v1")];
     for name in names {
         ask(&mut peer, "universe:restore", json!({ "universe": id, "to": kept[2]["commitId"] })).await;
-        let told = ask(&mut peer, "universe:restore", json!({ "universe": id, "to": name })).await;
-        assert_eq!(told["snapshotId"], kept[0]["snapshotId"]);
+        let reported = ask(&mut peer, "universe:restore", json!({ "universe": id, "to": name })).await;
+        assert_eq!(reported["snapshotId"], kept[0]["snapshotId"]);
         assert_eq!(state(&mut peer, &id).await, json!({ "step": 1 }), "{name}");
     }
     let diff =
@@ -142,8 +142,8 @@ async fn a_merge_takes_what_changed_and_refuses_to_guess() {
     let update = |id: &str, updates: Value| json!({ "universe": id, "updates": updates });
     ask(&mut peer, "universe:update", update(&a, json!({ "x": 2, "new": { "a": 1 } }))).await;
     ask(&mut peer, "universe:update", update(&b, json!({ "y": 2, "new": { "b": 1 } }))).await;
-    let told = ask(&mut peer, "universe:merge", json!({ "target": base, "sources": [a, b] })).await;
-    assert_eq!(told["changes"], 4);
+    let reported = ask(&mut peer, "universe:merge", json!({ "target": base, "sources": [a, b] })).await;
+    assert_eq!(reported["changes"], 4);
     let merged = json!({ "x": 2, "y": 2, "list": [1], "new": { "a": 1, "b": 1 } });
     assert_eq!(state(&mut peer, &base).await, merged);
     let log = ask(&mut peer, "universe:log", json!({ "universe": base, "limit": 1 })).await;
@@ -151,13 +151,13 @@ async fn a_merge_takes_what_changed_and_refuses_to_guess() {
 
     ask(&mut peer, "universe:update", update(&a, json!({ "x": 10 }))).await;
     ask(&mut peer, "universe:update", update(&base, json!({ "x": 20 }))).await;
-    let wish = json!({ "target": base, "sources": [a] });
-    let (code, _, details) = refused(&mut peer, "universe:merge", wish.clone()).await;
+    let params = json!({ "target": base, "sources": [a] });
+    let (code, _, details) = refused(&mut peer, "universe:merge", params.clone()).await;
     assert_eq!(code, "MERGE_CONFLICT");
     let conflict = json!([{ "path": "/x", "base": 2, "ours": 20, "theirs": 10 }]);
     assert_eq!((&details["conflicts"], &details["count"]), (&conflict, &json!(1)));
     assert_eq!(state(&mut peer, &base).await["x"], 20, "nothing has happened");
-    let mut resolved = wish.clone();
+    let mut resolved = params.clone();
     resolved["resolutions"] = json!({ "/x": { "value": 30 } });
     ask(&mut peer, "universe:merge", resolved).await;
     assert_eq!(state(&mut peer, &base).await["x"], 30);
@@ -203,17 +203,20 @@ async fn files_lie_beside_the_state_and_stay_where_they_belong() {
     assert_eq!(ask(&mut peer, "universe:read", read("src/b.bin")).await["base64"], "AP8=");
     assert_eq!(refused(&mut peer, "universe:read", read("none")).await.0, "UNIVERSE_NOT_FOUND");
     for wrong in ["../x", "/etc/passwd", "a//b", "a.txt/below", "src", "x\\y"] {
-        let wish = json!({ "universe": id, "files": [{ "path": wrong, "text": "" }] });
-        assert_eq!(refused(&mut peer, "universe:write", wish).await.0, "VALIDATION_ERROR", "{wrong}");
+        let params = json!({ "universe": id, "files": [{ "path": wrong, "text": "" }] });
+        assert_eq!(refused(&mut peer, "universe:write", params).await.0, "VALIDATION_ERROR", "{wrong}");
     }
 
     let analysis = ask(&mut peer, "universe:analyze", json!({ "universe": id })).await;
     assert!(analysis["basic"]["compatId"].as_str().unwrap().starts_with("blake3:"), "{analysis}");
     assert_eq!(analysis["health"]["integrity"], json!({ "healthy": true, "issues": [] }));
-    let wish = json!({ "from": id, "outputDir": "out", "exclude": ["**/*.bin"] });
-    let told = ask(&mut peer, "universe:materialize", wish).await;
+    let params = json!({ "from": id, "outputDir": "out", "exclude": ["**/*.bin"] });
+    let reported = ask(&mut peer, "universe:materialize", params).await;
     let text = "{\n  \"title\": \"project\"\n}\n";
-    assert_eq!((&told["files"], &told["bytes"]), (&json!(3), &json!("hello".len() + "x".len() + text.len())));
+    assert_eq!(
+        (&reported["files"], &reported["bytes"]),
+        (&json!(3), &json!("hello".len() + "x".len() + text.len()))
+    );
     let out = root.path().join("out");
     assert_eq!(std::fs::read_to_string(out.join("src/lib/c.txt")).unwrap(), "x");
     assert_eq!(std::fs::read_to_string(out.join("state.json")).unwrap(), text);
@@ -223,9 +226,9 @@ async fn files_lie_beside_the_state_and_stay_where_they_belong() {
         let elsewhere = tempfile::tempdir().unwrap();
         std::os::unix::fs::symlink(elsewhere.path(), root.path().join("link")).unwrap();
         for wrong in ["link", "link/below", "../out", "/tmp", "a/../.."] {
-            let wish = json!({ "from": id, "outputDir": wrong });
+            let params = json!({ "from": id, "outputDir": wrong });
             assert_eq!(
-                refused(&mut peer, "universe:materialize", wish).await.0,
+                refused(&mut peer, "universe:materialize", params).await.0,
                 "VALIDATION_ERROR",
                 "{wrong}"
             );
@@ -235,12 +238,12 @@ async fn files_lie_beside_the_state_and_stay_where_they_belong() {
 }
 
 #[tokio::test]
-async fn what_happens_is_told_to_those_who_want_to_know() {
+async fn what_happens_is_reported_to_those_who_want_to_know() {
     let server = TestServer::start();
     let mut peer = server.peer().await;
     let mut watcher = MockStarling::connect(server.ws_url()).await;
-    let told = watcher.request("universes:subscribe", json!(null)).await.unwrap();
-    assert_eq!(told["topics"], json!(["universes:created", "universe:operation"]));
+    let reported = watcher.request("universes:subscribe", json!(null)).await.unwrap();
+    assert_eq!(reported["topics"], json!(["universes:created", "universe:operation"]));
     let id = create(&mut peer, json!({})).await;
     let created = watcher.expect_publication("universes:created").await;
     assert_eq!((&created["count"], &created["universes"][0]["id"]), (&json!(1), &json!(id)));
@@ -260,7 +263,7 @@ async fn what_happens_is_told_to_those_who_want_to_know() {
 }
 
 #[tokio::test]
-async fn a_thousand_universes_are_told_at_once() {
+async fn a_thousand_universes_are_reported_at_once() {
     let server = TestServer::start();
     let mut watcher = MockStarling::connect(server.ws_url()).await;
     watcher.request("universes:subscribe", json!(null)).await.unwrap();
@@ -271,18 +274,21 @@ async fn a_thousand_universes_are_told_at_once() {
 }
 
 #[tokio::test]
-async fn universes_that_do_not_fit_into_a_message_are_told_by_their_ids() {
+async fn universes_that_do_not_fit_into_a_message_are_reported_by_their_ids() {
     let server = TestServer::start();
     let mut watcher = MockStarling::connect(server.ws_url()).await;
     watcher.request("universes:subscribe", json!(null)).await.unwrap();
-    let wish = json!({ "count": 1000, "metadata": { "note": "x".repeat(1_000) } });
+    let params = json!({ "count": 1000, "metadata": { "note": "x".repeat(1_000) } });
     let mut peer = server.peer().await;
-    let made = ask(&mut peer, "universe:create", wish).await;
+    let made = ask(&mut peer, "universe:create", params).await;
     assert_eq!((&made["shortened"], made["universes"].as_array().unwrap().len()), (&json!(true), 1000));
     let created = watcher.expect_publication("universes:created").await;
-    let told = created["universes"].as_array().unwrap();
-    assert_eq!((&created["count"], &created["shortened"], told.len()), (&json!(1000), &json!(true), 1000));
-    assert!(told.iter().all(|universe| universe["id"].is_string()), "{}", told[0]);
+    let reported = created["universes"].as_array().unwrap();
+    assert_eq!(
+        (&created["count"], &created["shortened"], reported.len()),
+        (&json!(1000), &json!(true), 1000)
+    );
+    assert!(reported.iter().all(|universe| universe["id"].is_string()), "{}", reported[0]);
     let (mut listed, mut cursor) = (0, Value::Null);
     loop {
         let page = ask(&mut peer, "universe:list", json!({ "limit": 1000, "cursor": cursor })).await;
@@ -294,9 +300,9 @@ async fn universes_that_do_not_fit_into_a_message_are_told_by_their_ids() {
     assert_eq!(listed, 1000);
     // Names of fields that do not fit: by HTTP, whose requests are longer than messages.
     let updates: serde_json::Map<_, _> = (0..30_000).map(|n| (format!("{n:040}"), json!(1))).collect();
-    let path = format!("/api/universes/{}/operations", told[0]["id"].as_str().unwrap());
-    let wish = json!({ "operation": "update", "params": { "updates": updates } });
-    assert_eq!(crate::rest::with(&server, "").post(&path, wish).await.0, 200);
+    let path = format!("/api/universes/{}/operations", reported[0]["id"].as_str().unwrap());
+    let params = json!({ "operation": "update", "params": { "updates": updates } });
+    assert_eq!(crate::rest::with(&server, "").post(&path, params).await.0, 200);
     assert_eq!(watcher.expect_publication("universe:operation").await["shortened"], true);
 }
 
@@ -366,8 +372,8 @@ async fn limits_and_mistakes_are_named() {
             continue;
         }
         let (found, message, details) = refused(&mut peer, method, payload.clone()).await;
-        let told = format!("{message} {details}").replace("\\\"", "\"");
-        assert!(found == code && told.contains(text), "{method} {payload}: {found} {told}");
+        let reported = format!("{message} {details}").replace("\\\"", "\"");
+        assert!(found == code && reported.contains(text), "{method} {payload}: {found} {reported}");
     }
     assert_eq!(state(&mut peer, &id).await, json!({}), "what was refused has changed nothing");
 }
@@ -461,7 +467,7 @@ async fn what_is_too_deep_to_be_read_back_is_refused() {
 }
 
 #[tokio::test]
-async fn a_long_history_is_told_page_by_page() {
+async fn a_long_history_is_reported_page_by_page() {
     let server = TestServer::start();
     let mut peer = server.peer().await;
     let id = create(&mut peer, json!({})).await;
@@ -469,22 +475,22 @@ async fn a_long_history_is_told_page_by_page() {
         let message = format!("{number} {}", "x".repeat(10_000));
         ask(&mut peer, "universe:commit", json!({ "universe": id, "message": message })).await;
     }
-    let (mut told, mut from, mut pages) = (Vec::new(), Value::Null, 0);
+    let (mut reported, mut from, mut pages) = (Vec::new(), Value::Null, 0);
     loop {
         let page =
             ask(&mut peer, "universe:log", json!({ "universe": id, "from": from, "limit": 10_000 })).await;
         let messages =
             page["commits"].as_array().unwrap().iter().map(|it| it["message"].as_str().unwrap().to_owned());
-        told.extend(messages);
+        reported.extend(messages);
         (from, pages) = (page["next"].clone(), pages + 1);
         if from.is_null() {
             break;
         }
     }
-    assert!(pages > 1 && told.len() == 121, "{pages} pages, {} commits", told.len());
+    assert!(pages > 1 && reported.len() == 121, "{pages} pages, {} commits", reported.len());
     let starts =
-        told.iter().zip((0..120).rev()).all(|(text, number)| text.starts_with(&format!("{number} ")));
-    assert!(starts && told[120] == "created");
+        reported.iter().zip((0..120).rev()).all(|(text, number)| text.starts_with(&format!("{number} ")));
+    assert!(starts && reported[120] == "created");
 }
 
 /// The reader of JSON takes an object that begins with this key for what its text says. In the record of a universe it
@@ -548,10 +554,10 @@ async fn damaged_histories_take_nothing_else_down() {
         ask(&mut peer, "jobs:enqueue", json!({ "type": "a" })).await;
         ask(&mut peer, "topic:publish", json!({ "topic": "demo:a", "data": 1 })).await;
         for method in ["universe:get", "universe:log"] {
-            let told = peer.request(method, &json!({ "universe": id })).await.unwrap_err().to_string();
+            let reported = peer.request(method, &json!({ "universe": id })).await.unwrap_err().to_string();
             assert!(
-                told.contains("STORE_UNAVAILABLE") && told.contains("is damaged"),
-                "{damage}, {method}: {told}"
+                reported.contains("STORE_UNAVAILABLE") && reported.contains("is damaged"),
+                "{damage}, {method}: {reported}"
             );
         }
     }

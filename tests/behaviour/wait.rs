@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
-use helios::store::{Command, ReadOp, Work};
+use helios::store::{Command, ReadOp, StoreWork};
 use helios::testing::TestServer;
 
 /// The longest that any condition may take to come true.
@@ -44,7 +44,7 @@ pub(crate) async fn slow_disk(server: &TestServer) -> mpsc::Sender<()> {
         let _ = released.recv();
         Vec::new()
     });
-    std::thread::spawn(move || store.run_all_blocking(vec![Work::One(Command::Read(read))]));
+    std::thread::spawn(move || store.run_all_blocking(vec![StoreWork::One(Command::Read(read))]));
     until("the writer is held", || held.load(Ordering::SeqCst)).await;
     release
 }

@@ -32,7 +32,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 struct Shared {
     url: Mutex<String>,
     /// By job and attempt: the end of the lease as the server told it first.
-    begun: Mutex<BTreeMap<(String, u64), u64>>,
+    started: Mutex<BTreeMap<(String, u64), u64>>,
     over: AtomicBool,
 }
 
@@ -72,8 +72,8 @@ const REPORT: &str = "::";
 /// output. `held` are the leases that it had in the life before.
 async fn work(url: &str, name: &str, held: Vec<Value>) -> Result<(), Box<dyn std::error::Error>> {
     let mut peer = Client::connect(url, &Default::default()).await?;
-    let wish = json!({ "worker": name, "types": ["count"], "concurrency": 4, "held": held.iter().map(token).collect::<Value>() });
-    let lost = peer.request("jobs:work", &wish).await?["lost"].clone();
+    let params = json!({ "worker": name, "types": ["count"], "concurrency": 4, "held": held.iter().map(token).collect::<Value>() });
+    let lost = peer.request("jobs:work", &params).await?["lost"].clone();
     for id in lost.as_array().ok_or("no answer")? {
         println!("{REPORT}{}", json!({ "over": id }));
     }
@@ -167,7 +167,7 @@ fn hear(shared: &Shared, held: &mut BTreeMap<String, Value>, line: &str) {
     let lease = &report["begun"];
     let id = lease["id"].as_str().unwrap().to_owned();
     let key = (id.clone(), lease["attempts"].as_u64().unwrap());
-    shared.begun.lock().entry(key).or_insert(lease["leaseUntil"].as_u64().unwrap());
+    shared.started.lock().entry(key).or_insert(lease["leaseUntil"].as_u64().unwrap());
     held.insert(id, lease.clone());
 }
 
@@ -176,7 +176,7 @@ async fn count(peer: &mut Client, status: &str) -> u64 {
 }
 
 /// One job as it is in the end.
-fn check(job: &Value, begun: &BTreeMap<(String, u64), u64>) {
+fn check(job: &Value, started: &BTreeMap<(String, u64), u64>) {
     assert_eq!(job["status"], "DONE", "{job}");
     let id = job["id"].as_str().unwrap();
     let history = job["history"].as_array().unwrap();
@@ -184,7 +184,7 @@ fn check(job: &Value, begun: &BTreeMap<(String, u64), u64>) {
         let time = |of: &Value, name: &str| of[name].as_u64().unwrap();
         assert!(time(&pair[0], "endedAt") <= time(&pair[1], "startedAt"), "one lease at a time: {job}");
     }
-    for ((_, attempt), until) in begun.range((id.to_owned(), 2)..=(id.to_owned(), u64::MAX)) {
+    for ((_, attempt), until) in started.range((id.to_owned(), 2)..=(id.to_owned(), u64::MAX)) {
         let before = history.iter().rfind(|it| it["attempt"] == attempt - 1);
         let Some(before) = before else { continue };
         let began = until - LEASE * 1_000;
@@ -194,14 +194,14 @@ fn check(job: &Value, begun: &BTreeMap<(String, u64), u64>) {
 }
 
 /// First attempts of one priority begin in the order in which their jobs were enqueued.
-fn check_order(jobs: &BTreeMap<u64, Value>, begun: &BTreeMap<(String, u64), u64>) -> usize {
+fn check_order(jobs: &BTreeMap<u64, Value>, started: &BTreeMap<(String, u64), u64>) -> usize {
     let mut compared = 0;
     for priority in 0..PRIORITIES {
         let mut last = (0, 0);
         for (number, job) in jobs.iter().filter(|(number, _)| *number % PRIORITIES == priority) {
             // One that was given back untouched comes again later.
             let returned = job["history"].as_array().unwrap().iter().any(|it| it["outcome"] == "released");
-            let first = begun.get(&(job["id"].as_str().unwrap().to_owned(), 1));
+            let first = started.get(&(job["id"].as_str().unwrap().to_owned(), 1));
             let Some(until) = first.filter(|_| !returned) else { continue };
             assert!(last.0 <= *until, "{number} began before {}: {job}", last.1);
             last = (*until, *number);
@@ -238,10 +238,10 @@ async fn run(seed: u64, jobs: u64) {
         })
         .collect();
     for _ in 0..4 + jobs / 500 {
-        let (before, limit) = (shared.begun.lock().len(), Instant::now() + Duration::from_secs(10));
+        let (before, limit) = (shared.started.lock().len(), Instant::now() + Duration::from_secs(10));
         tokio::time::sleep(Duration::from_millis(50 + random.next_u64() % 300)).await;
         // On a busy machine, workers may not have come back yet: then a kill would interrupt nobody.
-        while shared.begun.lock().len() == before && Instant::now() < limit {
+        while shared.started.lock().len() == before && Instant::now() < limit {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
         server.kill();
@@ -255,12 +255,12 @@ async fn run(seed: u64, jobs: u64) {
         tokio::task::spawn_blocking(|| worker.join()).await.unwrap().unwrap();
     }
     let mut peer = connect(&shared).await;
-    let begun = shared.begun.lock().clone();
+    let started = shared.started.lock().clone();
     let mut found = BTreeMap::new();
-    let ids: std::collections::BTreeSet<_> = begun.keys().map(|(id, _)| id.clone()).collect();
+    let ids: std::collections::BTreeSet<_> = started.keys().map(|(id, _)| id.clone()).collect();
     for id in ids {
         let job = peer.request("jobs:get", &json!({ "id": id })).await.unwrap();
-        check(&job, &begun);
+        check(&job, &started);
         found.insert(job["payload"]["number"].as_u64().unwrap(), job);
     }
     assert_eq!(found.len() as u64, jobs, "every job was worked on");
@@ -268,7 +268,7 @@ async fn run(seed: u64, jobs: u64) {
         let done = peer.request("kv:get", &json!({ "key": format!("done:{number}") })).await.unwrap();
         assert_eq!(done["value"], 1, "the effect of job {number} has happened once");
     }
-    let (again, compared) = (begun.len() as u64 - jobs, check_order(&found, &begun));
+    let (again, compared) = (started.len() as u64 - jobs, check_order(&found, &started));
     println!("{jobs} jobs, {again} attempts more, order of {compared} compared");
     assert!(again > 0 && compared as u64 > jobs / 4, "there were kills that mattered");
 }

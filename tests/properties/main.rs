@@ -10,6 +10,7 @@
 
 mod accounts;
 mod job_crash;
+mod model_commands;
 mod server;
 mod session_kills;
 mod session_storm;
@@ -27,7 +28,6 @@ mod universe_crash;
 mod universe_memory;
 mod universe_power;
 mod universes;
-mod wishes;
 
 /// The seeds to run: one that was asked for, or `usual` many.
 fn seeds(usual: u64) -> std::ops::Range<u64> {

@@ -22,15 +22,15 @@ struct Life {
     ann: MockStarling,
     bob: MockStarling,
     here: bool,
-    told: u64,
+    reported: u64,
     /// What bob was told and has not read.
     owed: VecDeque<u64>,
     /// Something did not fit while bob was away.
     turned_away: bool,
     /// A loss was told of, and that this has happened is maybe not on the disk: after a kill it is told once more.
-    told_of_loss: bool,
+    loss_reported: bool,
     /// Such a kill has happened: whatever is written down since, the loss is told of once more.
-    told_once_more: bool,
+    notified_again: bool,
 }
 
 impl Life {
@@ -38,41 +38,41 @@ impl Life {
         let directory = tempfile::tempdir().unwrap();
         let server = start(&directory);
         let (ann, bob) = (MockStarling::connect(&server.url).await, MockStarling::connect(&server.url).await);
-        let (told, owed) = (0, VecDeque::new());
-        let (turned_away, told_of_loss, told_once_more) = (false, false, false);
+        let (reported, owed) = (0, VecDeque::new());
+        let (turned_away, loss_reported, notified_again) = (false, false, false);
         Self {
             directory,
             server,
             ann,
             bob,
             here: true,
-            told,
+            reported,
             owed,
             turned_away,
-            told_of_loss,
-            told_once_more,
+            loss_reported,
+            notified_again,
         }
     }
 
     async fn tell(&mut self) {
-        self.told += 1;
-        let (to, data) = (json!({ "starling": self.bob.session() }), Payload::json(&self.told).unwrap());
+        self.reported += 1;
+        let (to, data) = (json!({ "starling": self.bob.session() }), Payload::json(&self.reported).unwrap());
         let (to, data) = (Payload::json(&to).unwrap(), Some(data.as_raw()));
-        let told = Outgoing::Notification {
+        let reported = Outgoing::Notification {
             request_id: None,
             topic: "told",
             progress: false,
             data,
             peer: Some(to.as_raw()),
         };
-        self.ann.peer().send(&told).await.unwrap();
+        self.ann.peer().send(&reported).await.unwrap();
         // A call that is answered has everything that was told before on the disk.
         self.ann.request("kv:increment", json!({ "key": "n" })).await.unwrap();
-        self.told_of_loss = false;
+        self.loss_reported = false;
         let complaint = self.ann.peer().expect(|it| matches!(it, Received::Error(_)));
         match tokio::time::timeout(Duration::ZERO, complaint).await {
             Ok(_) => self.turned_away = true,
-            Err(_) => self.owed.push_back(self.told),
+            Err(_) => self.owed.push_back(self.reported),
         }
     }
 
@@ -91,17 +91,17 @@ impl Life {
             assert!(!self.turned_away, "{resumed:?}");
         } else {
             // The answers that bob got count too.
-            let lost = self.turned_away || self.told_once_more || self.owed.len() + 2 > MAX;
+            let lost = self.turned_away || self.notified_again || self.owed.len() + 2 > MAX;
             assert!(lost, "nothing was lost: {resumed:?}");
             self.owed.clear();
-            self.told_of_loss = true;
+            self.loss_reported = true;
         }
-        (self.turned_away, self.told_once_more) = (false, false);
+        (self.turned_away, self.notified_again) = (false, false);
         self.read().await;
     }
 
     async fn kill(&mut self) {
-        self.told_once_more |= std::mem::take(&mut self.told_of_loss);
+        self.notified_again |= std::mem::take(&mut self.loss_reported);
         self.server.kill();
         self.bob.cut();
         self.here = false;
@@ -117,7 +117,7 @@ fn start(directory: &tempfile::TempDir) -> Server {
 }
 
 #[tokio::test]
-async fn whoever_is_told_things_over_kills_gets_them_once_or_knows_that_some_are_missing() {
+async fn a_caller_that_is_told_things_over_kills_gets_them_once_or_knows_that_some_are_missing() {
     for seed in crate::seeds(5) {
         println!("seed {seed}");
         let (mut life, mut random) = (Life::begin().await, Random::seeded(seed));

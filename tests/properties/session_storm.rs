@@ -38,8 +38,8 @@ async fn come_back(mut starling: MockStarling) -> MockStarling {
     assert!(resumed.replayed <= MISSED, "{resumed:?}");
     assert_eq!(starling.request("demo:echo", json!("there")).await.unwrap(), "there");
     for n in 0..MISSED {
-        let told = starling.expect_notification("kv:changes").await;
-        assert_eq!(told["changes"][0]["value"], n, "{told}");
+        let reported = starling.expect_notification("kv:changes").await;
+        assert_eq!(reported["changes"][0]["value"], n, "{reported}");
     }
     starling
 }
@@ -49,9 +49,9 @@ async fn everybody_is_cut_off_at_once_and_comes_back() {
     let count: usize = std::env::var("HELIOS_STORM").ok().and_then(|it| it.parse().ok()).unwrap_or(300);
     let server = Server::start("");
     let mut starlings = Vec::new();
-    let begun = Instant::now();
+    let started = Instant::now();
     starlings.extend(all((0..count).map(|_| begin(server.url.clone())).collect(), 200).await);
-    let connecting = begun.elapsed();
+    let connecting = started.elapsed();
     let (before, _) = server.memory();
     starlings.iter_mut().for_each(MockStarling::cut);
     while server.metric("helios_sessions_disconnected").await < count as f64 {

@@ -10,8 +10,8 @@ const START_MS: u64 = 1_800_000_000_000;
 const HOUR_MS: u64 = 3_600_000;
 
 fn open(disk: &MemoryDisk, clock: &Clock) -> Store {
-    let seams = StoreDeps { disk: Arc::new(disk.clone()), clock: clock.clone(), ..StoreDeps::default() };
-    Store::open(&StoreOptions::default(), seams).unwrap()
+    let deps = StoreDeps { disk: Arc::new(disk.clone()), clock: clock.clone(), ..StoreDeps::default() };
+    Store::open(&StoreOptions::default(), deps).unwrap()
 }
 
 async fn set_for(store: &Store, key: &str, ttl_ms: u64) {

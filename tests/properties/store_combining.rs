@@ -9,7 +9,8 @@ use futures_util::FutureExt;
 use futures_util::future::join_all;
 use helios::base::{ByteSize, DurationOption};
 use helios::store::{
-    Command, Outcome, ReadOp, Store, StoreDeps, StoreError, StoreOptions, SyncMode, Value, Work, WorkResult,
+    Command, CommandOutcome, ReadOp, Store, StoreDeps, StoreError, StoreOptions, StoreWork, SyncMode, Value,
+    WorkResult,
 };
 use helios::testing::MemoryDisk;
 
@@ -28,8 +29,8 @@ fn block_on<T>(work: impl Future<Output = T>) -> T {
     tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap().block_on(work)
 }
 
-fn set(key: &str) -> Vec<Work> {
-    vec![Work::One(Command::set(key.as_bytes(), Value::bytes(key.as_bytes())))]
+fn set(key: &str) -> Vec<StoreWork> {
+    vec![StoreWork::One(Command::set(key.as_bytes(), Value::bytes(key.as_bytes())))]
 }
 
 fn until(what: &str, holds: impl Fn() -> bool) {
@@ -45,7 +46,7 @@ fn runs_here(store: &Store) -> bool {
     let (ran, on) = channel();
     let read = ReadOp::new(move |_| ran.send(thread::current().id()).map(|()| Vec::new()).unwrap());
     let mut work = set("key");
-    work.push(Work::One(Command::Read(read)));
+    work.push(StoreWork::One(Command::Read(read)));
     block_on(store.run_combined(work)).unwrap();
     on.recv().unwrap() == thread::current().id()
 }
@@ -63,13 +64,14 @@ fn threads_that_combine_and_the_writer_thread_run_each_request_once() {
     for sync_mode in [SyncMode::None, SyncMode::Interval, SyncMode::Every] {
         let disk = MemoryDisk::new(2);
         let store = open(&disk, sync_mode);
-        let add = || vec![Work::One(Command::Increment { key: b"count"[..].into(), by: 1, json: false })];
+        let add =
+            || vec![StoreWork::One(Command::Increment { key: b"count"[..].into(), by: 1, json: false })];
         let client = async |combined: bool| {
             let mut counts = Vec::new();
             for _ in 0..200 {
                 let done =
                     if combined { store.run_combined(add()).await } else { store.run_all(add()).await };
-                let Some(WorkResult::One(Ok(Outcome::Number(count)))) = done.unwrap().pop() else {
+                let Some(WorkResult::One(Ok(CommandOutcome::Number(count)))) = done.unwrap().pop() else {
                     panic!("no number")
                 };
                 counts.push(count);

@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 
 use helios::base::{ByteSize, Clock};
 use helios::store::{
-    Command, CommandError, Health, OpenError, Outcome, Store, StoreDeps, StoreError, StoreOptions, SyncMode,
-    Value, Work, WorkResult,
+    Command, CommandError, CommandOutcome, Health, OpenError, Store, StoreDeps, StoreError, StoreOptions,
+    StoreWork, SyncMode, Value, WorkResult,
 };
 use helios::testing::MemoryDisk;
 
@@ -17,7 +17,7 @@ fn options() -> StoreOptions {
     StoreOptions { data_dir: "/store".into(), ..StoreOptions::default() }
 }
 
-fn seams(disk: &MemoryDisk) -> StoreDeps {
+fn deps(disk: &MemoryDisk) -> StoreDeps {
     StoreDeps {
         disk: Arc::new(disk.clone()),
         clock: Clock::manual(1_763_712_000_000),
@@ -26,7 +26,7 @@ fn seams(disk: &MemoryDisk) -> StoreDeps {
 }
 
 fn open(disk: &MemoryDisk) -> Result<Store, OpenError> {
-    Store::open(&options(), seams(disk))
+    Store::open(&options(), deps(disk))
 }
 
 fn block_on<T>(work: impl Future<Output = T>) -> T {
@@ -35,7 +35,7 @@ fn block_on<T>(work: impl Future<Output = T>) -> T {
 
 fn set(store: &Store, key: &str, value: &str) -> Result<(), StoreError> {
     let command = Command::set(key.as_bytes(), Value::bytes(value.as_bytes()));
-    match store.run_all_blocking(vec![Work::One(command)])?.pop() {
+    match store.run_all_blocking(vec![StoreWork::One(command)])?.pop() {
         Some(WorkResult::Failed(error)) => Err(error),
         _ => Ok(()),
     }
@@ -67,11 +67,11 @@ fn a_torn_last_record_is_dropped_and_everything_before_it_survives() {
     for end in last..whole.len() {
         let disk = disk.after_power_cut();
         disk.put(Path::new(SEGMENT), whole[..end].to_vec());
-        let seams = seams(&disk);
-        let store = Store::open(&options(), seams.clone()).unwrap_or_else(|error| panic!("{end}: {error}"));
+        let deps = deps(&disk);
+        let store = Store::open(&options(), deps.clone()).unwrap_or_else(|error| panic!("{end}: {error}"));
         assert_eq!((get(&store, "2").as_deref(), get(&store, "3")), (Some("2"), None), "cut at {end}");
         assert_eq!(
-            seams.metrics.group::<helios::store::AtlasMetrics>().recovery_truncated_bytes.get(),
+            deps.metrics.group::<helios::store::AtlasMetrics>().recovery_truncated_bytes.get(),
             (end - last) as u64
         );
         set(&store, "4", "4").unwrap();
@@ -115,12 +115,12 @@ fn a_damaged_snapshot_falls_back_to_the_one_before_and_its_log() {
         disk.put(&dump(second), bytes);
         for unreadable in [1, 0] {
             // The second time it counts on the first snapshot alone.
-            let seams = seams(&disk);
+            let deps = deps(&disk);
             let store =
-                Store::open(&options(), seams.clone()).unwrap_or_else(|error| panic!("{place}: {error}"));
+                Store::open(&options(), deps.clone()).unwrap_or_else(|error| panic!("{place}: {error}"));
             assert_eq!((store.view().len(), get(&store, "5").as_deref()), (5, Some("5")), "{place}");
             assert_eq!(
-                seams.metrics.group::<helios::store::AtlasMetrics>().snapshots_unreadable.get(),
+                deps.metrics.group::<helios::store::AtlasMetrics>().snapshots_unreadable.get(),
                 unreadable,
                 "{place}"
             );
@@ -154,14 +154,14 @@ fn files(disk: &MemoryDisk) -> Vec<String> {
 #[test]
 fn a_full_disk_refuses_writes_keeps_reads_and_heals_when_there_is_space() {
     let disk = disk_with(3);
-    let seams = seams(&disk);
-    let store = Store::open(&options(), seams.clone()).unwrap();
+    let deps = deps(&disk);
+    let store = Store::open(&options(), deps.clone()).unwrap();
     disk.set_capacity(Some(disk.used() + 20));
     let refused = set(&store, "4", "four").unwrap_err();
     assert!(matches!(refused, StoreError::DiskFull(_)), "{refused:?}");
     assert_eq!((get(&store, "4"), get(&store, "3").as_deref()), (None, Some("3")));
     assert!(matches!(store.health(), Health::Full(_)));
-    assert_eq!(seams.metrics.group::<helios::store::AtlasMetrics>().writable.get(), 0);
+    assert_eq!(deps.metrics.group::<helios::store::AtlasMetrics>().writable.get(), 0);
     assert!(matches!(set(&store, "5", "five"), Err(StoreError::DiskFull(_))), "while it is full");
     disk.set_capacity(None);
     let begin = Instant::now();
@@ -170,7 +170,7 @@ fn a_full_disk_refuses_writes_keeps_reads_and_heals_when_there_is_space() {
         std::thread::yield_now();
     }
     set(&store, "6", "six").unwrap();
-    assert_eq!(seams.metrics.group::<helios::store::AtlasMetrics>().writable.get(), 1);
+    assert_eq!(deps.metrics.group::<helios::store::AtlasMetrics>().writable.get(), 1);
     drop(store);
     let store = open(&disk).unwrap();
     assert_eq!((get(&store, "4"), get(&store, "5"), get(&store, "6").as_deref()), (None, None, Some("six")));
@@ -201,7 +201,7 @@ fn in_the_mode_interval_a_flush_comes_in_time_without_another_write() {
         sync_interval: helios::base::DurationOption::millis(50),
         ..options()
     };
-    let store = Store::open(&options, seams(&disk)).unwrap();
+    let store = Store::open(&options, deps(&disk)).unwrap();
     set(&store, "a", "1").unwrap();
     let written = Instant::now();
     let before = disk.operations();
@@ -246,10 +246,10 @@ fn limits_are_refused_by_name_and_nothing_is_written() {
         data_bytes_max: ByteSize(40),
         ..options()
     };
-    let store = Store::open(&options, seams(&disk)).unwrap();
+    let store = Store::open(&options, deps(&disk)).unwrap();
     let run = |key: &str, value: &str| {
         let command = Command::set(key.as_bytes(), Value::bytes(value.as_bytes()));
-        match store.run_all_blocking(vec![Work::One(command)]).unwrap().pop() {
+        match store.run_all_blocking(vec![StoreWork::One(command)]).unwrap().pop() {
             Some(WorkResult::One(outcome)) => outcome.map(drop),
             other => panic!("{other:?}"),
         }
@@ -265,7 +265,7 @@ fn limits_are_refused_by_name_and_nothing_is_written() {
     assert_eq!(file(&disk, SEGMENT).iter().filter(|byte| **byte == b'\n').count(), 5);
     assert!(file(&disk, SEGMENT).starts_with(&before));
     let long = Command::Append { key: b"a"[..].into(), tail: vec![b'x'; 16] };
-    let outcome = store.run_all_blocking(vec![Work::One(long)]).unwrap().pop();
+    let outcome = store.run_all_blocking(vec![StoreWork::One(long)]).unwrap().pop();
     assert!(matches!(
         outcome,
         Some(WorkResult::One(Err(CommandError::ValueLength { bytes: 17, limit: 16 })))
@@ -281,9 +281,9 @@ fn nothing_comes_back_to_life_when_the_clock_goes_back() {
         condition: Default::default(),
         expiry: helios::store::Expiry::At(at),
     };
-    let at = |now| StoreDeps { clock: Clock::manual(now), ..seams(&disk) };
+    let at = |now| StoreDeps { clock: Clock::manual(now), ..deps(&disk) };
     let store = Store::open(&options(), at(1_000)).unwrap();
-    store.run_all_blocking(vec![Work::One(ending(2_000))]).unwrap();
+    store.run_all_blocking(vec![StoreWork::One(ending(2_000))]).unwrap();
     assert_eq!(get(&store, "a").as_deref(), Some("1"));
     store.clock().advance_ms(1_000);
     assert_eq!((get(&store, "a"), store.view().len(), store.view().prefix(b"").count()), (None, 0, 0));
@@ -292,8 +292,8 @@ fn nothing_comes_back_to_life_when_the_clock_goes_back() {
     drop(store);
     let store = Store::open(&options(), at(500)).unwrap();
     assert_eq!((get(&store, "a"), store.view().len()), (None, 1));
-    let outcome = store.run_all_blocking(vec![Work::One(ending(1_999))]).unwrap().pop();
-    assert!(matches!(outcome, Some(WorkResult::One(Ok(Outcome::Written { .. })))));
+    let outcome = store.run_all_blocking(vec![StoreWork::One(ending(1_999))]).unwrap().pop();
+    assert!(matches!(outcome, Some(WorkResult::One(Ok(CommandOutcome::Written { .. })))));
     assert_eq!(get(&store, "a"), None, "it is over already");
 }
 
@@ -321,7 +321,7 @@ fn in_the_mode_interval_a_power_cut_costs_no_more_than_the_interval() {
             sync_interval: helios::base::DurationOption::millis(interval.as_millis() as u64),
             ..options()
         };
-        let store = Store::open(&options, seams(&disk)).unwrap();
+        let store = Store::open(&options, deps(&disk)).unwrap();
         let begin = Instant::now();
         let mut answered = Vec::new();
         while begin.elapsed() < Duration::from_millis(600) {
@@ -353,7 +353,7 @@ fn snapshots_come_by_time_by_commits_and_by_size() {
     let by_size = StoreOptions { snapshot_log_bytes: ByteSize(400), ..never.clone() };
     for options in [by_time, by_commits, by_size] {
         let disk = MemoryDisk::new(1);
-        let store = Store::open(&options, seams(&disk)).unwrap();
+        let store = Store::open(&options, deps(&disk)).unwrap();
         let begin = Instant::now();
         let mut written = 0;
         while store.last_snapshot().1 == 0 {
@@ -363,7 +363,7 @@ fn snapshots_come_by_time_by_commits_and_by_size() {
         }
     }
     let disk = MemoryDisk::new(1);
-    let store = Store::open(&never, seams(&disk)).unwrap();
+    let store = Store::open(&never, deps(&disk)).unwrap();
     (0..200).for_each(|number| set(&store, "a", &number.to_string()).unwrap());
     assert_eq!(store.last_snapshot().1, 0, "switched off");
 }
@@ -381,11 +381,11 @@ fn commits_of_the_processes_before_count_for_a_snapshot() {
     let disk = MemoryDisk::new(1);
     // No process writes as many as one snapshot needs.
     for start in 0..4 {
-        let store = Store::open(&options, seams(&disk)).unwrap();
+        let store = Store::open(&options, deps(&disk)).unwrap();
         (0..4).for_each(|number| set(&store, "a", &format!("{start}.{number}")).unwrap());
         drop(store);
     }
-    let store = Store::open(&options, seams(&disk)).unwrap();
+    let store = Store::open(&options, deps(&disk)).unwrap();
     let begin = Instant::now();
     while store.last_snapshot().1 == 0 {
         assert!(begin.elapsed() < Duration::from_secs(20), "a snapshot comes");
@@ -403,7 +403,7 @@ fn files_of_redis_are_no_empty_store() {
     for name in ["dump.rdb", "appendonly.aof", "other.rdb"] {
         let disk = MemoryDisk::new(1);
         disk.put(&options().data_dir.join(name), b"REDIS0011".to_vec());
-        let error = Store::open(&options(), seams(&disk)).unwrap_err();
+        let error = Store::open(&options(), deps(&disk)).unwrap_err();
         assert!(
             error.to_string().contains(name) && error.to_string().contains("belongs to Redis"),
             "{error}"
@@ -452,7 +452,7 @@ fn whatever_fails_while_the_log_goes_on_in_a_new_file_nothing_answered_is_lost()
     for (operation, whole) in (1..14).flat_map(|operation| [(operation, false), (operation, true)]) {
         let disk = disk_with(3);
         let options = StoreOptions { segment_bytes: ByteSize::kib(4), ..options() };
-        let store = Store::open(&options, seams(&disk)).unwrap();
+        let store = Store::open(&options, deps(&disk)).unwrap();
         let mut answered = 0;
         disk.fail_after(operation * 3, whole);
         for number in 0..120 {
@@ -465,8 +465,7 @@ fn whatever_fails_while_the_log_goes_on_in_a_new_file_nothing_answered_is_lost()
         }
         disk.fail_never();
         drop(store);
-        let store =
-            Store::open(&options, seams(&disk)).unwrap_or_else(|error| panic!("{operation}: {error}"));
+        let store = Store::open(&options, deps(&disk)).unwrap_or_else(|error| panic!("{operation}: {error}"));
         for number in 0..answered {
             assert!(get(&store, &format!("k{number}")).is_some(), "operation {operation}: k{number}");
         }
@@ -481,8 +480,8 @@ fn a_flush_that_fails_is_never_asked_for_again() {
         sync_interval: helios::base::DurationOption::millis(10),
         ..options()
     };
-    let seams = seams(&disk);
-    let store = Store::open(&options, seams.clone()).unwrap();
+    let deps = deps(&disk);
+    let store = Store::open(&options, deps.clone()).unwrap();
     disk.fail_syncs(true);
     set(&store, "a", "1").unwrap();
     let begin = Instant::now();
@@ -494,8 +493,7 @@ fn a_flush_that_fails_is_never_asked_for_again() {
     std::thread::park_timeout(Duration::from_millis(100));
     assert_eq!(disk.operations(), before);
     assert_eq!(
-        seams
-            .metrics
+        deps.metrics
             .group::<helios::store::AtlasMetrics>()
             .write_failures
             .with_label_values(&["broken"])
@@ -523,7 +521,7 @@ fn one_commit_has_an_end() {
     let value = Value::bytes(vec![b'x'; 8 << 20]);
     let commands = (0..9).map(|number: u8| Command::set(&[number][..], value.clone())).collect();
     let commit = AtomicCommit { commands, keep_going: true, ..AtomicCommit::default() };
-    let done = store.run_all_blocking(vec![Work::Commit(commit)]).unwrap().pop();
+    let done = store.run_all_blocking(vec![StoreWork::Commit(commit)]).unwrap().pop();
     let Some(WorkResult::Commit(CommitOutcome::Refused { command: 7, refusal })) = done else {
         panic!("{done:?}")
     };
@@ -535,10 +533,10 @@ fn one_commit_has_an_end() {
 fn times_to_live_are_counted_from_a_time_that_never_goes_back() {
     let disk = MemoryDisk::new(1);
     let clock = Clock::manual(10_000);
-    let store = Store::open(&options(), StoreDeps { clock, ..seams(&disk) }).unwrap();
+    let store = Store::open(&options(), StoreDeps { clock, ..deps(&disk) }).unwrap();
     set(&store, "a", "1").unwrap();
     drop(store);
-    let store = Store::open(&options(), StoreDeps { clock: Clock::manual(4_000), ..seams(&disk) }).unwrap();
+    let store = Store::open(&options(), StoreDeps { clock: Clock::manual(4_000), ..deps(&disk) }).unwrap();
     assert_eq!(store.now_ms(), 10_000);
 }
 
@@ -557,7 +555,7 @@ fn a_damaged_last_record_is_dropped_and_kept_beside() {
 }
 
 #[test]
-fn a_snapshot_that_failed_is_told_until_one_is_written() {
+fn a_snapshot_that_failed_is_reported_until_one_is_written() {
     let disk = disk_with(3);
     let store = open(&disk).unwrap();
     disk.set_capacity(Some(disk.used() + 10));

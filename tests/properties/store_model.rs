@@ -9,8 +9,8 @@ use helios::base::{ByteSize, Clock, DurationOption, Random};
 use helios::store::{Store, StoreDeps, StoreOptions, SyncMode, WorkResult};
 use helios::testing::MemoryDisk;
 
+use crate::model_commands::{Model, ModelCommand, Versions, shown, visible};
 use crate::seeds;
-use crate::wishes::{Model, Versions, Wish, shown, visible};
 
 fn options(random: &mut Random, sync_mode: SyncMode) -> StoreOptions {
     StoreOptions {
@@ -40,12 +40,12 @@ impl Run {
     }
 
     fn open(&self) -> Store {
-        let seams = StoreDeps {
+        let deps = StoreDeps {
             disk: Arc::new(self.disk.clone()),
             clock: self.clock.clone(),
             ..StoreDeps::default()
         };
-        Store::open(&self.options, seams).expect("it opens")
+        Store::open(&self.options, deps).expect("it opens")
     }
 
     /// Wishes until the power is cut, several at once. Adds the state after each of them, and gives how many of the last
@@ -61,17 +61,18 @@ impl Run {
             }
             let now = self.clock.now_ms();
             let count = 1 + self.random.next_u64() % 4;
-            let wishes: Vec<Wish> = (0..count).map(|_| Wish::any(&mut self.random, now)).collect();
+            let inputs: Vec<ModelCommand> =
+                (0..count).map(|_| ModelCommand::any(&mut self.random, now)).collect();
             let mut after = states.last().unwrap().clone();
-            for wish in &wishes {
-                wish.apply(&mut after, now);
+            for operation in &inputs {
+                operation.apply(&mut after, now);
                 states.push(after.clone());
             }
-            let done = store.run_all_blocking(wishes.iter().map(Wish::work).collect());
+            let done = store.run_all_blocking(inputs.iter().map(ModelCommand::work).collect());
             if !done.is_ok_and(|done| done.iter().all(|done| !matches!(done, WorkResult::Failed(_)))) {
-                return wishes.len();
+                return inputs.len();
             }
-            assert_eq!(shown(&store.view()), visible(&after, self.clock.now_ms()), "after {wishes:?}");
+            assert_eq!(shown(&store.view()), visible(&after, self.clock.now_ms()), "after {inputs:?}");
             self.versions.see(&store.view());
         }
         0

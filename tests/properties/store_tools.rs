@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use helios::base::{ByteSize, Clock, Random};
 use helios::store::tools::{check, create_backup, list_backups, repair, restore_backup, verify_backup};
-use helios::store::{Command, Store, StoreDeps, StoreOptions, SyncMode, Value, Work};
+use helios::store::{Command, Store, StoreDeps, StoreOptions, StoreWork, SyncMode, Value};
 
 use crate::seeds;
 
@@ -25,7 +25,7 @@ fn open(directory: &Path) -> Store {
 fn set(store: &Store, number: u32) {
     let key = number.to_be_bytes();
     let command = Command::set(&key[..], Value::bytes(vec![b'x'; 50]));
-    store.run_all_blocking(vec![Work::One(command)]).unwrap();
+    store.run_all_blocking(vec![StoreWork::One(command)]).unwrap();
 }
 
 fn snapshot(store: &Store) {
@@ -115,7 +115,7 @@ fn wherever_a_bit_flips_a_repair_makes_a_store_that_starts_and_keeps_what_it_cut
 }
 
 #[test]
-fn a_torn_end_is_told_and_cut() {
+fn a_torn_end_is_reported_and_cut() {
     let directory = tempfile::tempdir().unwrap();
     filled(directory.path());
     let last = files(directory.path(), ".aof").pop().unwrap();
@@ -167,7 +167,7 @@ fn files_that_nothing_names_do_not_mislead_a_repair() {
 }
 
 #[test]
-fn a_damaged_newest_snapshot_is_told_left_out_and_not_backed_up() {
+fn a_damaged_newest_snapshot_is_reported_left_out_and_not_backed_up() {
     let place = tempfile::tempdir().unwrap();
     let data = place.path().join("data");
     filled(&data);
@@ -262,15 +262,15 @@ fn damage_of_the_objects_is_found_too() {
     let report = check(directory.path()).unwrap();
     assert!(report.starts && report.message.contains("refuses universes"), "{}", report.message);
     assert!(report.files.last().unwrap().damage.is_some());
-    let told = repair(directory.path(), true).unwrap();
-    assert!(told.actions.is_empty() && told.left[0].contains("only a backup has it"), "{told:?}");
+    let reported = repair(directory.path(), true).unwrap();
+    assert!(reported.actions.is_empty() && reported.left[0].contains("only a backup has it"), "{reported:?}");
     // What it is not needed for goes on.
     assert_eq!(open(directory.path()).view().count(b""), 300);
     let mut bytes = fs::read(&path).unwrap();
     bytes[..128].fill(0xff);
     fs::write(&path, bytes).unwrap();
-    let told = repair(directory.path(), true).unwrap();
-    assert_eq!(told.actions, ["set objects.redb aside"], "nothing of it can be read");
+    let reported = repair(directory.path(), true).unwrap();
+    assert_eq!(reported.actions, ["set objects.redb aside"], "nothing of it can be read");
     assert!(path.with_file_name("objects.redb.corrupt-1").exists() && !path.exists());
 }
 
@@ -287,7 +287,7 @@ fn with_two_histories(directory: &Path) -> [helios::store::StorePosition; 2] {
     restore_backup(&backup.path().join("b"), directory).unwrap();
     assert!(manifest.exists());
     let store = open(directory);
-    let set = |key: &str| Work::One(Command::set(key.as_bytes(), Value::bytes(*b"1")));
+    let set = |key: &str| StoreWork::One(Command::set(key.as_bytes(), Value::bytes(*b"1")));
     store.run_all_blocking(vec![set("behind")]).unwrap();
     [before, place(&store)]
 }

@@ -1,31 +1,31 @@
-//! Watches: snapshot, changes, live, without a gap; and what is told when that cannot be.
+//! Watches: snapshot, changes, live, without a gap; and the error when that is impossible.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use helios::base::{Clock, Random};
 use helios::store::{
-    AtomicCommit, Change, Command, Outcome, Store, StoreDeps, StoreOptions, StorePosition, SyncMode, Value,
-    Watch, WatchError, WatchEvent, Work, WorkResult,
+    AtomicCommit, Change, Command, CommandOutcome, Store, StoreDeps, StoreOptions, StorePosition, StoreWork,
+    SyncMode, Value, Watch, WatchError, WatchEvent, WorkResult,
 };
 use helios::testing::MemoryDisk;
 
+use crate::model_commands::ModelCommand;
 use crate::seeds;
-use crate::wishes::Wish;
 
 type Seen = BTreeMap<Vec<u8>, Vec<u8>>;
 
 fn open(disk: &MemoryDisk, change: impl FnOnce(&mut StoreOptions)) -> Store {
     let mut options = StoreOptions { data_dir: "/store".into(), ..StoreOptions::default() };
     change(&mut options);
-    let seams =
+    let deps =
         StoreDeps { disk: Arc::new(disk.clone()), clock: Clock::manual(1_000), ..StoreDeps::default() };
-    Store::open(&options, seams).unwrap()
+    Store::open(&options, deps).unwrap()
 }
 
 fn set(store: &Store, key: &str, value: &str) {
     let command = Command::set(key.as_bytes(), Value::bytes(value.as_bytes()));
-    store.run_all_blocking(vec![Work::One(command)]).unwrap();
+    store.run_all_blocking(vec![StoreWork::One(command)]).unwrap();
 }
 
 fn follow(seen: &mut Seen, changes: &WatchEvent) {
@@ -49,7 +49,7 @@ fn drain(watch: &mut Watch, seen: &mut Seen) -> Result<(), WatchError> {
 }
 
 #[test]
-fn whoever_follows_the_changes_sees_what_is_there_through_breaks_and_restarts() {
+fn a_caller_that_follows_the_changes_sees_what_is_there_through_breaks_and_restarts() {
     for seed in seeds(40) {
         println!("seed {seed}");
         let mut random = Random::seeded(seed);
@@ -62,8 +62,8 @@ fn whoever_follows_the_changes_sees_what_is_there_through_breaks_and_restarts() 
             .unwrap();
         for _ in 0..200 {
             store.clock().advance_ms(random.next_u64() % 20);
-            let wish = Wish::any(&mut random, store.clock().now_ms());
-            store.run_all_blocking(vec![wish.work()]).unwrap();
+            let operation = ModelCommand::any(&mut random, store.clock().now_ms());
+            store.run_all_blocking(vec![operation.work()]).unwrap();
             match random.next_u64() % 16 {
                 0 => {
                     drain(&mut watch, &mut seen).unwrap();
@@ -90,14 +90,14 @@ fn whoever_follows_the_changes_sees_what_is_there_through_breaks_and_restarts() 
 }
 
 #[test]
-fn one_commit_is_told_once_with_only_what_is_watched() {
+fn one_commit_is_reported_once_with_only_what_is_watched() {
     let store = open(&MemoryDisk::new(1), |_| {});
     let mut watch = store.watch(b"a", None).unwrap();
     let commands = ["a1", "b1", "a2"].map(|key| Command::set(key.as_bytes(), Value::bytes(&b"x"[..])));
     let tell = Command::Emit { channel: b"a:told"[..].into(), data: Value::json(&b"1"[..]) };
     let commit =
         AtomicCommit { commands: commands.into_iter().chain([tell]).collect(), ..AtomicCommit::default() };
-    store.run_all_blocking(vec![Work::Commit(commit)]).unwrap();
+    store.run_all_blocking(vec![StoreWork::Commit(commit)]).unwrap();
     let changes = watch.try_next().unwrap().unwrap();
     let keys: Vec<_> = changes.changes.iter().map(|change| change.key().unwrap().to_vec()).collect();
     assert_eq!(keys, [&b"a1"[..], b"a2", b"a:told"]);
@@ -155,17 +155,21 @@ fn where_answers_ran_ahead_of_the_disk_a_crash_ends_the_history() {
 #[test]
 fn no_version_is_given_twice_whatever_a_power_cut_takes() {
     for seed in seeds(20) {
-        let (mut disk, mut told) = (MemoryDisk::new(seed), BTreeMap::new());
+        let (mut disk, mut reported) = (MemoryDisk::new(seed), BTreeMap::new());
         for life in 0..4 {
             let store = open(&disk, |options| options.sync_mode = SyncMode::None);
             for number in 0..20 {
                 let value = format!("{life}.{number}");
                 let command = Command::set(&b"a"[..], Value::bytes(value.as_bytes()));
-                let done = store.run_all_blocking(vec![Work::One(command)]).unwrap().pop();
-                let Some(WorkResult::One(Ok(Outcome::Written { version, .. }))) = done else {
+                let done = store.run_all_blocking(vec![StoreWork::One(command)]).unwrap().pop();
+                let Some(WorkResult::One(Ok(CommandOutcome::Written { version, .. }))) = done else {
                     panic!("{done:?}")
                 };
-                assert_eq!(told.insert(version, value), None, "seed {seed}, life {life}: version {version}");
+                assert_eq!(
+                    reported.insert(version, value),
+                    None,
+                    "seed {seed}, life {life}: version {version}"
+                );
             }
             let after = disk.after_power_cut();
             drop(store);

@@ -95,8 +95,8 @@ impl Listener {
                 self.starling.request("topic:unsubscribe", json!({ "topic": topic })).await.unwrap();
                 self.listen(Duration::from_millis(1), soak).await;
                 let since = json!({ "topic": topic, "since": self.starling.topic_position(&topic) });
-                let told = self.starling.request("topic:subscribe", since).await.unwrap();
-                assert_eq!(told["recovered"], true, "{told}");
+                let reported = self.starling.request("topic:subscribe", since).await.unwrap();
+                assert_eq!(reported["recovered"], true, "{reported}");
             }
             1 => self.mount_twice(soak).await,
             _ => {
@@ -105,7 +105,7 @@ impl Listener {
                 let resumed = self.starling.resume().await;
                 assert!(resumed.recovered && resumed.same_session, "{resumed:?}");
                 assert!(resumed.topics.len() == 3, "{resumed:?}");
-                assert!(resumed.topics.values().all(|told| told["recovered"] == true), "{resumed:?}");
+                assert!(resumed.topics.values().all(|reported| reported["recovered"] == true), "{resumed:?}");
                 soak.resumed.set(soak.resumed.get() + 1);
             }
         }
@@ -142,9 +142,9 @@ impl Listener {
         let last = soak.last.borrow().clone();
         let all =
             |seen: &BTreeMap<String, u64>| seen.iter().all(|(topic, at)| last.get(topic).unwrap_or(&0) == at);
-        let begun = Instant::now();
+        let started = Instant::now();
         while !all(&self.seen) {
-            assert!(begun.elapsed() < Duration::from_secs(30), "{:?} of {last:?}", self.seen);
+            assert!(started.elapsed() < Duration::from_secs(30), "{:?} of {last:?}", self.seen);
             self.listen(Duration::from_millis(50), &soak).await;
         }
         // And nothing comes twice.
@@ -163,8 +163,8 @@ async fn overhear(mut peer: Client, soak: Rc<Soak>) {
             if kept.all(|(topic, last)| seen.get(topic) == Some(last)) {
                 return;
             }
-            let begun: &mut Instant = over.get_or_insert_with(Instant::now);
-            assert!(begun.elapsed() < Duration::from_secs(30), "{seen:?} of {last:?}");
+            let started: &mut Instant = over.get_or_insert_with(Instant::now);
+            assert!(started.elapsed() < Duration::from_secs(30), "{seen:?} of {last:?}");
         }
         let next = tokio::time::timeout(Duration::from_millis(50), peer.expect(published)).await;
         let Ok(received) = next else { continue };
@@ -178,15 +178,15 @@ async fn overhear(mut peer: Client, soak: Rc<Soak>) {
 async fn publish(url: String, seconds: u64, seed: u64, soak: Rc<Soak>) -> u64 {
     let mut peer = Client::connect(&url, &ClientOptions::default()).await.unwrap();
     let (mut random, mut numbers) = (Random::seeded(seed), BTreeMap::<String, u64>::new());
-    let (begun, mut count) = (Instant::now(), 0);
-    while begun.elapsed() < Duration::from_secs(seconds) {
+    let (started, mut count) = (Instant::now(), 0);
+    while started.elapsed() < Duration::from_secs(seconds) {
         let namespace = if random.next_u64() % 8 == 0 { "kept" } else { "soak" };
         let topic = format!("{namespace}:t{}", random.next_u64() % TOPICS);
         let number = numbers.entry(topic.clone()).or_default();
         *number += 1;
         peer.request("topic:publish", &json!({ "topic": topic, "data": *number })).await.unwrap();
         count += 1;
-        let due = begun + Duration::from_millis(count * 1_000 / RATE);
+        let due = started + Duration::from_millis(count * 1_000 / RATE);
         tokio::time::sleep_until(due.into()).await;
     }
     *soak.last.borrow_mut() = numbers;

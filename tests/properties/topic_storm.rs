@@ -27,8 +27,12 @@ async fn begin(url: String) -> MockStarling {
 async fn come_back(mut starling: MockStarling) -> MockStarling {
     let resumed = starling.resume().await;
     assert!(resumed.recovered && resumed.same_session, "{resumed:?}");
-    let told = &resumed.topics[TOPIC];
-    assert_eq!((&told["recovered"], &told["replayed"]), (&json!(true), &json!(MISSED)), "{resumed:?}");
+    let reported = &resumed.topics[TOPIC];
+    assert_eq!(
+        (&reported["recovered"], &reported["replayed"]),
+        (&json!(true), &json!(MISSED)),
+        "{resumed:?}"
+    );
     for number in 0..MISSED {
         assert_eq!(starling.expect_publication(TOPIC).await, number);
     }
@@ -46,10 +50,10 @@ async fn every_subscriber_of_a_topic_is_cut_off_at_once_and_misses_nothing() {
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
     let mut somebody = Client::connect(&server.url, &ClientOptions::default()).await.unwrap();
-    let wish = |number: u64| json!({ "topic": TOPIC, "data": number });
+    let params = |number: u64| json!({ "topic": TOPIC, "data": number });
     for number in 0..MISSED {
-        let told = somebody.request("topic:publish", &wish(number)).await.unwrap();
-        assert_eq!(told["delivered"], 0);
+        let reported = somebody.request("topic:publish", &params(number)).await.unwrap();
+        assert_eq!(reported["delivered"], 0);
     }
     let storm = Instant::now();
     let back = join_all(starlings.into_iter().map(come_back));
@@ -60,8 +64,8 @@ async fn every_subscriber_of_a_topic_is_cut_off_at_once_and_misses_nothing() {
         peak as f64 / before as f64
     );
     assert!(took < Duration::from_secs(10), "{took:?}");
-    let told = somebody.request("topic:publish", &wish(MISSED)).await.unwrap();
-    assert_eq!(told["delivered"], count);
+    let reported = somebody.request("topic:publish", &params(MISSED)).await.unwrap();
+    assert_eq!(reported["delivered"], count);
     for starling in &mut back {
         assert_eq!(starling.expect_publication(TOPIC).await, MISSED);
     }
@@ -91,6 +95,6 @@ async fn topics_with_one_subscriber_are_small() {
     println!("{count} topics with one subscriber each: {each:.0} bytes each");
     assert!(each < 1_073.0, "{each}");
     let mut somebody = Client::connect(&server.url, &ClientOptions::default()).await.unwrap();
-    let wish = json!({ "topic": format!("inbox:u{}", count - 1), "data": 1 });
-    assert_eq!(somebody.request("topic:publish", &wish).await.unwrap()["delivered"], 1);
+    let params = json!({ "topic": format!("inbox:u{}", count - 1), "data": 1 });
+    assert_eq!(somebody.request("topic:publish", &params).await.unwrap()["delivered"], 1);
 }

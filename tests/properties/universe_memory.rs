@@ -16,7 +16,7 @@ async fn universes_take_what_they_are_said_to_take() {
         peer.request("universe:create", &make).await.unwrap();
     }
     let measured = (server.memory().0 - before) * 1_024 / 8_000;
-    let told =
+    let reported =
         peer.request("universe:stats", &Value::Null).await.unwrap()["bytesPerUniverse"].as_u64().unwrap();
-    assert!(told <= measured * 3 && measured <= told * 3, "{told} told, {measured} measured");
+    assert!(reported <= measured * 3 && measured <= reported * 3, "{reported} told, {measured} measured");
 }

@@ -31,8 +31,8 @@ struct World {
 fn open(disk: &MemoryDisk) -> (Store, Universes) {
     let options = StoreOptions { data_dir: "/store".into(), ..StoreOptions::default() };
     let clock = Clock::manual(1_763_712_000_000);
-    let seams = StoreDeps { disk: Arc::new(disk.clone()), clock, ..StoreDeps::default() };
-    let store = Store::open(&options, seams).unwrap();
+    let deps = StoreDeps { disk: Arc::new(disk.clone()), clock, ..StoreDeps::default() };
+    let store = Store::open(&options, deps).unwrap();
     let options = UniverseOptions {
         overlay_bytes: ByteSize::kib(1),
         checkpoint_interval: DurationOption::millis(5),

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use helios::base::{ByteSize, DurationOption, Random};
 use helios::store::{
-    AtomicCommit, Command, CommitOutcome, ObjectStore, Outcome, Store, StoreDeps, StoreOptions,
+    AtomicCommit, Command, CommandOutcome, CommitOutcome, ObjectStore, Store, StoreDeps, StoreOptions,
     Value as Bytes,
 };
 use helios::universes::{
@@ -100,8 +100,8 @@ impl World {
     async fn create(&mut self) {
         let state = strip(self.object());
         let count = 1 + self.below(3);
-        let wish = CreateRequest { count, state: state.clone(), ..CreateRequest::default() };
-        for id in self.universes.create(wish).await.unwrap() {
+        let operation = CreateRequest { count, state: state.clone(), ..CreateRequest::default() };
+        for id in self.universes.create(operation).await.unwrap() {
             self.models.insert(id, Model { state: state.clone(), ..Model::default() });
         }
     }
@@ -116,8 +116,8 @@ impl World {
             (model.state, model.files) = (state.clone(), files.clone());
         }
         let at = at.map(|(commit, ..)| commit);
-        let wish = CreateRequest { count: 1, parent: Some(id), at, ..CreateRequest::default() };
-        match self.universes.create(wish).await {
+        let operation = CreateRequest { count: 1, parent: Some(id), at, ..CreateRequest::default() };
+        match self.universes.create(operation).await {
             Ok(made) => {
                 let sides = [StateRef::Universe(id), StateRef::Universe(made[0])];
                 let diff = self.universes.diff(&sides[0], &sides[1], 10, false).unwrap();
@@ -191,7 +191,7 @@ impl World {
         if source == id {
             return;
         }
-        let wish = MergeRequest {
+        let operation = MergeRequest {
             target: id,
             sources: vec![source],
             strategy: MergeStrategy::Replace,
@@ -199,7 +199,7 @@ impl World {
             resolutions: BTreeMap::new(),
             note: CommitNote::message("merged"),
         };
-        self.universes.merge(wish).await.unwrap();
+        self.universes.merge(operation).await.unwrap();
         let theirs = self.models[&source].clone();
         let model = self.models.get_mut(&id).unwrap();
         overlay(&mut model.state, theirs.state);
@@ -309,11 +309,11 @@ async fn universes_behave_as_deep_copies_do_through_restarts_and_sweeps() {
 }
 
 #[tokio::test]
-async fn what_a_sweep_keeps_can_be_restored_and_what_it_takes_is_told() {
+async fn what_a_sweep_keeps_can_be_restored_and_what_it_takes_is_reported() {
     let directory = tempfile::tempdir().unwrap();
     let (_store, universes) = open(directory.path()).await;
-    let wish = CreateRequest { count: 1, state: strip(Map::new()), ..CreateRequest::default() };
-    let id = universes.create(wish).await.unwrap()[0];
+    let operation = CreateRequest { count: 1, state: strip(Map::new()), ..CreateRequest::default() };
+    let id = universes.create(operation).await.unwrap()[0];
     let mut commits = Vec::new();
     for number in 0..30 {
         let updates = json!({ "number": number, "text": "x".repeat(200 + number) });
@@ -341,9 +341,9 @@ async fn what_a_sweep_keeps_can_be_restored_and_what_it_takes_is_told() {
 }
 
 async fn one(universes: &Universes, state: Value) -> UniverseId {
-    let wish =
+    let operation =
         CreateRequest { count: 1, state: state.as_object().unwrap().clone(), ..CreateRequest::default() };
-    universes.create(wish).await.unwrap()[0]
+    universes.create(operation).await.unwrap()[0]
 }
 
 async fn set(universes: &Universes, id: UniverseId, updates: Value) {
@@ -363,8 +363,8 @@ fn merge(target: UniverseId, source: UniverseId, strategy: MergeStrategy) -> Mer
 }
 
 async fn fork(universes: &Universes, parent: UniverseId) -> UniverseId {
-    let wish = CreateRequest { count: 1, parent: Some(parent), ..CreateRequest::default() };
-    universes.create(wish).await.unwrap()[0]
+    let operation = CreateRequest { count: 1, parent: Some(parent), ..CreateRequest::default() };
+    universes.create(operation).await.unwrap()[0]
 }
 
 #[tokio::test]
@@ -489,8 +489,8 @@ async fn a_checkpoint_that_fails_is_not_tried_again_at_once() {
     let directory = tempfile::tempdir().unwrap();
     let disk = helios::testing::MemoryDisk::new(1);
     let options = StoreOptions { data_dir: directory.path().to_owned(), ..StoreOptions::default() };
-    let seams = StoreDeps { disk: std::sync::Arc::new(disk.clone()), ..StoreDeps::default() };
-    let store = Store::open(&options, seams).unwrap();
+    let deps = StoreDeps { disk: std::sync::Arc::new(disk.clone()), ..StoreDeps::default() };
+    let store = Store::open(&options, deps).unwrap();
     let options = UniverseOptions {
         overlay_bytes: ByteSize::kib(64),
         checkpoint_interval: DurationOption::secs(60),
@@ -514,12 +514,12 @@ async fn a_checkpoint_that_fails_is_not_tried_again_at_once() {
 #[tokio::test]
 async fn no_version_of_a_key_is_told_of_two_values() {
     let directory = tempfile::tempdir().unwrap();
-    let (mut told, mut forked) = (BTreeMap::new(), None);
+    let (mut reported, mut forked) = (BTreeMap::new(), None);
     for life in 0..3 {
         let (store, universes) = open(directory.path()).await;
         if forked.is_none() {
-            let wish = CreateRequest { count: 1, ..CreateRequest::default() };
-            forked = Some(universes.fork_main(wish).await.unwrap()[0]);
+            let operation = CreateRequest { count: 1, ..CreateRequest::default() };
+            forked = Some(universes.fork_main(operation).await.unwrap()[0]);
         }
         let id = forked.unwrap();
         // All at once, so that several share a commit of the store.
@@ -531,7 +531,7 @@ async fn no_version_of_a_key_is_told_of_two_values() {
                     let commit = AtomicCommit { commands: vec![set], ..AtomicCommit::default() };
                     match universes.commit_keys(id, commit).await.unwrap() {
                         CommitOutcome::Done { outcomes, .. } => match outcomes.first() {
-                            Some(Ok(Outcome::Written { version, .. })) => (*version, value),
+                            Some(Ok(CommandOutcome::Written { version, .. })) => (*version, value),
                             other => panic!("{other:?}"),
                         },
                         other => panic!("{other:?}"),
@@ -541,7 +541,7 @@ async fn no_version_of_a_key_is_told_of_two_values() {
             .collect();
         for set in sets {
             let (version, value) = set.await.unwrap();
-            let other = told.insert(version, value.clone());
+            let other = reported.insert(version, value.clone());
             assert_eq!(other, None, "version {version} is that of {value} too");
         }
         universes.close().await;
@@ -577,7 +577,7 @@ async fn a_backup_beside_gc_has_the_content_of_every_universe() {
 }
 
 #[tokio::test]
-async fn whoever_looks_beside_a_sweep_finds_the_state_or_is_told_that_it_is_gone() {
+async fn a_caller_that_looks_beside_a_sweep_finds_the_state_or_is_told_that_it_is_gone() {
     let directory = tempfile::tempdir().unwrap();
     let (_store, universes) = open(directory.path()).await;
     let keeper = one(&universes, json!({})).await;

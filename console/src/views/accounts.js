@@ -19,7 +19,7 @@ const create = (roles) => fill({
   fields: [
     { name: 'username', label: t.name },
     { name: 'password', label: t.password, type: 'password', autocomplete: 'new-password' },
-    // Whoever may not see the roles leaves them to the server.
+    // A caller who may not see the roles leaves them to the server.
     ...(roles.length ? [{ name: 'role', label: t.role, type: 'select', value: 'user', options: roles.map(({ name }) => [name, name]) }] : []),
   ],
   send: async ({ role, ...values }) => {

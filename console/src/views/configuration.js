@@ -73,9 +73,9 @@ function Versions() {
 async function reload() {
   const { changes } = await query('config:diff');
   if (!changes.length) return [];
-  const told = changes.map(({ key, before, after, restart }) => `${key}: ${text(before)} → ${text(after)}${restart ? ` (${t.restart})` : ''}`);
+  const summary = changes.map(({ key, before, after, restart }) => `${key}: ${text(before)} → ${text(after)}${restart ? ` (${t.restart})` : ''}`);
   const live = changes.filter(({ restart }) => !restart);
-  if (!(await confirmed(t.reloadTitle(live.length), told.join('\n'), t.apply))) return false;
+  if (!(await confirmed(t.reloadTitle(live.length), summary.join('\n'), t.apply))) return false;
   return live.length ? (await call('config:apply', { values: Object.fromEntries(live.map(({ key, after }) => [key, after])) })).changes : [];
 }
 

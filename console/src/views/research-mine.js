@@ -1,4 +1,4 @@
-// What the workspace has for oneself: what one was told, where one is invited, and what one works on.
+// What the workspace has for oneself: notifications, invitations and projects.
 import { html } from 'htm/preact';
 
 import { to } from '../router.js';

@@ -20,7 +20,7 @@ const t = texts.research;
 const DOMAINS = Object.entries(t.domains);
 const KINDS = { strong: 'good', minor_concerns: 'good', moderate_concerns: 'warn', major_issues: 'bad', reject: 'bad' };
 
-/** Who is told of events in the workspace. One subscription serves all parts of the view. */
+/** Who is notified of events in the workspace. One subscription serves all parts of the view. */
 const listeners = new Set();
 let subscription = null;
 

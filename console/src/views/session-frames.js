@@ -1,4 +1,4 @@
-// What a client and the server say to each other, for whoever may watch.
+// What a client and the server say to each other, for callers who may watch.
 import { html } from 'htm/preact';
 import { useEffect, useState } from 'preact/hooks';
 

@@ -98,7 +98,7 @@ function List({ id, namespace, prefix }) {
 }
 
 export function Topics({ id }) {
-  // Whoever may not see them all types the name.
+  // A caller who may not see them all types the name.
   const all = useQuery('topic:namespaces');
   const known = (all.data?.namespaces ?? []).map(({ name }) => name);
   const { namespace = known[0] ?? '', prefix = '' } = route.value.query;

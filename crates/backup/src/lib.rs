@@ -50,7 +50,7 @@ enum Place {
 pub struct NewBackup {
     /// Its name.
     pub name: String,
-    /// A universe that is incomplete in it, and was before. The rest is usable.
+    /// A universe that is incomplete in the backup, as it already was in the store. The rest is usable.
     pub problem: Option<ToolError>,
 }
 
@@ -129,14 +129,14 @@ impl Backups {
         if let Place::Parts(parts) = &self.0 {
             taken.extend(parts.incomplete()?);
         }
-        let begun = |name: &str| match &self.0 {
+        let started = |name: &str| match &self.0 {
             Place::Directory(directory) => directory.join(format!(".{name}")).exists(),
             Place::Parts(_) => false,
         };
         let mut seconds = (0..).map(|after| now + Duration::from_secs(after));
         let name = seconds.find_map(|at| {
             let name = format!("{NAME}{}", at.strftime("%Y%m%dT%H%M%SZ"));
-            (!taken.contains(&name) && !begun(&name)).then_some(name)
+            (!taken.contains(&name) && !started(&name)).then_some(name)
         });
         Ok(name.expect("the seconds do not end"))
     }

@@ -96,8 +96,8 @@ impl PartStore {
     pub(super) fn incomplete(&self) -> Result<Vec<String>, BackupError> {
         let complete = self.list()?;
         let names = self.names("")?;
-        let begun: BTreeSet<&str> = names.iter().filter_map(|name| Some(name.split_once('/')?.0)).collect();
-        let left = begun.into_iter().filter(|name| !complete.iter().any(|it| it == name));
+        let started: BTreeSet<&str> = names.iter().filter_map(|name| Some(name.split_once('/')?.0)).collect();
+        let left = started.into_iter().filter(|name| !complete.iter().any(|it| it == name));
         Ok(left.map(str::to_owned).collect())
     }
 

@@ -63,7 +63,7 @@ pub async fn run_schedule<Patience: Future<Output = Duration>>(
     let metrics = store.metrics().group::<BackupMetrics>();
     let staging = store.options().data_dir.join("backup-staging");
     let options = Arc::new(options);
-    let (mut begun, mut wait) = (None, Duration::ZERO);
+    let (mut started, mut wait) = (None, Duration::ZERO);
     loop {
         tokio::select! {
             () = tokio::time::sleep(wait) => {}
@@ -71,8 +71,8 @@ pub async fn run_schedule<Patience: Future<Output = Duration>>(
         }
         let patience = patience().await;
         // Others may be about to make the first one.
-        let begun = begun.get_or_insert_with(Instant::now);
-        if let Some(left) = patience.checked_sub(begun.elapsed()).filter(|left| !left.is_zero()) {
+        let started = started.get_or_insert_with(Instant::now);
+        if let Some(left) = patience.checked_sub(started.elapsed()).filter(|left| !left.is_zero()) {
             // Whose turn it is may be known sooner.
             wait = left.min(RETRY);
             continue;

@@ -39,7 +39,7 @@ pub enum AdminError {
     Unreachable {
         /// Its address.
         address: String,
-        /// Why.
+        /// The reason.
         source: io::Error,
     },
 }

@@ -58,7 +58,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_commit_is_told_with_the_next_entries_or_soon_by_itself() {
+    async fn a_commit_is_reported_with_the_next_entries_or_soon_by_itself() {
         let (sender, mut receiver) = mpsc::unbounded_channel();
         let requests = Box::pin(stream::poll_fn(move |context| receiver.poll_recv(context)));
         let mut joined = Box::pin(join_commits(requests));

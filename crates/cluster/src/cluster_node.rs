@@ -17,7 +17,7 @@ use crate::node::RaftNode;
 use crate::options::{ClusterOptions, ReadConsistency};
 use crate::raft_types::{FEATURE_LEVEL, Member};
 use crate::relay::{Relay, Uplink};
-use crate::server::{Forwarded, Server, bind};
+use crate::server::{Forwarded, NodeServer, bind};
 use crate::tcp::Dialer;
 use crate::tls;
 use crate::transfer::TransferRequest;
@@ -90,7 +90,7 @@ impl ClusterNode {
         let (forward, forwarded) = mpsc::channel(16);
         let connections = Arc::new(Semaphore::new(options.connections_max));
         let server =
-            Server { node: Arc::clone(&node), acceptor, forward, connections, links: Default::default() };
+            NodeServer { node: Arc::clone(&node), acceptor, forward, connections, links: Default::default() };
         spawn_server(&runtime, server, listener);
         let (handle, uplink) = (runtime.handle().clone(), Arc::default());
         Ok((Self { node, dialer, uplink, address, runtime: Some(runtime), handle }, forwarded))
@@ -167,7 +167,7 @@ fn spawn_node(
     runtime.spawn(RaftNode::start(start, member, options.clone(), dialer, FlushMode::Thread))
 }
 
-fn spawn_server(runtime: &Runtime, server: Server, listener: TcpListener) {
+fn spawn_server(runtime: &Runtime, server: NodeServer, listener: TcpListener) {
     runtime.spawn(server.run(listener));
 }
 

@@ -127,7 +127,7 @@ impl RaftNode {
         self.replica.begin_history().map_err(|error| error.to_string())?;
         let members = BTreeMap::from([(self.id(), self.member.clone())]);
         self.raft.initialize(members).await.map_err(|error| error.to_string())?;
-        tracing::info!(node = self.member.name, "a cluster has begun");
+        tracing::info!(node = self.member.name, "the cluster was bootstrapped");
         Ok(())
     }
 

@@ -148,7 +148,7 @@ impl RaftNode {
     }
 
     /// What the consensus tells about this node. It is a copy: as long as it is only borrowed, the consensus
-    /// waits, and so does whoever borrows it again.
+    /// waits, and so does the next borrower.
     pub(crate) fn metrics(&self) -> RaftMetrics<RaftTypes> {
         self.raft.metrics().borrow_watched().clone()
     }

@@ -54,7 +54,7 @@ pub(crate) fn bind(address: &str) -> Result<std::net::TcpListener, ListenError> 
 }
 
 /// Answers other nodes.
-pub(crate) struct Server {
+pub(crate) struct NodeServer {
     pub(crate) node: Arc<RaftNode>,
     pub(crate) acceptor: Option<TlsAcceptor>,
     pub(crate) forward: mpsc::Sender<Forwarded>,
@@ -63,7 +63,7 @@ pub(crate) struct Server {
     pub(crate) links: ServedLinks,
 }
 
-impl Server {
+impl NodeServer {
     pub(crate) async fn run(self, listener: std::net::TcpListener) {
         let server = Arc::new(self);
         let listener = match TcpListener::from_std(listener) {

@@ -233,7 +233,7 @@ pub enum NodeResponse {
     Done(Value),
     /// The request cannot be executed.
     Error {
-        /// Why.
+        /// The reason.
         text: String,
         /// Where the leader is, if that would help.
         leader: Option<String>,

@@ -29,7 +29,7 @@ pub async fn serve_socket(
     connection: VirtualConnection,
 ) {
     let (caller, commands) = Caller::new();
-    let (begun, refused) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicBool::new(false)));
+    let (started, refused) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicBool::new(false)));
     let operations = Operations::default();
     let reader = operations.clone();
     let mut data = Data::default();
@@ -39,7 +39,7 @@ pub async fn serve_socket(
         tokio::task::yield_now().await;
         messages.next().await.map(|text| (text, messages))
     });
-    let (has_begun, is_refused) = (Arc::clone(&begun), Arc::clone(&refused));
+    let (has_started, is_refused) = (Arc::clone(&started), Arc::clone(&refused));
     let mut replies = Box::pin(
         WebSocket::from_message_stream(
             schema,
@@ -48,7 +48,7 @@ pub async fn serve_socket(
         )
         .connection_data(data)
         .on_connection_init(move |parameters| async move {
-            has_begun.store(true, Ordering::Relaxed);
+            has_started.store(true, Ordering::Relaxed);
             let admitted = authenticate(&caller, &parameters).await;
             is_refused.store(admitted.is_err(), Ordering::Relaxed);
             admitted
@@ -75,7 +75,7 @@ pub async fn serve_socket(
     };
     let late = async {
         tokio::time::sleep(INIT_TIMEOUT).await;
-        if begun.load(Ordering::Relaxed) {
+        if started.load(Ordering::Relaxed) {
             std::future::pending::<()>().await;
         }
     };

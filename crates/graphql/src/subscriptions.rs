@@ -68,8 +68,8 @@ fn field(
                 Ok(FeedItem::Event(event)) => {
                     Some(Value::from_json(event).map(FieldValue::value).map_err(Error::from))
                 }
-                Ok(FeedItem::Subscribed(begun)) if begun["recovered"] == false => {
-                    Some(Err(error(MethodFailure::missed(begun))))
+                Ok(FeedItem::Subscribed(subscribed)) if subscribed["recovered"] == false => {
+                    Some(Err(error(MethodFailure::missed(subscribed))))
                 }
                 Ok(FeedItem::Subscribed(_) | FeedItem::Presence(_)) => None,
                 Err(failed) => Some(Err(error(failed))),

@@ -261,22 +261,6 @@ impl NamespaceOptions {
     }
 }
 
-/// Namespaces of notifications that the server itself sends.
-const RESERVED: [&str; 12] = [
-    "jobs",
-    "auth",
-    "hello",
-    "connection",
-    "system",
-    "starling",
-    "topic",
-    "metrics",
-    "kv",
-    "internal",
-    "stream",
-    "helios",
-];
-
 impl TopicOptions {
     /// Validates the options. Returns each problem with its key.
     pub fn problems(&self) -> Vec<(String, String)> {
@@ -294,7 +278,7 @@ impl TopicOptions {
             let single = is_topic_name(name) && !name.contains(':');
             let key = |key: &str| format!("namespaces.{name}{key}");
             check(&key(""), single, "must be one segment: a letter, then letters, digits and underscores");
-            let ours = RESERVED.contains(&name.as_str());
+            let ours = protocol::SERVER_TOPIC_NAMESPACES.contains(&name.as_str());
             check(&key(""), !ours, "is reserved for the protocol: clients must not forge its notifications");
             for (field, text) in options.problems() {
                 check(&key(&format!(".{field}")), false, text);

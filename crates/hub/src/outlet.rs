@@ -23,7 +23,7 @@ impl Hub {
     /// durable history. Waits while too many publications are on their way.
     ///
     /// # Errors
-    /// As for [`Hub::publish`]. The subscribers of the topic are told of the gap then.
+    /// As for [`Hub::publish`]. The subscribers of the topic are notified of the gap then.
     pub async fn publish_remote(&self, request: PublishRequest) -> Result<(), PublishError> {
         let topic = request.topic.clone();
         let published = self.admit(&request).await.and_then(|permit| {

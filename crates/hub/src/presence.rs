@@ -57,7 +57,7 @@ enum MemberIdentity {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Change {
     Joined,
-    /// It was there before, and says something else about itself. Clients are told as of a join.
+    /// It was there before, and says something else about itself. Clients see it as a join.
     Described,
     Left {
         /// It had said something about itself.

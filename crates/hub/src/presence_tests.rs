@@ -9,9 +9,9 @@ fn ids(count: usize) -> Vec<StarlingId> {
     (0..count).map(|_| StarlingId::generate()).collect()
 }
 
-fn told(presence: &mut Presence) -> (usize, usize) {
-    let Some(told) = presence.take_diff("a") else { return (0, 0) };
-    let count = |key: &str| told[key].as_array().map_or(0, Vec::len);
+fn reported(presence: &mut Presence) -> (usize, usize) {
+    let Some(reported) = presence.take_diff("a") else { return (0, 0) };
+    let count = |key: &str| reported[key].as_array().map_or(0, Vec::len);
     (count("joined"), count("left"))
 }
 
@@ -22,13 +22,13 @@ fn a_user_joins_with_the_first_session_and_leaves_with_the_last() {
     presence.join(ids[1], Some("ann"), None, 2);
     presence.join(ids[2], None, None, 3);
     assert_eq!(presence.counts(), (3, 1, 1));
-    assert_eq!(told(&mut presence), (2, 0));
+    assert_eq!(reported(&mut presence), (2, 0));
     assert_eq!(presence.leave(ids[0]), PresenceChanged::No);
-    assert_eq!(told(&mut presence), (0, 0));
+    assert_eq!(reported(&mut presence), (0, 0));
     assert_eq!(presence.leave(ids[1]), PresenceChanged::Yes);
     assert_eq!(presence.leave(ids[1]), PresenceChanged::No);
     presence.leave(ids[2]);
-    assert_eq!(told(&mut presence), (0, 2));
+    assert_eq!(reported(&mut presence), (0, 2));
     assert!(presence.is_empty());
 }
 
@@ -36,7 +36,7 @@ fn a_user_joins_with_the_first_session_and_leaves_with_the_last() {
 fn who_comes_back_in_time_has_not_left() {
     let (mut presence, ids) = (Presence::default(), ids(2));
     presence.join(ids[0], Some("ann"), None, 1);
-    told(&mut presence);
+    reported(&mut presence);
     let absence = presence.mark_away(ids[0]).unwrap();
     presence.join(ids[0], Some("ann"), None, 2);
     assert_eq!(presence.leave_if_absent(ids[0], absence), PresenceChanged::No);
@@ -45,7 +45,7 @@ fn who_comes_back_in_time_has_not_left() {
     presence.join(ids[1], Some("ann"), None, 2);
     assert_eq!(presence.leave_if_absent(ids[0], absence), PresenceChanged::No);
     assert_eq!(presence.counts(), (1, 1, 0));
-    assert_eq!(told(&mut presence), (0, 0));
+    assert_eq!(reported(&mut presence), (0, 0));
 }
 
 #[test]
@@ -54,17 +54,17 @@ fn a_leave_is_reported_to_those_who_have_listed_the_member() {
     presence.join(ids[0], None, None, 1);
     assert_eq!(presence.page(PresenceGrouping::Session, None, 1).members.len(), 1);
     presence.leave(ids[0]);
-    assert_eq!(told(&mut presence), (0, 1));
+    assert_eq!(reported(&mut presence), (0, 1));
 }
 
 #[test]
-fn what_cancels_out_is_not_told() {
+fn what_cancels_out_is_not_reported() {
     let (mut presence, ids) = (Presence::default(), ids(1));
     presence.join(ids[0], None, None, 1);
     presence.leave(ids[0]);
     assert!(presence.take_diff("a").is_none());
     presence.join(ids[0], None, None, 1);
-    told(&mut presence);
+    reported(&mut presence);
     presence.leave(ids[0]);
     presence.join(ids[0], None, None, 1);
     assert!(presence.take_diff("a").is_none());
@@ -129,11 +129,11 @@ proptest! {
             if who == 0 {
                 continue;
             }
-            if let Some(told) = presence.take_diff("a") {
-                for left in told["left"].as_array().unwrap() {
+            if let Some(reported) = presence.take_diff("a") {
+                for left in reported["left"].as_array().unwrap() {
                     prop_assert!(seen.remove(&left.to_string()), "{left} was not there");
                 }
-                for joined in told["joined"].as_array().unwrap() {
+                for joined in reported["joined"].as_array().unwrap() {
                     prop_assert!(seen.insert(joined.to_string()), "{joined} was there");
                 }
             }

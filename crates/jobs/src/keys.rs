@@ -41,11 +41,11 @@ const ID_LEN: usize = 33;
 const TIME_LEN: usize = 20;
 
 pub(super) fn job(id: JobId) -> String {
-    with_id(begun(&[JOBS]), id)
+    with_id(key_prefix(&[JOBS]), id)
 }
 
 pub(super) fn payload(id: JobId) -> String {
-    with_id(begun(&["queue:payload:"]), id)
+    with_id(key_prefix(&["queue:payload:"]), id)
 }
 
 /// The key of a deduplication ID. It is scoped by job type and owner, so that callers do not
@@ -85,7 +85,7 @@ pub(super) fn due(at: u64, name: &str) -> String {
 
 /// The prefix of the index keys of one job type, in a family such as [`READY`].
 pub(super) fn type_prefix(family: &str, kind: &JobType) -> String {
-    begun(&[family, kind.as_str(), "/"])
+    key_prefix(&[family, kind.as_str(), "/"])
 }
 
 /// The family that indexes finished jobs of this status.
@@ -126,7 +126,7 @@ pub(super) fn timed(family: &str, job: &Job, at: u64) -> String {
 
 // Built without `format!`, because each job that runs needs a dozen of these keys.
 
-fn begun(parts: &[&str]) -> String {
+fn key_prefix(parts: &[&str]) -> String {
     let mut key = String::with_capacity(128);
     key.extend(parts.iter().copied());
     key

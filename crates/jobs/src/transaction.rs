@@ -8,7 +8,7 @@ use super::job::Status;
 use super::run_to_completion::run_to_completion;
 use super::step::{EventKind, JobEvent, JobStep};
 use super::{JobNotification, JobQueue};
-use store::{Command, CommandError, CommitOutcome, StoreError, Transaction, Work, WorkResult};
+use store::{Command, CommandError, CommitOutcome, StoreError, StoreWork, Transaction, WorkResult};
 
 /// A commit takes no more steps once it has this many, or their payloads, results and effects this many bytes: its
 /// changes are one message to those who watch them.
@@ -49,7 +49,7 @@ impl JobQueue {
     pub(super) async fn run(&self, commands: Vec<Command>) -> Vec<StepOutcome> {
         let (total, commits) = (commands.len(), commits_of(commands));
         let counts: Vec<usize> = commits.iter().map(Vec::len).collect();
-        match self.store().run_all(commits.into_iter().map(Work::Independent).collect()).await {
+        match self.store().run_all(commits.into_iter().map(StoreWork::Independent).collect()).await {
             Ok(done) => done.into_iter().zip(counts).flat_map(outcomes_of).collect(),
             Err(error) => vec![Err(error); total],
         }

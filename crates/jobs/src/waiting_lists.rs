@@ -24,7 +24,7 @@ pub(super) struct WaitingLists<'a> {
     order: BTreeSet<QueueHead>,
     /// The next job among the types that were not opened, and whether it was searched for.
     upcoming: Option<QueueHead>,
-    begun: bool,
+    started: bool,
 }
 
 /// The waiting jobs of one type.
@@ -41,7 +41,7 @@ impl<'a> WaitingLists<'a> {
     pub(super) fn new(step: &JobStep<'a>, allowed: &'a HashMap<JobType, u64>) -> Self {
         let (waiting_lists, order) = (HashMap::new(), BTreeSet::new());
         let JobStep { view, heads, options, .. } = *step;
-        Self { view, heads, options, allowed, waiting_lists, order, upcoming: None, begun: false }
+        Self { view, heads, options, allowed, waiting_lists, order, upcoming: None, started: false }
     }
 
     /// The next job of these types; an empty list means all types.
@@ -73,7 +73,7 @@ impl<'a> WaitingLists<'a> {
 
     /// Opens all types whose next job may come before those of the opened types.
     fn look_ahead(&mut self) {
-        if !std::mem::replace(&mut self.begun, true) {
+        if !std::mem::replace(&mut self.started, true) {
             self.upcoming = self.heads.next(self.view, keys::READY, None);
         }
         while let Some(next) = &self.upcoming

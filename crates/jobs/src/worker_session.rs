@@ -292,18 +292,18 @@ impl Drop for WorkerSession {
     fn drop(&mut self) {
         let held = self.queue.0.workers.table.lock().unregister(self.number);
         // Nobody has read these leases, so they are released.
-        let untold =
+        let undelivered =
             std::iter::from_fn(|| self.messages.try_recv().ok()).filter_map(|message| match message {
                 WorkerMessage::Lease(lease) if held.contains_key(&lease.token) => {
                     Some((lease.job.id, lease.token))
                 }
                 _ => None,
             });
-        let untold: Vec<_> = untold.collect();
-        if let (false, Ok(runtime)) = (untold.is_empty(), tokio::runtime::Handle::try_current()) {
+        let undelivered: Vec<_> = undelivered.collect();
+        if let (false, Ok(runtime)) = (undelivered.is_empty(), tokio::runtime::Handle::try_current()) {
             let queue = self.queue.clone();
             runtime.spawn(async move {
-                for (id, token) in untold {
+                for (id, token) in undelivered {
                     // If it has expired, the timer handles it.
                     let _ = queue.release(id, token).await;
                 }

@@ -29,6 +29,6 @@ pub use command::{CommandKey, StoreCommand};
 pub use manifest::{Manifest, Permission, PluginFormat};
 pub use metrics::PluginMetrics;
 pub use options::PluginOptions;
-pub use plugin::{COMMAND_EXECUTED, Plugin, PluginError, PluginEvent, PluginFinding, Refusal, Verdict};
+pub use plugin::{COMMAND_EXECUTED, Plugin, PluginError, PluginEvent, PluginFinding, PluginRefusal, Verdict};
 pub use registry::{PluginReview, Plugins};
 pub use status::{PluginState, PluginStats, PluginStatus};

@@ -76,7 +76,7 @@ pub enum Permission {
 pub struct PluginFormat {
     /// The name by which it is requested, such as "bibtex".
     pub name: String,
-    /// The ending of its files, such as "bib".
+    /// The extension of its files, such as "bib".
     pub extension: String,
     /// Its media type.
     pub media_type: String,

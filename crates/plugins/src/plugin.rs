@@ -150,7 +150,7 @@ pub enum PluginError {
 /// Why a command was refused.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 #[error("refused by the plugin {plugin}: {reason}")]
-pub struct Refusal {
+pub struct PluginRefusal {
     /// The name of the plugin.
     pub plugin: String,
     /// Its reason.

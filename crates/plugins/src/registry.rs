@@ -14,7 +14,7 @@ use crate::manifest::{Permission, PluginFormat};
 use crate::metrics::PluginMetrics;
 use crate::options::PluginOptions;
 use crate::plugin::{
-    COMMAND_EXECUTED, Plugin, PluginError, PluginEvent, PluginFinding, Refusal, Verdict, executed,
+    COMMAND_EXECUTED, Plugin, PluginError, PluginEvent, PluginFinding, PluginRefusal, Verdict, executed,
 };
 use crate::slot::{PluginOrigin, PluginSlot};
 use store::Store;
@@ -91,14 +91,14 @@ impl Plugins {
     ///
     /// # Errors
     /// If one refuses it, or fails and is not to be ignored then.
-    pub async fn before_command(&self, command: &mut StoreCommand) -> Result<bool, Refusal> {
+    pub async fn before_command(&self, command: &mut StoreCommand) -> Result<bool, PluginRefusal> {
         let mut replaced = false;
         if command.is_internal() {
             return Ok(replaced);
         }
         for slot in self.slots().iter().filter(|slot| slot.does(Permission::Commands)) {
             let (asked, manifest) = (command.clone(), slot.manifest());
-            let refuse = |reason: String| Refusal { plugin: manifest.name.clone(), reason };
+            let refuse = |reason: String| PluginRefusal { plugin: manifest.name.clone(), reason };
             match slot.call(manifest.decision_timeout_ms, move |plugin| plugin.before_command(&asked)).await {
                 Ok(Verdict::Allow) => {}
                 Ok(Verdict::Refuse(reason)) => {

@@ -91,7 +91,7 @@ impl PluginSlot {
         state.enabled && state.problem.is_none() && self.manifest().may(permission)
     }
 
-    /// Whether it is told of events of this kind now: a disabled plugin costs no data.
+    /// Whether it is notified of events of this kind now: a disabled plugin costs no data.
     pub(crate) fn gets(&self, kind: &str) -> bool {
         self.manifest().wants(kind) && self.state.lock().events.is_some()
     }

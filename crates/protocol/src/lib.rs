@@ -26,7 +26,8 @@ pub use message::{
     PublicationMetadata, Request, Response, Severity, TraceFields,
 };
 pub use names::{
-    InvalidName, METHOD_NAME_MAX, MethodName, TOPIC_NAME_RULE, is_method_name, is_reserved, is_topic_name,
+    InvalidName, METHOD_NAME_MAX, MethodName, SERVER_TOPIC_NAMESPACES, TOPIC_NAME_RULE, is_method_name,
+    is_reserved, is_topic_name,
 };
 pub use pattern::{InvalidPattern, TopicPattern};
 pub use payload::{Payload, PayloadError, Raw};

@@ -11,6 +11,22 @@ pub const METHOD_NAME_MAX: usize = 128;
 /// among them (wire document, section 3), although the server has methods there too.
 const RESERVED: [&str; 4] = ["system", "internal", "stream", "helios"];
 
+/// Namespaces of notifications that the server itself sends.
+pub const SERVER_TOPIC_NAMESPACES: [&str; 12] = [
+    "jobs",
+    "auth",
+    "hello",
+    "connection",
+    "system",
+    "starling",
+    "topic",
+    "metrics",
+    "kv",
+    "internal",
+    "stream",
+    "helios",
+];
+
 /// Whether `name` is two or more segments joined by `:`, at most 128 characters.
 ///
 /// A segment is an ASCII letter, then letters, digits or underscores.

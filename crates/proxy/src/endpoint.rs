@@ -34,7 +34,7 @@ pub(crate) struct BackendEndpoint {
     /// The last active check.
     pub(crate) last_check: Mutex<Option<CheckResult>>,
     condition: Mutex<HealthCondition>,
-    /// Whether requests must be admitted by the condition, and their success told to it. While all is
+    /// Whether requests must be admitted by the condition, and their success reported to it. While all is
     /// well nobody takes its lock.
     careful: AtomicBool,
     share: AtomicU32,

@@ -14,7 +14,7 @@ use listener::{CertificateStore, ListenError};
 
 use crate::config::{Backend, InvalidConfig, ProxyConfig, ProxyConfigProblem, Route};
 use crate::endpoint::BackendEndpoint;
-use crate::health::{keep_health, probe};
+use crate::health::{maintain_health, probe};
 use crate::metrics::ProxyMetrics;
 use crate::options::ProxyOptions;
 use crate::shared::ProxyShared;
@@ -105,7 +105,8 @@ impl Proxy {
         let runtime = Builder::new_current_thread().enable_all().build().map_err(ProxyStartError::Threads)?;
         let (background, resolver) = (runtime.handle().clone(), Arc::new(resolver(&options.resolvers)?));
         let health = Arc::clone(&shared);
-        let mut threads = vec![spawn("proxy-health".into(), move || runtime.block_on(keep_health(health)))?];
+        let mut threads =
+            vec![spawn("proxy-health".into(), move || runtime.block_on(maintain_health(health)))?];
         for index in 0..workers {
             let listeners = listeners.iter().map(ProxyListener::try_clone).collect::<Result<Vec<_>, _>>();
             let (listeners, worker) = (
@@ -249,8 +250,8 @@ impl Proxy {
     /// Puts a new table in place and retires the endpoints that are not in it.
     fn replace(&self, config: ProxyConfig, endpoints: Endpoints, before: &RoutingTable) {
         let shared = &self.shared;
-        let surroundings = (&*shared.options.zone, &shared.generation, &shared.metrics);
-        let table = Arc::new(RoutingTable::new(config, endpoints, before, surroundings));
+        let deps = (&*shared.options.zone, &shared.generation, &shared.metrics);
+        let table = Arc::new(RoutingTable::new(config, endpoints, before, deps));
         shared.table.store(Arc::clone(&table));
         for (id, endpoint) in &before.endpoints {
             if !table.endpoints.get(id).is_some_and(|kept| Arc::ptr_eq(kept, endpoint)) {

@@ -10,7 +10,9 @@ use super::port::PortState;
 use super::request::{Args, OwnedArgs};
 use super::subscriptions;
 use plugins::StoreCommand;
-use store::{Command, CommitOutcome, Keyspace, ReadOp, StoreError, Value, WEIGHT_BYTES, Work, WorkResult};
+use store::{
+    Command, CommitOutcome, Keyspace, ReadOp, StoreError, StoreWork, Value, WEIGHT_BYTES, WorkResult,
+};
 
 /// Commands above this total weight are sent to the store before more are read.
 const WORK_MAX: usize = 1_024;
@@ -32,7 +34,7 @@ pub(super) struct ResponseBatch {
     pub(super) answers: ResponseBuffer,
     /// Which keys the client sees.
     pub(super) keyspace: Keyspace,
-    work: Vec<Work>,
+    work: Vec<StoreWork>,
     /// Reads of unknown size that wait for the writes before them.
     reads: usize,
     /// Bytes that the writes may leave in their keys: a read behind them may return as many.
@@ -205,12 +207,12 @@ impl ResponseBatch {
     }
 
     /// Queues work for the store, with its own way to write the outcome.
-    pub(super) fn ask(&mut self, command: usize, work: Work, format: OutcomeFormat) {
-        self.reads += usize::from(matches!(work, Work::One(Command::Read(_))));
+    pub(super) fn ask(&mut self, command: usize, work: StoreWork, format: OutcomeFormat) {
+        self.reads += usize::from(matches!(work, StoreWork::One(Command::Read(_))));
         self.push(command, work, format);
     }
 
-    fn push(&mut self, command: usize, work: Work, format: OutcomeFormat) {
+    fn push(&mut self, command: usize, work: StoreWork, format: OutcomeFormat) {
         self.weight = self.weight.saturating_add(work.weight());
         self.work.push(work);
         self.slots.push(Slot::Work { command, format });

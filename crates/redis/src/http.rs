@@ -65,7 +65,7 @@ mod tests {
     }
 
     #[test]
-    fn http_is_told_from_commands() {
+    fn http_is_distinguished_from_commands() {
         for line in [
             &["POST", "/", "HTTP/1.1"][..],
             &["post"],

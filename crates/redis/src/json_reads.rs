@@ -5,7 +5,7 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value as Json, json};
 
 use super::lines::JsonLine;
-use store::{Entry, Keyspace, Page, Value, ValueKind, View};
+use store::{Keyspace, Page, StoreEntry, Value, ValueKind, View};
 
 /// Default and maximum number of keys in a SCAN or DUMP.
 const LIMIT: usize = 1_000;
@@ -38,7 +38,7 @@ pub(super) fn get(view: &View, key: &[u8], text: bool) -> Json {
 pub(super) fn ttl(view: &View, key: &[u8]) -> i64 {
     match view.get(key) {
         None => -2,
-        Some(Entry { expires_at: 0, .. }) => -1,
+        Some(StoreEntry { expires_at: 0, .. }) => -1,
         Some(entry) => (entry.expires_at.saturating_sub(view.now_ms()) / 1_000) as i64,
     }
 }

@@ -16,8 +16,8 @@ use super::request::Args;
 use super::session::RedisSession;
 use protocol::Raw;
 use store::{
-    Command, CommandError, CommitOutcome, Condition, Expiry, Health, Key, Keyspace, Outcome, ReadOp,
-    StoreError, Value, View, Work, WorkResult,
+    Command, CommandError, CommandOutcome, CommitOutcome, Condition, Expiry, Health, Key, Keyspace, ReadOp,
+    StoreError, StoreWork, Value, View, WorkResult,
 };
 
 /// The longest line.
@@ -121,7 +121,7 @@ pub(super) fn line(
             });
             batch.ask(
                 place,
-                Work::One(Command::Read(reader)),
+                StoreWork::One(Command::Read(reader)),
                 OutcomeFormat::JsonLine(LineOutcomeFormat::Read),
             );
         }
@@ -134,7 +134,7 @@ pub(super) fn line(
 }
 
 enum Planned {
-    Work(Work, LineOutcomeFormat),
+    Work(StoreWork, LineOutcomeFormat),
     Read(Box<ReadFn>),
     Ready(Json),
     Later(ReadRequirement),
@@ -144,8 +144,8 @@ type ReadFn = dyn FnOnce(&View) -> Json + Send;
 
 fn plan(cmd: &str, line: JsonLine, session: &RedisSession) -> Result<Planned, String> {
     let (now, keyspace) = (session.store().now_ms(), session.keyspace());
-    let one = |command, format| Ok(Planned::Work(Work::One(command), format));
-    let commit = |commit| Ok(Planned::Work(Work::Commit(commit), LineOutcomeFormat::Revision));
+    let one = |command, format| Ok(Planned::Work(StoreWork::One(command), format));
+    let commit = |commit| Ok(Planned::Work(StoreWork::Commit(commit), LineOutcomeFormat::Revision));
     match cmd {
         "SET" | "DEL" | "EXPIRE" => {
             let (command, format) = change(cmd, &line, now, keyspace)?;
@@ -288,8 +288,10 @@ impl LineOutcomeFormat {
             (_, Ok(WorkResult::Commit(CommitOutcome::Refused { refusal, command }))) => {
                 error(&format!("ops[{command}]: {refusal}"), to);
             }
-            (Self::Read, Ok(WorkResult::One(Ok(Outcome::Read(bytes))))) => to.extend_from_slice(&bytes),
-            (Self::Count(name), Ok(WorkResult::One(Ok(Outcome::Written { done, .. })))) => {
+            (Self::Read, Ok(WorkResult::One(Ok(CommandOutcome::Read(bytes))))) => {
+                to.extend_from_slice(&bytes)
+            }
+            (Self::Count(name), Ok(WorkResult::One(Ok(CommandOutcome::Written { done, .. })))) => {
                 let extra: Map<String, Json> =
                     [(name.to_owned(), u8::from(done).into())].into_iter().collect();
                 write(&json!({ "ok": true, "extra": extra }), to);

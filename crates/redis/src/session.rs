@@ -296,8 +296,8 @@ impl RedisSession {
             }
             SessionCommand::BgSave => {
                 batch.finish().await;
-                let begun = self.port.save_in_background();
-                batch.answer(command, |to| match begun {
+                let started = self.port.save_in_background();
+                batch.answer(command, |to| match started {
                     Ok(()) => to.simple("Background saving started"),
                     Err(error) => to.error(&error),
                 });

@@ -8,7 +8,7 @@ use super::port::PortState;
 use super::request::{Args, OwnedArgs};
 use super::session::RedisSession;
 use plugins::StoreCommand;
-use store::{AtomicCommit, Check, Command, Condition, ReadOp, Work};
+use store::{AtomicCommit, Check, Command, Condition, ReadOp, StoreWork};
 
 /// Maximum number of commands in a transaction, and of their bytes.
 const QUEUED_MAX: usize = 100_000;
@@ -24,7 +24,7 @@ pub(super) struct QueuedTransaction {
     bytes: usize,
     /// Whether one of them was refused, so that EXEC runs none.
     aborted: bool,
-    /// What plugins were shown of them, to be told the end.
+    /// What plugins were shown of them, to report the outcome to them.
     shown: Vec<StoreCommand>,
 }
 
@@ -157,7 +157,7 @@ impl RedisSession {
         }
         transaction.shown.into_iter().for_each(|shown| batch.observe(shown));
         let commit = AtomicCommit { checks, commands, keep_going: true };
-        batch.ask(command, Work::Commit(commit), OutcomeFormat::Exec(plans, publications));
+        batch.ask(command, StoreWork::Commit(commit), OutcomeFormat::Exec(plans, publications));
     }
 }
 

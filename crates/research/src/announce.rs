@@ -5,7 +5,7 @@ use serde_json::json;
 use store::{Change, StorePosition, Value, WatchError};
 
 use crate::Research;
-use crate::people::UserNotification;
+use crate::profiles::UserNotification;
 use crate::records;
 use crate::runs::Run;
 use crate::studies::Study;
@@ -87,7 +87,7 @@ impl Research {
     fn announce_notifications(&self, added: &[(&[u8], &Value)]) {
         for (key, value) in added {
             let user = key.split(|byte| *byte == b':').next().and_then(records::unnamed);
-            let notification = self.people.records.decoded::<UserNotification>(value.as_bytes());
+            let notification = self.profiles.records.decoded::<UserNotification>(value.as_bytes());
             if let Some((user, notification)) = user.zip(notification) {
                 self.events.notify(user, json!(notification));
             }

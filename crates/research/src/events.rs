@@ -14,7 +14,7 @@ pub struct ResearchEvent {
     pub kind: &'static str,
     /// What it is about.
     pub data: Json,
-    /// The project that it belongs to. Whoever is no member learns only that something has happened.
+    /// The project that it belongs to. A non-member learns only that something has happened.
     pub project: Option<RecordId<Project>>,
     /// The only user who learns of it.
     pub user: Option<String>,
@@ -41,7 +41,7 @@ pub const EVENT_KINDS: [&str; 13] = [
     "result.shared",
 ];
 
-/// Events that may wait for a listener. A slower one misses the oldest, and is told.
+/// Events that may wait for a listener. A slower one misses the oldest, and is notified.
 const WAITING_MAX: usize = 1_024;
 
 /// Passes events on. Clones share the listeners.

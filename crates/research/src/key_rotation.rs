@@ -72,7 +72,7 @@ impl RecordStore {
             let stored = entry.value.as_bytes();
             lost += usize::from(Cipher::is_token(stored) && cipher.open(stored).is_none());
             if let Some(token) = cipher.renewed(stored, plain, now_ms) {
-                // Whoever changes the record meanwhile encrypts it with the newest key too.
+                // A concurrent writer of the record encrypts it with the newest key too.
                 let (condition, expiry) = (Condition::IfVersion(entry.version), Expiry::Keep);
                 let value = Value::bytes(token.into_bytes());
                 commands.push(Command::Set { key: key.into(), value, condition, expiry });

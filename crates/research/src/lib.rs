@@ -8,7 +8,7 @@
 //! In reading order: `domains`, `examination` (rules that try to refute a claim; pure), `problems` and
 //! `solvers` (what is measured, and the algorithms; pure); `id`, `records` and `cipher` (how records are
 //! stored), `actor` and `events`; `hypotheses`, `runs` (with the leaderboard), `studies`, `projects`,
-//! `people`, `webhooks`, `analytics`, `export`; `model` (opinions of a language model, off by default).
+//! `profiles`, `webhooks`, `analytics`, `export`; `model` (opinions of a language model, off by default).
 
 mod actor;
 mod analytics;
@@ -26,8 +26,8 @@ mod key_rotation;
 mod metrics;
 mod model;
 mod options;
-mod people;
 mod problems;
+mod profiles;
 mod projects;
 mod records;
 mod runs;
@@ -55,8 +55,8 @@ pub use id::{InvalidId, Record, RecordId, Time};
 pub use metrics::ResearchMetrics;
 pub use model::{LanguageModel, ModelOptions, Opinion};
 pub use options::ResearchOptions;
-pub use people::*;
 pub use problems::{FormatError, Instance, InvalidSolution, ProblemKind, generated, names, read_instance};
+pub use profiles::*;
 pub use projects::*;
 pub use runs::*;
 pub use solvers::{ALGORITHMS, Algorithm, Budget, Found, Milestone, algorithm_by_id};
@@ -88,7 +88,7 @@ pub struct Research {
     /// What members of a project say.
     pub comments: Comments,
     /// Profiles and notifications.
-    pub people: People,
+    pub profiles: Profiles,
     /// Applications that are called for events.
     pub webhooks: Webhooks,
     /// Statistics.
@@ -150,7 +150,7 @@ impl Research {
                 universes: universes.cloned(),
             },
             comments: Comments { projects: projects.clone() },
-            people: People { records: records.clone(), accounts: accounts.cloned() },
+            profiles: Profiles { records: records.clone(), accounts: accounts.cloned() },
             webhooks: Webhooks {
                 records,
                 projects: projects.clone(),
@@ -210,7 +210,7 @@ impl Research {
         }
     }
 
-    /// Follows what happens. A slow listener misses the oldest events, and is told so.
+    /// Follows what happens. A slow listener misses the oldest events, and is notified.
     pub fn listen(&self) -> broadcast::Receiver<ResearchEvent> {
         self.events.listen()
     }

@@ -101,14 +101,14 @@ mod tests {
     #[test]
     fn two_hundred_thousand_users_are_counted_and_forgotten() {
         let active = ActiveUsers::new().unwrap();
-        let begun = active.0.started;
+        let began = active.0.started;
         let users: Vec<UserId> = (0..200_000).map(|_| UserId::generate()).collect();
         for second in [0, 100] {
-            users.iter().for_each(|user| active.called(*user, begun + Duration::from_secs(second)));
+            users.iter().for_each(|user| active.called(*user, began + Duration::from_secs(second)));
         }
-        assert_eq!(active.count(begun + Duration::from_secs(200)), 200_000);
+        assert_eq!(active.count(began + Duration::from_secs(200)), 200_000);
         for hour in 1..7 {
-            let now = begun + Duration::from_secs(hour * 3_600);
+            let now = began + Duration::from_secs(hour * 3_600);
             (0..200_000).for_each(|_| active.called(UserId::generate(), now));
             assert_eq!(active.count(now), 200_000);
         }

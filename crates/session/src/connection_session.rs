@@ -55,7 +55,7 @@ struct BufferedMessages {
     principal: Principal,
     link: Arc<Link>,
     /// The first message has arrived, or the wait for it has timed out.
-    begun: bool,
+    started: bool,
     frames: VecDeque<BufferedFrame>,
     bytes: usize,
     found: Option<Box<InboundMessages>>,
@@ -144,7 +144,7 @@ impl ConnectionSession {
             return;
         }
         let mut buffered = pending.borrow_mut();
-        if buffered.begun || !buffered.start_resolving(&frame, pending, &self.starlings) {
+        if buffered.started || !buffered.start_resolving(&frame, pending, &self.starlings) {
             buffered.keep(frame);
         }
     }
@@ -170,7 +170,7 @@ impl BufferedMessages {
         pending: &PendingSession,
         starlings: &Starlings,
     ) -> bool {
-        self.begun = true;
+        self.started = true;
         let claim = parse_resume_request(self.dialect, frame);
         let is_claim = claim.is_some();
         actix_rt::spawn(resolve_session(Rc::clone(pending), claim, starlings.clone()));
@@ -232,11 +232,11 @@ async fn resolve_session(pending: PendingSession, claim: Option<ResumeRequest>, 
 async fn time_out(pending: Weak<RefCell<BufferedMessages>>, starlings: Starlings, limit: Duration) {
     tokio::time::sleep(limit).await;
     let Some(pending) = pending.upgrade() else { return };
-    let begun = {
+    let started = {
         let mut buffered = pending.borrow_mut();
-        buffered.closed || std::mem::replace(&mut buffered.begun, true)
+        buffered.closed || std::mem::replace(&mut buffered.started, true)
     };
-    if !begun {
+    if !started {
         actix_rt::spawn(resolve_session(pending, None, starlings));
     }
 }
@@ -255,7 +255,7 @@ impl ConnectionHandler for ConnectionSession {
                     dialect,
                     principal: *principal,
                     link: Arc::clone(link),
-                    begun: false,
+                    started: false,
                     frames: VecDeque::new(),
                     bytes: 0,
                     found: None,

@@ -34,7 +34,7 @@ impl InboundMessages {
 
     /// Whether the request is also persisted before it runs.
     pub(super) fn needs_write_ahead(&self, request: &Request<'_>) -> bool {
-        self.session.is_kept() && self.needs_deduplication(request)
+        self.session.is_persisted() && self.needs_deduplication(request)
     }
 
     /// Whether the method of a request exists, and has an option.
@@ -52,7 +52,7 @@ impl InboundMessages {
         match session.begin_call(id, sum) {
             RequestStatus::New => {
                 let secret = self.has_option(request, |options| options.secret_answer);
-                return Some(IdempotentCall { id, sum, secret, durable: session.is_kept() });
+                return Some(IdempotentCall { id, sum, secret, durable: session.is_persisted() });
             }
             // The running call answers it.
             RequestStatus::Running => {}

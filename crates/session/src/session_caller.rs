@@ -37,7 +37,7 @@ struct FollowedTopic {
     options: Value,
     events: Vec<mpsc::Sender<FeedEvent>>,
     /// What the subscription was answered with.
-    begun: Option<Value>,
+    subscribed: Option<Value>,
 }
 
 enum Waiting {
@@ -119,14 +119,14 @@ impl SessionCaller {
                         let text = format!("this connection follows {topic} already, with other options");
                         return refuse(events, "CONFLICT", text);
                     }
-                    if let Some(begun) = followed.begun.clone() {
-                        drop(events.try_send(Ok(FeedItem::Subscribed(begun))));
+                    if let Some(subscribed) = followed.subscribed.clone() {
+                        drop(events.try_send(Ok(FeedItem::Subscribed(subscribed))));
                     }
                     return followed.events.push(events);
                 }
                 let payload =
                     json!({ "topic": topic, "since": since, "filter": filter, "presence": presence });
-                let followed = FollowedTopic { options, events: vec![events], begun: None };
+                let followed = FollowedTopic { options, events: vec![events], subscribed: None };
                 self.topics.insert(topic.clone(), followed);
                 self.call("topic:subscribe", Some(without_nulls(payload)), Waiting::Topic(topic));
             }
@@ -159,13 +159,13 @@ impl SessionCaller {
                 let followers = self.topics.remove(&topic).map(|topic| topic.events).unwrap_or_default();
                 followers.into_iter().for_each(|events| drop(events.try_send(Err(error.clone()))));
             }
-            (Waiting::Topic(topic), Ok(begun)) => {
+            (Waiting::Topic(topic), Ok(subscribed)) => {
                 if let Some(topic) = self.topics.get_mut(&topic) {
                     let report = |events: &mpsc::Sender<_>| {
-                        drop(events.try_send(Ok(FeedItem::Subscribed(begun.clone()))))
+                        drop(events.try_send(Ok(FeedItem::Subscribed(subscribed.clone()))))
                     };
                     topic.events.iter().for_each(report);
-                    topic.begun = Some(begun);
+                    topic.subscribed = Some(subscribed);
                 }
             }
             (Waiting::Keys(events), Ok(watch)) => {

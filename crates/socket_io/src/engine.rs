@@ -146,8 +146,8 @@ impl Engine {
 
     async fn next_packets(&self, number: u64) -> Result<Vec<EnginePacket>, PollError> {
         let packets_max = if self.own.is_some() { usize::MAX } else { PAYLOAD_PACKETS_MAX };
-        let begun = self.state.lock().begin_poll(number);
-        let id = begun.inspect_err(|error| {
+        let started = self.state.lock().begin_poll(number);
+        let id = started.inspect_err(|error| {
             if *error == PollError::Twice {
                 self.end(Some(EnginePacket::Close(String::new())));
             }

@@ -58,8 +58,8 @@ impl OutgoingPackets {
             return tracing::debug!(event, "clients of Socket.IO accept no event with this name");
         }
         arguments.insert(0, event.into());
-        let is_kept = self.private_id.is_some() && ack.is_none();
-        if is_kept {
+        let is_persisted = self.private_id.is_some() && ack.is_none();
+        if is_persisted {
             // The client remembers the last argument as its offset.
             arguments.push(self.missed.next().to_string().into());
         }
@@ -68,7 +68,7 @@ impl OutgoingPackets {
             true => packets.iter().for_each(|packet| self.transmit(packet.clone())),
             false => self.waiting.extend(packets.iter().cloned()),
         }
-        if is_kept {
+        if is_persisted {
             self.missed.push(packets);
         }
     }

@@ -33,7 +33,7 @@ pub(super) enum PacketTransport {
         waiting: Option<WaitingPoll>,
     },
     WebSocket(Arc<Link>),
-    /// The connection has ended. This packet is still to be told.
+    /// The connection has ended. This packet is still to be sent.
     Ended(Option<EnginePacket>),
 }
 

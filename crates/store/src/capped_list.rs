@@ -4,7 +4,7 @@ use super::change::Change;
 use super::command::{Condition, Expiry};
 use super::engine::CommandEngine;
 use super::lookup::{KeyLookup, whole_number};
-use super::outcome::{CommandError, Outcome};
+use super::outcome::{CommandError, CommandOutcome};
 use super::value::{Key, Value};
 
 /// The most old entries that one append deletes: a list whose limit was lowered shrinks gradually.
@@ -21,7 +21,7 @@ impl CommandEngine {
         expiry: Expiry,
         found: KeyLookup,
         at: u64,
-    ) -> Result<Outcome, CommandError> {
+    ) -> Result<CommandOutcome, CommandError> {
         let before = found.alive().map_or(Ok(0), |entry| whole_number(entry.value.as_bytes()))?;
         let last = u64::try_from(before).map_err(|_| CommandError::NotANumber)?.saturating_add(1);
         let outcome = self.increment(counter, 1, false, found)?;

@@ -9,7 +9,7 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 
 use super::Store;
-use super::command::Work;
+use super::command::StoreWork;
 use super::error::StoreError;
 use super::options::SyncMode;
 use super::outcome::WorkResult;
@@ -26,7 +26,7 @@ impl Store {
     ///
     /// # Errors
     /// If the disk fails or the store is closed.
-    pub async fn run_combined(&self, work: Vec<Work>) -> Result<Vec<WorkResult>, StoreError> {
+    pub async fn run_combined(&self, work: Vec<StoreWork>) -> Result<Vec<WorkResult>, StoreError> {
         let (answer, answered) = oneshot::channel();
         let queue = &self.0.shared.queue;
         queue.push_quietly(queue.admit(work, self.0.tenure, ReplyTo::batched(answer)).await?)?;

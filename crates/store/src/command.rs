@@ -8,7 +8,7 @@ use super::value::{Key, Value};
 /// A single command. Times are absolute, so that executing it needs no clock.
 #[derive(Debug)]
 pub enum Command {
-    /// Sets a value. Returns [`super::Outcome::Written`].
+    /// Sets a value. Returns [`super::CommandOutcome::Written`].
     Set {
         /// The key.
         key: Key,
@@ -19,14 +19,14 @@ pub enum Command {
         /// When the key expires.
         expiry: Expiry,
     },
-    /// Deletes a key. Returns [`super::Outcome::Written`].
+    /// Deletes a key. Returns [`super::CommandOutcome::Written`].
     Delete {
         /// The key.
         key: Key,
         /// The condition for doing it.
         condition: Condition,
     },
-    /// Sets the expiry time of a key. Returns [`super::Outcome::Written`], with `done` if the key
+    /// Sets the expiry time of a key. Returns [`super::CommandOutcome::Written`], with `done` if the key
     /// exists.
     Expire {
         /// The key.
@@ -34,7 +34,7 @@ pub enum Command {
         /// When it expires, in milliseconds since the Unix epoch; `None` is never.
         at: Option<u64>,
     },
-    /// Adds to an integer; a missing key counts as 0. Returns [`super::Outcome::Number`].
+    /// Adds to an integer; a missing key counts as 0. Returns [`super::CommandOutcome::Number`].
     Increment {
         /// The key.
         key: Key,
@@ -44,7 +44,7 @@ pub enum Command {
         json: bool,
     },
     /// Appends bytes to a value; a missing key counts as empty. Returns the new length as
-    /// [`super::Outcome::Number`].
+    /// [`super::CommandOutcome::Number`].
     Append {
         /// The key.
         key: Key,
@@ -53,7 +53,7 @@ pub enum Command {
     },
     /// Overwrites part of a value. A value that is too short is filled with zero bytes before; a
     /// missing key counts as empty. Without bytes, nothing changes. Returns the new length as
-    /// [`super::Outcome::Number`].
+    /// [`super::CommandOutcome::Number`].
     SetRange {
         /// The key.
         key: Key,
@@ -64,7 +64,7 @@ pub enum Command {
     },
     /// Appends an entry to a numbered, capped list. Increments the counter and stores the value
     /// under the prefix followed by the new number in 20 digits; deletes entries beyond the last
-    /// `keep`. Returns [`super::Outcome::Number`].
+    /// `keep`. Returns [`super::CommandOutcome::Number`].
     AppendToList {
         /// The key of the counter.
         counter: Key,
@@ -78,23 +78,23 @@ pub enum Command {
         expiry: Expiry,
     },
     /// Deletes all keys except those with certain prefixes. Returns the number of deleted keys as
-    /// [`super::Outcome::Number`].
+    /// [`super::CommandOutcome::Number`].
     Clear {
         /// Prefixes of the keys that stay; if empty, all keys are deleted.
         keep: Arc<[Key]>,
     },
-    /// Publishes an event on a channel. Returns [`super::Outcome::Written`].
+    /// Publishes an event on a channel. Returns [`super::CommandOutcome::Written`].
     Emit {
         /// The channel.
         channel: Key,
         /// The payload.
         data: Value,
     },
-    /// Reads the state between the commands before and after it. Returns [`super::Outcome::Read`].
+    /// Reads the state between the commands before and after it. Returns [`super::CommandOutcome::Read`].
     Read(ReadOp),
     /// Reads the state and decides which commands to execute, or aborts the whole commit. Returns
-    /// its answer as [`super::Outcome::Read`] if it has one; otherwise the number of these commands
-    /// as [`super::Outcome::Number`].
+    /// its answer as [`super::CommandOutcome::Read`] if it has one; otherwise the number of these commands
+    /// as [`super::CommandOutcome::Number`].
     Transact(Transaction),
 }
 
@@ -147,7 +147,7 @@ pub struct AtomicCommit {
 
 /// A unit of work: a single command or a commit.
 #[derive(Debug)]
-pub enum Work {
+pub enum StoreWork {
     /// A single command, in its own commit.
     One(Command),
     /// Several commands in one commit.
@@ -217,7 +217,7 @@ impl Command {
     }
 }
 
-impl Work {
+impl StoreWork {
     /// Returns the queue capacity it needs: one for each command, and one more for every 16 KiB of
     /// values.
     pub fn weight(&self) -> usize {

@@ -1,12 +1,12 @@
 //! Dry runs: executes commands on a copy of the data. Nothing is written, nobody is notified.
 
 use super::Store;
-use super::command::{AtomicCommit, Work};
+use super::command::{AtomicCommit, StoreWork};
 use super::engine::CommandEngine;
 use super::limits::StoreLimits;
-use super::outcome::{CommitOutcome, Outcome, WorkResult};
+use super::outcome::{CommandOutcome, CommitOutcome, WorkResult};
 use super::state::View;
-use super::value::{Entry, Key};
+use super::value::{Key, StoreEntry};
 
 impl Store {
     /// Executes a commit on a view, under the limits of the store, and returns the result and the
@@ -17,7 +17,7 @@ impl Store {
         let keys: Vec<Option<Key>> = commit.commands.iter().map(|command| command.key().cloned()).collect();
         let before = view.into_state();
         let mut engine = CommandEngine::new(before.clone(), StoreLimits::of(self.options()));
-        let mut outcome = match engine.apply(Work::Commit(commit), now_ms).0 {
+        let mut outcome = match engine.apply(StoreWork::Commit(commit), now_ms).0 {
             WorkResult::Commit(outcome) => outcome,
             // The engine answers a commit with `WorkResult::Commit`.
             WorkResult::One(_) | WorkResult::Failed(_) => {
@@ -26,11 +26,12 @@ impl Store {
         };
         if let CommitOutcome::Done { outcomes, .. } = &mut outcome {
             for (key, outcome) in keys.iter().zip(outcomes) {
-                let (Some(key), Ok(Outcome::Written { done: true, version, .. })) = (key, outcome) else {
+                let (Some(key), Ok(CommandOutcome::Written { done: true, version, .. })) = (key, outcome)
+                else {
                     continue;
                 };
                 let now = engine.state.raw(key);
-                let same = |was: &&Entry| {
+                let same = |was: &&StoreEntry| {
                     now.is_some_and(|now| now.value == was.value && now.expires_at == was.expires_at)
                 };
                 if let Some(was) = before.raw(key).filter(same).filter(|_| *version == revision + 1) {

@@ -3,7 +3,7 @@
 
 use super::engine::CommandEngine;
 use super::lookup::{KeyLookup, whole_number};
-use super::outcome::{CommandError, Outcome};
+use super::outcome::{CommandError, CommandOutcome};
 use super::value::{Key, Value};
 
 impl CommandEngine {
@@ -13,7 +13,7 @@ impl CommandEngine {
         by: i64,
         json: bool,
         found: KeyLookup,
-    ) -> Result<Outcome, CommandError> {
+    ) -> Result<CommandOutcome, CommandError> {
         let number = found.alive().map_or(Ok(0), |entry| whole_number(entry.value.as_bytes()))?;
         let sum = number.checked_add(by).ok_or(CommandError::Overflow)?;
         let text = sum.to_string().into_bytes();
@@ -23,10 +23,10 @@ impl CommandEngine {
             None => Value::bytes(text),
         };
         self.put(key, value, found.expires_at(), &found);
-        Ok(Outcome::Number(sum))
+        Ok(CommandOutcome::Number(sum))
     }
 
-    pub(super) fn append(&mut self, key: Key, tail: Vec<u8>, found: KeyLookup) -> Outcome {
+    pub(super) fn append(&mut self, key: Key, tail: Vec<u8>, found: KeyLookup) -> CommandOutcome {
         let value = match found.alive() {
             // JSON with text appended is no longer JSON.
             Some(entry) => Value::bytes([entry.value.as_bytes(), &tail].concat()),
@@ -34,13 +34,19 @@ impl CommandEngine {
         };
         let length = value.len() as i64;
         self.put(key, value, found.expires_at(), &found);
-        Outcome::Number(length)
+        CommandOutcome::Number(length)
     }
 
-    pub(super) fn set_range(&mut self, key: Key, offset: usize, bytes: &[u8], found: KeyLookup) -> Outcome {
+    pub(super) fn set_range(
+        &mut self,
+        key: Key,
+        offset: usize,
+        bytes: &[u8],
+        found: KeyLookup,
+    ) -> CommandOutcome {
         let before = found.alive().map_or(&b""[..], |entry| entry.value.as_bytes());
         if bytes.is_empty() {
-            return Outcome::Number(before.len() as i64);
+            return CommandOutcome::Number(before.len() as i64);
         }
         let end = offset + bytes.len();
         let mut value = before.to_vec();
@@ -48,6 +54,6 @@ impl CommandEngine {
         value[offset..end].copy_from_slice(bytes);
         let length = value.len() as i64;
         self.put(key, Value::bytes(value), found.expires_at(), &found);
-        Outcome::Number(length)
+        CommandOutcome::Number(length)
     }
 }

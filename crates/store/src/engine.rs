@@ -2,14 +2,14 @@
 //! time give the same changes on every machine and in every test.
 
 use super::change::{Change, ChangeList, CommitRecord};
-use super::command::{AtomicCommit, Check, Command, Condition, Expiry, Work};
+use super::command::{AtomicCommit, Check, Command, Condition, Expiry, StoreWork};
 use super::limits::StoreLimits;
 use super::lookup::KeyLookup;
-use super::outcome::{CommandError, CommitOutcome, Outcome, WorkResult};
+use super::outcome::{CommandError, CommandOutcome, CommitOutcome, WorkResult};
 use super::state::{StoreState, View};
 use super::transaction::TransactionDecision;
 use super::undo_log::UndoLog;
-use super::value::{Entry, Key, Value};
+use super::value::{Key, StoreEntry, Value};
 
 /// The most commands in one commit.
 pub(super) const COMMIT_COMMANDS_MAX: usize = 100_000;
@@ -36,24 +36,24 @@ impl CommandEngine {
     }
 
     /// Executes a request at a given time. Returns its result, and the commit if anything changed.
-    pub(super) fn apply(&mut self, work: Work, at: u64) -> (WorkResult, Option<CommitRecord>) {
+    pub(super) fn apply(&mut self, work: StoreWork, at: u64) -> (WorkResult, Option<CommitRecord>) {
         // Time goes back only in a commit of its own (`correct_clock`): expired keys stay expired.
         let at = at.max(self.state.at);
         match work {
             // A transaction may run several commands, which succeed or fail together.
-            Work::One(command @ Command::Transact(_)) => {
+            StoreWork::One(command @ Command::Transact(_)) => {
                 let outcome = self.with_savepoint(command, at);
                 (WorkResult::One(outcome), self.finish_commit(at))
             }
-            Work::One(command) => {
+            StoreWork::One(command) => {
                 let outcome = self.command(command, at);
                 (WorkResult::One(outcome), self.finish_commit(at))
             }
-            Work::Commit(commit) => {
+            StoreWork::Commit(commit) => {
                 let (outcome, committed) = self.commit(commit, at);
                 (WorkResult::Commit(outcome), committed)
             }
-            Work::Independent(commands) => {
+            StoreWork::Independent(commands) => {
                 let outcomes = commands.into_iter().map(|command| self.with_savepoint(command, at)).collect();
                 let committed = self.finish_commit(at);
                 let revision = self.state.revision;
@@ -132,7 +132,7 @@ impl CommandEngine {
     }
 
     /// Executes a command. If it is refused, its changes are undone, and earlier ones of the commit stay.
-    fn with_savepoint(&mut self, command: Command, at: u64) -> Result<Outcome, CommandError> {
+    fn with_savepoint(&mut self, command: Command, at: u64) -> Result<CommandOutcome, CommandError> {
         let (changes, bytes) = (self.pending.len(), self.pending_bytes);
         self.undo = Some(UndoLog::default());
         let outcome = self.command(command, at);
@@ -157,7 +157,7 @@ impl CommandEngine {
         self.state.get(key, at).map_or(0, |entry| entry.version)
     }
 
-    fn command(&mut self, command: Command, at: u64) -> Result<Outcome, CommandError> {
+    fn command(&mut self, command: Command, at: u64) -> Result<CommandOutcome, CommandError> {
         // Every command needs at most this one lookup.
         let existing = command.key().and_then(|key| self.state.raw(key)).cloned();
         self.limits.check(&self.state, &command, existing.as_ref())?;
@@ -180,11 +180,11 @@ impl CommandEngine {
                     self.change(Change::Clear { keep });
                 }
                 let after = View::new(self.state.clone(), at).len();
-                Ok(Outcome::Number((before - after) as i64))
+                Ok(CommandOutcome::Number((before - after) as i64))
             }
             Command::Emit { channel, data } => {
                 self.change(Change::Emit { channel, data });
-                Ok(Outcome::Written { done: true, version: 0, previous: None })
+                Ok(CommandOutcome::Written { done: true, version: 0, previous: None })
             }
             Command::Read(read_op) => {
                 let answer = read_op.read(&View::new(self.state.clone(), at));
@@ -197,15 +197,15 @@ impl CommandEngine {
                 for command in commands {
                     self.command(command, at)?;
                 }
-                Ok(answer.map_or(Outcome::Number(count), |answer| self.answer(answer)))
+                Ok(answer.map_or(CommandOutcome::Number(count), |answer| self.answer(answer)))
             }
         }
     }
 
     /// Returns bytes to the caller. They stay in memory until the whole commit is answered.
-    fn answer(&mut self, bytes: Vec<u8>) -> Outcome {
+    fn answer(&mut self, bytes: Vec<u8>) -> CommandOutcome {
         self.pending_bytes += bytes.len();
-        Outcome::Read(bytes)
+        CommandOutcome::Read(bytes)
     }
 
     pub(super) fn change(&mut self, change: Change) {
@@ -219,7 +219,7 @@ impl CommandEngine {
 
     /// Stores a value in place of the entry that was looked up.
     pub(super) fn put(&mut self, key: Key, value: Value, expires_at: u64, found: &KeyLookup) {
-        let entry = Entry { value: value.clone(), version: self.next(), expires_at };
+        let entry = StoreEntry { value: value.clone(), version: self.next(), expires_at };
         if let Some(undo) = &mut self.undo {
             undo.note_key(&key, found.existing.clone());
         }
@@ -240,9 +240,13 @@ impl CommandEngine {
         expiry: Expiry,
         found: KeyLookup,
         at: u64,
-    ) -> Outcome {
+    ) -> CommandOutcome {
         if !condition.holds(found.version()) {
-            return Outcome::Written { done: false, version: found.version(), previous: found.entry() };
+            return CommandOutcome::Written {
+                done: false,
+                version: found.version(),
+                previous: found.entry(),
+            };
         }
         let expires_at = match expiry {
             Expiry::Never => 0,
@@ -252,15 +256,15 @@ impl CommandEngine {
                 if found.alive {
                     self.change(Change::Delete { key, expired: true });
                 }
-                return Outcome::Written { done: true, version: 0, previous: found.entry() };
+                return CommandOutcome::Written { done: true, version: 0, previous: found.entry() };
             }
             Expiry::At(ends) => ends.min(EXPIRY_MAX),
         };
         self.put(key, value, expires_at, &found);
-        Outcome::Written { done: true, version: self.next(), previous: found.entry() }
+        CommandOutcome::Written { done: true, version: self.next(), previous: found.entry() }
     }
 
-    fn delete(&mut self, key: Key, condition: Condition, found: KeyLookup) -> Outcome {
+    fn delete(&mut self, key: Key, condition: Condition, found: KeyLookup) -> CommandOutcome {
         let holds = condition.holds(found.version());
         let done = holds && found.alive;
         let version = if holds { 0 } else { found.version() };
@@ -271,12 +275,12 @@ impl CommandEngine {
             self.state.remove(&key, existing);
             self.push(Change::Delete { key, expired: false });
         }
-        Outcome::Written { done, version, previous: found.entry() }
+        CommandOutcome::Written { done, version, previous: found.entry() }
     }
 
-    fn expire(&mut self, key: Key, ends: Option<u64>, found: KeyLookup, at: u64) -> Outcome {
+    fn expire(&mut self, key: Key, ends: Option<u64>, found: KeyLookup, at: u64) -> CommandOutcome {
         if !found.alive {
-            return Outcome::Written { done: false, version: 0, previous: None };
+            return CommandOutcome::Written { done: false, version: 0, previous: None };
         }
         let expires_at = match ends {
             Some(ends) if ends <= at => return self.delete(key, Condition::Always, found),
@@ -287,7 +291,7 @@ impl CommandEngine {
             version = self.next();
             self.change(Change::Expire { key, expires_at });
         }
-        Outcome::Written { done: true, version, previous: found.entry() }
+        CommandOutcome::Written { done: true, version, previous: found.entry() }
     }
 }
 

@@ -15,8 +15,8 @@ fn set(key: &str, value: &str) -> Command {
     Command::set(key.as_bytes(), Value::bytes(value.as_bytes()))
 }
 
-fn run(engine: &mut CommandEngine, command: Command, at: u64) -> Result<Outcome, CommandError> {
-    match engine.apply(Work::One(command), at) {
+fn run(engine: &mut CommandEngine, command: Command, at: u64) -> Result<CommandOutcome, CommandError> {
+    match engine.apply(StoreWork::One(command), at) {
         (WorkResult::One(outcome), _) => outcome,
         (other, _) => panic!("{other:?}"),
     }
@@ -34,7 +34,7 @@ fn the_same_commands_at_the_same_times_give_the_same_commits() {
         let commands = [set("a", "1"), set("b", "2"), Command::Clear { keep: [].into() }, set("a", "3")];
         let commits: Vec<_> = (NOW..)
             .zip(commands)
-            .filter_map(|(at, command)| engine.apply(Work::One(command), at).1)
+            .filter_map(|(at, command)| engine.apply(StoreWork::One(command), at).1)
             .collect();
         (commits, engine.state.entries().id())
     };
@@ -47,13 +47,13 @@ fn a_commit_is_atomic() {
     run(&mut engine, set("a", "x"), NOW).unwrap();
     let commands = || vec![set("b", "1"), Command::Increment { key: b"a"[..].into(), by: 1, json: false }];
     let commit = AtomicCommit { commands: commands(), ..AtomicCommit::default() };
-    let (done, committed) = engine.apply(Work::Commit(commit), NOW);
+    let (done, committed) = engine.apply(StoreWork::Commit(commit), NOW);
     let refused = CommitOutcome::Refused { command: 1, refusal: CommandError::NotANumber };
     assert_eq!(format!("{done:?}"), format!("{:?}", WorkResult::Commit(refused)));
     assert_eq!((committed, text(&engine, "b"), engine.state.revision), (None, None, 1));
 
     let commit = AtomicCommit { commands: commands(), keep_going: true, ..AtomicCommit::default() };
-    let (_, committed) = engine.apply(Work::Commit(commit), NOW);
+    let (_, committed) = engine.apply(StoreWork::Commit(commit), NOW);
     assert_eq!(committed.map(|commit| commit.changes.len()), Some(1), "as in Redis");
     assert_eq!(text(&engine, "b").as_deref(), Some("1"));
 }
@@ -65,7 +65,7 @@ fn independent_commands_share_a_commit_and_one_that_is_refused_is_rolled_back_al
     let refused = Transaction::new(|_| Some(vec![set("a", "y"), set("b", "2"), increment]));
     let copy = Transaction::new(|view| Some(vec![Command::set(&b"c"[..], view.value(b"a")?.clone())]));
     let commands = vec![set("a", "x"), Command::Transact(refused), Command::Transact(copy)];
-    let (done, committed) = engine.apply(Work::Independent(commands), NOW);
+    let (done, committed) = engine.apply(StoreWork::Independent(commands), NOW);
     let WorkResult::Commit(CommitOutcome::Done { revision: 1, outcomes }) = done else { panic!("{done:?}") };
     let errors: Vec<_> = outcomes.into_iter().map(Result::err).collect();
     assert_eq!(errors, [None, Some(CommandError::NotANumber), None]);
@@ -89,16 +89,16 @@ fn versions_detect_concurrent_writes_even_if_they_were_reverted() {
         expiry: Expiry::Never,
     };
     let outcome = run(&mut engine, guarded(1), NOW).unwrap();
-    assert!(matches!(outcome, Outcome::Written { done: false, version: 3, .. }), "{outcome:?}");
+    assert!(matches!(outcome, CommandOutcome::Written { done: false, version: 3, .. }), "{outcome:?}");
     let outcome = run(&mut engine, guarded(3), NOW).unwrap();
-    assert!(matches!(outcome, Outcome::Written { done: true, version: 4, .. }), "{outcome:?}");
+    assert!(matches!(outcome, CommandOutcome::Written { done: true, version: 4, .. }), "{outcome:?}");
 }
 
 #[test]
 fn increments_accept_only_integers_and_do_not_overflow() {
     let mut engine = engine();
     let add = |by| Command::Increment { key: b"n"[..].into(), by, json: false };
-    assert!(matches!(run(&mut engine, add(i64::MAX), NOW), Ok(Outcome::Number(i64::MAX))));
+    assert!(matches!(run(&mut engine, add(i64::MAX), NOW), Ok(CommandOutcome::Number(i64::MAX))));
     assert!(matches!(run(&mut engine, add(1), NOW), Err(CommandError::Overflow)));
     for wrong in ["", " 1", "1 ", "+1", "01", "1.0", "x", "9223372036854775808", "-0"] {
         run(&mut engine, set("n", wrong), NOW).unwrap();
@@ -127,9 +127,10 @@ fn a_read_operation_sees_earlier_commands_of_its_commit() {
     let mut engine = engine();
     let read = |view: &View| view.value(b"a").map_or_else(Vec::new, |value| value.as_bytes().to_vec());
     let commands = vec![set("a", "1"), Command::Read(super::super::ReadOp::new(read)), set("a", "2")];
-    let (done, _) = engine.apply(Work::Commit(AtomicCommit { commands, ..AtomicCommit::default() }), NOW);
+    let (done, _) =
+        engine.apply(StoreWork::Commit(AtomicCommit { commands, ..AtomicCommit::default() }), NOW);
     let WorkResult::Commit(CommitOutcome::Done { outcomes, revision: 1 }) = done else { panic!("{done:?}") };
-    assert!(matches!(&outcomes[1], Ok(Outcome::Read(bytes)) if bytes == b"1"), "{outcomes:?}");
+    assert!(matches!(&outcomes[1], Ok(CommandOutcome::Read(bytes)) if bytes == b"1"), "{outcomes:?}");
     assert_eq!(text(&engine, "a").as_deref(), Some("2"));
 }
 
@@ -146,13 +147,13 @@ fn a_transaction_sees_earlier_commands_and_is_part_of_its_commit() {
     let mut engine = engine();
     let commands = vec![set("a", "1"), moves("a", "b"), moves("b", "c")];
     let (done, committed) =
-        engine.apply(Work::Commit(AtomicCommit { commands, ..AtomicCommit::default() }), NOW);
+        engine.apply(StoreWork::Commit(AtomicCommit { commands, ..AtomicCommit::default() }), NOW);
     assert!(matches!(done, WorkResult::Commit(CommitOutcome::Done { revision: 1, .. })), "{done:?}");
     assert_eq!(committed.map(|commit| commit.changes.len()), Some(5), "the log has the changes");
     assert_eq!((text(&engine, "a"), text(&engine, "b")), (None, None));
     assert_eq!(text(&engine, "c").as_deref(), Some("1"));
     let moved = run(&mut engine, moves("c", "a"), NOW).unwrap();
-    assert!(matches!(moved, Outcome::Number(2)));
+    assert!(matches!(moved, CommandOutcome::Number(2)));
 }
 
 #[test]
@@ -161,7 +162,7 @@ fn a_transaction_with_an_answer_returns_it() {
     let counted = |view: &View| (vec![set("b", "1")], view.len().to_string().into_bytes());
     for expected in ["0", "1"] {
         let done = run(&mut engine, Command::Transact(Transaction::with_answer(0, counted)), NOW).unwrap();
-        assert!(matches!(&done, Outcome::Read(bytes) if bytes == expected.as_bytes()), "{done:?}");
+        assert!(matches!(&done, CommandOutcome::Read(bytes) if bytes == expected.as_bytes()), "{done:?}");
     }
 }
 
@@ -171,7 +172,7 @@ fn a_range_is_overwritten_and_what_is_missing_before_it_is_zero() {
     let mut write = |offset, bytes: &[u8]| {
         let command = Command::SetRange { key: b"a"[..].into(), offset, bytes: bytes.to_vec() };
         run(&mut engine, command, NOW).map(|done| match done {
-            Outcome::Number(length) => length,
+            CommandOutcome::Number(length) => length,
             other => panic!("{other:?}"),
         })
     };
@@ -198,7 +199,7 @@ fn an_aborted_panicking_or_oversized_transaction_rolls_back_its_commit() {
         let mut engine = engine();
         let commands = vec![set("a", "1"), transaction];
         let commit = AtomicCommit { commands, keep_going, ..AtomicCommit::default() };
-        let (done, committed) = engine.apply(Work::Commit(commit), NOW);
+        let (done, committed) = engine.apply(StoreWork::Commit(commit), NOW);
         assert!(matches!(done, WorkResult::Commit(CommitOutcome::Refused { command: 1, .. })), "{done:?}");
         assert_eq!((committed, text(&engine, "a"), text(&engine, "b")), (None, None, None));
         assert_eq!(
@@ -253,7 +254,7 @@ fn a_refused_commit_is_rolled_back_completely() {
             commands.push(Command::Transact(Transaction::new(|_| None)));
         }
         let (done, committed) =
-            engine.apply(Work::Commit(AtomicCommit { commands, ..AtomicCommit::default() }), NOW);
+            engine.apply(StoreWork::Commit(AtomicCommit { commands, ..AtomicCommit::default() }), NOW);
         match done {
             WorkResult::Commit(CommitOutcome::Refused { .. }) if refused => {
                 assert_eq!((whole(&engine), committed), (before, None), "round {round}");

@@ -34,7 +34,10 @@ pub(super) fn replica_recovered(metrics: &AtlasMetrics, log: &LogContent, revisi
     metrics.recovery_seconds.set(took.as_secs_f64());
     if log.torn_bytes > 0 {
         metrics.recovery_truncated_bytes.inc_by(log.torn_bytes);
-        warn!(bytes = log.torn_bytes, "the last write was incomplete and is dropped; nobody was told of it");
+        warn!(
+            bytes = log.torn_bytes,
+            "the last write was incomplete and is dropped; it was never acknowledged"
+        );
     }
     let entries = log.entries.len();
     info!(revision, entries, took_ms = took.as_millis() as u64, "the store of the cluster node is open");

@@ -68,21 +68,21 @@ use tokio::sync::oneshot;
 
 pub use archive::ArchiveFiles;
 pub use change::{Change, ChangeList, CommitRecord};
-pub use command::{AtomicCommit, Check, Command, Condition, Expiry, WEIGHT_BYTES, Work};
+pub use command::{AtomicCommit, Check, Command, Condition, Expiry, StoreWork, WEIGHT_BYTES};
 pub use deps::StoreDeps;
 pub use error::{OpenError, StoreError};
 pub use health::Health;
 pub use metrics::AtlasMetrics;
 pub use objects::{CacheStats, ObjectStore, ObjectStoreError, ObjectStoreStats, ObjectTotals};
 pub use options::{StoreOptions, SyncMode};
-pub use outcome::{CommandError, CommitOutcome, Outcome, WorkResult};
+pub use outcome::{CommandError, CommandOutcome, CommitOutcome, WorkResult};
 pub use position::StorePosition;
 pub use replicated::*;
 pub use reply_batching::deliver_replies;
 pub use reserved::{Keyspace, RESERVED, is_reserved, reserved};
 pub use state::{Page, View};
 pub use transaction::{ReadOp, Transaction};
-pub use value::{Entry, Key, Value, ValueKind};
+pub use value::{Key, StoreEntry, Value, ValueKind};
 pub use watch::{Watch, WatchError, WatchEvent};
 
 use self::disk::Disk;
@@ -166,8 +166,8 @@ impl Store {
     ///
     /// # Errors
     /// If the disk fails or the store is closed.
-    pub async fn run(&self, command: Command) -> Result<Result<Outcome, CommandError>, StoreError> {
-        match self.run_all(vec![Work::One(command)]).await?.pop() {
+    pub async fn run(&self, command: Command) -> Result<Result<CommandOutcome, CommandError>, StoreError> {
+        match self.run_all(vec![StoreWork::One(command)]).await?.pop() {
             Some(WorkResult::One(outcome)) => Ok(outcome),
             Some(WorkResult::Failed(error)) => Err(error),
             _ => Err(StoreError::Closed),
@@ -179,7 +179,7 @@ impl Store {
     /// # Errors
     /// If the disk fails or the store is closed.
     pub async fn commit(&self, commit: AtomicCommit) -> Result<CommitOutcome, StoreError> {
-        match self.run_all(vec![Work::Commit(commit)]).await?.pop() {
+        match self.run_all(vec![StoreWork::Commit(commit)]).await?.pop() {
             Some(WorkResult::Commit(outcome)) => Ok(outcome),
             Some(WorkResult::Failed(error)) => Err(error),
             _ => Err(StoreError::Closed),
@@ -190,7 +190,7 @@ impl Store {
     ///
     /// # Errors
     /// If the disk fails or the store is closed.
-    pub async fn run_all(&self, work: Vec<Work>) -> Result<Vec<WorkResult>, StoreError> {
+    pub async fn run_all(&self, work: Vec<StoreWork>) -> Result<Vec<WorkResult>, StoreError> {
         let (answer, answered) = oneshot::channel();
         let queue = &self.0.shared.queue;
         queue.push(queue.admit(work, self.0.tenure, ReplyTo::batched(answer)).await?)?;
@@ -201,7 +201,7 @@ impl Store {
     ///
     /// # Errors
     /// If the disk fails or the store is closed.
-    pub fn run_all_blocking(&self, work: Vec<Work>) -> Result<Vec<WorkResult>, StoreError> {
+    pub fn run_all_blocking(&self, work: Vec<StoreWork>) -> Result<Vec<WorkResult>, StoreError> {
         let (answer, answered) = oneshot::channel();
         self.0.shared.queue.push(WriterMessage::Work {
             work,

@@ -5,7 +5,7 @@ use super::objects::OBJECT_PREFIXES;
 use super::options::StoreOptions;
 use super::outcome::CommandError;
 use super::state::{StoreState, View};
-use super::value::Entry;
+use super::value::StoreEntry;
 
 /// The most bytes that one commit may change, unless two values of the largest size are larger.
 const COMMIT_BYTES_MAX: usize = 64 << 20;
@@ -30,7 +30,7 @@ const DATA_BYTES_UNKNOWN: usize = 4 << 30;
 /// Digits of the number at the end of an entry's key in a numbered list.
 const NUMBER_DIGITS: usize = 20;
 
-/// Accounts, roles and the audit log may exceed the limit of the whole store by an eighth: whoever fills it must
+/// Accounts, roles and the audit log may exceed the limit of the whole store by an eighth: a client that fills it must
 /// not lock out those who can stop it.
 const ADMINISTRATION: [&str; 3] = ["auth:", "rbac:", "audit:"];
 
@@ -55,7 +55,7 @@ impl StoreLimits {
         &self,
         state: &StoreState,
         command: &Command,
-        existing: Option<&Entry>,
+        existing: Option<&StoreEntry>,
     ) -> Result<(), CommandError> {
         let (key, grows) = match command {
             // Changes nothing.

@@ -79,8 +79,8 @@ impl LogWriter {
             Self { disk, directory, manifest, file, lengths, synced, broken, since_snapshot };
         log_writer.write_manifest().map_err(OpenError::io(&log_writer.directory, "written to"))?;
         if log_writer.manifest.anew {
-            let begun = log_writer.rotate(recovered.state.revision + 1);
-            begun.map_err(|(LogWriteError::Full(error) | LogWriteError::Broken(error))| {
+            let started = log_writer.rotate(recovered.state.revision + 1);
+            started.map_err(|(LogWriteError::Full(error) | LogWriteError::Broken(error))| {
                 OpenError::io(&log_writer.directory, "written to")(error)
             })?;
         }

@@ -1,21 +1,21 @@
 //! The lookup of a command's key.
 
 use super::outcome::CommandError;
-use super::value::Entry;
+use super::value::StoreEntry;
 
 /// The entry of a command's key.
 pub(super) struct KeyLookup {
-    pub(super) existing: Option<Entry>,
+    pub(super) existing: Option<StoreEntry>,
     /// Whether the key exists and has not expired.
     pub(super) alive: bool,
 }
 
 impl KeyLookup {
-    pub(super) fn alive(&self) -> Option<&Entry> {
+    pub(super) fn alive(&self) -> Option<&StoreEntry> {
         self.existing.as_ref().filter(|_| self.alive)
     }
 
-    pub(super) fn entry(self) -> Option<Entry> {
+    pub(super) fn entry(self) -> Option<StoreEntry> {
         self.existing.filter(|_| self.alive)
     }
 

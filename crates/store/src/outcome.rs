@@ -1,11 +1,11 @@
 //! Results of commands and commits, and the reasons why they are refused.
 
 use super::error::StoreError;
-use super::value::Entry;
+use super::value::StoreEntry;
 
 /// The result of a command.
 #[derive(Debug)]
-pub enum Outcome {
+pub enum CommandOutcome {
     /// The result of a write, which may have been skipped because of its condition.
     Written {
         /// Whether the write was executed.
@@ -13,7 +13,7 @@ pub enum Outcome {
         /// The current version of the key; 0 if it does not exist.
         version: u64,
         /// The previous entry.
-        previous: Option<Entry>,
+        previous: Option<StoreEntry>,
     },
     /// A number or a length.
     Number(i64),
@@ -29,7 +29,7 @@ pub enum CommitOutcome {
         /// Its revision; that of the last commit if nothing changed.
         revision: u64,
         /// The result of each command.
-        outcomes: Vec<Result<Outcome, CommandError>>,
+        outcomes: Vec<Result<CommandOutcome, CommandError>>,
     },
     /// A precondition did not hold; nothing was changed.
     Conflict {
@@ -51,7 +51,7 @@ pub enum CommitOutcome {
 #[derive(Debug)]
 pub enum WorkResult {
     /// Of a single command.
-    One(Result<Outcome, CommandError>),
+    One(Result<CommandOutcome, CommandError>),
     /// Of a commit.
     Commit(CommitOutcome),
     /// A write while writes are refused. Reads in the same batch were executed.

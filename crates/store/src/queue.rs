@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use parking_lot::{Condvar, Mutex, MutexGuard};
 use tokio::sync::{Notify, Semaphore, oneshot};
 
-use super::command::Work;
+use super::command::StoreWork;
 use super::error::StoreError;
 use super::options::StoreOptions;
 use super::replicated::Tenure;
@@ -17,7 +17,7 @@ use super::reply_batching::ReplyTo;
 pub(super) enum WriterMessage {
     /// Execute requests and return their results. `permits` is the queue capacity they hold. With a
     /// `tenure`, writes are refused in any other.
-    Work { work: Vec<Work>, permits: u32, tenure: Option<Tenure>, answer: ReplyTo },
+    Work { work: Vec<StoreWork>, permits: u32, tenure: Option<Tenure>, answer: ReplyTo },
     /// Flush all answered writes to disk, whatever the sync mode.
     Sync { answer: oneshot::Sender<Result<(), StoreError>> },
     /// Write a snapshot and return its revision.
@@ -34,7 +34,7 @@ impl WriterMessage {
     /// The keys that its commands name.
     pub(super) fn keys(&self) -> impl Iterator<Item = &[u8]> {
         let work = if let Self::Work { work, .. } = self { &work[..] } else { &[] };
-        work.iter().flat_map(Work::commands).filter_map(|command| Some(&**command.key()?))
+        work.iter().flat_map(StoreWork::commands).filter_map(|command| Some(&**command.key()?))
     }
 }
 
@@ -83,12 +83,12 @@ impl WriterQueue {
     /// Waits until the queue has capacity for requests, and returns the message that holds it.
     pub(super) async fn admit(
         &self,
-        work: Vec<Work>,
+        work: Vec<StoreWork>,
         tenure: Option<Tenure>,
         answer: ReplyTo,
     ) -> Result<WriterMessage, StoreError> {
         // More permits than exist would wait forever.
-        let weight: usize = work.iter().map(Work::weight).sum();
+        let weight: usize = work.iter().map(StoreWork::weight).sum();
         let permits = u32::try_from(weight.min(self.capacity_max)).unwrap_or(u32::MAX);
         let permit = self.capacity.acquire_many(permits).await.map_err(|_| StoreError::Closed)?;
         permit.forget();

@@ -8,7 +8,7 @@
 use std::sync::Arc;
 
 use super::state::{Page, View};
-use super::value::{Entry, Key};
+use super::value::{Key, StoreEntry};
 
 /// The reserved prefixes. A module that stores new kinds of keys adds its prefix here. None is a
 /// prefix of another.
@@ -83,7 +83,11 @@ impl Keyspace {
     }
 
     /// Iterates over the keys that begin with `prefix`, in order.
-    pub fn prefix<'a>(self, view: &'a View, prefix: &[u8]) -> impl Iterator<Item = (&'a [u8], &'a Entry)> {
+    pub fn prefix<'a>(
+        self,
+        view: &'a View,
+        prefix: &[u8],
+    ) -> impl Iterator<Item = (&'a [u8], &'a StoreEntry)> {
         view.prefix(prefix).filter(move |(key, _)| self.has(key))
     }
 

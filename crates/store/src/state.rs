@@ -4,13 +4,13 @@ use std::hint::black_box;
 use std::mem;
 
 use super::change::{Change, CommitRecord};
-use super::value::{Entry, Key, Value};
+use super::value::{Key, StoreEntry, Value};
 use trie::Tree;
 
 /// A version of the data. Cloning costs nothing; a clone never changes.
 #[derive(Clone, Debug, Default)]
 pub(super) struct StoreState {
-    entries: Tree<Entry>,
+    entries: Tree<StoreEntry>,
     /// Expiry time (8 bytes, big-endian) and key of each key that expires. Expired keys are counted
     /// without visiting them, and the sweep finds them first.
     deadlines: Tree<()>,
@@ -35,7 +35,7 @@ pub struct View {
 #[derive(Debug)]
 pub struct Page {
     /// Keys and their entries.
-    pub entries: Vec<(Vec<u8>, Entry)>,
+    pub entries: Vec<(Vec<u8>, StoreEntry)>,
     /// The key that the next page starts with; `None` on the last page.
     pub next: Option<Vec<u8>>,
 }
@@ -49,12 +49,12 @@ fn deadline(at: u64, key: &[u8]) -> Vec<u8> {
 
 impl StoreState {
     /// Returns the entry of a key, even if it has expired.
-    pub(super) fn raw(&self, key: &[u8]) -> Option<&Entry> {
+    pub(super) fn raw(&self, key: &[u8]) -> Option<&StoreEntry> {
         self.entries.get(key)
     }
 
     /// Returns the entry of a key unless it has expired.
-    pub(super) fn get(&self, key: &[u8], now_ms: u64) -> Option<&Entry> {
+    pub(super) fn get(&self, key: &[u8], now_ms: u64) -> Option<&StoreEntry> {
         self.entries.get(key).filter(|entry| !entry.expired(now_ms))
     }
 
@@ -92,7 +92,7 @@ impl StoreState {
     }
 
     /// Returns all entries, including expired ones, for snapshots.
-    pub(super) fn entries(&self) -> &Tree<Entry> {
+    pub(super) fn entries(&self) -> &Tree<StoreEntry> {
         &self.entries
     }
 
@@ -119,12 +119,15 @@ impl StoreState {
     pub(super) fn change(&mut self, change: &Change, version: u64) {
         match change {
             Change::Put { key, value, expires_at } => {
-                self.put(key, Entry { value: value.clone(), version, expires_at: *expires_at });
+                self.put(key, StoreEntry { value: value.clone(), version, expires_at: *expires_at });
             }
             Change::Delete { key, .. } => self.delete(key),
             Change::Expire { key, expires_at } => {
                 if let Some(entry) = self.entries.get(key) {
-                    self.put(key, Entry { value: entry.value.clone(), version, expires_at: *expires_at });
+                    self.put(
+                        key,
+                        StoreEntry { value: entry.value.clone(), version, expires_at: *expires_at },
+                    );
                 }
             }
             Change::Clear { keep } => self.clear(keep),
@@ -148,13 +151,13 @@ impl StoreState {
     }
 
     /// Sets the entry of a key.
-    pub(super) fn put(&mut self, key: &[u8], entry: Entry) {
+    pub(super) fn put(&mut self, key: &[u8], entry: StoreEntry) {
         let existing = self.entries.get(key).cloned();
         self.replace(key, entry, existing.as_ref());
     }
 
     /// Sets the entry of a key whose current entry is known.
-    pub(super) fn replace(&mut self, key: &[u8], entry: Entry, existing: Option<&Entry>) {
+    pub(super) fn replace(&mut self, key: &[u8], entry: StoreEntry, existing: Option<&StoreEntry>) {
         let ends = existing.map_or(0, |existing| existing.expires_at);
         if ends != entry.expires_at {
             if ends != 0 {
@@ -180,7 +183,7 @@ impl StoreState {
     }
 
     /// Deletes a key whose current entry is known.
-    pub(super) fn remove(&mut self, key: &[u8], entry: &Entry) {
+    pub(super) fn remove(&mut self, key: &[u8], entry: &StoreEntry) {
         self.bytes -= key.len() + entry.value.len();
         if entry.expires_at != 0 {
             self.deadlines.remove(&deadline(entry.expires_at, key));
@@ -199,14 +202,14 @@ impl View {
     }
 
     /// Creates a view of other entries. `bytes` is the total size of their keys and values.
-    pub fn of(entries: Tree<Entry>, bytes: usize, revision: u64, now_ms: u64) -> Self {
+    pub fn of(entries: Tree<StoreEntry>, bytes: usize, revision: u64, now_ms: u64) -> Self {
         let state = StoreState { entries, deadlines: Tree::new(), revision, at: now_ms, bytes, deleted: 0 };
         Self { state, now_ms }
     }
 
     /// Returns the keys that begin with `prefix`, including expired ones, as a tree that shares all
     /// nodes.
-    pub fn keys(&self, prefix: &[u8]) -> Tree<Entry> {
+    pub fn keys(&self, prefix: &[u8]) -> Tree<StoreEntry> {
         self.state.entries.subtree(prefix)
     }
 
@@ -231,7 +234,7 @@ impl View {
     }
 
     /// Returns the entry of a key.
-    pub fn get(&self, key: &[u8]) -> Option<&Entry> {
+    pub fn get(&self, key: &[u8]) -> Option<&StoreEntry> {
         self.state.get(key, self.now_ms)
     }
 
@@ -282,19 +285,19 @@ impl View {
     }
 
     /// Iterates over the keys from a rank on, including expired ones.
-    pub fn from_rank(&self, rank: usize) -> impl Iterator<Item = (&[u8], &Entry)> {
+    pub fn from_rank(&self, rank: usize) -> impl Iterator<Item = (&[u8], &StoreEntry)> {
         let mut entries = self.state.entries.iter();
         entries.advance(rank);
         entries
     }
 
     /// Iterates over the keys that begin with `prefix`, in order.
-    pub fn prefix(&self, prefix: &[u8]) -> impl Iterator<Item = (&[u8], &Entry)> {
+    pub fn prefix(&self, prefix: &[u8]) -> impl Iterator<Item = (&[u8], &StoreEntry)> {
         self.state.entries.prefix(prefix).filter(|(_, entry)| !entry.expired(self.now_ms))
     }
 
     /// Iterates over the keys from `start` on, in order.
-    pub fn range_from(&self, start: &[u8]) -> impl Iterator<Item = (&[u8], &Entry)> {
+    pub fn range_from(&self, start: &[u8]) -> impl Iterator<Item = (&[u8], &StoreEntry)> {
         self.state.entries.range_from(start).filter(|(_, entry)| !entry.expired(self.now_ms))
     }
 

@@ -5,7 +5,7 @@
 
 use super::change::Change;
 use super::state::StoreState;
-use super::value::{Entry, Key};
+use super::value::{Key, StoreEntry};
 
 /// The previous entries, in the order of the changes.
 #[derive(Debug, Default)]
@@ -14,7 +14,7 @@ pub(super) struct UndoLog(Vec<Before>);
 #[derive(Debug)]
 enum Before {
     /// The entry of one key; `None` if it did not exist.
-    Key(Key, Option<Entry>),
+    Key(Key, Option<StoreEntry>),
     /// The whole state.
     All(StoreState),
 }
@@ -32,7 +32,7 @@ impl UndoLog {
     }
 
     /// Saves the entry of a key.
-    pub(super) fn note_key(&mut self, key: &Key, existing: Option<Entry>) {
+    pub(super) fn note_key(&mut self, key: &Key, existing: Option<StoreEntry>) {
         self.0.push(Before::Key(Key::clone(key), existing));
     }
 

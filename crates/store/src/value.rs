@@ -70,7 +70,7 @@ impl fmt::Debug for Value {
 
 /// A value with its version and expiry time.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Entry {
+pub struct StoreEntry {
     /// The value.
     pub value: Value,
     /// The revision of the commit that last changed it. It is different for each state of a key.
@@ -79,14 +79,14 @@ pub struct Entry {
     pub expires_at: u64,
 }
 
-impl Entry {
+impl StoreEntry {
     /// Whether it has expired.
     pub fn expired(&self, now_ms: u64) -> bool {
         self.expires_at != 0 && self.expires_at <= now_ms
     }
 }
 
-impl Content for Entry {
+impl Content for StoreEntry {
     /// Writes type, expiry time and value. The version is history, not content.
     fn write_content(&self, to: &mut dyn FnMut(&[u8])) {
         let kind = match self.value.kind {
@@ -103,7 +103,7 @@ impl Content for Entry {
 const BYTES: u8 = 0;
 const JSON: u8 = 1;
 
-impl FromContent for Entry {
+impl FromContent for StoreEntry {
     /// Derives the version from the content, because it is not stored. It is larger than any
     /// revision. So different contents have different versions, but versions that were handed out
     /// before are no longer valid.

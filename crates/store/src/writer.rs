@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
 
 use super::change::CommitRecord;
-use super::command::Work;
+use super::command::StoreWork;
 use super::engine::CommandEngine;
 use super::error::StoreError;
 use super::events;
@@ -130,7 +130,7 @@ impl StoreWriter {
         next
     }
 
-    fn work(&mut self, work: Vec<Work>, answer: ReplyTo) {
+    fn work(&mut self, work: Vec<StoreWork>, answer: ReplyTo) {
         let health = self.shared.health.get().check();
         let at = self.shared.clock.now_ms();
         let mut done = Vec::with_capacity(work.len());

@@ -156,7 +156,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_mistyped_level_is_told() {
+    fn a_mistyped_level_is_reported() {
         for fine in ["info", "WARN", "info,helios_session=debug", "off", "helios[span{x=1}]=trace"] {
             assert_eq!(level_problem(fine), None, "{fine}");
         }

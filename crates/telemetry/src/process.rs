@@ -144,9 +144,9 @@ mod tests {
     #[test]
     fn the_system_says_what_the_process_uses() {
         let metrics = ProcessMetrics::new().unwrap();
-        let begun = Instant::now();
+        let started = Instant::now();
         while cpu_time().unwrap().total() < TICK * 3 {
-            assert!(begun.elapsed() < Duration::from_secs(20));
+            assert!(started.elapsed() < Duration::from_secs(20));
         }
         let values: Vec<f64> = metrics
             .collect()
@@ -159,7 +159,7 @@ mod tests {
         assert!(files >= 3.0 && files_max >= files && threads >= 1.0, "{values:?}");
         while metrics.0.cpu_percent.get() == 0.0 {
             metrics.0.read();
-            assert!(begun.elapsed() < Duration::from_secs(20), "this loop uses the processor");
+            assert!(started.elapsed() < Duration::from_secs(20), "this loop uses the processor");
         }
     }
 }

@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_logs_is_never_held_up_and_what_is_dropped_is_told() {
+    fn a_caller_that_logs_is_never_held_up_and_what_is_dropped_is_told() {
         let pipe = Pipe::default();
         let queue = LogQueue::start(pipe.clone(), |lines| format!("{lines} lines were dropped\n")).unwrap();
         let before = log_lines_dropped();

@@ -119,7 +119,7 @@ proptest! {
     }
 
     #[test]
-    fn what_is_no_record_is_told(bytes in vec(any::<u8>(), 0..80), kind in 0_u8..3) {
+    fn what_is_no_record_is_reported(bytes in vec(any::<u8>(), 0..80), kind in 0_u8..3) {
         for record in [bytes.clone(), [&[1, kind], bytes.as_slice()].concat()] {
             children_of(&record);
             let _ = Tree::<Vec<u8>>::load(ContentId::of(&record), &Tree::new(), |id| {

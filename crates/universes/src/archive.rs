@@ -12,7 +12,7 @@ use super::error::UniverseError;
 use super::events::UniverseEvents;
 use super::options::UniverseOptions;
 use super::universe::NODE_BYTES;
-use store::{Entry, Key, ObjectStore, ObjectStoreError, Store};
+use store::{Key, ObjectStore, ObjectStoreError, Store, StoreEntry};
 use trie::{ContentId, Tree};
 
 /// Index keys in the object store: from a state to its last commit, and from an alias to its
@@ -122,8 +122,8 @@ impl ObjectArchive {
     pub(super) fn load(
         &self,
         id: ContentId,
-        near: &Tree<Entry>,
-    ) -> Result<(Tree<Entry>, u64), UniverseError> {
+        near: &Tree<StoreEntry>,
+    ) -> Result<(Tree<StoreEntry>, u64), UniverseError> {
         let mut bytes = 0;
         let tree = Tree::load(id, near, |id| {
             let object = self.fetch(id)?;

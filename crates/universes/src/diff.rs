@@ -10,7 +10,7 @@ use super::merge::value_preview;
 use super::path::display_path;
 use super::strategy::ResponseBudget;
 use super::universe::UniverseId;
-use store::Entry;
+use store::StoreEntry;
 use trie::{Difference, Tree};
 
 /// A reference to a state.
@@ -100,8 +100,8 @@ impl Universes {
     pub(super) fn load_state_ref(
         &self,
         side: &StateRef,
-        near: &Tree<Entry>,
-    ) -> Result<Tree<Entry>, UniverseError> {
+        near: &Tree<StoreEntry>,
+    ) -> Result<Tree<StoreEntry>, UniverseError> {
         match side {
             // An alias is a UUID too, so it may have been parsed as the id of a universe.
             StateRef::Universe(id) if self.get(*id).is_err() => {
@@ -125,7 +125,7 @@ impl Diff {
         }
     }
 
-    fn add(&mut self, difference: &Difference<'_, Entry>, limit: usize, values: bool) {
+    fn add(&mut self, difference: &Difference<'_, StoreEntry>, limit: usize, values: bool) {
         let Difference { key, before, after } = difference;
         let stats = &mut self.stats;
         let (count, list) = match (before, after) {
@@ -141,7 +141,7 @@ impl Diff {
         let bytes = [before, after].into_iter().flatten().map(|entry| entry.value.len()).sum();
         // When the response is full, further differences are listed by path only.
         let values = values && self.budget.reserve(bytes);
-        let preview = |entry: &Option<&Entry>| entry.filter(|_| values).map(value_preview);
+        let preview = |entry: &Option<&StoreEntry>| entry.filter(|_| values).map(value_preview);
         list.push(DiffEntry { path: display_path(key), before: preview(before), after: preview(after) });
     }
 }

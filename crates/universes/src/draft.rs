@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::error::UniverseError;
 use super::path::{FILE, JSON, KV, PathError, display_path, unescaped};
-use store::{Entry, Key, Value};
+use store::{Key, StoreEntry, Value};
 use trie::Tree;
 
 /// The sizes of a state.
@@ -43,7 +43,7 @@ pub(super) struct Limits {
 /// A state that is being changed.
 #[derive(Debug)]
 pub(super) struct Draft {
-    pub(super) tree: Tree<Entry>,
+    pub(super) tree: Tree<StoreEntry>,
     pub(super) sizes: StateSizes,
     /// The total number of bytes before the changes.
     before: u64,
@@ -55,7 +55,7 @@ pub(super) struct Draft {
 }
 
 impl Draft {
-    pub(super) fn new(tree: Tree<Entry>, sizes: StateSizes, version: u64, limits: Limits) -> Self {
+    pub(super) fn new(tree: Tree<StoreEntry>, sizes: StateSizes, version: u64, limits: Limits) -> Self {
         Self { tree, sizes, before: sizes.bytes(), changes: 0, version, limits }
     }
 
@@ -82,7 +82,7 @@ impl Draft {
                 self.sizes.entries += 1;
             }
         }
-        self.tree.insert(key, Entry { value, version: self.version, expires_at });
+        self.tree.insert(key, StoreEntry { value, version: self.version, expires_at });
         self.changes += 1;
         Ok(())
     }

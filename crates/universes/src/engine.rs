@@ -14,7 +14,7 @@ use super::options::UniverseOptions;
 use super::resident::load_tree;
 use super::table::UniverseTable;
 use super::universe::{ResidentState, Universe, UniverseHead, UniverseId};
-use store::{Check, Command, Entry};
+use store::{Check, Command, StoreEntry};
 use trie::{ContentId, Tree};
 
 /// The number of commits of a universe that are searched for a state.
@@ -43,7 +43,7 @@ pub(super) struct PendingChanges {
     pub(super) deleted: BTreeSet<UniverseId>,
     /// States known to be persisted, for universes whose previous state is not the right base for a
     /// delta.
-    pub(super) bases: HashMap<UniverseId, Tree<Entry>>,
+    pub(super) bases: HashMap<UniverseId, Tree<StoreEntry>>,
     pub(super) commits: Vec<NewCommit>,
     pub(super) tags: BTreeMap<String, Option<ContentId>>,
 }
@@ -54,8 +54,8 @@ pub(super) struct PendingChanges {
 pub(super) struct NewCommit {
     pub(super) id: ContentId,
     pub(super) commit: Arc<Commit>,
-    pub(super) tree: Tree<Entry>,
-    pub(super) base: Tree<Entry>,
+    pub(super) tree: Tree<StoreEntry>,
+    pub(super) base: Tree<StoreEntry>,
 }
 
 impl UniverseEngine {
@@ -78,12 +78,12 @@ impl UniverseEngine {
     }
 
     /// Returns the state of a universe and reads it from disk if it is not in memory.
-    pub(super) fn tree(&self, universe: &Universe) -> Result<Tree<Entry>, UniverseError> {
+    pub(super) fn tree(&self, universe: &Universe) -> Result<Tree<StoreEntry>, UniverseError> {
         load_tree(&self.archive, &self.table, universe, self.now_ms)
     }
 
     /// Returns the state of the last commit of a universe.
-    pub(super) fn committed_tree(&self, universe: &Universe) -> Result<Tree<Entry>, UniverseError> {
+    pub(super) fn committed_tree(&self, universe: &Universe) -> Result<Tree<StoreEntry>, UniverseError> {
         if let Some(tree) = universe.resident.lock().committed.clone() {
             return Ok(tree);
         }
@@ -105,7 +105,7 @@ impl UniverseEngine {
         &mut self,
         head: UniverseHead,
         resident: ResidentState,
-        base: Option<Tree<Entry>>,
+        base: Option<Tree<StoreEntry>>,
     ) -> Arc<Universe> {
         let id = head.id;
         let known = self.table.get(id).map(|universe| {
@@ -175,13 +175,18 @@ impl UniverseEngine {
     }
 
     /// Returns the state of a universe that is known to be persisted.
-    pub(super) fn base(&self, id: UniverseId) -> Option<Tree<Entry>> {
+    pub(super) fn base(&self, id: UniverseId) -> Option<Tree<StoreEntry>> {
         let known = || self.table.get(id).and_then(|universe| universe.resident.lock().tree.clone());
         self.effects.bases.get(&id).cloned().or_else(known)
     }
 
     /// Adds a commit to the pending changes and returns its id.
-    pub(super) fn add_commit(&mut self, commit: Commit, tree: Tree<Entry>, base: Tree<Entry>) -> ContentId {
+    pub(super) fn add_commit(
+        &mut self,
+        commit: Commit,
+        tree: Tree<StoreEntry>,
+        base: Tree<StoreEntry>,
+    ) -> ContentId {
         let id = ContentId::of(&commit.write());
         self.effects.commits.push(NewCommit { id, commit: Arc::new(commit), tree, base });
         id
@@ -242,8 +247,8 @@ impl UniverseEngine {
         &self,
         wanted_by: &Universe,
         (id, commit): &(ContentId, Commit),
-        near: &Tree<Entry>,
-    ) -> Result<Tree<Entry>, UniverseError> {
+        near: &Tree<StoreEntry>,
+    ) -> Result<Tree<StoreEntry>, UniverseError> {
         match self.effects.commits.iter().find(|new| new.id == *id) {
             Some(new) => Ok(new.tree.clone()),
             None => {

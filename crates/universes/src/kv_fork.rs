@@ -13,13 +13,13 @@ use super::path::KV;
 use super::shared::UniversesShared;
 use super::strategy::{self, ConflictRules};
 use super::{ConflictResolution, MergeSide, MergeStrategy, UniverseId, Universes};
-use store::{Command, CommitOutcome, Entry, View};
+use store::{Command, CommitOutcome, StoreEntry, View};
 use trie::{ContentId, Tree};
 
 /// The keys at the last fork, the base of the next one. They are in the object store.
 #[derive(Clone, Debug)]
 pub(super) struct KvForkBase {
-    tree: Tree<Entry>,
+    tree: Tree<StoreEntry>,
     sizes: StateSizes,
     last_used: Instant,
 }
@@ -75,7 +75,7 @@ impl Universes {
     }
 
     /// Writes the application's keys to the object store and protects them from sweeps.
-    fn write_kv_base(&self) -> Result<(Tree<Entry>, StateSizes, StatePin), UniverseError> {
+    fn write_kv_base(&self) -> Result<(Tree<StoreEntry>, StateSizes, StatePin), UniverseError> {
         let shared = self.shared();
         // No sweep may run between the check of what exists and the write of the rest.
         let _write_lock = shared.archive.write_lock.lock();
@@ -85,7 +85,7 @@ impl Universes {
         let mut sizes = base.sizes;
         for change in base.tree.differences(&tree) {
             let bytes =
-                |entry: Option<&Entry>| entry.map_or(0, |it| (it.value.len() + change.key.len()) as u64);
+                |entry: Option<&StoreEntry>| entry.map_or(0, |it| (it.value.len() + change.key.len()) as u64);
             sizes.key_bytes = sizes.key_bytes + bytes(change.after) - bytes(change.before);
             sizes.entries =
                 sizes.entries + u64::from(change.after.is_some()) - u64::from(change.before.is_some());
@@ -184,7 +184,7 @@ impl Universes {
 pub type MayWrite = Arc<dyn Fn(&[u8]) -> bool + Send + Sync>;
 
 impl KvForkBase {
-    fn new(tree: Tree<Entry>, sizes: StateSizes) -> Self {
+    fn new(tree: Tree<StoreEntry>, sizes: StateSizes) -> Self {
         Self { tree, sizes, last_used: Instant::now() }
     }
 

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use super::path::FILE;
-use store::Entry;
+use store::StoreEntry;
 use trie::{ContentId, Tree};
 
 /// The entries of a directory, by name.
@@ -20,7 +20,7 @@ enum Node {
 }
 
 /// Computes the id of all files of a state. Directories without files do not exist.
-pub(super) fn legacy_id(tree: &Tree<Entry>) -> ContentId {
+pub(super) fn legacy_id(tree: &Tree<StoreEntry>) -> ContentId {
     let mut root = Directory::default();
     for (key, entry) in tree.prefix(FILE) {
         let path = &key[FILE.len()..];
@@ -77,7 +77,7 @@ mod tests {
         for (files, id) in golden {
             let mut tree = Tree::new();
             for (path, text) in files {
-                let entry = Entry { value: Value::bytes(text.as_bytes()), version: 1, expires_at: 0 };
+                let entry = StoreEntry { value: Value::bytes(text.as_bytes()), version: 1, expires_at: 0 };
                 tree.insert(file_key(path, 100).unwrap(), entry);
             }
             assert_eq!(legacy_id(&tree).to_string(), format!("blake3:{id}"), "{files:?}");

@@ -7,7 +7,7 @@ use super::checkpoint::Checkpoint;
 use super::error::UniverseError;
 use super::journal;
 use super::writer::{TICK_INTERVAL, UniverseWriter};
-use store::{AtomicCommit, Command, CommitOutcome, Work, WorkResult};
+use store::{AtomicCommit, Command, CommitOutcome, StoreWork, WorkResult};
 
 /// The number of journal entries that are deleted in one commit.
 const JOURNAL_DELETIONS_MAX: usize = 10_000;
@@ -99,7 +99,7 @@ impl UniverseWriter {
             let commands = keys.map(Command::delete).collect();
             drop(unreadable);
             let commit = AtomicCommit { commands, ..AtomicCommit::default() };
-            match self.shared.store.run_all_blocking(vec![Work::Commit(commit)])?.pop() {
+            match self.shared.store.run_all_blocking(vec![StoreWork::Commit(commit)])?.pop() {
                 Some(WorkResult::Commit(CommitOutcome::Done { .. })) => self.truncated = last,
                 Some(WorkResult::Commit(CommitOutcome::Refused { refusal, .. })) => {
                     return Err(refusal.into());

@@ -15,7 +15,7 @@ use super::path::{FILE, JSON, display_path};
 use super::path_conflict::{above, is_empty_object, outermost, path_conflict};
 use super::state::json_at;
 use super::strategy::{ConflictResolution, ConflictRules, MergeConflict, MergeSide, ResponseBudget};
-use store::{Entry, Key, Value, ValueKind};
+use store::{Key, StoreEntry, Value, ValueKind};
 use trie::Tree;
 
 /// The number of conflicts that are reported with their values.
@@ -26,7 +26,7 @@ impl Draft {
     /// decide which side wins.
     pub(super) fn merge_two_way(
         &mut self,
-        theirs: &Tree<Entry>,
+        theirs: &Tree<StoreEntry>,
         unite: Option<&ConflictRules>,
     ) -> Result<(), UniverseError> {
         let ours = self.tree.clone();
@@ -60,8 +60,8 @@ impl Draft {
     /// Three-way merge: applies the changes between `base` and `theirs`.
     pub(super) fn merge_three_way(
         &mut self,
-        base: &Tree<Entry>,
-        theirs: &Tree<Entry>,
+        base: &Tree<StoreEntry>,
+        theirs: &Tree<StoreEntry>,
         rules: &ConflictRules,
     ) -> Result<(), UniverseError> {
         let ours = self.tree.clone();
@@ -102,7 +102,7 @@ impl Draft {
 
     /// Returns the place where a key that was written and an existing value exclude each other. An
     /// empty object gives way.
-    fn crossing(&mut self, key: &[u8], ours: &Tree<Entry>) -> Option<Key> {
+    fn crossing(&mut self, key: &[u8], ours: &Tree<StoreEntry>) -> Option<Key> {
         if !(key.starts_with(JSON) || key.starts_with(FILE)) {
             return None;
         }
@@ -125,7 +125,7 @@ impl Draft {
     }
 
     /// Keeps an object whose last member was removed as an empty object, if the other side has it.
-    fn keep_empty_object(&mut self, key: &[u8], there: &Tree<Entry>) -> Result<(), UniverseError> {
+    fn keep_empty_object(&mut self, key: &[u8], there: &Tree<StoreEntry>) -> Result<(), UniverseError> {
         let objects = above(key).take_while(|above| above.starts_with(JSON));
         for object in objects {
             let below = [object, b"/"].concat();
@@ -142,7 +142,7 @@ impl Draft {
     fn resolve(
         &mut self,
         conflicts: &[Key],
-        (base, ours, theirs): (&Tree<Entry>, &Tree<Entry>, &Tree<Entry>),
+        (base, ours, theirs): (&Tree<StoreEntry>, &Tree<StoreEntry>, &Tree<StoreEntry>),
         rules: &ConflictRules,
     ) -> Result<(), UniverseError> {
         let (mut open, mut budget) = (Vec::new(), ResponseBudget::default());
@@ -195,7 +195,7 @@ impl Draft {
     }
 
     /// Replaces everything at and below a key with what another state has there.
-    fn copy(&mut self, key: &Key, from: &Tree<Entry>) -> Result<(), UniverseError> {
+    fn copy(&mut self, key: &Key, from: &Tree<StoreEntry>) -> Result<(), UniverseError> {
         let below = [key, &b"/"[..]].concat();
         self.remove(key);
         if !key.starts_with(JSON) && !key.starts_with(FILE) {
@@ -227,7 +227,7 @@ impl Draft {
 }
 
 /// Whether two entries are equal apart from their versions.
-pub(super) fn same(a: Option<&Entry>, b: Option<&Entry>) -> bool {
+pub(super) fn same(a: Option<&StoreEntry>, b: Option<&StoreEntry>) -> bool {
     match (a, b) {
         (None, None) => true,
         (Some(a), Some(b)) => a.value == b.value && a.expires_at == b.expires_at,
@@ -236,11 +236,11 @@ pub(super) fn same(a: Option<&Entry>, b: Option<&Entry>) -> bool {
 }
 
 /// Joins two lists without duplicates. `None` if one of the values is no list.
-fn united(ours: &Entry, theirs: &Entry) -> Option<Value> {
+fn united(ours: &StoreEntry, theirs: &StoreEntry) -> Option<Value> {
     if [ours, theirs].iter().any(|it| it.value.kind() != ValueKind::Json) {
         return None;
     }
-    let list = |entry: &Entry| serde_json::from_slice::<Vec<Json>>(entry.value.as_bytes()).ok();
+    let list = |entry: &StoreEntry| serde_json::from_slice::<Vec<Json>>(entry.value.as_bytes()).ok();
     let (mut all, theirs) = (list(ours)?, list(theirs)?);
     let mut there: HashSet<String> = all.iter().map(Json::to_string).collect();
     for item in theirs {
@@ -252,7 +252,7 @@ fn united(ours: &Entry, theirs: &Entry) -> Option<Value> {
 }
 
 /// Returns the value at a key for a conflict report.
-fn preview(tree: &Tree<Entry>, key: &[u8]) -> Option<Json> {
+fn preview(tree: &Tree<StoreEntry>, key: &[u8]) -> Option<Json> {
     match key.strip_prefix(JSON).map(std::str::from_utf8) {
         Some(pointer) => json_at(tree, pointer.ok()?),
         None => tree.get(key).map(value_preview),
@@ -260,7 +260,7 @@ fn preview(tree: &Tree<Entry>, key: &[u8]) -> Option<Json> {
 }
 
 /// Counts the bytes of the values at and below a key.
-fn bytes_at(tree: &Tree<Entry>, key: &[u8]) -> usize {
+fn bytes_at(tree: &Tree<StoreEntry>, key: &[u8]) -> usize {
     if !key.starts_with(JSON) {
         return tree.get(key).map_or(0, |entry| entry.value.len());
     }
@@ -270,7 +270,7 @@ fn bytes_at(tree: &Tree<Entry>, key: &[u8]) -> usize {
 }
 
 /// Returns a value as JSON. Bytes are given as their length.
-pub(super) fn value_preview(entry: &Entry) -> Json {
+pub(super) fn value_preview(entry: &StoreEntry) -> Json {
     let bytes = entry.value.as_bytes();
     let json = || serde_json::from_slice(bytes).ok().filter(|_| entry.value.kind() == ValueKind::Json);
     json().unwrap_or_else(|| serde_json::json!({ "bytes": bytes.len() }))

@@ -197,7 +197,7 @@ fn a_value_that_one_side_fills_and_the_other_deletes_is_a_conflict() {
 }
 
 #[test]
-fn what_an_answer_has_no_room_for_is_told_by_its_path() {
+fn what_an_answer_has_no_room_for_is_reported_by_its_path() {
     let state = |letter: &str| json!({ "a": letter.repeat(100_000), "b": letter.repeat(100_000) });
     let found = merged(&state("x"), &state("y"), &state("z"), &ConflictRules::default());
     let Err(UniverseError::Conflicts(found)) = found else { panic!("{found:?}") };

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::path::{FILE, JSON};
-use store::{Entry, Key};
+use store::{Key, StoreEntry};
 use trie::Tree;
 
 /// Returns the parent paths of a key, the nearest first; none for KV keys.
@@ -20,7 +20,7 @@ enum Kind {
     Object,
 }
 
-fn kind(tree: &Tree<Entry>, at: &[u8]) -> Kind {
+fn kind(tree: &Tree<StoreEntry>, at: &[u8]) -> Kind {
     match tree.get(at) {
         Some(entry) if !is_empty_object(at, entry) => Kind::Leaf,
         None if tree.prefix_len(&[at, b"/"].concat()) == 0 => Kind::Nothing,
@@ -32,9 +32,9 @@ fn kind(tree: &Tree<Entry>, at: &[u8]) -> Kind {
 /// into an object, while the other side changed it too.
 pub(super) fn path_conflict(
     key: &[u8],
-    base: &Tree<Entry>,
-    ours: &Tree<Entry>,
-    theirs: &Tree<Entry>,
+    base: &Tree<StoreEntry>,
+    ours: &Tree<StoreEntry>,
+    theirs: &Tree<StoreEntry>,
 ) -> Option<Key> {
     let is_path = key.starts_with(JSON) || key.starts_with(FILE);
     let clashes = |at: &&[u8]| match [base, ours, theirs].map(|tree| kind(tree, at)) {
@@ -50,7 +50,7 @@ pub(super) fn path_conflict(
     std::iter::once(key).chain(above(key)).filter(|_| is_path).filter(clashes).last().map(Key::from)
 }
 
-pub(super) fn is_empty_object(key: &[u8], entry: &Entry) -> bool {
+pub(super) fn is_empty_object(key: &[u8], entry: &StoreEntry) -> bool {
     key.starts_with(JSON) && entry.value.as_bytes() == b"{}"
 }
 

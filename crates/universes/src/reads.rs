@@ -17,7 +17,7 @@ use super::path::{FILE, JSON, check_pointer, display_path, file_key};
 use super::resident::load_tree;
 use super::state::json_at;
 use super::universe::{Universe, UniverseId};
-use store::Entry;
+use store::StoreEntry;
 use trie::{ContentId, Tree};
 
 /// A file of a universe.
@@ -99,7 +99,7 @@ impl Universes {
         let start = if after.is_empty() { prefix.clone() } else { [FILE, after.as_bytes(), b"\0"].concat() };
         let fitting =
             tree.range_from(start.as_slice().max(&prefix)).take_while(|(key, _)| key.starts_with(&prefix));
-        let entry = |(key, entry): (&[u8], &Entry)| FileEntry {
+        let entry = |(key, entry): (&[u8], &StoreEntry)| FileEntry {
             path: display_path(key),
             bytes: entry.value.len() as u64,
         };
@@ -186,7 +186,7 @@ impl Universes {
         table.tags().iter().map(|(name, id)| (name.clone(), *id)).collect()
     }
 
-    fn tree_at(&self, id: UniverseId, at: Option<&str>) -> Result<Tree<Entry>, UniverseError> {
+    fn tree_at(&self, id: UniverseId, at: Option<&str>) -> Result<Tree<StoreEntry>, UniverseError> {
         let tree = self.tree(id)?;
         match at {
             None => Ok(tree),
@@ -195,7 +195,11 @@ impl Universes {
     }
 
     /// Loads the state of a commit. Nodes that `near`, a similar state, has in memory are shared.
-    pub(super) fn resolve_tree(&self, text: &str, near: &Tree<Entry>) -> Result<Tree<Entry>, UniverseError> {
+    pub(super) fn resolve_tree(
+        &self,
+        text: &str,
+        near: &Tree<StoreEntry>,
+    ) -> Result<Tree<StoreEntry>, UniverseError> {
         let (id, commit) = self.resolve_commit(text)?;
         let archive = &self.shared().archive;
         match archive.load(commit.tree, near) {
@@ -210,7 +214,7 @@ impl Universes {
     }
 
     /// Returns the state of a universe and reads it from disk if it is not in memory.
-    pub(super) fn tree(&self, id: UniverseId) -> Result<Tree<Entry>, UniverseError> {
+    pub(super) fn tree(&self, id: UniverseId) -> Result<Tree<StoreEntry>, UniverseError> {
         let shared = self.shared();
         loop {
             let universe = self.get(id)?;

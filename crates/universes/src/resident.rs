@@ -6,7 +6,7 @@ use super::archive::ObjectArchive;
 use super::error::UniverseError;
 use super::table::UniverseTable;
 use super::universe::Universe;
-use store::Entry;
+use store::StoreEntry;
 use trie::Tree;
 
 /// Returns the state of a universe and reads it from disk if it is not in memory.
@@ -15,7 +15,7 @@ pub(super) fn load_tree(
     table: &UniverseTable,
     universe: &Universe,
     now_ms: u64,
-) -> Result<Tree<Entry>, UniverseError> {
+) -> Result<Tree<StoreEntry>, UniverseError> {
     universe.touch(now_ms);
     if let Some(tree) = universe.resident.lock().tree.clone() {
         return Ok(tree);
@@ -31,7 +31,7 @@ pub(super) fn load_tree(
 /// The number of ancestors that are searched for a state in memory.
 const ANCESTORS_MAX: usize = 16;
 
-fn nearest(table: &UniverseTable, universe: &Universe) -> Tree<Entry> {
+fn nearest(table: &UniverseTable, universe: &Universe) -> Tree<StoreEntry> {
     let mut parent = universe.head.parent;
     for _ in 0..ANCESTORS_MAX {
         let Some(above) = parent.and_then(|id| table.get(id)) else { break };

@@ -6,7 +6,7 @@ use serde_json::{Map, Value as Json};
 use super::draft::Draft;
 use super::error::UniverseError;
 use super::path::{JSON, escaped, json_key, unescaped};
-use store::{Entry, Key, Value};
+use store::{Key, StoreEntry, Value};
 use trie::Tree;
 
 /// The maximum nesting depth of a state and of each value; the JSON parser reads 128 levels.
@@ -131,7 +131,7 @@ fn flatten(
 
 /// Reads the JSON value at a pointer; `None` if there is none. The empty pointer is the whole
 /// state.
-pub(super) fn json_at(tree: &Tree<Entry>, pointer: &str) -> Option<Json> {
+pub(super) fn json_at(tree: &Tree<StoreEntry>, pointer: &str) -> Option<Json> {
     if let Some(entry) = tree.get(&json_key(pointer)) {
         return Some(parsed(entry));
     }
@@ -159,7 +159,7 @@ fn put_member(object: &mut Map<String, Json>, steps: &[String], value: Json) {
     }
 }
 
-fn parsed(entry: &Entry) -> Json {
+fn parsed(entry: &StoreEntry) -> Json {
     serde_json::from_slice(entry.value.as_bytes()).unwrap_or_default()
 }
 

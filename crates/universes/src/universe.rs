@@ -11,7 +11,7 @@ use uuid::Uuid;
 
 use super::draft::StateSizes;
 use super::metadata::UniverseMetadata;
-use store::Entry;
+use store::StoreEntry;
 use trie::{ContentId, Tree};
 
 /// The estimated memory of a universe without its state: its head, here and in the store, and its
@@ -111,9 +111,9 @@ pub struct UniverseHead {
 /// The state of a universe while it is in memory.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ResidentState {
-    pub(super) tree: Option<Tree<Entry>>,
+    pub(super) tree: Option<Tree<StoreEntry>>,
     /// The state of the last commit, if it is in memory.
-    pub(super) committed: Option<Tree<Entry>>,
+    pub(super) committed: Option<Tree<StoreEntry>>,
 }
 
 /// A universe in one version of the table.

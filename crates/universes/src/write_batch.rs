@@ -8,7 +8,7 @@ use super::archive::{BY_ALIAS, BY_TREE};
 use super::commit::alias;
 use super::engine::{NewCommit, PendingChanges, UniverseEngine};
 use super::universe::{HEAD_BYTES, NODE_BYTES, Universe, UniverseHead, UniverseId};
-use store::Entry;
+use store::StoreEntry;
 use trie::{ContentId, Tree};
 
 /// The write batch of a group commit.
@@ -65,7 +65,7 @@ impl WriteBatch {
         self.bytes as u64 + NODE_BYTES * self.objects.len() as u64
     }
 
-    fn fresh(&mut self, tree: &Tree<Entry>, base: &Tree<Entry>, seen: &mut HashSet<ContentId>) {
+    fn fresh(&mut self, tree: &Tree<StoreEntry>, base: &Tree<StoreEntry>, seen: &mut HashSet<ContentId>) {
         if seen.contains(&tree.id()) {
             return;
         }

@@ -16,7 +16,7 @@ use super::queue::{CompletedOperation, QueuedOperation, UniverseMessage};
 use super::shared::UniversesShared;
 use super::universe::UniverseId;
 use super::write_batch::WriteBatch;
-use store::{AtomicCommit, Check, Command, CommitOutcome, Work, WorkResult};
+use store::{AtomicCommit, Check, Command, CommitOutcome, StoreWork, WorkResult};
 
 /// The maximum number of operations in one group commit.
 const BATCH_MAX: usize = 64;
@@ -171,7 +171,7 @@ impl UniverseWriter {
         }
         let checked: Vec<_> = checks.iter().map(|check| check.key.clone()).collect();
         let commit = AtomicCommit { checks, commands, keep_going: false };
-        let mut done = self.shared.store.run_all_blocking(vec![Work::Commit(commit)])?;
+        let mut done = self.shared.store.run_all_blocking(vec![StoreWork::Commit(commit)])?;
         match done.pop() {
             Some(WorkResult::Commit(CommitOutcome::Done { .. })) => {}
             Some(WorkResult::Commit(CommitOutcome::Conflict { check, version })) => {

@@ -25,7 +25,7 @@ answers! {
     #[derive(Deserialize)]
     BackupMade {
         name: String,
-        /// A universe that is incomplete in it, and was before.
+        /// A universe that is incomplete in the backup, as it already was in the store.
         problem: Option<String>,
     }
     #[derive(Deserialize)]

@@ -1,7 +1,7 @@
 //! The answers of methods of several namespaces.
 
 answers! {
-    /// Whether something was there and has ended.
+    /// Whether the item existed and was ended.
     Ended {
         ended: bool,
     }

@@ -43,7 +43,7 @@ answers! {
     JobsEnqueued {
         jobs: Vec<EachAnswer<JobEnqueued>>,
     }
-    /// What has become of a job.
+    /// The status of a job after an attempt.
     JobSettled {
         status: Status,
         /// When it runs again, if it does.
@@ -64,8 +64,8 @@ answers! {
     JobLeaseUntil {
         lease_until: u64,
     }
-    /// The progress was reported.
-    JobTold {
+    /// The progress or the log line was accepted.
+    JobReportAccepted {
         told: bool,
     }
     #[derive(Deserialize)]

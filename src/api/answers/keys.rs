@@ -118,7 +118,7 @@ pub(crate) enum Encoding {
     Base64,
 }
 
-/// One of both.
+/// One of two results.
 #[derive(Serialize, JsonSchema)]
 #[serde(untagged)]
 pub(crate) enum KvCommit {

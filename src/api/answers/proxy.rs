@@ -36,7 +36,7 @@ answers! {
     }
     /// What the proxy has answered.
     ProxyAnswer {
-        /// The route that fits; null if there is none.
+        /// The matching route; null if there is none.
         route: Option<String>,
         status: u16,
         took_ms: f64,

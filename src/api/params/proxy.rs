@@ -51,7 +51,7 @@ pub(crate) struct ProxyTryParams {
     pub(crate) host: String,
     /// The path, such as "/api/users?page=2".
     pub(crate) path: String,
-    /// GET or HEAD: what changes nothing.
+    /// The HTTP method: GET or HEAD.
     #[serde(default = "get")]
     pub(crate) method: String,
 }

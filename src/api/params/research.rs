@@ -150,7 +150,7 @@ pub(crate) struct ExportParams {
     /// What is left out.
     #[serde(default)]
     pub(crate) filters: ExportFilters,
-    /// How it looks.
+    /// The layout of the file.
     #[serde(default)]
     pub(crate) options: ExportOptions,
 }

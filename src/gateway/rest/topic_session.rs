@@ -38,15 +38,17 @@ pub(super) async fn follow(
     let mut feed = Box::pin(caller.follow(feed).take_while(move |event| ready(goes_on(event))));
     let first = match feed.next().await {
         // The client resumes from this id.
-        Some(Ok(FeedItem::Subscribed(begun))) if begun["recovered"] == false => {
-            let gap = json!({ "reason": begun["reason"], "position": begun["position"] });
-            format.event(begun["position"].as_str().filter(|_| !is_pattern), "gap", &gap)
+        Some(Ok(FeedItem::Subscribed(subscribed))) if subscribed["recovered"] == false => {
+            let gap = json!({ "reason": subscribed["reason"], "position": subscribed["position"] });
+            format.event(subscribed["position"].as_str().filter(|_| !is_pattern), "gap", &gap)
         }
-        Some(Ok(FeedItem::Subscribed(begun))) => match begun["position"].as_str().filter(|_| !is_pattern) {
-            // An id by itself is kept by the client, but is no event to the page.
-            Some(position) => format.begin(position),
-            None => format.quiet(),
-        },
+        Some(Ok(FeedItem::Subscribed(subscribed))) => {
+            match subscribed["position"].as_str().filter(|_| !is_pattern) {
+                // An id by itself is kept by the client, but is no event to the page.
+                Some(position) => format.begin(position),
+                None => format.quiet(),
+            }
+        }
         Some(Ok(item)) => write(format, &item, is_pattern),
         Some(Err(error)) => return Err(refused(&error)),
         None => return Err(RestError::of(&ErrorCode::ServerDraining.into(), false)),

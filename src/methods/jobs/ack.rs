@@ -8,8 +8,8 @@ use super::super::{errors, kv};
 use super::ownership::principal_of;
 use super::{JobDeps, WORK, batch};
 use crate::api::{
-    self, HeldLease, JobLeaseUntil, JobSettled, JobTold, JobsAckEachParams, JobsAckParams, JobsExtendParams,
-    JobsLogParams, JobsNackParams, JobsProgressParams, JobsSettled,
+    self, HeldLease, JobLeaseUntil, JobReportAccepted, JobSettled, JobsAckEachParams, JobsAckParams,
+    JobsExtendParams, JobsLogParams, JobsNackParams, JobsProgressParams, JobsSettled,
 };
 use jobs::{AckOutcome, Enqueued, PendingTransaction, QueueError};
 use plugins::StoreCommand;
@@ -132,13 +132,17 @@ async fn extend(_: Context, deps: JobDeps, params: JobsExtendParams) -> Result<J
     Ok(JobLeaseUntil { lease_until })
 }
 
-async fn log(_: Context, deps: JobDeps, params: JobsLogParams) -> Result<JobTold, MethodError> {
+async fn log(_: Context, deps: JobDeps, params: JobsLogParams) -> Result<JobReportAccepted, MethodError> {
     answer(deps.queue.log(params.id, params.lease_token, params.text).await)?;
-    Ok(JobTold { told: true })
+    Ok(JobReportAccepted { told: true })
 }
 
-async fn progress(_: Context, deps: JobDeps, params: JobsProgressParams) -> Result<JobTold, MethodError> {
+async fn progress(
+    _: Context,
+    deps: JobDeps,
+    params: JobsProgressParams,
+) -> Result<JobReportAccepted, MethodError> {
     let JobsProgressParams { id, lease_token, progress, message, data } = params;
     answer(deps.queue.progress(id, lease_token, progress, message, data).await)?;
-    Ok(JobTold { told: true })
+    Ok(JobReportAccepted { told: true })
 }

@@ -126,7 +126,7 @@ type PlannedCommand = (Command, Option<PendingTransaction<Enqueued>>);
 pub(in crate::methods) struct OperationEffects {
     pub(in crate::methods) commands: Vec<Command>,
     pub(in crate::methods) pending: Vec<(usize, PendingTransaction<Enqueued>)>,
-    /// What plugins were shown of them, to be told the end.
+    /// What plugins were shown of them, to report the outcome to them.
     pub(in crate::methods) shown: Vec<StoreCommand>,
 }
 

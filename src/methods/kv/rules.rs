@@ -182,7 +182,7 @@ impl KeyRules {
         [prefix, start]: [&[u8]; 2],
         limit: usize,
     ) -> (Vec<Folder>, Option<Vec<u8>>) {
-        // Whoever may not read everything does not learn how much there is.
+        // A caller who may not read everything does not learn how much there is.
         let counts = self.0.is_empty() || principal.has_permission(ANY);
         let (mut found, mut from) = (Vec::new(), start.max(prefix).to_vec());
         loop {

@@ -9,7 +9,7 @@ use identity::Principal;
 use plugins::Plugins;
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError};
-use store::{AtomicCommit, Command, CommitOutcome, Outcome, Store, View};
+use store::{AtomicCommit, Command, CommandOutcome, CommitOutcome, Store, View};
 use universes::{UniverseId, Universes};
 
 /// The permissions for the keys of a universe.
@@ -63,7 +63,7 @@ impl KvDeps {
         ctx: &Context,
         target: &KvTarget,
         mut command: Command,
-    ) -> Result<Outcome, MethodError> {
+    ) -> Result<CommandOutcome, MethodError> {
         let KvTarget::Main(store) = target else { return target.run(command).await };
         let shown = guard::before_write(&self.plugins, ctx, &mut command, store.now_ms()).await?;
         let outcome = target.run(command).await;
@@ -145,7 +145,7 @@ impl KvTarget {
     }
 
     /// Executes one command.
-    async fn run(&self, command: Command) -> Result<Outcome, MethodError> {
+    async fn run(&self, command: Command) -> Result<CommandOutcome, MethodError> {
         if let Self::Main(store) = self {
             let outcome = store.run(command).await.map_err(|error| errors::store(&error))?;
             return outcome.map_err(|refusal| errors::refusal("payload", &refusal));

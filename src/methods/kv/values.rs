@@ -8,7 +8,7 @@ use serde_json::Value as Json;
 
 use super::SPACE;
 use crate::api::{Encoding, KvEntry};
-use store::{Change, Entry, Value, ValueKind};
+use store::{Change, StoreEntry, Value, ValueKind};
 
 impl Encoding {
     /// Converts a value to its stored form.
@@ -51,7 +51,7 @@ fn omit(value: &mut Option<Json>) -> Option<bool> {
 }
 
 /// An entry for clients.
-pub(super) fn entry(key: &[u8], entry: &Entry, now_ms: u64, with_value: bool) -> KvEntry {
+pub(super) fn entry(key: &[u8], entry: &StoreEntry, now_ms: u64, with_value: bool) -> KvEntry {
     let (key, key_base64) = shown_key(key);
     let (value, encoding) = with_value.then(|| shown(&entry.value)).unzip();
     let ttl_ms = (entry.expires_at != 0).then(|| entry.expires_at.saturating_sub(now_ms));

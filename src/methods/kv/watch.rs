@@ -43,8 +43,8 @@ pub(super) fn watch(
     let only = params.key.as_deref().map(stored);
     let prefix = only.clone().unwrap_or_else(|| stored(&params.prefix));
     let (number, ended) = register_watch(ctx.starling(), watches_max)?;
-    let begun = deps.store.watch(&prefix, from);
-    let mut watch = begun.map_err(|error| {
+    let started = deps.store.watch(&prefix, from);
+    let mut watch = started.map_err(|error| {
         unregister_watch(ctx.starling(), number);
         errors::watch(&error)
     })?;

@@ -7,7 +7,7 @@ use super::{KeyAction, stored};
 use crate::api::{KvDeleteParams, KvDeleted, KvIncrementParams, KvSetParams, KvSum, KvWritten};
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError};
-use store::{Command, Condition, Expiry, Outcome};
+use store::{Command, CommandOutcome, Condition, Expiry};
 
 impl KvSetParams {
     /// The key that it changes.
@@ -88,24 +88,24 @@ pub(super) async fn increment(
     deps.check_sum(&ctx, params.key())?;
     let target = deps.get(&ctx, params.universe.as_deref(), WRITE)?;
     match deps.run(&ctx, &target, params.command()).await? {
-        Outcome::Number(value) => Ok(KvSum { value }),
-        Outcome::Written { .. } | Outcome::Read(_) => Err(ErrorCode::InternalError.into()),
+        CommandOutcome::Number(value) => Ok(KvSum { value }),
+        CommandOutcome::Written { .. } | CommandOutcome::Read(_) => Err(ErrorCode::InternalError.into()),
     }
 }
 
 /// Whether a command has changed its key, and the version that the key has now.
-fn written(outcome: &Outcome) -> (bool, u64) {
+fn written(outcome: &CommandOutcome) -> (bool, u64) {
     match outcome {
-        Outcome::Written { done, version, .. } => (*done, *version),
-        Outcome::Number(_) | Outcome::Read(_) => (false, 0),
+        CommandOutcome::Written { done, version, .. } => (*done, *version),
+        CommandOutcome::Number(_) | CommandOutcome::Read(_) => (false, 0),
     }
 }
 
 /// The result of an operation of a commit.
-pub(super) fn result_of(outcome: &Outcome) -> Json {
+pub(super) fn result_of(outcome: &CommandOutcome) -> Json {
     match outcome {
-        Outcome::Written { done, version, .. } => json!(KvWritten { done: *done, version: *version }),
-        Outcome::Number(value) => json!(KvSum { value: *value }),
-        Outcome::Read(_) => Json::Null,
+        CommandOutcome::Written { done, version, .. } => json!(KvWritten { done: *done, version: *version }),
+        CommandOutcome::Number(value) => json!(KvSum { value: *value }),
+        CommandOutcome::Read(_) => Json::Null,
     }
 }

@@ -23,7 +23,7 @@ pub(super) fn add(to: &mut Methods<'_>) {
     to.method(api::RESEARCH_START_EXPORT, READ, writes(text), start);
     // The key of the link is the permission.
     let mut open = MethodNamespace { to: &mut *to.to, deps: to.deps, everyone: true };
-    let text = "Returns how far a file is that is written in the background.";
+    let text = "Returns the status of a background export.";
     open.method(api::RESEARCH_EXPORT_STATUS, READ, reads(text), status);
     let text = "Returns a part of a file that was written in the background.";
     open.method(api::RESEARCH_EXPORT_PART, READ, reads(text), part);

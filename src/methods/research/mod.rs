@@ -5,7 +5,7 @@ mod algorithms;
 mod analytics;
 mod exports;
 mod hypotheses;
-mod people;
+mod profiles;
 mod projects;
 mod runs;
 mod studies;
@@ -80,7 +80,7 @@ pub(super) fn add(to: &mut RegistryBuilder, research: &Research, everyone: bool,
     runs::add(&mut methods);
     studies::add(&mut methods);
     projects::add(&mut methods);
-    people::add(&mut methods);
+    profiles::add(&mut methods);
     webhooks::add(&mut methods);
     analytics::add(&mut methods);
     exports::add(&mut methods);

@@ -18,7 +18,7 @@ const EVENTS: &str = "research:events";
 /// The method that decides who may subscribe.
 const MAY_SUBSCRIBE: &str = "research:maySubscribe";
 
-/// The topic of a project, for whoever may read the project.
+/// The topic of a project, for callers who may read the project.
 fn topic_of(project: RecordId<Project>) -> String {
     // A segment has only letters and digits.
     format!("research:{}", project.to_string().replace('_', ""))

@@ -181,8 +181,8 @@ async fn call_access_method(
         call.map_err(|refused| refused.0)?.run(Some(raw), move |answer, _| drop(sender.send(answer)));
     }
     let answer = answer.await.map_err(|_| MethodError::from(ErrorCode::InternalError))??;
-    let said: Option<Value> = answer.into_payload().and_then(|payload| payload.read().ok());
-    if said == Some(Value::Bool(true)) {
+    let verdict: Option<Value> = answer.into_payload().and_then(|payload| payload.read().ok());
+    if verdict == Some(Value::Bool(true)) {
         return Ok(());
     }
     Err(denied(topic, action, &format!("You may not {} \"{topic}\"", about(action))))

@@ -73,7 +73,7 @@ fn fit_into_answer(mut past: Vec<HistoryEntry>, first: bool) -> Vec<HistoryEntry
     past
 }
 
-/// Whoever has this permission may see all topics, whatever their rules, but not what is published there.
+/// A caller with this permission may see all topics, whatever their rules, but not what is published there.
 const SEE_ALL: &str = "admin:topics";
 
 /// Checks that a caller may see how a topic is used.

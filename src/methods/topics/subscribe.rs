@@ -69,16 +69,16 @@ pub(super) async fn subscribe(
         return Err(MethodError::of(ErrorCode::Conflict, text));
     }
     let session = session_of(&ctx)?;
-    let (results, begun) = subscribe_all(&deps, &session, &names, since, &options)?;
+    let (results, subscribed) = subscribe_all(&deps, &session, &names, since, &options)?;
     // If the identity of the session changed after the access check, the check must be repeated.
     if !Arc::ptr_eq(&asked_as, &ctx.starling().principal()) {
         recheck(&deps, &session);
     }
     // Publications are held back at most until the answer is sent.
-    confirm_after_answer(ctx.clone(), session, begun);
+    confirm_after_answer(ctx.clone(), session, subscribed);
     // If the session survives restarts, the client may rely on the subscription only once it is on
     // disk.
-    if ctx.starling().is_kept() && !ctx.starling().saved().await {
+    if ctx.starling().is_persisted() && !ctx.starling().saved().await {
         tracing::warn!(starling = %ctx.starling().id(), "cannot save the subscriptions of a session");
     }
     if !single {
@@ -122,8 +122,8 @@ fn subscribe_all(
     let (mut results, mut all) = (BTreeMap::new(), Unconfirmed::new());
     for name in names {
         match session.subscribe(name, since, options) {
-            Ok(begun) => {
-                let mut about = subscription(name, begun.position, begun.replay);
+            Ok(subscribed) => {
+                let mut about = subscription(name, subscribed.position, subscribed.replay);
                 if options.presence {
                     let here = deps.hub.presence(name, PresenceGrouping::Session, None, 0).ok().flatten();
                     about.presence = Some(here.map(|page| PresenceCounts {
@@ -134,7 +134,7 @@ fn subscribe_all(
                     }));
                 }
                 results.insert(name.clone(), about);
-                all.push((name.clone(), begun.number));
+                all.push((name.clone(), subscribed.number));
             }
             Err(error) => {
                 for (name, number) in &all {
@@ -169,10 +169,10 @@ fn subscription(
 }
 
 /// Starts the delivery of missed and new publications once the answer is sent.
-pub(in super::super) fn confirm_after_answer(ctx: Context, session: Arc<Session>, begun: Unconfirmed) {
+pub(in super::super) fn confirm_after_answer(ctx: Context, session: Arc<Session>, subscribed: Unconfirmed) {
     actix_rt::spawn(async move {
         ctx.answer_sent().await;
-        begun.iter().for_each(|(topic, number)| session.confirm(topic, *number));
+        subscribed.iter().for_each(|(topic, number)| session.confirm(topic, *number));
     });
 }
 

@@ -24,8 +24,8 @@ pub(super) async fn subscribe(
     let session = session_of(&ctx)?;
     let mut all = Vec::new();
     for topic in &topics {
-        let begun = session.subscribe(topic, None, &Default::default());
-        all.push((topic.clone(), begun.map_err(|error| errors::unsubscribed(&error))?.number));
+        let subscribed = session.subscribe(topic, None, &Default::default());
+        all.push((topic.clone(), subscribed.map_err(|error| errors::unsubscribed(&error))?.number));
     }
     confirm_after_answer(ctx, session, all);
     Ok(SubscribedTopics { topics })

@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refresh_token_from_before_is_told_from_one_made_up() {
+    fn a_refresh_token_from_before_is_distinguished_from_one_made_up() {
         let (sid, key, other) = (Uuid::new_v4(), mac_key().unwrap(), mac_key().unwrap());
         let (text, kept) = first_refresh_token(sid, &key).unwrap();
         let (parsed, secret) = parse(REFRESH, &text).unwrap();

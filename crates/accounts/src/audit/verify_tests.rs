@@ -119,9 +119,9 @@ async fn whatever_is_done_to_what_was_sealed_is_found() {
 async fn segments_go_for_their_age_alone() {
     let directory = tempfile::tempdir().unwrap();
     let clock = base::Clock::manual(1_000_000_000);
-    let seams = StoreDeps { clock: clock.clone(), ..StoreDeps::default() };
+    let deps = StoreDeps { clock: clock.clone(), ..StoreDeps::default() };
     let options = StoreOptions { data_dir: directory.path().to_owned(), ..StoreOptions::default() };
-    let store = Store::open(&options, seams).unwrap();
+    let store = Store::open(&options, deps).unwrap();
     let audit = AuditLog::new(&store, 10, 3_600_000);
     for number in 0..45 {
         clock.advance_ms(60_000);

@@ -10,7 +10,7 @@ pub struct ClusterStatus {
     pub node: NodeRole,
     /// The leader, if one is known.
     pub leader: Option<ClusterLeader>,
-    /// How far the log of this node is.
+    /// The log positions of this node.
     pub indices: LogIndices,
     /// False on a leader that a majority has not answered lately.
     pub majority: bool,

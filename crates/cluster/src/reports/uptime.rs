@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// The past of a node. A session is one run of its process.
+/// The uptime history of a node. A session is one run of its process.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, JsonSchema)]
 pub struct UptimeReport {
     /// The length of this run.
     pub current_seconds: u64,
     /// The length of all runs.
     pub total_uptime_seconds: u64,
-    /// The time between them.
+    /// The downtime between the runs.
     pub total_downtime_seconds: u64,
     /// The longest run.
     pub longest_session_seconds: Option<u64>,
@@ -32,7 +32,7 @@ pub struct UptimeReport {
     pub terms_as_leader: u64,
     /// Starts after the first one.
     pub restarts: u64,
-    /// Runs that were not stopped in order.
+    /// Runs that ended without a graceful shutdown.
     pub crashes: u64,
     /// The mean time between crashes.
     pub mtbf_seconds: f64,
@@ -60,6 +60,6 @@ pub struct NodeRun {
     pub began: u64,
     /// When it was last known to run.
     pub seen: u64,
-    /// Whether it was stopped in order.
+    /// Whether it ended with a graceful shutdown.
     pub stopped: bool,
 }

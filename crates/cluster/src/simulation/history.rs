@@ -47,10 +47,10 @@ impl History {
         operations.len() - 1
     }
 
-    pub(super) fn end(&self, begun: usize, outcome: Outcome, read: Option<u64>) {
+    pub(super) fn end(&self, started: usize, outcome: Outcome, read: Option<u64>) {
         let (time, operations) = &mut *self.0.lock();
         *time += 1;
-        let operation = &mut operations[begun];
+        let operation = &mut operations[started];
         (operation.outcome, operation.read) = (outcome, read.unwrap_or(0));
         if outcome != Outcome::Unknown {
             operation.ended = *time;

@@ -73,13 +73,13 @@ async fn client(world: Arc<World>, history: Arc<History>, number: u64, mut rando
             }
         };
         if random.next_u64().is_multiple_of(2) {
-            let begun = history.begin(key_number, Kind::Write(value));
-            history.end(begun, write(&world, store, &key(key_number), value).await, None);
+            let started = history.begin(key_number, Kind::Write(value));
+            history.end(started, write(&world, store, &key(key_number), value).await, None);
         } else {
-            let begun = history.begin(key_number, Kind::Read);
+            let started = history.begin(key_number, Kind::Read);
             match read(&world, &store, &key(key_number)).await {
-                Ok(value) => history.end(begun, Outcome::Done, Some(value)),
-                Err(_) => history.end(begun, Outcome::Refused, None),
+                Ok(value) => history.end(started, Outcome::Done, Some(value)),
+                Err(_) => history.end(started, Outcome::Refused, None),
             }
         }
         sleep(random.up_to(Duration::from_millis(200))).await;
@@ -122,9 +122,9 @@ async fn live(world: Arc<World>, mut random: Random, has_old_data: bool) -> u64 
     world.heal().await;
     // Whatever happened, the cluster works again, and all nodes agree.
     for number in 0..KEYS {
-        let begun = history.begin(number, Kind::Read);
+        let started = history.begin(number, Kind::Read);
         let value = world.read_when_it_can(&key(number)).await;
-        history.end(begun, Outcome::Done, Some(value));
+        history.end(started, Outcome::Done, Some(value));
     }
     world.agree().await;
     if world.len() > 2 {

@@ -24,7 +24,7 @@ fn write_before(disk: &MemoryDisk) {
     let deps = StoreDeps { disk: Arc::new(disk.clone()), ..StoreDeps::default() };
     let store = Store::open(&StoreOptions::default(), deps).unwrap();
     let set = store::Command::set(BEFORE, store::Value::bytes(&b"value"[..]));
-    store.run_all_blocking(vec![store::Work::One(set)]).unwrap();
+    store.run_all_blocking(vec![store::StoreWork::One(set)]).unwrap();
 }
 
 /// A machine: its disk stays when the power fails.

@@ -17,7 +17,7 @@ const CLOCK_SET_MS: u64 = 10_000;
 
 const DAY_MS: u64 = 86_400_000;
 
-/// The past of a node.
+/// The uptime history of a node.
 #[derive(Default, Debug, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct Uptime {

@@ -76,12 +76,12 @@ impl Run {
             snapshot_interval_time: DurationOption::millis(0),
             ..StoreOptions::default()
         };
-        let seams = StoreDeps {
+        let deps = StoreDeps {
             disk: Arc::new(self.disk.clone()),
             clock: self.clock.clone(),
             ..StoreDeps::default()
         };
-        let store = Store::open(&options, seams).expect("it opens");
+        let store = Store::open(&options, deps).expect("it opens");
         JobQueue::new(&store, &self.options, Random::seeded(self.random.next_u64()))
     }
 

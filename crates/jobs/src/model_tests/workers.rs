@@ -242,8 +242,9 @@ fn a_disk_that_is_full_is_said_once() {
     let counting = tracing_subscriber::registry().with(Errors(Arc::clone(&lines)));
     tracing::subscriber::with_default(counting, || {
         let half_a_second = Duration::from_millis(500);
-        let tending = async { tokio::time::timeout(half_a_second, queue.clone().run_maintenance()).await };
-        assert!(run.rt.block_on(tending).is_err());
+        let maintenance =
+            async { tokio::time::timeout(half_a_second, queue.clone().run_maintenance()).await };
+        assert!(run.rt.block_on(maintenance).is_err());
     });
     assert!((1..4).contains(&lines.load(Ordering::Relaxed)), "{lines:?} lines");
 }

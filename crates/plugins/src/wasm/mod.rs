@@ -117,8 +117,8 @@ impl WasmPlugin {
         let idle = self.idle.lock().pop();
         let mut instance = idle.map_or_else(|| self.instantiate(), Ok).map_err(PluginError::Failed)?;
         let input = input.to_string();
-        let begun = instance.store.data_mut().begin(input.as_bytes(), self.memory_max);
-        begun.map_err(|error| PluginError::Failed(error.to_string()))?;
+        let started = instance.store.data_mut().begin(input.as_bytes(), self.memory_max);
+        started.map_err(|error| PluginError::Failed(error.to_string()))?;
         let found = instance.instance.get_func(&instance.store, function);
         let found =
             found.ok_or_else(|| PluginError::Failed(format!("there is no function \"{function}\"")))?;

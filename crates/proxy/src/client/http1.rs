@@ -64,7 +64,7 @@ pub(super) async fn serve(
                 return connect(&worker, client, *upgrade, &mut deadline).await;
             }
             Some(ForwardedAnswer::Response(response)) => {
-                // The rest of a request body cannot be told from the next request by who does not read it.
+                // The rest of a request body that is not read looks like the next request.
                 let read = client.lock().body.is_done() || response.body().is_own() && skip_body(&client);
                 let keep_alive = style.keep_alive && read && !worker.shared.closing.is_cancelled();
                 let style = ResponseStyle { keep_alive, ..style };
@@ -107,7 +107,7 @@ async fn next_request(
 ) -> Result<RequestHead, End> {
     let options = &worker.shared.options;
     let mut scanner = HeadScanner::default();
-    let (mut begun, max) = (false, options.head_bytes_max.0);
+    let (mut started, max) = (false, options.head_bytes_max.0);
     deadline.set(options.keep_alive_timeout.get());
     let mut closing = std::pin::pin!(worker.shared.closing.cancelled());
     poll_fn(|cx| {
@@ -122,11 +122,11 @@ async fn next_request(
                 Ok(None) => {}
                 Err(error) => return Poll::Ready(Err(End::Bad(error))),
             }
-            if !begun && !client.input.is_empty() {
-                begun = true;
+            if !started && !client.input.is_empty() {
+                started = true;
                 deadline.set(options.head_timeout.get());
             }
-            if !begun {
+            if !started {
                 // Idle connections hold no buffers.
                 client.input = BytesMut::new();
                 client.output.release();
@@ -136,7 +136,7 @@ async fn next_request(
             }
             if deadline.poll_passed(cx).is_ready() {
                 let late = BadMessage::with_status(408, "the headers did not arrive in time");
-                return Poll::Ready(Err(if begun { End::Bad(late) } else { End::Quiet }));
+                return Poll::Ready(Err(if started { End::Bad(late) } else { End::Quiet }));
             }
             let client = &mut *client;
             client.input.reserve(8 * 1024);
@@ -144,7 +144,7 @@ async fn next_request(
                 Poll::Ready(Ok(1..)) => {}
                 Poll::Ready(_) => return Poll::Ready(Err(End::Quiet)),
                 Poll::Pending => {
-                    if !begun {
+                    if !started {
                         client.input = BytesMut::new();
                     }
                     return Poll::Pending;

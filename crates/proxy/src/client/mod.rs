@@ -36,11 +36,11 @@ pub(crate) async fn serve(worker: Arc<ProxyWorker>, mut transport: ProxyTranspor
         true
     };
     let closing = worker.shared.closing.clone();
-    let begun = tokio::select! {
-        begun = deadline.limit(head_timeout, first) => begun,
+    let started = tokio::select! {
+        started = deadline.limit(head_timeout, first) => started,
         () = closing.cancelled() => return,
     };
-    match begun {
+    match started {
         Some(true) if input.starts_with(PREFACE) => http2::serve(worker, transport, input, peer).await,
         Some(true) => http1::serve(worker, transport, input, peer, deadline).await,
         // Nothing has arrived, or the client has left: there is nobody to answer.

@@ -138,7 +138,7 @@ fn identify(headers: &mut HeaderMap) {
     }
 }
 
-/// Prepares the headers of a response for a client. The length of a body is told where it is
+/// Prepares the headers of a response for a client. The length of a body is sent where it is
 /// written; without a body it stays, as in the answer to HEAD.
 pub(super) fn prepare_response(headers: &mut HeaderMap, length: BodyLength) {
     let declared = headers.get(header::CONTENT_LENGTH).filter(|_| length == BodyLength::Empty).cloned();

@@ -2,19 +2,19 @@
 //! (passive checks, circuit breaker) and by comparison with the others in its pool (outliers).
 //!
 //! `circuit`, `condition` and `outlier` are pure and get the time as a number. `prober` sends the
-//! checks and `keeper` lets time pass.
+//! checks and `maintenance` lets time pass.
 
 mod circuit;
 mod condition;
-mod keeper;
 mod latency;
+mod maintenance;
 mod outlier;
 mod prober;
 
 pub use circuit::CircuitState;
 pub(crate) use condition::{Availability, HealthCondition, HealthEvent};
-pub(crate) use keeper::keep_health;
 pub(crate) use latency::Latency;
+pub(crate) use maintenance::maintain_health;
 pub(crate) use prober::probe;
 
 use schemars::JsonSchema;

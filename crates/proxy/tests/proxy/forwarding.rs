@@ -98,7 +98,7 @@ fn heads_and_empty_answers_have_no_body() {
 }
 
 #[test]
-fn the_length_of_an_empty_response_is_told_once() {
+fn the_length_of_an_empty_response_is_reported_once() {
     let backend = Backend::start("one");
     let server = start(&[&backend]);
     let raw = "HTTP/1.1 302 Found\r\nlocation: /x\r\ncontent-length: 0\r\n\r\n";

@@ -166,7 +166,7 @@ fn an_outlier_is_ejected_and_comes_back() {
 }
 
 #[test]
-fn statistics_are_told_for_each_backend() {
+fn statistics_are_reported_for_each_backend() {
     let backend = Backend::start("one");
     let server = start(&[&backend]);
     for path in ["/slow/20", "/slow/20", "/status/503"] {

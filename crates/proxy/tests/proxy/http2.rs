@@ -31,15 +31,15 @@ fn clients_may_speak_http2_without_tls() {
     let backend = Backend::start("one");
     let server = start(&[&backend]);
     let url = |path: &str| format!("http://{}{path}", server.address);
-    let told = "%{http_version} %{http_code}";
-    assert_eq!(curl(&["--http2-prior-knowledge", "-w", told, &url("/")]), "one2 200");
+    let reported = "%{http_version} %{http_code}";
+    assert_eq!(curl(&["--http2-prior-knowledge", "-w", reported, &url("/")]), "one2 200");
     assert_eq!(curl(&["--http2-prior-knowledge", "-d", "wiki", &url("/echo")]), "wiki");
     assert_eq!(
         curl(&["--http2-prior-knowledge", "-d", "wiki", "-H", "content-length:", &url("/echo")]),
         "wiki"
     );
     assert_eq!(
-        curl(&["--http2-prior-knowledge", "-I", "-w", told, "-o", "/dev/null", &url("/big/50")]),
+        curl(&["--http2-prior-knowledge", "-I", "-w", reported, "-o", "/dev/null", &url("/big/50")]),
         "2 200"
     );
     assert_eq!(curl(&["--http2-prior-knowledge", &url("/drip/2")]), "data: 0\ndata: 1\n");

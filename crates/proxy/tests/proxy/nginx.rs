@@ -94,8 +94,8 @@ fn h2load_and_nghttp_get_every_answer() {
     let Some((_nginx, server)) = start_nginx(directory.path(), false) else { return };
     let url = format!("http://{}/a.txt", server.address);
     let load = Command::new("h2load").args(["-n", "3000", "-c", "10", "-m", "50", &url]).output().unwrap();
-    let told = String::from_utf8_lossy(&load.stdout).into_owned();
-    assert!(told.contains("3000 succeeded, 0 failed, 0 errored, 0 timeout"), "{told}");
+    let reported = String::from_utf8_lossy(&load.stdout).into_owned();
+    assert!(reported.contains("3000 succeeded, 0 failed, 0 errored, 0 timeout"), "{reported}");
     let one = Command::new("nghttp").args(["--no-dep", &url]).output().unwrap();
     assert_eq!(one.stdout.len(), 10_000, "{}", String::from_utf8_lossy(&one.stderr));
 }

@@ -9,7 +9,7 @@ use super::super::request::{self, Args};
 use super::super::scan;
 use super::{PlannedWork, ReadContext, Render, integer, update};
 use base::Random;
-use store::{Command, Condition, Entry, Expiry, Keyspace, RESERVED, Value, View};
+use store::{Command, Condition, Expiry, Keyspace, RESERVED, StoreEntry, Value, View};
 
 /// Default and maximum number of keys that one SCAN visits.
 const SCAN_COUNT: usize = 10;
@@ -77,7 +77,7 @@ pub(super) fn memory(context: &ReadContext<'_>, args: Args<'_>, to: &mut Respons
     }
     let key = args.get(2);
     match context.view.value(key) {
-        Some(value) => to.integer((key.len() + value.len() + size_of::<Entry>()) as i64),
+        Some(value) => to.integer((key.len() + value.len() + size_of::<StoreEntry>()) as i64),
         None => to.nil(),
     }
 }
@@ -175,7 +175,7 @@ pub(super) fn renamenx(args: Args<'_>, _: u64) -> Result<PlannedWork, String> {
 
 const NO_KEY: &str = "ERR no such key";
 
-fn moved(args: Args<'_>, entry: &Entry) -> Vec<Command> {
+fn moved(args: Args<'_>, entry: &StoreEntry) -> Vec<Command> {
     let (from, to) = (args.get(1), args.get(2));
     if from == to {
         return Vec::new();
@@ -185,7 +185,7 @@ fn moved(args: Args<'_>, entry: &Entry) -> Vec<Command> {
 }
 
 /// Sets a key to the value and the expiry time of another one.
-fn placed(key: &[u8], entry: &Entry) -> Command {
+fn placed(key: &[u8], entry: &StoreEntry) -> Command {
     let expiry = if entry.expires_at == 0 { Expiry::Never } else { Expiry::At(entry.expires_at) };
     Command::Set { key: key.into(), value: entry.value.clone(), condition: Condition::Always, expiry }
 }

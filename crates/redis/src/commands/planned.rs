@@ -2,12 +2,12 @@
 
 use super::super::answer::ResponseBuffer;
 use super::super::request::Args;
-use store::{AtomicCommit, Command, CommandError, Entry, Outcome, Transaction, View, Work};
+use store::{AtomicCommit, Command, CommandError, CommandOutcome, StoreEntry, StoreWork, Transaction, View};
 
 /// Work for the store, and how its outcome is written.
 #[derive(Debug)]
 pub(crate) struct PlannedWork {
-    pub(crate) work: Work,
+    pub(crate) work: StoreWork,
     pub(crate) render: Render,
     /// Zero bytes that it may have to write before the bytes of the request.
     pub(crate) gap: usize,
@@ -36,24 +36,24 @@ pub(crate) enum Render {
 
 impl PlannedWork {
     pub(crate) fn one(command: Command, render: Render) -> Self {
-        Self { work: Work::One(command), render, gap: 0 }
+        Self { work: StoreWork::One(command), render, gap: 0 }
     }
 
     pub(crate) fn all(commands: Vec<Command>, render: Render) -> Self {
-        Self { work: Work::Commit(AtomicCommit { commands, ..AtomicCommit::default() }), render, gap: 0 }
+        Self { work: StoreWork::Commit(AtomicCommit { commands, ..AtomicCommit::default() }), render, gap: 0 }
     }
 
     /// Whether it may write an existing value again, which can be much longer than the request.
     pub(crate) fn rewrites(&self) -> bool {
-        let Work::One(command) = &self.work else { return false };
+        let StoreWork::One(command) = &self.work else { return false };
         matches!(command, Command::Append { .. } | Command::SetRange { .. } | Command::Transact(_))
     }
 
     /// The commands alone, as part of a transaction.
     pub(crate) fn into_commands(self) -> Vec<Command> {
         match self.work {
-            Work::One(command) => vec![command],
-            Work::Commit(AtomicCommit { commands, .. }) | Work::Independent(commands) => commands,
+            StoreWork::One(command) => vec![command],
+            StoreWork::Commit(AtomicCommit { commands, .. }) | StoreWork::Independent(commands) => commands,
         }
     }
 }
@@ -77,7 +77,7 @@ impl Render {
     /// Writes the response for the outcomes of one plan.
     pub(crate) fn write(
         self,
-        outcomes: impl IntoIterator<Item = Result<Outcome, CommandError>>,
+        outcomes: impl IntoIterator<Item = Result<CommandOutcome, CommandError>>,
         to: &mut ResponseBuffer,
     ) {
         let (mut count, mut last, mut refused) = (0, None, None);
@@ -86,7 +86,7 @@ impl Render {
             match outcome {
                 Err(refusal) => refused = refused.or(Some(refusal)),
                 Ok(outcome) => {
-                    count += i64::from(matches!(outcome, Outcome::Written { done: true, .. }));
+                    count += i64::from(matches!(outcome, CommandOutcome::Written { done: true, .. }));
                     last = Some(outcome);
                 }
             }
@@ -96,17 +96,17 @@ impl Render {
         }
         match (self, last) {
             (Self::Count, _) => to.integer(count),
-            (Self::Persisted, Some(Outcome::Written { previous, .. })) => {
+            (Self::Persisted, Some(CommandOutcome::Written { previous, .. })) => {
                 to.integer(i64::from(previous.is_some_and(|entry| entry.expires_at != 0)));
             }
-            (Self::OkOrNil, Some(Outcome::Written { done: false, .. })) => to.nil(),
-            (Self::Previous, Some(Outcome::Written { previous, .. })) => {
-                to.bulk_or_nil(previous.as_ref().map(|Entry { value, .. }| value.as_bytes()));
+            (Self::OkOrNil, Some(CommandOutcome::Written { done: false, .. })) => to.nil(),
+            (Self::Previous, Some(CommandOutcome::Written { previous, .. })) => {
+                to.bulk_or_nil(previous.as_ref().map(|StoreEntry { value, .. }| value.as_bytes()));
             }
-            (Self::Number, Some(Outcome::Number(number))) => to.integer(number),
+            (Self::Number, Some(CommandOutcome::Number(number))) => to.integer(number),
             // A read that has written nothing has found nothing.
-            (Self::Read, Some(Outcome::Read(bytes))) if bytes.is_empty() => to.nil(),
-            (Self::Read, Some(Outcome::Read(bytes))) => to.bytes.extend_from_slice(&bytes),
+            (Self::Read, Some(CommandOutcome::Read(bytes))) if bytes.is_empty() => to.nil(),
+            (Self::Read, Some(CommandOutcome::Read(bytes))) => to.bytes.extend_from_slice(&bytes),
             _ => to.ok(),
         }
     }

@@ -60,7 +60,7 @@ pub struct DomainStatistics {
     pub max_speedup: Option<f64>,
     /// Measured algorithms of each type.
     pub coverage: BTreeMap<String, usize>,
-    /// How hypotheses become better.
+    /// The trend of the scores of hypotheses.
     pub learning_progress: LearningProgress,
 }
 
@@ -119,8 +119,7 @@ pub struct MonthlyReport {
     pub peak_time: Option<usize>,
 }
 
-/// Two algorithms beside each other. Numbers are those of the first less those of the second, or by
-/// them.
+/// A comparison of two algorithms: the first minus the second, or divided by it.
 #[derive(Clone, PartialEq, Debug, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[allow(missing_docs, reason = "the names say it")]

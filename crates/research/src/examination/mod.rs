@@ -79,7 +79,7 @@ pub enum Strategy {
     MechanismImplausibility,
 }
 
-/// How sure a result is.
+/// The confidence of a result.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 #[allow(missing_docs, reason = "the names say it")]
@@ -110,9 +110,9 @@ pub struct StrategyResult {
     pub strategy: Strategy,
     /// Whether it has found nothing.
     pub passed: bool,
-    /// How bad it is: from 0 to 1.
+    /// The severity: from 0 to 1.
     pub severity: f64,
-    /// How sure that is.
+    /// The confidence of that result.
     pub confidence: Confidence,
     /// What it has found.
     pub findings: Vec<Finding>,
@@ -159,7 +159,7 @@ pub struct Examination {
     pub mechanism_score: Option<f64>,
     /// Whether it is refuted: by a severe failure that is sure, or by three failures.
     pub refuted: bool,
-    /// How sure all strategies are together.
+    /// The combined confidence of all strategies.
     pub confidence: Confidence,
     /// What to do with it.
     pub verdict: ExaminationVerdict,

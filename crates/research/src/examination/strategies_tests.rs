@@ -157,8 +157,8 @@ fn compat_mode_answers_as_existing_servers_do() {
         let result = examined(&claim, science, Mode::Compat);
         let failed = result.strategies.iter().filter(|it| !it.passed);
         let failed: Vec<_> = failed.map(|it| (it.strategy, (it.severity * 100.0).round() / 100.0)).collect();
-        let told = (result.strength_score, result.strategies_passed, result.refuted, &failed[..]);
-        assert_eq!(told, (score, passed, refuted, failures), "{}: {:#?}", claim.text, result.strategies);
+        let reported = (result.strength_score, result.strategies_passed, result.refuted, &failed[..]);
+        assert_eq!(reported, (score, passed, refuted, failures), "{}: {:#?}", claim.text, result.strategies);
     }
 }
 

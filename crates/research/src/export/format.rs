@@ -39,7 +39,7 @@ pub const FORMATS: &[&str] = &[
 ];
 
 impl ExportFormat {
-    /// The ending of its files and their media type; `None` for a format of a plugin.
+    /// The extension of its files and their media type; `None` for a format of a plugin.
     pub(super) fn ending_and_type(&self) -> Option<(&'static str, &'static str)> {
         Some(match self {
             Self::Csv => ("csv", "text/csv; charset=utf-8"),

@@ -28,7 +28,7 @@ const FILES_MAX: usize = 20;
 const FILE_BYTES_MAX: usize = 64 << 20;
 const PART_BYTES: usize = 384 << 10;
 
-/// How far a file is.
+/// The status of an export.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum ExportStatus {
@@ -46,7 +46,7 @@ pub enum ExportStatus {
 pub struct StoredExport {
     /// Its id.
     pub id: RecordId<Self>,
-    /// How far it is.
+    /// Its status.
     pub status: ExportStatus,
     /// The name of the file; null until it is written.
     pub name: Option<String>,
@@ -60,7 +60,7 @@ pub struct StoredExport {
     pub error: Option<String>,
     /// When it is deleted.
     pub expires_at: Time,
-    /// What proves that somebody may read it: a part of the link.
+    /// The secret that grants access to it: a part of the link.
     pub key: String,
 }
 

@@ -26,7 +26,7 @@ pub enum FailureKind {
     Theoretical,
 }
 
-/// How bad it was.
+/// The severity of the failure.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 #[allow(missing_docs, reason = "the names say it")]
@@ -47,7 +47,7 @@ pub struct NewFailure {
     /// What has failed.
     #[serde(default)]
     pub failure_type: FailureKind,
-    /// How bad it was.
+    /// The severity of the failure.
     #[serde(default)]
     pub severity: FailureSeverity,
     /// What has happened.

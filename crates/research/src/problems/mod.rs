@@ -20,7 +20,7 @@ pub(crate) use tsp::Tsp;
 
 use crate::Domain;
 
-/// What is asked of a problem.
+/// The type of a problem.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ProblemKind {
@@ -93,7 +93,7 @@ impl ProblemKind {
 }
 
 impl Instance {
-    /// What is asked.
+    /// The type of problem.
     pub fn kind(&self) -> ProblemKind {
         match &self.problem {
             Problem::Qap(_) => ProblemKind::Qap,

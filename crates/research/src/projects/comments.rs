@@ -12,7 +12,7 @@ use super::{Project, ProjectRole, Projects};
 use crate::actor::Actor;
 use crate::error::ResearchError;
 use crate::id::{Record, RecordId, Time};
-use crate::people::{self, NotificationKind};
+use crate::profiles::{self, NotificationKind};
 use crate::records::{self, RecordChange, RecordStore, indexed};
 use store::View;
 
@@ -26,7 +26,7 @@ pub struct Comment {
     pub project: RecordId<Project>,
     /// Who has written it.
     pub user_id: String,
-    /// The name of who has written it.
+    /// The name of its author.
     pub name: String,
     /// The text; empty if it was deleted.
     pub content: String,
@@ -120,7 +120,7 @@ impl Comments {
             let answered = thread(records, &view, parent, project)?;
             recipients.push(answered.user_id);
         }
-        // Whoever cannot see the project learns nothing of it.
+        // A user who cannot see the project learns nothing of it.
         recipients.retain(|it| *it != user && about.role_of(Some(it)).is_some());
         recipients.sort_unstable();
         recipients.dedup();
@@ -146,7 +146,7 @@ impl Comments {
             Ok(RecordChange { entry, commands, result: comment })
         };
         let comment = records.change(&actor.caller, plan).await?;
-        people::notify(
+        profiles::notify(
             records,
             recipients,
             NotificationKind::Comment,

@@ -8,7 +8,7 @@ use super::{Collaborator, Project, ProjectRole, Projects};
 use crate::actor::Actor;
 use crate::error::ResearchError;
 use crate::id::{Record, RecordId, Time};
-use crate::people::{self, NotificationKind};
+use crate::profiles::{self, NotificationKind};
 use crate::records;
 
 /// How long somebody may think about it.
@@ -28,11 +28,11 @@ pub struct Invited {
     pub name: String,
     /// The role that it is going to have.
     pub role: ProjectRole,
-    /// The name of who invites.
+    /// The name of the inviter.
     pub invited_by: String,
     /// The id of the member who invites; null for an administrator of the server.
     pub inviter_id: Option<String>,
-    /// When. It ends after 30 days, and when the inviter may not change the members any more.
+    /// The time. It ends after 30 days, and when the inviter may not change the members any more.
     pub at: Time,
 }
 
@@ -46,7 +46,7 @@ pub struct Invitation {
     pub name: String,
     /// The role that the member is going to have.
     pub role: ProjectRole,
-    /// The name of who invites.
+    /// The name of the inviter.
     pub invited_by: String,
     /// When it was made. It ends after 30 days.
     pub at: Time,
@@ -118,7 +118,7 @@ impl Projects {
         let project = self.edit(actor, id, ("project.invite", ProjectRole::Admin), add).await?;
         let text = format!("You are invited to the project {}", project.name);
         let recipients = [user_id.clone()];
-        people::notify(
+        profiles::notify(
             &self.records,
             recipients,
             NotificationKind::Invitation,
@@ -158,7 +158,7 @@ impl Projects {
             // As if there was no such project: it may be private.
             let at = at.ok_or_else(|| ResearchError::NotFound(Project::KIND, id.to_string()))?;
             let Invited { user_id, name, role, .. } = project.invitations.remove(at);
-            // Whoever has become a member in another way keeps that role.
+            // A user who has become a member in another way keeps that role.
             match accept && project.role_of(Some(&user_id)).is_none() {
                 true => project.add_member(Collaborator { user_id, name, role }),
                 false => Ok(()),

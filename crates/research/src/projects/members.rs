@@ -6,7 +6,7 @@ use super::{Collaborator, Project, ProjectRole, Projects, SharedResult};
 use crate::actor::Actor;
 use crate::error::ResearchError;
 use crate::id::{RecordId, Time};
-use crate::people::{self, NotificationKind};
+use crate::profiles::{self, NotificationKind};
 
 const RESULTS_MAX: usize = 1_000;
 
@@ -24,7 +24,7 @@ impl Projects {
         let project = self.set_member(actor, id, (user, role)).await?;
         let text = format!("You can work in the project {}", project.name);
         let (member, _) = self.account(user)?;
-        people::notify(&self.records, [member], NotificationKind::Project, &text, (&id.to_string(), None))
+        profiles::notify(&self.records, [member], NotificationKind::Project, &text, (&id.to_string(), None))
             .await?;
         Ok(project)
     }
@@ -122,7 +122,7 @@ impl Projects {
         let project = project.await?;
         let others = project.collaborators.iter().map(|it| it.user_id.clone()).filter(|it| *it != user);
         let text = format!("{shared_by} has shared a result in {}", project.name);
-        people::notify(&self.records, others, NotificationKind::Result, &text, (&result_id, Some(id)))
+        profiles::notify(&self.records, others, NotificationKind::Result, &text, (&result_id, Some(id)))
             .await?;
         self.events.emit(
             "result.shared",

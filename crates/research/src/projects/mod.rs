@@ -23,7 +23,7 @@ use crate::actor::Actor;
 use crate::error::ResearchError;
 use crate::events::ResearchEvents;
 use crate::id::{Record, RecordId, Time};
-use crate::people::{self, Profile};
+use crate::profiles::{self, Profile};
 use crate::records::{self, RecordChange, RecordStore, indexed, unindexed};
 use store::{Command, View};
 
@@ -42,7 +42,7 @@ const LISTED_MAX: usize = 10_000;
 const HYPOTHESES_MAX: usize = 100;
 
 impl Projects {
-    /// Reads a project with the caller's role in it. Whoever may not see it learns that there is none.
+    /// Reads a project with the caller's role in it. A caller who may not see it learns that there is none.
     pub(crate) fn access(
         &self,
         view: &View,
@@ -57,7 +57,7 @@ impl Projects {
         let is_open = match project.visibility {
             Visibility::Private => false,
             Visibility::Team => {
-                let organization = people::organization(&self.records, view, actor.subject.as_deref());
+                let organization = profiles::organization(&self.records, view, actor.subject.as_deref());
                 !project.organization.is_empty() && organization == project.organization
             }
             Visibility::Public => actor.subject.is_some(),
@@ -115,7 +115,7 @@ impl Projects {
             visibility: Visibility::Private,
             internal_notes: None,
         };
-        project.follow_owner(people::profile(&self.records, &view, &project.owner_id).as_ref());
+        project.follow_owner(profiles::profile(&self.records, &view, &project.owner_id).as_ref());
         project.apply(ProjectEdit {
             name: Some(new.name.clone().unwrap_or_default()),
             owner_id: None,
@@ -157,7 +157,7 @@ impl Projects {
     /// Lists the projects that the caller is a member of, then those that it may see besides.
     pub fn list(&self, actor: &Actor, (offset, limit): (usize, usize)) -> (Vec<Project>, usize) {
         let view = self.records.view();
-        let organization = people::organization(&self.records, &view, actor.subject.as_deref());
+        let organization = profiles::organization(&self.records, &view, actor.subject.as_deref());
         let mut indexes = Vec::new();
         if let Some(user) = &actor.subject {
             indexes.push(of_member(user));
@@ -267,7 +267,7 @@ impl Projects {
             after.drop_ended_invitations(now);
             after.updated_at = now;
             if after.owner_id != before.owner_id {
-                after.follow_owner(people::profile(records, view, &after.owner_id).as_ref());
+                after.follow_owner(profiles::profile(records, view, &after.owner_id).as_ref());
             }
             let mut commands = replaced(records, &before, &after);
             commands.extend(noted(records, view, &who, (id, action, id.to_string())));

@@ -9,7 +9,7 @@ use super::Invited;
 use crate::error::ResearchError;
 use crate::hypotheses::Hypothesis;
 use crate::id::{Record, RecordId, Time};
-use crate::people::Profile;
+use crate::profiles::Profile;
 use crate::records;
 
 /// Who may read a project without being a member.
@@ -60,7 +60,7 @@ pub struct SharedResult {
     pub result_id: String,
     /// Who has shared it.
     pub shared_by: String,
-    /// When.
+    /// The time.
     pub shared_at: Time,
 }
 

@@ -42,7 +42,7 @@ impl Record for StoredInstance {
 pub struct NewInstance {
     /// Its name: from 1 to 64 letters, digits, ".", "_" and "-".
     pub name: String,
-    /// What is asked; the format of the text follows from it.
+    /// The type of problem; the format of the text follows from it.
     pub problem: ProblemKind,
     /// The file: of QAPLIB, TSPLIB, DIMACS or Matrix Market.
     pub text: String,
@@ -58,7 +58,7 @@ pub struct InstanceSummary {
     pub name: String,
     /// Its domain.
     pub domain: Domain,
-    /// What is asked.
+    /// The type of problem.
     pub problem: ProblemKind,
     /// Facilities, cities, vertices or entries.
     pub size: usize,

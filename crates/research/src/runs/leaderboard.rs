@@ -16,7 +16,7 @@ use crate::id::Time;
 use crate::solvers::{ALGORITHMS, Algorithm, Budget};
 use trie::ContentId;
 
-/// Where the quality of an algorithm goes, by its last two runs on one instance.
+/// The trend of the quality of an algorithm, by its last two runs on one instance.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Trend {
@@ -43,7 +43,7 @@ pub struct BoardEntry {
     pub domain: Domain,
     /// What it is compared as.
     pub r#type: AlgorithmType,
-    /// The best known solution by the median of those that were found, in percent. The mean over all
+    /// The best known solution divided by the median of those that were found, in percent. The mean over all
     /// instances.
     pub quality: Option<f64>,
     /// How much sooner than the baseline it is as good; null if it never is.
@@ -52,7 +52,7 @@ pub struct BoardEntry {
     pub tests: u64,
     /// The quality of the last run.
     pub latest_score: Option<f64>,
-    /// Where the quality goes.
+    /// The trend of its quality.
     pub trend: Trend,
     /// Whether these numbers were measured here. Those of sample rows were not.
     pub measured: bool,

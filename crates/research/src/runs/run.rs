@@ -24,7 +24,7 @@ pub struct Run {
     pub instance_hash: String,
     /// The domain of the instance.
     pub domain: Domain,
-    /// What was asked.
+    /// The type of problem.
     pub problem: ProblemKind,
     /// The seed of all random numbers.
     pub seed: u64,

@@ -49,7 +49,7 @@ pub(super) const STANDARD_RUNS: &str = "research:runs-standard:";
 #[cfg(target_os = "linux")]
 const NICE: i32 = 10;
 
-/// Sets its flag when it is dropped, so that a thread ends with whoever waits for it.
+/// Sets its flag when it is dropped, so that a thread ends with the task that waits for it.
 struct CancelOnDrop(Arc<AtomicBool>);
 
 impl Drop for CancelOnDrop {

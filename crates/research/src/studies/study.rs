@@ -13,7 +13,7 @@ use universes::UniverseId;
 /// Experiments with a lower p-value support their hypothesis.
 pub(super) const SIGNIFICANT: f64 = 0.05;
 
-/// How far a study is.
+/// The status of a study.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 #[allow(missing_docs, reason = "the names say it")]
@@ -84,7 +84,7 @@ pub struct Study {
     #[serde(default)]
     #[schemars(with = "Option<String>")]
     pub universe: Option<UniverseId>,
-    /// How far it is.
+    /// Its status.
     pub status: StudyStatus,
     /// From 0 to 100.
     pub progress: f64,

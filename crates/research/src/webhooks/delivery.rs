@@ -32,7 +32,7 @@ pub(super) struct WebhookCall {
     pub(super) requested: bool,
 }
 
-/// What has become of a delivery.
+/// The result of a webhook delivery.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Delivery {

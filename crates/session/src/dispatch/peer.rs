@@ -129,7 +129,7 @@ pub trait SessionPeer: Send + Sync {
     /// Schedules the persisting of changed session data.
     fn data_changed(&self);
     /// Returns whether the session is persisted.
-    fn is_kept(&self) -> bool;
+    fn is_persisted(&self) -> bool;
     /// Waits until all state so far is on disk. Returns `false` if it cannot be written, or the
     /// session is not persisted.
     fn saved(&self) -> BoxFuture<bool>;

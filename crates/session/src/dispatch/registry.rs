@@ -270,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn mistakes_are_told_by_name() {
+    fn mistakes_are_reported_by_name() {
         let mistake = |name: &str| {
             let mut builder = builder();
             builder.method(name, MethodOptions::default(), nothing);

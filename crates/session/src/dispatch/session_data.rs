@@ -144,7 +144,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_are_kept_up_to_a_limit_and_changes_are_told_once() {
+    fn values_are_kept_up_to_a_limit_and_changes_are_reported_once() {
         let data = SessionData::new(20);
         data.set("a", json!([1, 2])).unwrap();
         data.set("b", json!("x")).unwrap();

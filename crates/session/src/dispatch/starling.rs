@@ -223,8 +223,8 @@ impl Starling {
     }
 
     /// Returns whether the session is persisted, so that it survives a server restart.
-    pub fn is_kept(&self) -> bool {
-        self.0.session().is_some_and(SessionPeer::is_kept)
+    pub fn is_persisted(&self) -> bool {
+        self.0.session().is_some_and(SessionPeer::is_persisted)
     }
 
     /// Revokes the tokens of the session; it ends with its connection.

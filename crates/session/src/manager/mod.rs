@@ -209,7 +209,7 @@ impl Starlings {
     pub async fn persist_or_end_all(&self) {
         let sessions = self.take_sessions();
         let journal = &self.shared.journal;
-        if journal.is_kept() {
+        if journal.is_persisted() {
             sessions.iter().flat_map(|session| session.collect(true)).for_each(|entry| journal.append(entry));
             if journal.write(None).await.is_err() {
                 tracing::error!("the sessions could not be persisted; their clients must start new ones");

@@ -67,7 +67,7 @@ impl SessionJournal {
     }
 
     /// Whether sessions are persisted.
-    pub(crate) fn is_kept(&self) -> bool {
+    pub(crate) fn is_persisted(&self) -> bool {
         self.0.is_some()
     }
 

@@ -166,7 +166,7 @@ impl Starlings {
             return Err(ResumeRefusal::Revoked);
         }
         let owner = session.principal();
-        // A token from before a log-in does not prove who has logged in since: whoever created the
+        // A token from before a log-in does not prove who has logged in since: the client that created the
         // session could have kept a copy. Together with the credentials of the owner it is
         // accepted. After a log-out there is no owner to prove.
         let since = claims.principal.is_none() && principal.is_same(&owner);

@@ -18,7 +18,7 @@ impl Session {
 
     /// Revokes the tokens of the session, for the next process too.
     pub(super) fn revoke_tokens(&self) {
-        if self.tokens.revoke() && self.is_kept() {
+        if self.tokens.revoke() && self.is_persisted() {
             self.persist_end();
         }
     }
@@ -54,7 +54,7 @@ impl Session {
         }
         self.pending.clear();
         self.unsubscribe_all();
-        if self.is_kept() && !self.is_revoked() {
+        if self.is_persisted() && !self.is_revoked() {
             self.persist_end();
         }
         if reason != SessionEndReason::Moved {

@@ -133,7 +133,7 @@ impl Session {
         let first = replay_buffer.first() - 1;
         // A peer that does not count has no position.
         let from = recovery.position.filter(|_| self.dialect.extensions).unwrap_or(first);
-        // Nor can it be told about a gap. The senders of rejected messages got an error.
+        // Nor can it be notified of a gap. The senders of rejected messages got an error.
         let whole = !self.dialect.extensions || replay_buffer.is_complete_after(from);
         let whole = whole && recovery.refusal.is_none();
         if !whole {

@@ -149,12 +149,12 @@ impl SessionPeer for Session {
         self.schedule_write();
     }
 
-    fn is_kept(&self) -> bool {
-        Session::is_kept(self)
+    fn is_persisted(&self) -> bool {
+        Session::is_persisted(self)
     }
 
     fn saved(&self) -> BoxFuture<bool> {
-        let (journal, kept) = (self.shared.journal.clone(), self.is_kept());
+        let (journal, kept) = (self.shared.journal.clone(), self.is_persisted());
         Box::pin(async move { kept && journal.write(None).await.is_ok() })
     }
 }

@@ -141,7 +141,7 @@ impl ReplayBuffer {
     }
 
     /// Adds a message that is sent now. If the buffer is full, the oldest messages are evicted:
-    /// most likely the peer has them, and if not, it is told about the gap when it resumes.
+    /// most likely the peer has them, and if not, it is notified of the gap when it resumes.
     pub(crate) fn push(&mut self, payload: &[u8], kind: Durability, limits: BufferLimits) {
         while !self.fits(payload.len(), limits) && !self.entries.is_empty() {
             self.lost = self.first();

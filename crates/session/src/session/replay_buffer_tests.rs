@@ -48,7 +48,7 @@ fn a_peer_that_is_there_loses_the_oldest_and_is_told_so_when_it_comes_back() {
 }
 
 #[test]
-fn a_peer_that_is_away_keeps_the_oldest_and_whoever_sends_more_is_told() {
+fn a_peer_that_is_away_keeps_the_oldest_and_a_caller_that_sends_more_is_told() {
     let mut replay_buffer = ReplayBuffer::after(0);
     for text in ["a", "b", "c", "d"] {
         replay_buffer

@@ -72,13 +72,13 @@ impl Session {
     }
 
     /// Whether changes of the session are persisted.
-    pub(crate) fn is_kept(&self) -> bool {
-        self.shared.journal.is_kept() && self.is_resumable()
+    pub(crate) fn is_persisted(&self) -> bool {
+        self.shared.journal.is_persisted() && self.is_resumable()
     }
 
     /// Reports to the journal that the session has changes to persist.
     pub(crate) fn schedule_write(&self) {
-        if self.is_kept()
+        if self.is_persisted()
             && let Some(me) = self.me()
         {
             self.shared.journal.changed(me);

@@ -25,7 +25,7 @@ pub(super) struct SessionState {
     pub(super) lifecycle: Lifecycle<Arc<Link>>,
     /// The address of the last connection after it is closed, for calls that still run.
     pub(super) last_address: Option<IpAddr>,
-    /// The record of a session of the previous process, until its peer has told its position. Its
+    /// The record of a session of the previous process, until its peer has sent its position. Its
     /// messages and requests are in the storage until then.
     pub(super) dormant: Option<Box<SessionRecord>>,
     /// Events that listeners have not heard yet.

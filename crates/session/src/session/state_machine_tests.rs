@@ -90,7 +90,7 @@ fn a_session_ends_once_and_in_any_phase() {
 }
 
 #[test]
-fn disconnects_are_told_apart() {
+fn disconnects_are_distinguished() {
     let mut session = Lifecycle::default();
     for disconnect in 1..4 {
         session.step(LifecycleEvent::Attach(1));

@@ -91,7 +91,7 @@ pub struct SubscribeResult {
     pub replay: Option<Result<usize, PositionLost>>,
 }
 
-/// Describes the result of a subscription with a position, as the peer is told.
+/// Describes the result of a subscription with a position, as it is sent to the peer.
 pub(super) fn describe_replay(position: Position, replay: Result<usize, PositionLost>) -> Value {
     let mut result = json!({ "position": position.to_string(), "recovered": replay.is_ok() });
     match replay {

@@ -34,7 +34,7 @@ pub(super) struct Subscriptions(Mutex<Option<Box<Inner>>>);
 struct Inner {
     all: SmallMap<SessionSubscription>,
     /// The number of the last subscription that was started.
-    begun: u32,
+    last_number: u32,
     /// Topics whose subscriptions have changes to persist.
     changed: BTreeSet<Box<str>>,
 }
@@ -63,7 +63,7 @@ impl Session {
         let max = self.shared.hub.options().subscriptions_max;
         loop {
             let link = self.link();
-            let begun = self.subscribe_on(link.as_ref(), max, (topic, since, options))?;
+            let subscribed = self.subscribe_on(link.as_ref(), max, (topic, since, options))?;
             self.schedule_write();
             if self.has_ended() {
                 self.unsubscribe_all();
@@ -71,7 +71,7 @@ impl Session {
                 // Another connection has taken over, and must get the publications.
                 continue;
             }
-            return Ok(begun);
+            return Ok(subscribed);
         }
     }
 
@@ -97,11 +97,11 @@ impl Session {
         }
         // For a disconnected peer with positions, the history keeps the publications.
         let live = (link.is_some() || !self.dialect().extensions).then_some(subscription);
-        inner.begun = inner.begun.wrapping_add(1);
-        let (number, options) = (inner.begun, boxed(options));
+        inner.last_number = inner.last_number.wrapping_add(1);
+        let (number, options) = (inner.last_number, boxed(options));
         let held = SessionSubscription { number, options, position, live, answered: false, greeted: true };
         inner.all.insert(topic, held);
-        if self.is_kept() {
+        if self.is_persisted() {
             inner.changed.insert(topic.into());
         }
         Ok(SubscribeResult { number, position, replay })
@@ -149,7 +149,7 @@ impl Session {
         let mut inner = self.subscriptions.0.lock();
         let Some(inner) = &mut *inner else { return false };
         let Some(entry) = inner.all.remove(topic) else { return false };
-        if self.is_kept() {
+        if self.is_persisted() {
             inner.changed.insert(topic.into());
         }
         if let Some(live) = entry.live {
@@ -166,14 +166,14 @@ impl Session {
     }
 
     /// Subscribes again for a new connection, from the positions that the peer has reported.
-    /// Returns the result for each topic, as the peer is told.
+    /// Returns the result for each topic, as it is sent to the peer.
     pub(super) fn resubscribe(&self, link: &Arc<Link>, positions: &ResumePositions) -> Map<String, Value> {
         let mut results = Map::new();
         let mut inner = self.subscriptions.0.lock();
         let Some(inner) = &mut *inner else { return results };
         if let (Some(wanted), true) = (&positions.at, positions.only) {
             for (topic, entry) in inner.all.take_unless(|topic| wanted.contains_key(topic)) {
-                if self.is_kept() {
+                if self.is_persisted() {
                     inner.changed.insert(topic);
                 }
                 entry.live.into_iter().for_each(Subscription::leave);
@@ -191,15 +191,15 @@ impl Session {
                 None => None,
             };
             let options = entry.options.as_deref().cloned().unwrap_or_default();
-            let Ok(begun) = self.begin(topic, since, &options, Some(link)) else { continue };
-            let replay = begun.replay.unwrap_or(match begun.position == entry.position {
+            let Ok(subscribed) = self.begin(topic, since, &options, Some(link)) else { continue };
+            let replay = subscribed.replay.unwrap_or(match subscribed.position == entry.position {
                 _ if !is_topic_name(topic) => Err(PositionLost::Pattern),
                 true => Ok(0),
                 false => Err(PositionLost::NoPosition),
             });
-            entry.position = begun.position;
-            (entry.live, entry.greeted) = (Some(begun.subscription), false);
-            results.insert(topic.to_string(), describe_replay(begun.position, replay));
+            entry.position = subscribed.position;
+            (entry.live, entry.greeted) = (Some(subscribed.subscription), false);
+            results.insert(topic.to_string(), describe_replay(subscribed.position, replay));
         }
         results
     }
@@ -254,10 +254,10 @@ impl Session {
         self.shared.hub.restore_presence(topic, self.id(), principal.name(), options.about.as_ref());
         let live =
             (!self.dialect().extensions).then(|| self.begin(topic, None, &options, None).ok()).flatten();
-        let live = live.map(|begun| {
-            begun.subscription.release();
-            begun.subscription.mark_away();
-            begun.subscription
+        let live = live.map(|subscribed| {
+            subscribed.subscription.release();
+            subscribed.subscription.mark_away();
+            subscribed.subscription
         });
         let mut inner = self.subscriptions.0.lock();
         // No response of that process is awaited.

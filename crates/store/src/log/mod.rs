@@ -80,10 +80,10 @@ pub(super) fn append_checksum(line: &mut Vec<u8>, start: usize) {
 /// Verifies the checksum of a line and returns its JSON without it. `None` if it is missing or
 /// wrong.
 pub(super) fn strip_checksum(line: &[u8]) -> Option<Vec<u8>> {
-    let (said, end) = line.split_at_checked(line.len().checked_sub(CRC_BYTES)?)?;
+    let (content, end) = line.split_at_checked(line.len().checked_sub(CRC_BYTES)?)?;
     let text = end.strip_prefix(CRC_OPEN)?.strip_suffix(CRC_CLOSE)?;
     let crc = u32::from_str_radix(std::str::from_utf8(text).ok()?, 16).ok()?;
-    (crc32c::crc32c(said) == crc).then(|| [said, b"}"].concat())
+    (crc32c::crc32c(content) == crc).then(|| [content, b"}"].concat())
 }
 
 #[cfg(test)]

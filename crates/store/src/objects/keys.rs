@@ -17,7 +17,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use super::pack::{pack, unpack_verified};
 use super::{Contents, ObjectStoreError, ObjectStoreStats, ObjectTotals};
 use crate::limits::StoreLimits;
-use crate::{AtomicCommit, Command, CommitOutcome, Store, StoreError, Value, View, Work, WorkResult};
+use crate::{AtomicCommit, Command, CommitOutcome, Store, StoreError, StoreWork, Value, View, WorkResult};
 use trie::ContentId;
 
 /// The prefix of the keys of objects.
@@ -242,7 +242,7 @@ impl BoundedCommits<'_> {
 /// Executes commands atomically. Blocks.
 pub(super) fn commit(store: &Store, commands: Vec<Command>) -> Result<(), ObjectStoreError> {
     match store
-        .run_all_blocking(vec![Work::Commit(AtomicCommit { commands, ..AtomicCommit::default() })])?
+        .run_all_blocking(vec![StoreWork::Commit(AtomicCommit { commands, ..AtomicCommit::default() })])?
         .pop()
     {
         Some(WorkResult::Commit(CommitOutcome::Done { .. })) => Ok(()),

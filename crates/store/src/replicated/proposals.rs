@@ -13,7 +13,7 @@ use super::reads::{HeldReplies, ReadGate};
 use super::{Replica, Tenure};
 use crate::change::CommitRecord;
 use crate::clock_correction::is_correction;
-use crate::command::Work;
+use crate::command::StoreWork;
 use crate::error::StoreError;
 use crate::outcome::WorkResult;
 use crate::queue::WriterMessage;
@@ -222,7 +222,7 @@ impl ReplicaState {
 
     fn execute(
         &mut self,
-        work: Vec<Work>,
+        work: Vec<StoreWork>,
         tenure: Option<Tenure>,
         replica: &Replica,
         batch: &mut Batch,
@@ -238,7 +238,7 @@ impl ReplicaState {
             self.engine.state = self.committed.clone();
         }
         let at = shared.clock.now_ms();
-        let mut execute = |work: Work| {
+        let mut execute = |work: StoreWork| {
             if let (Some(error), false) = (&refused, work.is_read()) {
                 return WorkResult::Failed(error.clone());
             }

@@ -22,7 +22,7 @@ pub(crate) struct LogContent {
     pub(crate) committed: Option<LogPosition>,
     /// The files, with their length up to the last complete line.
     pub(crate) segments: VecDeque<LogSegment>,
-    /// Bytes after that: an incomplete write, which nobody was told of.
+    /// Bytes after that: an incomplete write, which was never acknowledged.
     pub(crate) torn_bytes: u64,
 }
 

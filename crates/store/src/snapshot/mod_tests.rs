@@ -3,7 +3,7 @@
 use super::*;
 use crate::disk::{Disk, RealDisk};
 use crate::state::{StoreState, View};
-use crate::value::{Entry, Value};
+use crate::value::{StoreEntry, Value};
 
 #[test]
 fn a_snapshot_contains_only_live_keys() {
@@ -12,7 +12,7 @@ fn a_snapshot_contains_only_live_keys() {
     let value = |number: u32| Value::bytes(vec![number as u8; number as usize % 500]);
     for number in 0..2_000_u32 {
         let expires_at = if number.is_multiple_of(3) { 1_000 + u64::from(number) } else { 0 };
-        let entry = Entry { value: value(number), version: u64::from(number) + 1, expires_at };
+        let entry = StoreEntry { value: value(number), version: u64::from(number) + 1, expires_at };
         state.put(&number.to_be_bytes(), entry);
     }
     state.finish(2_001, 10);

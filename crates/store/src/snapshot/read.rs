@@ -3,7 +3,7 @@
 use std::io::{self, Read};
 
 use super::{BLOCK_BYTES_MAX, HEAD_BYTES, MAGIC, VERSION};
-use crate::value::{Entry, Value};
+use crate::value::{StoreEntry, Value};
 
 /// The header of a snapshot.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -20,7 +20,7 @@ pub(crate) struct SnapshotHead {
 ///
 /// # Errors
 /// If the file cannot be read, or any part of it is damaged.
-pub(crate) fn read(mut file: impl Read, mut each: impl FnMut(&[u8], Entry)) -> io::Result<SnapshotHead> {
+pub(crate) fn read(mut file: impl Read, mut each: impl FnMut(&[u8], StoreEntry)) -> io::Result<SnapshotHead> {
     let head = read_head(&mut file)?;
     let (mut checksums, mut block, mut entries) = (0, Vec::new(), 0_u64);
     loop {
@@ -61,10 +61,10 @@ pub(crate) fn read(mut file: impl Read, mut each: impl FnMut(&[u8], Entry)) -> i
 pub(crate) fn read_head(file: &mut impl Read) -> io::Result<SnapshotHead> {
     let mut head = [0; HEAD_BYTES];
     file.read_exact(&mut head)?;
-    let (said, mut crc) = head.split_at(HEAD_BYTES - 4);
-    let mut rest = said.strip_prefix(MAGIC).ok_or_else(|| wrong("it is not a snapshot"))?;
+    let (content, mut crc) = head.split_at(HEAD_BYTES - 4);
+    let mut rest = content.strip_prefix(MAGIC).ok_or_else(|| wrong("it is not a snapshot"))?;
     let rest = &mut rest;
-    match (take_u32(rest), take_u32(&mut crc) == Some(crc32c::crc32c(said))) {
+    match (take_u32(rest), take_u32(&mut crc) == Some(crc32c::crc32c(content))) {
         (_, false) => Err(wrong("the checksum of its header is wrong")),
         (Some(VERSION), true) => match (take_u64(rest), take_u64(rest), take_u64(rest)) {
             (Some(revision), Some(at), Some(entries)) => Ok(SnapshotHead { revision, at, entries }),
@@ -84,7 +84,7 @@ fn number(file: &mut impl Read) -> io::Result<u32> {
     Ok(u32::from_le_bytes(bytes))
 }
 
-fn entry<'a>(rest: &mut &'a [u8]) -> Option<(&'a [u8], Entry)> {
+fn entry<'a>(rest: &mut &'a [u8]) -> Option<(&'a [u8], StoreEntry)> {
     let length = take_u32(rest)?;
     let key = take(rest, length as usize)?;
     let (version, expires_at) = (take_u64(rest)?, take_u64(rest)?);
@@ -96,7 +96,7 @@ fn entry<'a>(rest: &mut &'a [u8]) -> Option<(&'a [u8], Entry)> {
         [1] => Value::json(bytes),
         _ => return None,
     };
-    Some((key, Entry { value, version, expires_at }))
+    Some((key, StoreEntry { value, version, expires_at }))
 }
 
 fn take<'a>(rest: &mut &'a [u8], length: usize) -> Option<&'a [u8]> {

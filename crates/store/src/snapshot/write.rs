@@ -7,7 +7,7 @@ use std::path::Path;
 use super::{BLOCK_BYTES, MAGIC, VERSION};
 use crate::disk::{self, AppendFile, Disk};
 use crate::state::View;
-use crate::value::{Entry, ValueKind};
+use crate::value::{StoreEntry, ValueKind};
 
 /// Writes the snapshot of a version and returns its size. The file gets its name only when it is
 /// complete and flushed.
@@ -61,7 +61,7 @@ fn head(view: &View) -> Vec<u8> {
     head
 }
 
-fn push(block: &mut Vec<u8>, key: &[u8], entry: &Entry) {
+fn push(block: &mut Vec<u8>, key: &[u8], entry: &StoreEntry) {
     let value = entry.value.as_bytes();
     let kind = match entry.value.kind() {
         ValueKind::Bytes => 0,

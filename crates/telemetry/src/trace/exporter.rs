@@ -101,10 +101,10 @@ impl Drop for TraceGuard {
     fn drop(&mut self) {
         set_sampling(None);
         let Some(queue) = QUEUE.write().take() else { return };
-        let (begun, (done, flushed)) = (Instant::now(), channel());
+        let (started, (done, flushed)) = (Instant::now(), channel());
         let mut command = ExporterCommand::Flush(done);
         while let Err(TrySendError::Full(back)) = queue.try_send(command) {
-            if begun.elapsed() >= FLUSH {
+            if started.elapsed() >= FLUSH {
                 return;
             }
             command = back;
@@ -112,12 +112,12 @@ impl Drop for TraceGuard {
             thread::park_timeout(Duration::from_millis(5));
         }
         self.exporter.unpark();
-        let _: Result<(), RecvTimeoutError> = flushed.recv_timeout(FLUSH.saturating_sub(begun.elapsed()));
+        let _: Result<(), RecvTimeoutError> = flushed.recv_timeout(FLUSH.saturating_sub(started.elapsed()));
     }
 }
 
 fn export(spans: &Receiver<ExporterCommand>, mut target: Target) {
-    let (mut batch, mut begun) = (Vec::new(), Instant::now());
+    let (mut batch, mut started) = (Vec::new(), Instant::now());
     loop {
         match spans.try_recv() {
             Ok(ExporterCommand::Span(span)) => batch.push(*span),
@@ -130,9 +130,9 @@ fn export(spans: &Receiver<ExporterCommand>, mut target: Target) {
             Err(TryRecvError::Empty) => thread::park_timeout(INTERVAL),
             Err(TryRecvError::Disconnected) => return target.export(batch, 1),
         }
-        if batch.len() == BATCH_MAX || begun.elapsed() >= BATCH_TIME {
+        if batch.len() == BATCH_MAX || started.elapsed() >= BATCH_TIME {
             target.export(mem::take(&mut batch), ATTEMPTS);
-            begun = Instant::now();
+            started = Instant::now();
         }
     }
 }

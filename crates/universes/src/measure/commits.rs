@@ -11,7 +11,7 @@ use super::super::commit::{Commit, CommitNote};
 use super::super::draft::StateSizes;
 use super::super::path::FILE;
 use super::{BenchmarkError, LatencySummary, check, timed};
-use store::{Entry, Key, Value};
+use store::{Key, StoreEntry, Value};
 use trie::{ContentId, Tree};
 
 /// The parameters of one measurement.
@@ -45,8 +45,8 @@ fn content(number: usize, round: usize) -> Vec<u8> {
     text.bytes().cycle().take(FILE_BYTES).collect()
 }
 
-fn put(tree: &mut Tree<Entry>, key: &Key, bytes: Vec<u8>) {
-    tree.insert(Arc::clone(key), Entry { value: Value::bytes(bytes), version: 1, expires_at: 0 });
+fn put(tree: &mut Tree<StoreEntry>, key: &Key, bytes: Vec<u8>) {
+    tree.insert(Arc::clone(key), StoreEntry { value: Value::bytes(bytes), version: 1, expires_at: 0 });
 }
 
 /// Measures one case with `samples` commits, after a tenth of that as warm-up.
@@ -91,8 +91,8 @@ pub fn commit_latency(case: CommitCase, samples: usize) -> Result<CommitLatency,
 fn prove(
     keys: &[Key],
     rounds: &[usize],
-    now: &Tree<Entry>,
-    before: &Tree<Entry>,
+    now: &Tree<StoreEntry>,
+    before: &Tree<StoreEntry>,
 ) -> Result<(), BenchmarkError> {
     let mut anew = [Tree::new(), Tree::new()];
     for (number, (key, round)) in keys.iter().zip(rounds).enumerate() {

@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use super::super::path::FILE;
 use super::{BenchmarkError, check, timed};
-use store::{Entry, Value};
+use store::{StoreEntry, Value};
 use trie::Tree;
 
 /// The result of comparing forks with deep copies of the same state.
@@ -35,18 +35,18 @@ fn name(number: usize) -> Vec<u8> {
     [FILE, format!("{number:08}").as_bytes()].concat()
 }
 
-fn base(bytes: usize) -> Tree<Entry> {
+fn base(bytes: usize) -> Tree<StoreEntry> {
     let mut tree = Tree::new();
     for number in 0..(bytes / VALUE_BYTES).max(1) {
         let value = Value::bytes(vec![number as u8; VALUE_BYTES]);
-        tree.insert(name(number), Entry { value, version: 1, expires_at: 0 });
+        tree.insert(name(number), StoreEntry { value, version: 1, expires_at: 0 });
     }
     tree
 }
 
-fn changed(tree: &mut Tree<Entry>, number: usize, by: u32) {
+fn changed(tree: &mut Tree<StoreEntry>, number: usize, by: u32) {
     let value = Value::bytes([&by.to_le_bytes()[..], &[0; VALUE_BYTES - 4]].concat());
-    tree.insert(name(number), Entry { value, version: 2, expires_at: 0 });
+    tree.insert(name(number), StoreEntry { value, version: 2, expires_at: 0 });
 }
 
 /// Measures forks and deep copies of a state, each with one changed value, and verifies their
@@ -116,7 +116,7 @@ pub fn sharing(
     bytes: usize,
     universes: usize,
     divergence: f64,
-) -> Result<(SharingResult, Vec<Tree<Entry>>), BenchmarkError> {
+) -> Result<(SharingResult, Vec<Tree<StoreEntry>>), BenchmarkError> {
     let base = base(bytes);
     let files = base.len();
     let own = (files as f64 * divergence).round() as usize;

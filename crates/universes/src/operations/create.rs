@@ -10,7 +10,7 @@ use super::super::engine::UniverseEngine;
 use super::super::error::UniverseError;
 use super::super::state::check_value;
 use super::super::universe::{ResidentState, Universe, UniverseHead, UniverseId};
-use store::Entry;
+use store::StoreEntry;
 use trie::{ContentId, Tree};
 
 /// The parameters of new universes.
@@ -75,12 +75,12 @@ fn inherited(source: &Universe, request: &CreateRequest) -> Map<String, Json> {
 
 /// The starting point of new universes.
 pub(super) struct StartingPoint {
-    pub(super) tree: Tree<Entry>,
+    pub(super) tree: Tree<StoreEntry>,
     /// A persisted state that shares most of its nodes.
-    pub(super) base: Option<Tree<Entry>>,
+    pub(super) base: Option<Tree<StoreEntry>>,
     pub(super) sizes: StateSizes,
     pub(super) commit: (ContentId, u64),
-    pub(super) committed: (ContentId, Tree<Entry>),
+    pub(super) committed: (ContentId, Tree<StoreEntry>),
     pub(super) metadata: Map<String, Json>,
     pub(super) kind: String,
     pub(super) keys_base: Option<ContentId>,

@@ -7,7 +7,7 @@ use super::super::commit::CommitNote;
 use super::super::engine::UniverseEngine;
 use super::super::error::UniverseError;
 use super::super::universe::{ResidentState, UniverseHead, UniverseId};
-use store::Entry;
+use store::StoreEntry;
 use trie::{ContentId, Tree};
 
 /// The result of a commit.
@@ -52,7 +52,7 @@ pub(super) fn check_note(note: &CommitNote) -> Result<(), UniverseError> {
 }
 
 impl CommitInsight {
-    fn of(before: &Tree<Entry>, now: &Tree<Entry>, bytes: u64) -> Self {
+    fn of(before: &Tree<StoreEntry>, now: &Tree<StoreEntry>, bytes: u64) -> Self {
         let mut insight = Self { reused_bytes: bytes, ..Self::default() };
         now.new_nodes(before, |_, record| {
             insight.added_objects += 1;

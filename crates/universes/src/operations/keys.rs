@@ -12,7 +12,7 @@ use super::super::strategy::{ConflictResolution, ConflictRules, MergeConflict, M
 use super::super::universe::{UniverseHead, UniverseId};
 use super::create::{CreateRequest, StartingPoint};
 use crate::StateSizes;
-use store::{Check, Command, CommitOutcome, Condition, Entry, Expiry, Key, Store, Value, View};
+use store::{Check, Command, CommitOutcome, Condition, Expiry, Key, Store, StoreEntry, Value, View};
 use trie::Tree;
 
 impl UniverseEngine {
@@ -20,7 +20,7 @@ impl UniverseEngine {
     /// already.
     pub(in super::super) fn fork_keys(
         &mut self,
-        (tree, sizes): (Tree<Entry>, StateSizes),
+        (tree, sizes): (Tree<StoreEntry>, StateSizes),
         request: &CreateRequest,
     ) -> Result<Vec<UniverseId>, UniverseError> {
         self.check_count(request)?;
@@ -108,7 +108,8 @@ impl UniverseEngine {
         let (base, _) = self.archive.load(base, &theirs)?;
         let (mut conflicts, mut changes, mut budget) = (Vec::new(), 0, ResponseBudget::default());
         for change in base.differences(&theirs) {
-            let alive = |entry: Option<&Entry>| entry.filter(|entry| !entry.expired(self.now_ms)).cloned();
+            let alive =
+                |entry: Option<&StoreEntry>| entry.filter(|entry| !entry.expired(self.now_ms)).cloned();
             let (before, after) = (alive(change.before), alive(change.after));
             if before.is_none() && after.is_none() {
                 // The key has expired on both sides: that is no change.
@@ -135,7 +136,7 @@ impl UniverseEngine {
                         let sides = [before.as_ref(), here, after.as_ref()];
                         let bytes = sides.iter().flatten().map(|entry| entry.value.len()).sum();
                         let values_omitted = !budget.reserve(bytes);
-                        let preview = |entry: &Entry| (!values_omitted).then(|| value_preview(entry));
+                        let preview = |entry: &StoreEntry| (!values_omitted).then(|| value_preview(entry));
                         let [base, ours, theirs] = sides.map(|entry| entry.and_then(preview));
                         conflicts.push(MergeConflict { path, base, ours, theirs, values_omitted });
                         None
@@ -172,7 +173,7 @@ impl Draft {
     }
 }
 
-fn becomes(key: &[u8], entry: Option<&Entry>) -> Command {
+fn becomes(key: &[u8], entry: Option<&StoreEntry>) -> Command {
     match entry {
         None => Command::delete(key),
         Some(entry) => Command::Set {

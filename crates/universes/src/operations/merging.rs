@@ -9,7 +9,7 @@ use super::super::error::UniverseError;
 use super::super::strategy::{ConflictResolution, ConflictRules, MergeSide, MergeStrategy, rules};
 use super::super::universe::{Universe, UniverseHead, UniverseId};
 use super::history::check_note;
-use store::Entry;
+use store::StoreEntry;
 use trie::{ContentId, Tree};
 
 /// The most common ancestors that are merged into one base: criss-cross merges leave several, and
@@ -99,7 +99,7 @@ impl UniverseEngine {
         target: UniverseId,
         source: UniverseId,
         strategy: MergeStrategy,
-    ) -> Result<(Tree<Entry>, Tree<Entry>), UniverseError> {
+    ) -> Result<(Tree<StoreEntry>, Tree<StoreEntry>), UniverseError> {
         self.commit_if_dirty(source)?;
         let (ours, theirs) = (self.universe(target)?, self.universe(source)?);
         let tree = self.tree(&theirs)?;
@@ -118,9 +118,9 @@ impl UniverseEngine {
         &self,
         [a, b]: [ContentId; 2],
         wanted_by: &Universe,
-        near: &Tree<Entry>,
+        near: &Tree<StoreEntry>,
         left: &mut usize,
-    ) -> Result<Tree<Entry>, UniverseError> {
+    ) -> Result<Tree<StoreEntry>, UniverseError> {
         let mut nearest = self.lowest_common_ancestors(a, b)?.into_iter();
         let Some(first) = nearest.next() else { return Ok(Tree::new()) };
         let (mut tree, mut sizes) = (self.commit_tree(wanted_by, &first, near)?, first.1.sizes);

@@ -60,7 +60,7 @@ fn a_method_falls_under_the_policies_that_name_it() {
 }
 
 #[test]
-fn what_has_changed_is_told_once_and_goes_on_after_a_restart() {
+fn what_has_changed_is_reported_once_and_goes_on_after_a_restart() {
     let clock = Clock::manual(10_000);
     let one = ("api", policy(LimitBy::Principal, 10, 1));
     let before = limits(&clock, std::slice::from_ref(&one));

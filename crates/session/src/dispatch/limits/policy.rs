@@ -57,7 +57,7 @@ type Table = BoundedTable<RateLimitKey, Bucket>;
 #[derive(Debug)]
 pub(super) struct Policy {
     name: Box<str>,
-    face: Option<Transport>,
+    transport: Option<Transport>,
     methods: Vec<TopicPattern>,
     except: Vec<TopicPattern>,
     options: Live<PolicyOptions>,
@@ -68,7 +68,7 @@ impl Policy {
     pub(super) fn new(name: &str, options: &PolicyOptions) -> Self {
         Self {
             name: name.into(),
-            face: Transport::ALL.into_iter().find(|face| face.as_str() == options.face),
+            transport: Transport::ALL.into_iter().find(|transport| transport.as_str() == options.face),
             methods: options.methods.iter().filter_map(|text| pattern(text)).collect(),
             except: options.except.iter().filter_map(|text| pattern(text)).collect(),
             options: Live::new(options.clone()),
@@ -103,22 +103,22 @@ impl Policy {
     }
 
     /// Whether the policy applies to calls of this method over this transport.
-    pub(super) fn covers(&self, face: Transport, method: &str) -> bool {
+    pub(super) fn covers(&self, transport: Transport, method: &str) -> bool {
         let named = |patterns: &[TopicPattern]| patterns.iter().any(|it| it.matches(method));
-        self.is_for(face) && (self.methods.is_empty() || named(&self.methods)) && !named(&self.except)
+        self.is_for(transport) && (self.methods.is_empty() || named(&self.methods)) && !named(&self.except)
     }
 
     /// Whether the policy applies before authentication: on HTTP, if it limits addresses regardless
     /// of the method.
-    pub(super) fn is_before(&self, face: Transport) -> bool {
-        face != Transport::Socket
-            && self.is_for(face)
+    pub(super) fn is_before(&self, transport: Transport) -> bool {
+        transport != Transport::Socket
+            && self.is_for(transport)
             && self.by() == LimitBy::Address
             && self.methods.is_empty()
     }
 
-    fn is_for(&self, face: Transport) -> bool {
-        self.face.is_none_or(|mine| mine == face)
+    fn is_for(&self, transport: Transport) -> bool {
+        self.transport.is_none_or(|mine| mine == transport)
     }
 
     fn full(&self, now_ms: u64) -> TokenBucket {

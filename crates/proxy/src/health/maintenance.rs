@@ -18,7 +18,7 @@ const SEARCH: u32 = 4;
 const FORGET: u32 = 40;
 
 /// Runs until the proxy has ended.
-pub(crate) async fn keep_health(shared: Arc<ProxyShared>) {
+pub(crate) async fn maintain_health(shared: Arc<ProxyShared>) {
     let mut steps = tokio::time::interval(STEP);
     steps.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
     for step in 1u32.. {

@@ -20,7 +20,7 @@ pub(super) fn add(to: &mut Methods<'_>) {
     );
     let text = "Changes one's own profile. Administrators change all.";
     to.method(api::RESEARCH_UPDATE_PROFILE, WRITE, writes(text).idempotent(), update);
-    let text = "Lists what one was notified of, newest first.";
+    let text = "Lists the notifications of the caller, newest first.";
     to.method(api::RESEARCH_NOTIFICATIONS, READ, reads(text), notifications);
     let text = "Deletes notifications that were read: one and all older ones.";
     to.method(api::RESEARCH_DISMISS, READ, writes(text).idempotent(), dismiss);
@@ -37,11 +37,11 @@ async fn profile(
     let actor = actor_of(&ctx);
     let user = params.unwrap_or_default().user_id.or_else(|| actor.subject.clone());
     let user = user.ok_or_else(|| errors::research(&ResearchError::Anonymous))?;
-    deps.research.people.profile(&actor, &user).map_err(|error| errors::research(&error))
+    deps.research.profiles.profile(&actor, &user).map_err(|error| errors::research(&error))
 }
 
 async fn update(ctx: Context, deps: ResearchDeps, edit: ProfileEdit) -> Result<Profile, MethodError> {
-    let changed = deps.research.people.update(&actor_of(&ctx), edit).await;
+    let changed = deps.research.profiles.update(&actor_of(&ctx), edit).await;
     let profile = changed.map_err(|error| errors::research(&error))?;
     // The projects of an organization are not those of another.
     recheck(&ctx, &deps);
@@ -54,7 +54,7 @@ async fn notifications(
     params: Option<ResearchPageParams>,
 ) -> Result<ResearchNotifications, MethodError> {
     let ResearchPageParams { offset, limit } = params.unwrap_or_default();
-    let found = deps.research.people.notifications(&actor_of(&ctx), page(offset, limit));
+    let found = deps.research.profiles.notifications(&actor_of(&ctx), page(offset, limit));
     let (notifications, total) = found.map_err(|error| errors::research(&error))?;
     let topic = ctx.principal().subject().map(|subject| topic_of_user(&subject));
     Ok(ResearchNotifications { notifications, total, topic })
@@ -65,7 +65,7 @@ async fn dismiss(
     deps: ResearchDeps,
     it: ResearchDismissParams,
 ) -> Result<ResearchDismissed, MethodError> {
-    let dismissed = deps.research.people.dismiss(&actor_of(&ctx), it.id).await;
+    let dismissed = deps.research.profiles.dismiss(&actor_of(&ctx), it.id).await;
     Ok(ResearchDismissed { dismissed: dismissed.map_err(|error| errors::research(&error))? })
 }
 
@@ -76,7 +76,7 @@ async fn recommendations(
 ) -> Result<ResearchRecommendations, MethodError> {
     let (actor, research) = (actor_of(&ctx), &deps.research);
     let Some(user) = &actor.subject else { return Err(errors::research(&ResearchError::Anonymous)) };
-    let profile = research.people.profile(&actor, user).map_err(|error| errors::research(&error))?;
+    let profile = research.profiles.profile(&actor, user).map_err(|error| errors::research(&error))?;
     let used = research.runs.used_by(user);
     Ok(ResearchRecommendations { algorithms: research.analytics.recommended(&profile.domains, &used) })
 }

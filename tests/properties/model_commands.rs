@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use helios::base::Random;
 use helios::store::{
-    AtomicCommit, Check, Command, Condition, Expiry, Key, Transaction, Value, ValueKind, View, Work,
+    AtomicCommit, Check, Command, Condition, Expiry, Key, StoreWork, Transaction, Value, ValueKind, View,
 };
 
 /// Value and end of each key.
@@ -12,7 +12,7 @@ pub(crate) type Model = BTreeMap<Vec<u8>, (Vec<u8>, u64)>;
 
 /// A command as plain data, so that it can be given to both.
 #[derive(Clone, Debug)]
-pub(crate) enum Wish {
+pub(crate) enum ModelCommand {
     Set(Vec<u8>, Vec<u8>, Option<u64>),
     SetIfAbsent(Vec<u8>, Vec<u8>),
     SetKeep(Vec<u8>, Vec<u8>),
@@ -26,7 +26,7 @@ pub(crate) enum Wish {
     /// What lies under one key is moved under another, as is decided by what is there then.
     Move(Vec<u8>, Vec<u8>),
     /// All at once, if the key is there.
-    Together(Vec<u8>, Vec<Wish>),
+    Together(Vec<u8>, Vec<ModelCommand>),
     /// All keys but those that begin with one of these.
     Clear(Vec<&'static str>),
 }
@@ -51,7 +51,7 @@ fn log(key: &[u8]) -> Vec<u8> {
     [b"log:", key, b"/"].concat()
 }
 
-impl Wish {
+impl ModelCommand {
     /// Any wish. Keys that end do so soon after `now`.
     pub(crate) fn any(random: &mut Random, now: u64) -> Self {
         let key = key(random);
@@ -96,14 +96,14 @@ impl Wish {
     }
 
     /// What the store is asked.
-    pub(crate) fn work(&self) -> Work {
+    pub(crate) fn work(&self) -> StoreWork {
         match self {
-            Self::Together(key, wishes) => Work::Commit(AtomicCommit {
+            Self::Together(key, operations) => StoreWork::Commit(AtomicCommit {
                 checks: vec![Check { key: key.as_slice().into(), condition: Condition::IfPresent }],
-                commands: wishes.iter().map(Self::command).collect(),
+                commands: operations.iter().map(Self::command).collect(),
                 keep_going: false,
             }),
-            single => Work::One(single.command()),
+            single => StoreWork::One(single.command()),
         }
     }
 
@@ -151,9 +151,11 @@ impl Wish {
     /// What must come of it at a time.
     pub(crate) fn apply(&self, model: &mut Model, now: u64) {
         model.retain(|_, (_, ends)| *ends == 0 || *ends > now);
-        if let Self::Together(key, wishes) = self {
+        if let Self::Together(key, operations) = self {
             let mut after = model.clone();
-            if model.contains_key(key) && wishes.iter().all(|wish| wish.apply_single(&mut after)) {
+            if model.contains_key(key)
+                && operations.iter().all(|operation| operation.apply_single(&mut after))
+            {
                 *model = after;
             }
         } else {

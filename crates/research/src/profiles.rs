@@ -1,4 +1,4 @@
-//! Profiles of users, and what they are told.
+//! Profiles of users, and their notifications.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -75,14 +75,14 @@ pub enum NotificationKind {
     Comment,
 }
 
-/// Something that a user is told.
+/// A notification for a user.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(rename = "Notification")]
 pub struct UserNotification {
     /// Its id.
     pub id: RecordId<Self>,
-    /// Why.
+    /// The reason.
     pub kind: NotificationKind,
     /// What has happened.
     pub text: String,
@@ -91,7 +91,7 @@ pub struct UserNotification {
     /// The project of a comment or a shared result; null for others.
     #[serde(default)]
     pub project: Option<RecordId<Project>>,
-    /// When.
+    /// The time.
     pub at: Time,
 }
 
@@ -145,12 +145,12 @@ pub(crate) async fn notify(
 
 /// The users of the workspace. Clones share them.
 #[derive(Clone, Debug)]
-pub struct People {
+pub struct Profiles {
     pub(crate) records: RecordStore,
     pub(crate) accounts: Option<Accounts>,
 }
 
-impl People {
+impl Profiles {
     /// Reads the profile of a user, by the id or the name of the account. What was never written is that of the account.
     ///
     /// # Errors

@@ -16,13 +16,36 @@ fn events_arrive_as_they_are_sent() {
         let server = start_with(&options(), &[&backend], route);
         let mut stream = server.connect();
         stream.write_all(b"GET /steps/10 HTTP/1.1\r\nHost: a\r\nAccept-Encoding: gzip\r\n\r\n").unwrap();
+        backend.allow_step();
+        let mut reader = BufReader::new(stream);
+        let head: String =
+            reader.by_ref().lines().map(Result::unwrap).take_while(|line| !line.is_empty()).collect();
+        let mut body = Vec::new();
         for event in 0..10 {
+            while !text_so_far(&body, head.contains("gzip")).ends_with(&format!("data: {event}\n")) {
+                body.extend(read_chunk(&mut reader));
+            }
             // The backend only goes on once this event has arrived.
-            backend.allow_step();
-            let read = stream.read(&mut [0; 4_096]);
-            assert!(matches!(read, Ok(1..)), "event {event} was held back: {read:?}");
+            if event < 9 {
+                backend.allow_step();
+            }
         }
     }
+}
+
+fn read_chunk(reader: &mut impl BufRead) -> Vec<u8> {
+    let size = reader.lines().next().unwrap().expect("no event is held back");
+    let mut chunk = vec![0; usize::from_str_radix(&size, 16).unwrap()];
+    reader.read_exact(&mut chunk).and_then(|()| reader.read_exact(&mut [0; 2])).unwrap();
+    chunk
+}
+
+fn text_so_far(body: &[u8], is_gzip: bool) -> String {
+    let mut decoder = flate2::write::GzDecoder::new(Vec::new());
+    if is_gzip {
+        decoder.write_all(body).and_then(|()| decoder.flush()).unwrap();
+    }
+    String::from_utf8_lossy(if is_gzip { decoder.get_ref() } else { body }).into_owned()
 }
 
 #[test]

@@ -4,6 +4,7 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -23,6 +24,7 @@ pub struct TestProxy {
 #[derive(Debug)]
 struct ProxyState {
     server: Mutex<String>,
+    delay: Mutex<Duration>,
     cut: Mutex<CancellationToken>,
     /// How many more bytes to forward to the server and to the client before the cut.
     up: AtomicU64,
@@ -44,6 +46,7 @@ impl TestProxy {
         let address = listener.local_addr().expect("it has an address");
         let state = Arc::new(ProxyState {
             server: Mutex::new(server.to_owned()),
+            delay: Mutex::default(),
             cut: Mutex::default(),
             up: AtomicU64::new(ENDLESS),
             down: AtomicU64::new(ENDLESS),
@@ -67,6 +70,11 @@ impl TestProxy {
     /// Forwards new connections to another server, for one that restarts on another port.
     pub fn forward_to(&self, server: &str) {
         server.clone_into(&mut self.state.server.lock());
+    }
+
+    /// Makes new connections slow: each piece of up to 16 KiB waits so long, in both directions.
+    pub fn delay(&self, delay: Duration) {
+        *self.state.delay.lock() = delay;
     }
 
     /// Cuts all connections now.
@@ -109,14 +117,15 @@ async fn listen(listener: TcpListener, state: Arc<ProxyState>) {
     while let Ok((client, _)) = listener.accept().await {
         let server = state.server.lock().clone();
         let state = Arc::clone(&state);
-        let cut = state.cut.lock().clone();
+        let (cut, delay) = (state.cut.lock().clone(), *state.delay.lock());
         tokio::spawn(async move {
             let Ok(server) = TcpStream::connect(server).await else { return };
             let _ = (client.set_nodelay(true), server.set_nodelay(true));
             let (mut from_client, mut to_client) = client.into_split();
             let (mut from_server, mut to_server) = server.into_split();
-            let up = copy_until_cut(&mut from_client, &mut to_server, &state.up, &state.carried_up);
-            let down = copy_until_cut(&mut from_server, &mut to_client, &state.down, &state.carried_down);
+            let up = copy_until_cut(&mut from_client, &mut to_server, &state.up, &state.carried_up, delay);
+            let down =
+                copy_until_cut(&mut from_server, &mut to_client, &state.down, &state.carried_down, delay);
             tokio::select! {
                 () = cut.cancelled() => {}
                 whole = up => if !whole { state.cut() },
@@ -132,10 +141,14 @@ async fn copy_until_cut(
     to: &mut (impl AsyncWriteExt + Unpin),
     left: &AtomicU64,
     carried: &AtomicU64,
+    delay: Duration,
 ) -> bool {
     let mut buffer = [0; 16 * 1024];
     loop {
         let Ok(count @ 1..) = from.read(&mut buffer).await else { return true };
+        if !delay.is_zero() {
+            tokio::time::sleep(delay).await;
+        }
         let may = left.load(Ordering::SeqCst).min(count as u64) as usize;
         if to.write_all(&buffer[..may]).await.is_err() {
             return true;

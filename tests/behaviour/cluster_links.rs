@@ -1,9 +1,9 @@
-//! The link between a follower and the leader, which carries all web clients of the follower.
+//! The connections between nodes: the link that carries all web clients of a follower, and those of Raft.
 
 use helios::testing::{MockStarling, TestProxy};
 use serde_json::json;
 
-use crate::cluster_nodes::{Cluster, wait_for};
+use crate::cluster_nodes::{Cluster, ask, wait_for};
 use crate::http::agent;
 use crate::wait::PATIENCE;
 
@@ -16,6 +16,17 @@ publish = \"everyone\"
 ";
 
 impl Cluster {
+    /// Puts a proxy before the port on which each node listens for the others.
+    async fn add_cables(&mut self) -> Vec<TestProxy> {
+        let mut cables = Vec::new();
+        for member in &mut self.members {
+            let cable = TestProxy::to(&member.address).await;
+            member.advertised = cable.address().to_string();
+            cables.push(cable);
+        }
+        cables
+    }
+
     /// A metric of one node; 0 if it has none yet.
     fn metric(&self, number: usize, name: &str) -> u64 {
         let page = format!("http://{}/metrics", self.members[number].metrics);
@@ -108,12 +119,7 @@ async fn read_across_cuts(
 async fn cut_links(can_reconnect: bool) {
     let mut cluster =
         Cluster::planned("serve", &format!("{NEWS}history_size = 100\n[limits]\nenabled = false"));
-    let mut cables = Vec::new();
-    for member in &mut cluster.members {
-        let cable = TestProxy::to(&member.address).await;
-        member.advertised = cable.address().to_string();
-        cables.push(cable);
-    }
+    let cables = cluster.add_cables().await;
     (0..3).for_each(|number| cluster.run(number));
     let leader = cluster.leader();
     let follower = (leader + 1) % 3;
@@ -150,4 +156,15 @@ async fn no_publication_is_lost_and_no_client_disconnected_wherever_the_link_is_
 #[tokio::test(flavor = "multi_thread")]
 async fn no_publication_is_lost_or_doubled_if_the_link_cannot_be_resumed() {
     cut_links(false).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_write_is_replicated_although_connecting_and_sending_it_take_longer_than_a_heartbeat() {
+    let mut cluster = Cluster::planned("atlas", "");
+    let cables = cluster.add_cables().await;
+    cables.iter().for_each(|cable| cable.delay(std::time::Duration::from_millis(20)));
+    (0..3).for_each(|number| cluster.run(number));
+    let set = format!("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$200000\r\n{}", "x".repeat(200_000));
+    let leader = &cluster.members[cluster.leader()].clients;
+    wait_for("the write is answered", || ask(leader, &set).ok().filter(|answer| answer.starts_with("+OK")));
 }

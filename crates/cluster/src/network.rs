@@ -31,6 +31,11 @@ const PIECE_BYTES: usize = 1 << 20;
 /// How long the other node may take for a piece.
 const PIECE_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// How long the other node may take to flush entries, and the network for each of their bytes (8 Mbit/s). Openraft
+/// suggests less than a heartbeat for any size, in which a large entry would never arrive.
+const FLUSH_TIMEOUT: Duration = Duration::from_millis(500);
+const BYTE_TIMEOUT: Duration = Duration::from_micros(1);
+
 /// Reaches other nodes.
 pub(crate) trait Dial: Send + Sync + 'static {
     /// A way to one node.
@@ -84,7 +89,11 @@ impl<L: NodeLink> RaftPeer<L> {
         bytes: Vec<u8>,
         option: &RPCOption,
     ) -> Result<NodeResponse, RPCError<RaftTypes>> {
-        let (timeout, began) = (option.soft_ttl(), Instant::now());
+        let for_entries = match u32::try_from(bytes.len()).unwrap_or(u32::MAX) {
+            0 => Duration::ZERO,
+            length => FLUSH_TIMEOUT + BYTE_TIMEOUT * length,
+        };
+        let (timeout, began) = (option.soft_ttl() + for_entries, Instant::now());
         let answered = tokio::time::timeout(timeout, self.link.call(request, bytes)).await;
         let kind = if action == RPCTypes::AppendEntries {
             RequestKind::AppendEntries

@@ -9,6 +9,7 @@ use listener::TlsError;
 use tokio::io::{AsyncRead, AsyncWrite, BufReader};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
+use tokio_util::task::AbortOnDropHandle;
 
 use crate::network::{Dial, NodeLink};
 use crate::options::ClusterTls;
@@ -39,6 +40,8 @@ pub(crate) struct TcpLink {
     /// The open connection, unless a call was cut short: its response could be taken for that of the
     /// next one.
     stream: Option<BufReader<Box<dyn Stream>>>,
+    /// The connection that is being opened. It outlives a call: its round trips may take longer than a heartbeat.
+    connecting: Option<AbortOnDropHandle<io::Result<Box<dyn Stream>>>>,
 }
 
 impl Dialer {
@@ -87,7 +90,19 @@ impl Dial for Dialer {
     type Link = TcpLink;
 
     fn dial(&self, node: Option<u64>, address: &str) -> TcpLink {
-        TcpLink { dialer: self.clone(), node, address: address.to_owned(), stream: None }
+        TcpLink { dialer: self.clone(), node, address: address.to_owned(), stream: None, connecting: None }
+    }
+}
+
+impl TcpLink {
+    async fn connect(&mut self) -> io::Result<Box<dyn Stream>> {
+        let connecting = self.connecting.get_or_insert_with(|| {
+            let (dialer, address, node) = (self.dialer.clone(), self.address.clone(), self.node);
+            AbortOnDropHandle::new(tokio::spawn(async move { dialer.connect(&address, node).await }))
+        });
+        let connected = connecting.await;
+        self.connecting = None;
+        connected?
     }
 }
 
@@ -95,7 +110,7 @@ impl NodeLink for TcpLink {
     async fn call(&mut self, request: NodeRequest, bytes: Vec<u8>) -> io::Result<(NodeResponse, Bytes)> {
         let mut stream = match self.stream.take() {
             Some(stream) => stream,
-            None => BufReader::new(self.dialer.connect(&self.address, self.node).await?),
+            None => BufReader::new(self.connect().await?),
         };
         let response = exchange(&mut stream, &request, &bytes).await?;
         self.stream = Some(stream);

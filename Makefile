@@ -5,25 +5,31 @@ TEST := $(shell command -v cargo-nextest >/dev/null 2>&1 && echo "nextest run" |
 # What the Rust tests have built, so that nothing is compiled again: the examples bring the features of their dependencies.
 BUILD := cargo build --workspace --features testing --bins --examples
 NPM := client-js/node_modules/.package-lock.json
+NODE_TEST := node --test --test-timeout=900000
 
-.PHONY: test check fmt clippy deny docs test-rust test-client test-python test-redis test-openapi test-observability test-packages test-backup client fuzz bench instructions gate measure soak storm
+.PHONY: test check fmt clippy deny docs test-rust test-client test-console test-cluster test-python test-redis test-openapi test-observability test-packages test-backup client fuzz bench instructions gate measure soak storm
 
 # The tests that start the binary from other languages.
-SUITES := test-client test-python test-redis test-openapi test-observability test-packages test-backup
+SUITES := test-client test-console test-cluster test-python test-redis test-openapi test-observability test-packages test-backup
 
 test: test-rust $(SUITES)
 
-# The suites leave most of a core idle. Clippy and the documentation get that time, at the lowest priority.
-check: fmt deny test-rust doctest instructions
+# Most suites leave a core idle, so two run at a time. Clippy and the documentation get the rest, at the lowest priority.
+check: fmt deny test-rust doctest instructions $(NPM) browser
 	$(MAKE) -j2 check-suites check-lints
 
-.PHONY: check-suites check-lints
-# Everything is built by now, and cargo would wait for the lock of the lints.
+.PHONY: check-suites check-others check-lints
+# Everything is built by now, and cargo would wait for the lock of the lints. The last two need both cores, and a
+# browser drops its requests when the cluster's tests add network interfaces.
 check-suites:
-	$(MAKE) -j1 BUILD= $(SUITES)
+	MAKEFLAGS= $(MAKE) -j2 BUILD= test-console check-others
+	MAKEFLAGS= $(MAKE) BUILD= test-cluster test-openapi
+
+check-others:
+	MAKEFLAGS= $(MAKE) BUILD= $(filter-out test-console test-cluster test-openapi,$(SUITES))
 
 check-lints:
-	CARGO_TERM_QUIET=true nice -n 19 $(MAKE) -j1 clippy docs
+	MAKEFLAGS= CARGO_TERM_QUIET=true nice -n 19 $(MAKE) clippy docs
 
 fmt:
 	cargo fmt --all --check
@@ -51,8 +57,18 @@ doctest:
 # The client against the binary, in Node and in Chromium.
 test-client: $(NPM) browser
 	$(BUILD)
+	cd client-js && node build.js --check && $(NODE_TEST) $$(ls test/*.test.js | grep -v -e /console -e /cluster)
+
+# The console, in Chromium and Firefox.
+test-console: $(NPM) browser
+	$(BUILD)
 	node console/build.js --check
-	cd client-js && node build.js --check && npm test
+	cd client-js && $(NODE_TEST) test/console*.test.js
+
+# The client against nodes in network namespaces that fail.
+test-cluster: $(NPM)
+	$(BUILD)
+	ulimit -n 65536 2>/dev/null || ulimit -n "$$(ulimit -H -n)"; cd client-js && $(NODE_TEST) test/cluster*.test.js
 
 # Installs Debian's Chromium where none is found and it may. Elsewhere the browser's tests are skipped, and say so.
 .PHONY: browser

@@ -26,7 +26,7 @@ export class Load {
   /** What must not happen. */
   violations = [];
 
-  counts = { requests: 0, deliveries: 0, jobs: 0, gaps: 0, resumes: 0, moves: 0, failures: {}, longestAwayMs: 0, longestRequestMs: 0, withoutSocket: 0 };
+  counts = { requests: 0, deliveries: 0, jobs: 0, gaps: 0, resumes: 0, moves: 0, failures: {}, longestAwayMs: 0, longestRequestMs: 0, longestPresenceMs: 0, withoutSocket: 0 };
 
   clients = [];
 
@@ -185,11 +185,13 @@ export class Load {
     const before = this.counts.requests;
     const isBack = () => this.clients.every((client) => client.state === 'connected') && this.counts.requests > before + 20;
     await until('all are back', isBack, PATIENCE);
+    const backAt = performance.now();
     for (let room = 0; room < ROOMS; room += 1) {
       const expected = this.members.filter((member) => member.room === room).length;
       const present = async () => (await this.inspector.request('topic:presence', { topic: `chat:r${room}`, limit: 1 })).sessions;
       await until(`${expected} are present in room ${room}`, async () => (await present()) === expected || sleep(100), PATIENCE);
     }
+    this.counts.longestPresenceMs = Math.max(this.counts.longestPresenceMs, Math.round(performance.now() - backAt));
     assert.deepEqual(this.violations.slice(0, 10), []);
   }
 

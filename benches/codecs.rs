@@ -1,5 +1,6 @@
-//! How long an envelope takes. Question: do decode and encode together stay under a third of a request?
-//! Expected: JSON decode of 240 bytes 150–250 ns, encode 60–110 ns; MessagePack half of it.
+//! How long an envelope takes. Question: do decode and encode together stay under a third of a
+//! request? Expected: JSON decode of 240 bytes 150–250 ns, encode 60–110 ns; MessagePack half of
+//! it.
 
 #![allow(
     clippy::unwrap_used,

@@ -1,6 +1,7 @@
-//! What a session costs a peer that only echoes. The question: how much processor time of the server does an echo
-//! take with a token, so that its answer is kept until it is acknowledged, against one without? Expected: at most a
-//! tenth more. And with a method that is not idempotent, how long does a call take that waits for the disk twice?
+//! What a session costs a peer that only echoes. The question: how much processor time of the
+//! server does an echo take with a token, so that its answer is kept until it is acknowledged,
+//! against one without? Expected: at most a tenth more. And with a method that is not idempotent,
+//! how long does a call take that waits for the disk twice?
 //!
 //! The server is the release binary in a process of its own; both ways alternate in one run.
 
@@ -31,7 +32,8 @@ struct Server {
 impl Server {
     fn start() -> Self {
         let directory = tempfile::tempdir().unwrap();
-        // A processor for the server and one for the load: `taskset -c 1 cargo bench --bench sessions`.
+        // A processor for the server and one for the load:
+        // `taskset -c 1 cargo bench --bench sessions`.
         let mut command = Command::new("taskset");
         command.args(["-c", "0", env!("CARGO_BIN_EXE_helios")]);
         command.args(["serve", "--demo", "--listen", "127.0.0.1:0", "--data-dir"]).arg(directory.path());
@@ -67,7 +69,8 @@ impl Drop for Server {
     }
 }
 
-/// A socket with nothing around it: frames are written with a mask of zeros and read by their length.
+/// A socket with nothing around it: frames are written with a mask of zeros and read by their
+/// length.
 struct Socket {
     stream: BufReader<TcpStream>,
     received: usize,

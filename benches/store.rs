@@ -1,7 +1,9 @@
-//! What the store does to those who wait: from a commit to a watch, and writes while a snapshot is written.
+//! What the store does to those who wait: from a commit to a watch, and writes while a snapshot is
+//! written.
 //!
-//! Expected: a watch hears of a commit within a flush and a wake-up, far below 5 ms (P9). A snapshot holds a
-//! writer up only while the log begins a new file; its p99 should stay within a few times that without.
+//! Expected: a watch hears of a commit within a flush and a wake-up, far below 5 ms (P9). A
+//! snapshot holds a writer up only while the log begins a new file; its p99 should stay within a
+//! few times that without.
 
 #![allow(
     clippy::unwrap_used,

@@ -1,14 +1,16 @@
 //! What universes cost. The questions, with what is expected:
 //!
-//! - K1: how long does a commit take in memory? 100 files, 1 changed: at most 10 µs (the old claim is 70); it grows with
-//!   the logarithm of the files. And with the flush, over the whole service? Beside it, `git` with the same change.
-//! - K2: 100 universes by one HTTP request: p95 at most 10 ms, from 1 KiB and from a base of 64 MiB.
+//! - K1: how long does a commit take in memory? 100 files, 1 changed: at most 10 µs (the old claim
+//!   is 70); it grows with the logarithm of the files. And with the flush, over the whole service?
+//!   Beside it, `git` with the same change.
+//! - K2: 100 universes by one HTTP request: p95 at most 10 ms, from 1 KiB and from a base of 64
+//!   MiB.
 //! - K3: how much memory do N universes take by PSS of a child process, beside deep copies?
 //! - K4: forks beside deep copies of 64 MiB: at least 500 times as fast; tasks side by side.
 //! - K5: updates over HTTP, 32 connections: at least 1,000 a second.
 //!
-//! `cargo bench --bench universes [k1 k2 k3 k4 k5]` prints the tables of `docs/performance.md`. Every measurement proves
-//! that the work was done.
+//! `cargo bench --bench universes [k1 k2 k3 k4 k5]` prints the tables of `docs/performance.md`.
+//! Every measurement proves that the work was done.
 
 #![allow(
     clippy::unwrap_used,
@@ -235,7 +237,8 @@ fn creation() {
     row("forks of 64 MiB, seen by the client", &LatencySummary::of(&times));
 }
 
-/// Thirty requests; in each the universes must be distinct and apart, and begin with the state if there is one to compare.
+/// Thirty requests; in each the universes must be distinct and apart, and begin with the state if
+/// there is one to compare.
 fn thirty(client: &mut Client, body: &Value, state: &Value) -> Vec<Duration> {
     let mut times = Vec::new();
     for round in 0..30 {
@@ -288,8 +291,8 @@ fn memory() {
     }
 }
 
-/// In a process of its own: makes universes, proves that they are apart, and tells how much memory that takes. With a
-/// negative divergence, so many deep copies.
+/// In a process of its own: makes universes, proves that they are apart, and tells how much memory
+/// that takes. With a negative divergence, so many deep copies.
 fn hold_universes(bytes: usize, universes: usize, divergence: f64) {
     let (found, held) = measure::sharing(bytes, universes, divergence.max(0.0)).unwrap();
     let base = held.last().unwrap();

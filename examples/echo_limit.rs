@@ -1,5 +1,5 @@
-//! The limit that requests are measured against: text goes back as it came, on the same connection actor
-//! that sessions use. Whatever a request costs beyond this is the price of the protocol.
+//! The limit that requests are measured against: text goes back as it came, on the same connection
+//! actor that sessions use. Whatever a request costs beyond this is the price of the protocol.
 //!
 //! `cargo run --release --example echo_limit -- 127.0.0.1:9000 [workers]`
 

@@ -1,6 +1,8 @@
-//! A replicated store inside an application: three terminals run a node each, on ports 7001 to 7003.
+//! A replicated store inside an application: three terminals run a node each, on ports 7001
+//! to 7003.
 //!
-//! `cargo run --example raft-example node-1`, then `node-2` and `node-3`. Each takes lines like these:
+//! `cargo run --example raft-example node-1`, then `node-2` and `node-3`. Each takes lines like
+//! these:
 //!
 //! ```text
 //! {"op":"set","key":"greeting","value":"hello","ttl":60000}
@@ -81,8 +83,8 @@ async fn execute(node: &ClusterNode, line: &str) -> anyhow::Result<serde_json::V
         }
         Line::Delete { key } => write(&store, Command::delete(key.as_bytes())).await,
         Line::Get { key } => {
-            // What this node has, which may be a moment old. On the leader, `store.linearize()` before it
-            // makes sure that it is not.
+            // What this node has, which may be a moment old. On the leader, `store.linearize()`
+            // before it makes sure that it is not.
             let view = store.view();
             let value = view.value(key.as_bytes());
             Ok(json!(value.map(|value| String::from_utf8_lossy(value.as_bytes()).into_owned())))

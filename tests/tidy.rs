@@ -1,5 +1,5 @@
-//! The house is as its map says: who imports whom, how large files are, generated files are fresh, no file
-//! is forgotten. `UPDATE=1 cargo test --test tidy` writes the generated ones.
+//! The house is as its map says: who imports whom, how large files are, generated files are fresh,
+//! no file is forgotten. `UPDATE=1 cargo test --test tidy` writes the generated ones.
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test ends where something is not as it must be")]
 
@@ -7,13 +7,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// The rooms of the package `helios`, and which of the others each may import. What crates may depend on is in their
-/// manifests, and the compiler sees to it. A new edge is a line here and worth a sentence of why.
+/// The rooms of the package `helios`, and which of the others each may import. What crates may
+/// depend on is in their manifests, and the compiler sees to it. A new edge is a line here and
+/// worth a sentence of why.
 const ROOMS: &[(&str, &[&str])] = &[
     ("api", &[]),
     ("adapters", &[]),
     ("methods", &["api", "adapters"]),
-    // REST routes and the command line make their requests from the signatures in `api` (decision 0035).
+    // REST routes and the command line make their requests from the signatures in `api` (decision
+    // 0035).
     ("gateway", &["api"]),
     ("config", &["methods", "gateway"]),
     ("app", &["adapters", "methods", "gateway", "config"]),
@@ -70,8 +72,8 @@ fn read(path: &Path) -> String {
     fs::read_to_string(path).unwrap()
 }
 
-/// What a file names directly below the root of the package: as `crate::room`, in braces after `crate::`, or
-/// by as many `super::` as lead there.
+/// What a file names directly below the root of the package: as `crate::room`, in braces after
+/// `crate::`, or by as many `super::` as lead there.
 fn imports(file: &str, text: &str) -> BTreeSet<String> {
     let module = file.trim_start_matches("src/").trim_end_matches("/mod.rs").trim_end_matches(".rs");
     let to_root = "super::".repeat(module.split('/').count());
@@ -309,4 +311,18 @@ fn the_tutorial_explains_the_whole_example() {
     assert_eq!(steps.len(), 8);
     let example = read(&root().join("examples/chat/public/chat.js"));
     assert_eq!(steps.join("\n\n"), example.trim_end(), "docs/tutorial.md and examples/chat differ");
+}
+
+#[test]
+fn comments_wrap_at_100_columns() {
+    for path in sources() {
+        let mut is_example = false;
+        for (line, number) in
+            read(&path).lines().zip(1..).filter(|(line, _)| line.trim_start().starts_with("//"))
+        {
+            is_example ^= line.contains("```");
+            let is_prose = !is_example && !line.contains(" | ");
+            assert!(!is_prose || line.chars().count() <= 100, "{}:{number}", name(&path));
+        }
+    }
 }

@@ -1,5 +1,6 @@
-//! Jobs as fast as the server can: enqueued over some connections and worked on over others, with as little work of the
-//! client as can be. Checks that each job was leased and acknowledged once; prints jobs in a second.
+//! Jobs as fast as the server can: enqueued over some connections and worked on over others, with
+//! as little work of the client as can be. Checks that each job was leased and acknowledged once;
+//! prints jobs in a second.
 //!
 //! `cargo run --release --example jobs_load -- ws://127.0.0.1:8080/ws JOBS BATCH`
 
@@ -183,7 +184,8 @@ async fn work(url: &str, Load { jobs, batch }: Load, done: &RefCell<Done>) -> Re
 #[derive(Clone, Copy)]
 struct Load {
     jobs: u64,
-    /// Jobs that are enqueued with one request; beyond 1, leases and acknowledgements come together too.
+    /// Jobs that are enqueued with one request; beyond 1, leases and acknowledgements come together
+    /// too.
     batch: usize,
 }
 

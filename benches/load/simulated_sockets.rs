@@ -1,8 +1,11 @@
-//! A server with more connected sessions than a process has file descriptors: their sockets are simulated, and
-//! everything above the socket is real. It is configured by the environment, and has two more methods:
+//! A server with more connected sessions than a process has file descriptors: their sockets are
+//! simulated, and everything above the socket is real. It is configured by the environment, and has
+//! two more methods:
 //!
-//! - `simulate:connect {count, topic}` opens connections, each of which takes a token and subscribes.
-//! - `simulate:counts` tells how many have subscribed, and how many publications they have received.
+//! - `simulate:connect {count, topic}` opens connections, each of which takes a token and
+//!   subscribes.
+//! - `simulate:counts` tells how many have subscribed, and how many publications they have
+//!   received.
 
 #![allow(
     clippy::unwrap_used,
@@ -38,7 +41,8 @@ static DELIVERED: AtomicU64 = AtomicU64::new(0);
 /// The requests of each client. It acknowledges their answers; all that follows is publications.
 const REQUESTS: u64 = 2;
 
-/// A socket and the client behind it. It has no task and no buffer, so what is measured is the server.
+/// A socket and the client behind it. It has no task and no buffer, so what is measured is the
+/// server.
 struct SimulatedSocket {
     unread: Vec<u8>,
     answers: u64,
@@ -93,7 +97,8 @@ fn split_frame(bytes: &[u8]) -> (&[u8], &[u8]) {
 }
 
 impl AsyncRead for SimulatedSocket {
-    /// Needs no waker: the client only sends in answer to a write, and the connection reads after each write.
+    /// Needs no waker: the client only sends in answer to a write, and the connection reads after
+    /// each write.
     fn poll_read(
         mut self: Pin<&mut Self>,
         _: &mut TaskContext<'_>,

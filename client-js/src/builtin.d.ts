@@ -609,7 +609,7 @@ export interface BuiltinMethods {
     leaseToken: string;
     /** The line. Of a longer one, the first 1,024 bytes are kept. */
     text: string;
-  }; answer: JobTold };
+  }; answer: JobReportAccepted };
   /** Reports a failed attempt at a job. */
   "jobs:nack": { params: {
     /** Milliseconds to wait before the next attempt, instead of the backoff of the job. */
@@ -642,7 +642,7 @@ export interface BuiltinMethods {
     message?: string | null;
     /** The progress in percent, from 0 to 100. */
     progress: number;
-  }; answer: JobTold };
+  }; answer: JobReportAccepted };
   /** Deletes all jobs of the dead-letter queue, or with another final status. */
   "jobs:purge": { params: {
     /** Only jobs that finished before this time, in milliseconds since the Unix epoch. */
@@ -1310,7 +1310,7 @@ export interface BuiltinMethods {
   "proxy:try": { params: {
     /** The host that the client asks for, such as "www.example.com". */
     host: string;
-    /** GET or HEAD: what changes nothing. */
+    /** The HTTP method: GET or HEAD. */
     method?: string;
     /** The path, such as "/api/users?page=2". */
     path: string;
@@ -1330,7 +1330,7 @@ export interface BuiltinMethods {
     bestKnown?: number | null;
     /** Its name: from 1 to 64 letters, digits, ".", "_" and "-". */
     name: string;
-    /** What is asked; the format of the text follows from it. */
+    /** The type of problem; the format of the text follows from it. */
     problem: "qap" | "tsp" | "clique" | "coloring" | "communities" | "partition" | "ranking" | "table";
     /** The file: of QAPLIB, TSPLIB, DIMACS or Matrix Market. */
     text: string;
@@ -1542,7 +1542,7 @@ export interface BuiltinMethods {
     include?: string[];
     /** What is exported. */
     kind: "algorithms" | "leaderboard" | "report" | "hypotheses";
-    /** How it looks. */
+    /** The layout of the file. */
     options?: {
       /** Whether PDF and HTML have a chart. */
       includeCharts?: boolean;
@@ -1563,7 +1563,7 @@ export interface BuiltinMethods {
     /** The number of the part, from 0. */
     part: number;
   }; answer: ResearchExportPart };
-  /** Returns how far a file is that is written in the background. */
+  /** Returns the status of a background export. */
   "research:exportStatus": { params: {
     /** Its id. */
     id: string;
@@ -1640,7 +1640,7 @@ export interface BuiltinMethods {
     /** In UTC, such as "2026-12"; by default the current one. */
     month?: string | null;
   } | null; answer: MonthlyReport };
-  /** Lists what one was notified of, newest first. */
+  /** Lists the notifications of the caller, newest first. */
   "research:notifications": { params: {
     /** How many to return, up to 1000; by default 100. */
     limit?: number | null;
@@ -1698,7 +1698,7 @@ export interface BuiltinMethods {
     preventionStrategies?: string[];
     /** Why it has failed. */
     rootCauses?: string[];
-    /** How bad it was. */
+    /** The severity of the failure. */
     severity?: "critical" | "major" | "minor";
   }; answer: Failure };
   /** Calls a webhook with a test event, or once more for an earlier delivery. */
@@ -1786,7 +1786,7 @@ export interface BuiltinMethods {
     preventionStrategies?: string[];
     /** Why it has failed. */
     rootCauses?: string[];
-    /** How bad it was. */
+    /** The severity of the failure. */
     severity?: "critical" | "major" | "minor";
   }; answer: SimilarFailures };
   /** Writes a file in the background, for whatever is too large for one answer. Its link lasts a day. */
@@ -1806,7 +1806,7 @@ export interface BuiltinMethods {
     include?: string[];
     /** What is exported. */
     kind: "algorithms" | "leaderboard" | "report" | "hypotheses";
-    /** How it looks. */
+    /** The layout of the file. */
     options?: {
       /** Whether PDF and HTML have a chart. */
       includeCharts?: boolean;
@@ -2031,7 +2031,7 @@ export interface BuiltinMethods {
     /** How long to watch, in seconds: 1 to 20. */
     seconds?: number;
   } | null; answer: ProcessorProfile };
-  /** Returns whether the server is well, and what it holds. */
+  /** Returns the health of the server and the size of its data. */
   "system:status": { params: {} | null; answer: ServerStatus };
   /** Lists the signing keys of state tokens, the current one first. Secrets are not included. */
   "token:keys": { params: unknown; answer: TokenKeys };
@@ -2703,7 +2703,7 @@ export type BackupList = {
 
 export type BackupMade = {
   name: string;
-  /** A universe that is incomplete in it, and was before. */
+  /** A universe that is incomplete in the backup, as it already was in the store. */
   problem: string | null;
 };
 
@@ -2775,7 +2775,7 @@ export type BoardEntry = {
   name: string;
   /** Where a sample row comes from. */
   provenance: string | null;
-  /** The best known solution by the median of those that were found, in percent. The mean over all instances. */
+  /** The best known solution divided by the median of those that were found, in percent. The mean over all instances. */
   quality: number | null;
   /** From 1; null without enough runs. */
   rank: number | null;
@@ -2783,7 +2783,7 @@ export type BoardEntry = {
   speedup: number | null;
   /** Runs. */
   tests: number;
-  /** Where the quality goes. */
+  /** The trend of its quality. */
   trend: Trend;
   /** What it is compared as. */
   type: AlgorithmType;
@@ -2882,7 +2882,7 @@ export type ClusterSnapshot = {
 
 /** A node, and what it knows of the others. */
 export type ClusterStatus = {
-  /** How far the log of this node is. */
+  /** The log positions of this node. */
   indices: LogIndices;
   /** The leader, if one is known. */
   leader: ClusterLeader | null;
@@ -2930,7 +2930,7 @@ export type Comment = {
   editedAt: string | null;
   /** Its id. */
   id: string;
-  /** The name of who has written it. */
+  /** The name of its author. */
   name: string;
   /** The comment that it answers. */
   parentId: string | null;
@@ -2996,7 +2996,7 @@ export type CommitLatency = {
   samples: number;
 };
 
-/** Two algorithms beside each other. Numbers are those of the first less those of the second, or by them. */
+/** A comparison of two algorithms: the first minus the second, or divided by it. */
 export type Comparison = {
   first: string;
   qualityDifference: number | null;
@@ -3007,7 +3007,7 @@ export type Comparison = {
   winners: Record<string, string>;
 };
 
-/** How sure a result is. */
+/** The confidence of a result. */
 export type Confidence = "low" | "medium" | "high" | "very_high";
 
 /** What has changed. */
@@ -3091,7 +3091,7 @@ export type Deleted = {
   deleted: boolean;
 };
 
-/** What has become of a delivery. */
+/** The result of a webhook delivery. */
 export type Delivery = {
   /** When it was requested, or last tried. */
   at: string;
@@ -3163,7 +3163,7 @@ export type DomainStatistics = {
   domain: string;
   /** Hypotheses that belong to no project. */
   hypothesesCount: number;
-  /** How hypotheses become better. */
+  /** The trend of the scores of hypotheses. */
   learningProgress: LearningProgress;
   /** The highest speed-up. */
   maxSpeedup: number | null;
@@ -3210,7 +3210,7 @@ export type Duration = string;
 /** The encoding of a value. */
 export type Encoding = "json" | "utf8" | "base64";
 
-/** Whether something was there and has ended. */
+/** Whether the item existed and was ended. */
 export type Ended = {
   ended: boolean;
 };
@@ -3221,7 +3221,7 @@ export type Examination = {
   analogicalScore: number | null;
   /** The score of `boundary_violation`. */
   boundaryScore: number | null;
-  /** How sure all strategies are together. */
+  /** The combined confidence of all strategies. */
   confidence: Confidence;
   /** How long it took, in microseconds. */
   durationUs: number;
@@ -3283,7 +3283,7 @@ export type Explanation = {
   user: string;
 };
 
-/** How far a file is. */
+/** The status of an export. */
 export type ExportStatus = "pending" | "completed" | "failed";
 
 /** A recorded failure. */
@@ -3434,7 +3434,7 @@ export type InstanceSummary = {
   isStandard: boolean;
   /** Its name. */
   name: string;
-  /** What is asked. */
+  /** The type of problem. */
   problem: ProblemKind;
   /** Facilities, cities, vertices or entries. */
   size: number;
@@ -3456,7 +3456,7 @@ export type Interrogation = {
 export type Invitation = {
   /** When it was made. It ends after 30 days. */
   at: string;
-  /** The name of who invites. */
+  /** The name of the inviter. */
   invitedBy: string;
   /** Its name. */
   name: string;
@@ -3468,9 +3468,9 @@ export type Invitation = {
 
 /** Somebody who is invited to a project, as the project remembers it. */
 export type Invited = {
-  /** When. It ends after 30 days, and when the inviter may not change the members any more. */
+  /** The time. It ends after 30 days, and when the inviter may not change the members any more. */
   at: string;
-  /** The name of who invites. */
+  /** The name of the inviter. */
   invitedBy: string;
   /** The id of the member who invites; null for an administrator of the server. */
   inviterId: string | null;
@@ -3617,6 +3617,11 @@ export type JobProgress = {
   progress: number;
 };
 
+/** The progress or the log line was accepted. */
+export type JobReportAccepted = {
+  told: boolean;
+};
+
 /** A schedule. Times are in milliseconds since the Unix epoch. */
 export type JobSchedule = {
   createdAt: number;
@@ -3647,7 +3652,7 @@ export type JobSchedules = {
   schedules: JobSchedule[];
 };
 
-/** What has become of a job. */
+/** The status of a job after an attempt. */
 export type JobSettled = {
   /** The same request was made before. */
   repeated: boolean;
@@ -3671,11 +3676,6 @@ export type JobStats = {
 /** The status of a job. */
 export type JobStatus = {
   status: Status;
-};
-
-/** The progress was reported. */
-export type JobTold = {
-  told: boolean;
 };
 
 /** Whether a job type is paused. */
@@ -3728,7 +3728,7 @@ export type JobsSettled = {
   acks: JobSettledOrFailed[];
 };
 
-/** One of both. */
+/** One of two results. */
 export type KvCommit = KvCommitted | KvConflict;
 
 /** A commit whose conditions held. */
@@ -4163,19 +4163,19 @@ export type NodeRun = {
   began: number;
   /** When it was last known to run. */
   seen: number;
-  /** Whether it was stopped in order. */
+  /** Whether it ended with a graceful shutdown. */
   stopped: boolean;
 };
 
-/** Something that a user is told. */
+/** A notification for a user. */
 export type Notification = {
   /** The id of what it is about. */
   about: string;
-  /** When. */
+  /** The time. */
   at: string;
   /** Its id. */
   id: string;
-  /** Why. */
+  /** The reason. */
   kind: NotificationKind;
   /** The project of a comment or a shared result; null for others. */
   project: string | null;
@@ -4358,7 +4358,7 @@ export type PluginFinding = {
 
 /** A format of files that a plugin writes. */
 export type PluginFormat = {
-  /** The ending of its files, such as "bib". */
+  /** The extension of its files, such as "bib". */
   extension: string;
   /** Its media type. */
   media_type: string;
@@ -4434,7 +4434,7 @@ export type PresenceCounts = {
   version: number;
 };
 
-/** What is asked of a problem. */
+/** The type of a problem. */
 export type ProblemKind = "qap" | "tsp" | "clique" | "coloring" | "communities" | "partition" | "ranking" | "table";
 
 export type ProcessorProfile = {
@@ -4540,7 +4540,7 @@ export type ProxyAnswer = {
   /** The first 4 KiB of the body. */
   body: string;
   headers: Record<string, string>;
-  /** The route that fits; null if there is none. */
+  /** The matching route; null if there is none. */
   route: string | null;
   status: number;
   tookMs: number;
@@ -4754,7 +4754,7 @@ export type ResearchStoredExport = {
   expiresAt: string;
   /** Its id. */
   id: string;
-  /** What proves that somebody may read it: a part of the link. */
+  /** The secret that grants access to it: a part of the link. */
   key: string;
   /** Its media type. */
   mediaType: string | null;
@@ -4762,7 +4762,7 @@ export type ResearchStoredExport = {
   name: string | null;
   /** How many parts it has. */
   parts: number;
-  /** How far it is. */
+  /** Its status. */
   status: ExportStatus;
   /** Where it can be downloaded without a login, until it expires. */
   url: string;
@@ -4937,7 +4937,7 @@ export type Run = {
   milestones: Milestone[];
   /** The objective of the solution, as the evaluator has computed it. */
   objective: number;
-  /** What was asked. */
+  /** The type of problem. */
   problem: ProblemKind;
   /** The seed of all random numbers. */
   seed: number;
@@ -5133,14 +5133,14 @@ export type SessionValues = {
   values?: Record<string, any> | null;
 };
 
-/** How bad it was. */
+/** The severity of the failure. */
 export type Severity = "critical" | "major" | "minor";
 
 /** A result that was shared with the members. */
 export type SharedResult = {
   /** The id of a run, a study or a hypothesis. */
   resultId: string;
-  /** When. */
+  /** The time. */
   sharedAt: string;
   /** Who has shared it. */
   sharedBy: string;
@@ -5261,13 +5261,13 @@ export type Strategy = "logical_contradiction" | "empirical_counter_example" | "
 
 /** What a strategy has found. */
 export type StrategyResult = {
-  /** How sure that is. */
+  /** The confidence of that result. */
   confidence: Confidence;
   /** What it has found. */
   findings: Finding[];
   /** Whether it has found nothing. */
   passed: boolean;
-  /** How bad it is: from 0 to 1. */
+  /** The severity: from 0 to 1. */
   severity: number;
   /** The strategy. */
   strategy: Strategy;
@@ -5315,7 +5315,7 @@ export type Study = {
   results: StudyResult[];
   /** When it began. */
   startedAt: string | null;
-  /** How far it is. */
+  /** Its status. */
   status: StudyStatus;
   /** What it is about. */
   topic: string;
@@ -5357,7 +5357,7 @@ export type StudyResult = {
   wins: number;
 };
 
-/** How far a study is. */
+/** The status of a study. */
 export type StudyStatus = "queued" | "running" | "completed" | "failed" | "cancelled";
 
 /** Topics on which events follow. */
@@ -5563,7 +5563,7 @@ export type TopicUnsubscribed = {
   ended: TopicEnded;
 };
 
-/** Where the quality of an algorithm goes, by its last two runs on one instance. */
+/** The trend of the quality of an algorithm, by its last two runs on one instance. */
 export type Trend = "up" | "down" | "stable";
 
 /** The examinations of a day. */
@@ -5899,11 +5899,11 @@ export type UpstreamTls = {
   name: string;
 };
 
-/** The past of a node. A session is one run of its process. */
+/** The uptime history of a node. A session is one run of its process. */
 export type UptimeReport = {
   /** The mean length of a run. */
   average_session_seconds: number;
-  /** Runs that were not stopped in order. */
+  /** Runs that ended without a graceful shutdown. */
   crashes: number;
   /** The length of this run. */
   current_seconds: number;
@@ -5927,7 +5927,7 @@ export type UptimeReport = {
   shortest_session_seconds: number | null;
   /** The terms in which it led. */
   terms_as_leader: number;
-  /** The time between them. */
+  /** The downtime between the runs. */
   total_downtime_seconds: number;
   /** The length of all runs. */
   total_uptime_seconds: number;

@@ -1,5 +1,5 @@
-//! What the crates of the wire side keep in the store: each adapter implements a trait of such a crate,
-//! or reads and writes its state.
+//! What the crates of the wire side keep in the store: each adapter implements a trait of such a
+//! crate, or reads and writes its state.
 
 mod rate_limit_checkpoints;
 mod session_archive;

@@ -1,4 +1,5 @@
-//! Volatile topics on their way from a leader that stops to the next one, in the key `topic:handover`.
+//! Volatile topics on their way from a leader that stops to the next one, in the key
+//! `topic:handover`.
 
 use serde::{Deserialize, Serialize};
 use tracing::warn;
@@ -14,7 +15,8 @@ const BYTES_MAX: usize = 4 << 20;
 /// How long it waits for the next leader.
 const LIFETIME_MS: u64 = 60_000;
 
-/// Passes volatile topics on through the store. If that fails, their subscribers are notified of a gap.
+/// Passes volatile topics on through the store. If that fails, their subscribers are notified of a
+/// gap.
 #[derive(Debug)]
 pub(crate) struct TopicHandover {
     store: Store,
@@ -56,7 +58,8 @@ impl TopicHandover {
         {
             return warn!(%error, "volatile topics were not taken over: their subscribers are notified of a gap");
         }
-        // A leader in between may be of a version that leaves the key alone, and may have published.
+        // A leader in between may be of a version that leaves the key alone, and may have
+        // published.
         let record = serde_json::from_slice::<HandoverRecord>(value.as_bytes()).ok();
         if let Some(record) = record.filter(|record| self.term.checked_sub(1) == Some(record.term)) {
             hub.restore(&record.topics, &self.namespaces);

@@ -1,5 +1,5 @@
-//! The table of the built-in methods: name, parameters and answer. The compiler checks handlers and callers
-//! against it.
+//! The table of the built-in methods: name, parameters and answer. The compiler checks handlers and
+//! callers against it.
 
 use super::Signature;
 use super::answers::*;

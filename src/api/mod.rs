@@ -1,7 +1,7 @@
 //! Typed methods: each built-in method has one type for its parameters and one for its answer, and
-//! `methods` is the table that ties them to its name. Handlers, REST routes and the command line are
-//! checked against it. From the same types come validation, the schemas in `system:methods`, OpenAPI and
-//! the types of the JavaScript client.
+//! `methods` is the table that ties them to its name. Handlers, REST routes and the command line
+//! are checked against it. From the same types come validation, the schemas in `system:methods`,
+//! OpenAPI and the types of the JavaScript client.
 
 #[macro_use]
 mod shape;

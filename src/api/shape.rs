@@ -3,8 +3,8 @@
 use serde::{Deserialize, Deserializer, Serialize};
 
 /// Declares the objects of answers: members in snake case, which are camel case in JSON. `member?`
-/// may be missing: it is an [`Option`]. Any other [`Option`] is always there and may be null. Answers that
-/// the gateway or the command line read also derive `Deserialize`.
+/// may be missing: it is an [`Option`]. Any other [`Option`] is always there and may be null.
+/// Answers that the gateway or the command line read also derive `Deserialize`.
 macro_rules! answers {
     ($($(#[$about:meta])* $name:ident {
         $($(#[$field:meta])* $member:ident $(? $($nothing:lifetime)?)?: $kind:ty,)*

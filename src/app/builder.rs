@@ -247,8 +247,8 @@ impl HeliosBuilder {
         self
     }
 
-    /// Adds a plugin: it may decide about commands of the store, follow events, examine hypotheses and write
-    /// reports. It is enabled unless an administrator has disabled it.
+    /// Adds a plugin: it may decide about commands of the store, follow events, examine hypotheses
+    /// and write reports. It is enabled unless an administrator has disabled it.
     pub fn plugin(mut self, plugin: impl Plugin + 'static) -> Self {
         self.plugins.push(Arc::new(plugin));
         self
@@ -260,7 +260,8 @@ impl HeliosBuilder {
     /// If a method has an invalid name, the address is in use, TLS cannot be configured, or the
     /// stored data cannot be opened.
     pub fn start(self) -> LocalBoxFuture<'static, Result<RunningServer, StartError>> {
-        // An `async fn` would be compiled again by each program that awaits it, with all that it calls.
+        // An `async fn` would be compiled again by each program that awaits it, with all that it
+        // calls.
         Box::pin(start::start(self))
     }
 

@@ -174,8 +174,8 @@ async fn open_hub(
     Ok((hub, handover))
 }
 
-/// Only namespaces of the application continue on the next leader, and only if each publisher learns of a publication
-/// that has failed. Redis clients do not, nor do other servers.
+/// Only namespaces of the application continue on the next leader, and only if each publisher
+/// learns of a publication that has failed. Redis clients do not, nor do other servers.
 fn topic_handover(config: &Config, storage: &Storage, topics: &TopicOptions) -> Option<TopicHandover> {
     let term = storage.administrator.as_ref()?.status().node.term;
     let of_redis = |name: &str| config.atlas.topics.iter().any(|topic| topic.split(':').next() == Some(name));

@@ -7,7 +7,8 @@ use session::ConnectionOptions;
 use session::dispatch::RateLimiter;
 use store::Store;
 
-/// Reads the configuration again for a process that does not serve clients by it: only its log and its traces change.
+/// Reads the configuration again for a process that does not serve clients by it: only its log and
+/// its traces change.
 pub(crate) fn reload_telemetry(sources: Option<ConfigSources>) {
     let Some(sources) = sources else { return };
     let applied = sources

@@ -1,5 +1,5 @@
-//! Messages that wait to be published, for callers that cannot: each topic has its own queue, so that a
-//! busy one delays no other.
+//! Messages that wait to be published, for callers that cannot: each topic has its own queue, so
+//! that a busy one delays no other.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
@@ -16,8 +16,8 @@ const WAITING_BYTES_MAX: usize = 64 << 20;
 /// What a message takes besides its data.
 const MESSAGE_BYTES: usize = 512;
 
-/// Publications of one topic that may be on their way to the subscribers at the same time, and those of all
-/// topics: the others that the hub allows are for other publishers.
+/// Publications of one topic that may be on their way to the subscribers at the same time, and
+/// those of all topics: the others that the hub allows are for other publishers.
 const IN_FLIGHT_MAX: usize = 32;
 const IN_FLIGHT_TOTAL: usize = 256;
 
@@ -95,8 +95,8 @@ impl PublishQueue {
         }
     }
 
-    /// Waits for a free slot. A publisher that has some already waits for its own first, so that all make
-    /// progress.
+    /// Waits for a free slot. A publisher that has some already waits for its own first, so that
+    /// all make progress.
     async fn place(&self, in_flight: &mut VecDeque<InFlight>) -> Option<OwnedSemaphorePermit> {
         loop {
             if let Ok(place) = Arc::clone(&self.in_flight).try_acquire_owned() {

@@ -36,9 +36,10 @@ pub enum RunError {
 }
 
 impl HeliosBuilder {
-    /// Runs the server until Ctrl-C or SIGTERM, then finishes the running requests; a second signal stops it at
-    /// once. Environment variables such as `HELIOS__GATEWAY__LISTEN` override the options of the builder.
-    /// Logs to standard output, and prints the address of the server to standard error.
+    /// Runs the server until Ctrl-C or SIGTERM, then finishes the running requests; a second signal
+    /// stops it at once. Environment variables such as `HELIOS__GATEWAY__LISTEN` override the
+    /// options of the builder. Logs to standard output, and prints the address of the server to
+    /// standard error.
     ///
     /// For a program with a runtime, logs or signals of its own, there is [`HeliosBuilder::start`].
     ///
@@ -58,8 +59,8 @@ impl HeliosBuilder {
     }
 }
 
-/// Serves until the first signal, then shuts down gracefully. SIGHUP makes it read its configuration again, and a
-/// second signal ends the waiting.
+/// Serves until the first signal, then shuts down gracefully. SIGHUP makes it read its
+/// configuration again, and a second signal ends the waiting.
 pub(crate) async fn serve_until_stopped(
     server: RunningServer,
     signals: &mut Signals,

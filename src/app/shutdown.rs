@@ -53,7 +53,8 @@ pub(super) async fn drain(gateway: &GatewayState) -> DrainOutcome {
     DrainOutcome::Partly { requests, peers }
 }
 
-/// Refuses new connections, announces the shutdown and waits for running requests. Returns how many still run.
+/// Refuses new connections, announces the shutdown and waits for running requests. Returns how many
+/// still run.
 pub(super) async fn finish_requests(gateway: &GatewayState) -> i64 {
     let (shared, starlings) = (&gateway.shared, &gateway.starlings);
     let (started, limit) = (Instant::now(), gateway.options.get().drain_timeout.get());

@@ -1,4 +1,5 @@
-//! The signals of the process: SIGTERM and SIGINT stop it, SIGHUP makes it read its configuration again.
+//! The signals of the process: SIGTERM and SIGINT stop it, SIGHUP makes it read its configuration
+//! again.
 
 use std::io;
 

@@ -82,8 +82,8 @@ pub enum StartError {
     Store(#[from] OpenError),
 }
 
-/// The sockets for clients. They are bound before the data is touched: a second server on the same address
-/// must not get that far.
+/// The sockets for clients. They are bound before the data is touched: a second server on the same
+/// address must not get that far.
 #[derive(Debug)]
 pub(super) struct ServerSockets {
     pub(super) gateway: TcpListener,
@@ -162,7 +162,8 @@ async fn start_on(
     let storage = Storage::open(&config, clock, cluster, &listener, plugins).await?;
     let domain = ServerDomain::open(&config, &storage, proxy).await?;
     let live = LiveOptions::new(&config, &domain.limits, &storage.store);
-    // The log has begun with the configuration of this process; a leader before may have had another.
+    // The log has begun with the configuration of this process; a leader before may have had
+    // another.
     live.put_into_effect(&config);
     let putting = live.clone();
     let kept_in = (&storage.store, &storage.audit);

@@ -33,7 +33,8 @@ pub(super) struct Storage {
     pub(super) accounts: Option<Accounts>,
     /// The audit log: that of the accounts, or one of its own without them.
     pub(super) audit: AuditLog,
-    /// On a node of a cluster: its administration. The store belongs to the node, and outlives the server.
+    /// On a node of a cluster: its administration. The store belongs to the node, and outlives the
+    /// server.
     pub(super) administrator: Option<Administrator>,
     /// The port for metrics. In a cluster it belongs to the node, too.
     pub(super) metrics_port: Option<MetricsPort>,

@@ -59,7 +59,8 @@ impl TopicChannels {
     }
 }
 
-/// The data as JSON, if it is JSON that every client can read. A text in quotes is a text with quotes.
+/// The data as JSON, if it is JSON that every client can read. A text in quotes is a text with
+/// quotes.
 fn as_json(data: &[u8]) -> Option<Payload> {
     let json: &RawValue = serde_json::from_slice(data).ok()?;
     let payload = (!json.get().starts_with('"')).then(|| Payload::json(json).ok())??;

@@ -34,7 +34,8 @@ pub(super) struct AtlasArgs {
     /// When writes are flushed to disk (fsync).
     #[arg(long, value_name = "MODE")]
     sync_mode: Option<Mode>,
-    /// Configuration file (TOML). Only its sections store, atlas, backup, cluster and telemetry, and gateway.hosts, are used.
+    /// Configuration file (TOML). Only its sections store, atlas, backup, cluster and telemetry,
+    /// and gateway.hosts, are used.
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
     #[command(flatten)]
@@ -91,7 +92,8 @@ pub(super) fn run(args: AtlasArgs) -> anyhow::Result<ExitCode> {
             bail!("atlas.listen is empty: set an address to listen on");
         };
         if config.cluster.raft {
-            // Clients are forwarded to the leader: SHUTDOWN would stop another node than they think.
+            // Clients are forwarded to the leader: SHUTDOWN would stop another node than they
+            // think.
             return node(&config, sources, socket, signals).await;
         }
         let shutdown = CancellationToken::new();

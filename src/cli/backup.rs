@@ -17,10 +17,11 @@ use store::tools::{self, Backup, ToolError};
 
 /// Creates, lists, verifies and restores backups of a store. The server may be running.
 ///
-/// Backups may also be in a bucket, s3://BUCKET/PREFIX, with the environment variables AWS_ENDPOINT_URL, AWS_REGION,
-/// AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. If HELIOS__BACKUP__KEY is set, they are encrypted. Then, and in a
-/// bucket, a new backup gets a name of its own below the given place. `helios serve` makes backups on schedule: see the
-/// section [backup] of the configuration.
+/// Backups may also be in a bucket, s3://BUCKET/PREFIX, with the environment variables
+/// AWS_ENDPOINT_URL, AWS_REGION, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. If
+/// HELIOS__BACKUP__KEY is set, they are encrypted. Then, and in a bucket, a new backup gets a name
+/// of its own below the given place. `helios serve` makes backups on schedule: see the section
+/// [backup] of the configuration.
 #[derive(Args, Debug)]
 pub(super) struct BackupArgs {
     #[command(subcommand)]
@@ -40,12 +41,14 @@ enum Command {
         /// The directory of the new backup, which must be empty or not exist; or a bucket.
         to: String,
     },
-    /// Makes a backup on a running server, in the place of its option backup.to. Needs the permission admin:backups.
+    /// Makes a backup on a running server, in the place of its option backup.to. Needs the
+    /// permission admin:backups.
     Now {
         #[command(flatten)]
         server: ServerArgs,
     },
-    /// Lists the backups in the subdirectories of a directory, or those that a running server has made.
+    /// Lists the backups in the subdirectories of a directory, or those that a running server has
+    /// made.
     List {
         /// The directory or bucket that contains the backups. Without it, the server is asked.
         dir: Option<String>,
@@ -54,7 +57,8 @@ enum Command {
     },
     /// Verifies every byte of a backup.
     Verify {
-        /// The backup; or its name alone, such as backup-20261224T063000Z, and the server verifies it.
+        /// The backup; or its name alone, such as backup-20261224T063000Z, and the server verifies
+        /// it.
         backup: String,
         #[command(flatten)]
         server: ServerArgs,
@@ -66,7 +70,8 @@ enum Command {
         /// The new data directory: it must be empty or not exist.
         #[arg(long, value_name = "DIR")]
         data_dir: PathBuf,
-        /// Leaves out what was written after this time, such as 2026-12-24T06:30:00Z (point-in-time recovery).
+        /// Leaves out what was written after this time, such as 2026-12-24T06:30:00Z (point-in-time
+        /// recovery).
         #[arg(long, value_name = "TIME")]
         until: Option<jiff::Timestamp>,
     },

@@ -24,7 +24,8 @@ pub(super) struct ClusterArgs {
         global = true
     )]
     address: String,
-    /// Directory with the certificates that `helios cluster certs` has made: ca.pem and those of a node.
+    /// Directory with the certificates that `helios cluster certs` has made: ca.pem and those of a
+    /// node.
     #[arg(long, value_name = "DIR", env = "HELIOS_CLUSTER_CERTS", global = true)]
     certs: Option<PathBuf>,
     /// The node whose certificate to use.
@@ -62,15 +63,16 @@ enum ClusterCommand {
         /// Its name or id.
         node: String,
     },
-    /// Transfers leadership to another node. Running requests are finished first, and clients move there.
+    /// Transfers leadership to another node. Running requests are finished first, and clients move
+    /// there.
     Transfer {
         /// Its name or id [default: the one with the most entries].
         node: Option<String>,
     },
     /// Takes a snapshot on the node.
     Snapshot,
-    /// After most nodes are lost for good: makes one node's data that of a new cluster. Writes that only
-    /// the others had are gone.
+    /// After most nodes are lost for good: makes one node's data that of a new cluster. Writes that
+    /// only the others had are gone.
     Recover {
         /// The data directory of the node, which must not run.
         #[arg(long, value_name = "DIR")]

@@ -19,8 +19,8 @@ use crate::config::{ConfigSources, migrated, read_file};
 
 /// Shows and changes the configuration of a running server. Needs the permission admin:config.
 ///
-/// Options marked with "live" in `helios default-config` change while the server runs. After a restart, its
-/// configuration file and its environment count again.
+/// Options marked with "live" in `helios default-config` change while the server runs. After a
+/// restart, its configuration file and its environment count again.
 #[derive(Args, Debug)]
 pub(super) struct ConfigArgs {
     #[command(subcommand)]
@@ -64,7 +64,8 @@ enum Command {
         #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u64).range(1..))]
         keep: u64,
     },
-    /// Prints a configuration file with the names of this version, also if it is one of a compatible server.
+    /// Prints a configuration file with the names of this version, also if it is one of a
+    /// compatible server.
     ///
     /// Needs no server. Options with another name or no equivalent are listed on standard error.
     Migrate {

@@ -24,8 +24,9 @@ pub(super) struct DebugArgs {
 
 #[derive(Subcommand, Debug)]
 enum Command {
-    /// Writes a file with versions, configuration, metrics and statistics. It has no secrets, and neither keys nor
-    /// payloads; but names of topics and labels of your metrics: look through it before you publish it.
+    /// Writes a file with versions, configuration, metrics and statistics. It has no secrets, and
+    /// neither keys nor payloads; but names of topics and labels of your metrics: look through it
+    /// before you publish it.
     Bundle {
         /// The file: JSON, compressed with gzip. `zcat FILE | jq` shows it.
         #[arg(value_name = "FILE", default_value = "helios-debug.json.gz")]

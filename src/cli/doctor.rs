@@ -14,8 +14,8 @@ use super::health::{agent, http_url, own_url};
 use super::serve::{ServeArgs, ServeProfile};
 use crate::config::Config;
 
-/// Checks this machine and a configuration: limits, memory, the disk and its speed, the clock, and whether a server
-/// runs and which version it has. The exit code is 1 if something has to change.
+/// Checks this machine and a configuration: limits, memory, the disk and its speed, the clock, and
+/// whether a server runs and which version it has. The exit code is 1 if something has to change.
 #[derive(Args, Debug)]
 pub(super) struct DoctorArgs {
     /// The configuration file of the server.
@@ -79,7 +79,8 @@ pub(super) fn run(args: &DoctorArgs) -> anyhow::Result<ExitCode> {
     Ok(if is_wrong { ExitCode::FAILURE } else { ExitCode::SUCCESS })
 }
 
-/// Files and sockets that a process may have: the hard limit, up to which the server raises its own.
+/// Files and sockets that a process may have: the hard limit, up to which the server raises its
+/// own.
 fn files(config: &Config) -> Finding {
     const CHECK: &str = "open files";
     let Some(hard) = getrlimit(Resource::Nofile).maximum else { return ok(CHECK, "there is no limit") };

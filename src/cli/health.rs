@@ -14,13 +14,15 @@ use crate::config::Config;
 /// Asks a server whether it accepts requests. The exit code is 0 if it does, otherwise 1.
 #[derive(Args, Debug)]
 pub(super) struct HealthArgs {
-    /// The URL of the server, or of its port for metrics [default: that of the configuration, on this machine].
+    /// The URL of the server, or of its port for metrics [default: that of the configuration, on
+    /// this machine].
     #[arg(long, value_name = "URL", env = "HELIOS_URL")]
     url: Option<String>,
     /// The configuration file of the server.
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// Asks only whether the process answers, as a container's supervisor wants to know: it also does with a full disk.
+    /// Asks only whether the process answers, as a container's supervisor wants to know: it also
+    /// does with a full disk.
     #[arg(long)]
     live: bool,
     /// The longest wait for an answer, in seconds.
@@ -59,8 +61,8 @@ fn ask((url, is_own): (&str, bool), timeout: Duration) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Asks a server. The certificate of the one that the configuration is for is not checked: it has the name that others call
-/// it by.
+/// Asks a server. The certificate of the one that the configuration is for is not checked: it has
+/// the name that others call it by.
 pub(super) fn agent(is_own: bool, timeout: Duration) -> ureq::Agent {
     let tls = ureq::tls::TlsConfig::builder().disable_verification(is_own).build();
     let config = ureq::Agent::config_builder().timeout_global(Some(timeout)).http_status_as_error(false);
@@ -79,7 +81,8 @@ pub(super) fn own_url(config: &Config) -> String {
     format!("{scheme}://{address}")
 }
 
-/// The HTTP address for a URL that may be that of WebSockets: HELIOS_URL is the same for all commands.
+/// The HTTP address for a URL that may be that of WebSockets: HELIOS_URL is the same for all
+/// commands.
 pub(super) fn http_url(url: &str) -> String {
     let url = url.trim_end_matches('/').trim_end_matches("/ws");
     match url.strip_prefix("ws") {

@@ -7,8 +7,8 @@ use clap::{Args, Subcommand};
 use super::server::ServerArgs;
 use crate::api::{self, LimitBucket};
 
-/// Shows how much a client may still do under a rate limit, and gives it a full bucket again. Needs the permission
-/// admin:limits.
+/// Shows how much a client may still do under a rate limit, and gives it a full bucket again. Needs
+/// the permission admin:limits.
 #[derive(Args, Debug)]
 pub(super) struct LimitsArgs {
     #[command(subcommand)]

@@ -10,8 +10,8 @@ use super::typed::{print_json, print_json_lines, wire_name};
 use crate::api::{self, PluginList, PluginsRecordedParams, PluginsSetParams};
 use plugins::PluginStatus;
 
-/// Lists the plugins of a running server, enables them and changes their settings. It needs an administrator's
-/// login.
+/// Lists the plugins of a running server, enables them and changes their settings. It needs an
+/// administrator's login.
 #[derive(Args, Debug)]
 pub(super) struct PluginsArgs {
     #[command(subcommand)]

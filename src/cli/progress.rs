@@ -9,7 +9,8 @@ use std::time::Duration;
 /// Time between two lines. Shorter commands show nothing.
 const INTERVAL: Duration = Duration::from_millis(500);
 
-/// Does some work that reads the files at a path once, and shows its progress if standard error is a terminal.
+/// Does some work that reads the files at a path once, and shows its progress if standard error is
+/// a terminal.
 pub(super) fn during<T>(path: &Path, work: impl FnOnce() -> T) -> T {
     let (ended, end) = mpsc::channel::<()>();
     let total = size_of(path);
@@ -28,7 +29,8 @@ pub(super) fn during<T>(path: &Path, work: impl FnOnce() -> T) -> T {
     done
 }
 
-/// Shows how many of some things are done, if standard error is a terminal. The line is gone with the last one.
+/// Shows how many of some things are done, if standard error is a terminal. The line is gone with
+/// the last one.
 pub(super) fn count(done: usize, of: usize) {
     if base::shows_progress() && (done == of || done.is_multiple_of(100)) {
         print(&if done == of { String::new() } else { format!("{done} of {of}") });

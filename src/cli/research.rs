@@ -44,8 +44,9 @@ enum Command {
         #[arg(long, default_value_t = 5, env = "HELIOS_NUM_HYPOTHESES")]
         num: usize,
     },
-    /// States a hypothesis and examines it: tries to refute it, and says what would answer each finding. It is
-    /// kept, and everybody who may read research can see it. The exit code is 1 if it is refuted.
+    /// States a hypothesis and examines it: tries to refute it, and says what would answer each
+    /// finding. It is kept, and everybody who may read research can see it. The exit code is 1 if
+    /// it is refuted.
     Validate {
         /// The claim.
         text: String,
@@ -66,7 +67,8 @@ enum Command {
         /// How many hypotheses.
         #[arg(long, default_value_t = 5, env = "HELIOS_NUM_HYPOTHESES")]
         num: usize,
-        /// Gives it a universe: each hypothesis is a branch, and those that an experiment supports are merged.
+        /// Gives it a universe: each hypothesis is a branch, and those that an experiment supports
+        /// are merged.
         #[arg(long)]
         universe: bool,
     },
@@ -107,7 +109,8 @@ enum Command {
     Export {
         /// algorithms, leaderboard, report or hypotheses.
         kind: String,
-        /// Where to write it. Its ending is the format: csv, json, xlsx, pdf, html, md or txt. A plugin can have others.
+        /// Where to write it. Its ending is the format: csv, json, xlsx, pdf, html, md or txt. A
+        /// plugin can have others.
         file: PathBuf,
         /// Only a domain.
         #[arg(long)]

@@ -60,8 +60,8 @@ pub(super) enum ServeProfile {
     Production,
 }
 
-/// What everybody may do in the console of the playground. Accounts stay closed: who can make an administrator can do
-/// everything.
+/// What everybody may do in the console of the playground. Accounts stay closed: who can make an
+/// administrator can do everything.
 const CONSOLE: [&str; 10] = [
     "admin:audit",
     "admin:backups",

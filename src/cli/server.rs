@@ -59,7 +59,8 @@ impl fmt::Debug for SecretKey {
 }
 
 impl ServerArgs {
-    /// Returns the login file to authenticate with, if there is one and no other credential is given.
+    /// Returns the login file to authenticate with, if there is one and no other credential is
+    /// given.
     pub(super) fn login_file(&self) -> Option<PathBuf> {
         let saved = || login_file::default_path(&self.url).filter(|path| path.exists());
         self.login.clone().or_else(|| self.credential().is_none().then(saved).flatten())
@@ -141,8 +142,8 @@ impl ServerArgs {
         }
     }
 
-    /// Calls a method that notifies its caller, and prints the data of the notifications of a topic, one per line, until
-    /// one says that it has ended.
+    /// Calls a method that notifies its caller, and prints the data of the notifications of a
+    /// topic, one per line, until one says that it has ended.
     pub(super) fn follow(&self, request: MethodRequest<Value>, topic: &str) -> anyhow::Result<ExitCode> {
         block_on(async {
             let mut peer = Client::connect(&self.url, &self.options(SILENCE).await?).await?;

@@ -12,7 +12,8 @@ use crate::api::{
     SessionsListParams, SessionsNotifyParams,
 };
 
-/// Shows the sessions of a running server, and disconnects them. Needs the permission admin:sessions.
+/// Shows the sessions of a running server, and disconnects them. Needs the permission
+/// admin:sessions.
 #[derive(Args, Debug)]
 pub(super) struct SessionsArgs {
     #[command(subcommand)]
@@ -51,8 +52,8 @@ enum Command {
         #[arg(long)]
         end: bool,
     },
-    /// Prints what a client and the server say to each other, without secrets, until the client is gone. Needs the
-    /// permission admin:frames.
+    /// Prints what a client and the server say to each other, without secrets, until the client is
+    /// gone. Needs the permission admin:frames.
     Frames {
         /// The id of the session.
         session: String,

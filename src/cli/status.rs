@@ -10,7 +10,8 @@ use super::typed::{TypedCalls, parse, print_json, print_json_lines};
 use crate::api::{self, LogsListParams, MetricsHistoryParams};
 use client::Client;
 
-/// Prints the health of a running server and the size of its data, as JSON. Needs the permission admin:metrics.
+/// Prints the health of a running server and the size of its data, as JSON. Needs the permission
+/// admin:metrics.
 #[derive(Args, Debug)]
 pub(super) struct StatusArgs {
     /// Prints its activity since then instead, one line for each step.

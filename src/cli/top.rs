@@ -12,14 +12,15 @@ use clap::Args;
 use super::health::http_url;
 use super::top_screen;
 
-/// Shows connections, rates, and the methods that take the most time, from the metrics of a running server.
+/// Shows connections, rates, and the methods that take the most time, from the metrics of a running
+/// server.
 #[derive(Args, Debug)]
 pub(super) struct TopArgs {
     /// The URL of the server, or of its port for metrics.
     #[arg(long, value_name = "URL", default_value = "http://127.0.0.1:8080", env = "HELIOS_URL")]
     url: String,
-    /// How many times to write it as text. 0 is a live view on a terminal, until q or Ctrl-C; elsewhere it
-    /// writes text until it is stopped.
+    /// How many times to write it as text. 0 is a live view on a terminal, until q or Ctrl-C;
+    /// elsewhere it writes text until it is stopped.
     #[arg(long, value_name = "NUMBER", default_value_t = 0)]
     count: usize,
 }
@@ -95,7 +96,8 @@ pub(super) struct ServerActivity {
     pub(super) summary: String,
     /// Names with values.
     pub(super) figures: Vec<(&'static str, f64)>,
-    /// Endpoints with their calls per second and the time that they took in each: the busiest first.
+    /// Endpoints with their calls per second and the time that they took in each: the busiest
+    /// first.
     pub(super) methods: Vec<(String, f64, f64)>,
 }
 
@@ -145,7 +147,8 @@ fn render(activity: &ServerActivity) -> String {
     text
 }
 
-/// The endpoints that were called, with their calls per second and the time that they took in each: the busiest first.
+/// The endpoints that were called, with their calls per second and the time that they took in each:
+/// the busiest first.
 fn busiest(before: &Page, now: &Page, seconds: f64) -> Vec<(String, f64, f64)> {
     const NAME: &str = "helios_request_duration_seconds";
     let delta = |key: &str| now.get(key).unwrap_or(&0.0) - before.get(key).unwrap_or(&0.0);

@@ -1,4 +1,5 @@
-//! The live view of `helios top`. Keys: q ends it, p pauses it, s sorts the methods by another column.
+//! The live view of `helios top`. Keys: q ends it, p pauses it, s sorts the methods by another
+//! column.
 
 use std::collections::VecDeque;
 use std::io;
@@ -36,7 +37,8 @@ struct Screen {
     paused: bool,
 }
 
-/// Shows what `read` gives, until a key ends it. The terminal is as before afterwards, also after a panic.
+/// Shows what `read` gives, until a key ends it. The terminal is as before afterwards, also after a
+/// panic.
 pub(super) fn run(
     first: MetricsReading,
     read: impl Fn() -> anyhow::Result<MetricsReading>,

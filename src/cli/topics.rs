@@ -1,4 +1,5 @@
-//! `helios sub`, `helios pub` and `helios topics`: subscribe to topics, publish on them, and list them.
+//! `helios sub`, `helios pub` and `helios topics`: subscribe to topics, publish on them, and list
+//! them.
 
 use std::io::BufRead;
 use std::process::ExitCode;
@@ -61,7 +62,8 @@ fn tag(text: &str) -> Result<(String, String), String> {
     parts.map(|(name, text)| (name.to_owned(), text.to_owned())).ok_or_else(|| "write name=text".to_owned())
 }
 
-/// Lists the namespaces of topics, or the topics of one with their subscribers. Needs the permission admin:topics.
+/// Lists the namespaces of topics, or the topics of one with their subscribers. Needs the
+/// permission admin:topics.
 #[derive(Args, Debug)]
 pub(super) struct TopicsArgs {
     /// The namespace, such as chat.

@@ -21,13 +21,14 @@ impl TypedCalls for Client {
     }
 }
 
-/// Reads an answer or a notification by way of its text: reading from the `Value` would rewrite numbers.
+/// Reads an answer or a notification by way of its text: reading from the `Value` would rewrite
+/// numbers.
 pub(super) fn read<A: DeserializeOwned>(data: &Value) -> Result<A, PayloadError> {
     Payload::json(data)?.read()
 }
 
-/// Parses an argument as the type that a method takes, such as the name of a status. `what` names it
-/// in the error.
+/// Parses an argument as the type that a method takes, such as the name of a status. `what` names
+/// it in the error.
 pub(super) fn parse<T: DeserializeOwned>(what: &str, text: &str) -> anyhow::Result<T> {
     serde_json::from_value(text.into()).with_context(|| format!("the {what} \"{text}\" is invalid"))
 }

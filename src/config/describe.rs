@@ -1,4 +1,5 @@
-//! Describes the options of a running server: what each is for, its value, and whether it may change now.
+//! Describes the options of a running server: what each is for, its value, and whether it may
+//! change now.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -11,7 +12,8 @@ use super::changes::{is_live, leaves};
 use super::sample::property;
 use crate::methods::OptionDescription;
 
-/// The doc comment of each option, by key. Options below names of the user have those of their section.
+/// The doc comment of each option, by key. Options below names of the user have those of their
+/// section.
 static ABOUT: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
     let schema = schema_for!(Config).to_value();
     let defaults = serde_json::to_value(Config::default()).unwrap_or_default();
@@ -42,8 +44,8 @@ fn about(key: &str) -> &'static str {
 }
 
 impl Config {
-    /// Describes all options, ordered by key. Secrets are shown as "***". `sources` says where values come from that are not
-    /// defaults.
+    /// Describes all options, ordered by key. Secrets are shown as "***". `sources` says where
+    /// values come from that are not defaults.
     pub(crate) fn described(&self, sources: &BTreeMap<String, String>) -> Vec<OptionDescription> {
         let defaults: Map<String, Json> = leaves(&serde_json::to_value(Self::default()).unwrap_or_default());
         let values = leaves(&self.redacted()).into_iter();

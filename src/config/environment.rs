@@ -28,8 +28,8 @@ pub fn variables() -> Vec<(String, String)> {
 /// Variables that only containers and the platforms that run them have.
 const CONTAINERS: [&str; 4] = ["container", "KUBERNETES_SERVICE_HOST", "K_SERVICE", "DYNO"];
 
-/// The value of `gateway.listen` for `PORT`. In a container nobody else can reach the loopback interface, so a port alone
-/// means all interfaces there, unless an address was chosen.
+/// The value of `gateway.listen` for `PORT`. In a container nobody else can reach the loopback
+/// interface, so a port alone means all interfaces there, unless an address was chosen.
 fn listen_at(port: &str, variables: &[(String, String)], tree: &Table) -> String {
     let is_set = |wanted: &str| variables.iter().any(|(name, _)| name == wanted);
     let default = Config::default().gateway.listen.to_string();
@@ -39,9 +39,10 @@ fn listen_at(port: &str, variables: &[(String, String)], tree: &Table) -> String
     format!("{}:{port}", if is_open { "0.0.0.0" } else { "" })
 }
 
-/// Reads `HELIOS__SECTION__KEY`, the variables of existing servers (`PORT`, `CORS_ORIGIN`, `HELIOS_ADMIN_USER`,
-/// `HELIOS_ADMIN_PASSWORD`, `HELIOS_ADMIN_PASSWORD_FILE`, `HELIOS_DEBUG`, `HELIOS_STORE_DIR`, `HELIOS_UNIVERSE_TTL`,
-/// `NODE_ENV`), and what others have agreed on: `OTEL_…` for traces and `AWS_…` for buckets. Ignores all other variables.
+/// Reads `HELIOS__SECTION__KEY`, the variables of existing servers (`PORT`, `CORS_ORIGIN`,
+/// `HELIOS_ADMIN_USER`, `HELIOS_ADMIN_PASSWORD`, `HELIOS_ADMIN_PASSWORD_FILE`, `HELIOS_DEBUG`,
+/// `HELIOS_STORE_DIR`, `HELIOS_UNIVERSE_TTL`, `NODE_ENV`), and what others have agreed on: `OTEL_…`
+/// for traces and `AWS_…` for buckets. Ignores all other variables.
 pub(super) fn assignments<I>(variables: I, defaults: &Table) -> Vec<Assignment>
 where
     I: IntoIterator<Item = (String, String)>,

@@ -11,7 +11,8 @@ use super::load::toml_value;
 /// Reads a configuration file as TOML. A file whose name ends in .yaml or .yml is converted.
 ///
 /// # Errors
-/// If it cannot be read, or is no YAML. The text does not quote the file, which may contain a password.
+/// If it cannot be read, or is no YAML. The text does not quote the file, which may contain a
+/// password.
 pub fn read_file(path: &Path) -> Result<String, String> {
     let text = std::fs::read_to_string(path).map_err(|error| format!("cannot read the file: {error}"))?;
     let is_yaml = path.extension().is_some_and(|extension| extension == "yaml" || extension == "yml");
@@ -46,8 +47,8 @@ fn drop_nulls(tree: &mut Json) {
     }
 }
 
-/// Notices when a file has changed. One that is still being written could be valid without its end, so a change counts
-/// once the content was the same twice.
+/// Notices when a file has changed. One that is still being written could be valid without its end,
+/// so a change counts once the content was the same twice.
 #[derive(Debug)]
 pub(crate) struct FileWatcher {
     path: PathBuf,

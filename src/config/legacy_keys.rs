@@ -1,5 +1,5 @@
-//! The option names of compatible, existing servers. A file with these names is read as it is: values are
-//! converted where they mean something else here, and a line tells the name of ours.
+//! The option names of compatible, existing servers. A file with these names is read as it is:
+//! values are converted where they mean something else here, and a line tells the name of ours.
 
 use toml::{Table, Value};
 
@@ -162,7 +162,8 @@ pub fn migrated(text: &str) -> Result<(String, Vec<String>), String> {
     Ok((toml::to_string(&table).map_err(|error| error.to_string())?, notes))
 }
 
-/// Replaces the old keys of a file by ours. A key of ours that is there too has priority. Returns a line for each.
+/// Replaces the old keys of a file by ours. A key of ours that is there too has priority. Returns a
+/// line for each.
 pub(super) fn replace(file: &mut Table) -> Vec<String> {
     for (section, switch, options) in SWITCHES {
         if let Some(Value::Table(section)) = file.get_mut(section)
@@ -187,7 +188,8 @@ pub(super) fn replace(file: &mut Table) -> Vec<String> {
     lines
 }
 
-/// Whether an old file says that the server has TLS. It must not start without, wherever the certificate comes from.
+/// Whether an old file says that the server has TLS. It must not start without, wherever the
+/// certificate comes from.
 pub(super) fn wants_tls(file: &Table) -> bool {
     file.get("gateway").and_then(|gateway| gateway.get("tls_enabled")) == Some(&Value::Boolean(true))
 }

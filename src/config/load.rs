@@ -54,7 +54,8 @@ impl ConfigSources {
         self.load_with_notes().map(|(config, _)| config)
     }
 
-    /// Like [`ConfigSources::load`], with a line for each option that the file calls as other servers do.
+    /// Like [`ConfigSources::load`], with a line for each option that the file calls as other
+    /// servers do.
     ///
     /// # Errors
     /// If anything is wrong, with all problems of all sources.
@@ -70,7 +71,8 @@ impl ConfigSources {
 
     fn merge(self) -> Result<(Config, Merge), ConfigProblems> {
         let mut merge = Merge::new(tree(&self.base)?);
-        // Somebody else may have sent the text, and must not learn what is in the files of this machine.
+        // Somebody else may have sent the text, and must not learn what is in the files of this
+        // machine.
         merge.secret_files = self.text.is_some().then(|| self.secret_files());
         if let Some(text) = &self.text {
             merge.file("the new configuration", text);

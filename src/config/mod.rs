@@ -135,7 +135,8 @@ impl Config {
         shown
     }
 
-    /// Returns all rate limits: those of `[limits]`, and the policy `demo` of `gateway.api_requests_max`.
+    /// Returns all rate limits: those of `[limits]`, and the policy `demo` of
+    /// `gateway.api_requests_max`.
     pub(crate) fn rate_limits(&self) -> LimitOptions {
         let requests = self.gateway.api_requests_max.min(PolicyOptions::CAPACITY_MAX);
         let mut limits = self.limits.clone();

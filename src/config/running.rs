@@ -105,7 +105,8 @@ impl RunningConfig {
         Ok(Some(self.record(by, changes).await))
     }
 
-    /// Reads the sources again. `source` is why. What is wrong with them is logged, and changes nothing.
+    /// Reads the sources again. `source` is why. What is wrong with them is logged, and changes
+    /// nothing.
     pub async fn reload(&self, source: &'static str) {
         match self.change(&NewConfig::Reload, ChangedBy { source, user: None }).await {
             Ok(Some(version)) => {
@@ -120,7 +121,8 @@ impl RunningConfig {
         }
     }
 
-    /// Reads the sources again whenever the configuration file was saved after this call. Never completes.
+    /// Reads the sources again whenever the configuration file was saved after this call. Never
+    /// completes.
     pub fn follow_file(self) -> impl Future<Output = ()> + use<> {
         let path = self.0.sources.as_ref().and_then(|sources| sources.file.clone());
         let mut watcher = FileWatcher::new(path.unwrap_or_default());
@@ -168,7 +170,8 @@ impl RunningConfig {
         let beyond = (versions.len() + 1).saturating_sub(VERSIONS_MAX);
         commands.extend(versions.iter().take(beyond).map(|old| Command::delete(key(old.version))));
         for command in commands {
-            // The change is in effect already: only its version is missing if the store takes no writes.
+            // The change is in effect already: only its version is missing if the store takes no
+            // writes.
             let problem = match self.0.store.run(command).await {
                 Ok(Ok(_)) => continue,
                 Ok(Err(refusal)) => refusal.to_string(),
@@ -230,8 +233,8 @@ fn versions_in(store: &Store) -> Vec<ConfigVersion> {
 }
 
 impl Config {
-    /// The configuration of a node that begins to lead: its own, with what was changed on the leader before it since
-    /// this node has read its file.
+    /// The configuration of a node that begins to lead: its own, with what was changed on the
+    /// leader before it since this node has read its file.
     pub(crate) fn as_changed_since(&self, read_ms: u64, store: &Store) -> Self {
         let changed = versions_in(store).pop().filter(|last| last.source != "start" && last.at >= read_ms);
         let Some(last) = changed else { return self.clone() };

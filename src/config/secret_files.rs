@@ -1,5 +1,5 @@
-//! Secrets from files, such as those that Docker, Kubernetes and systemd mount: `NAME_file` is the path of a file with
-//! the value of the secret `NAME`.
+//! Secrets from files, such as those that Docker, Kubernetes and systemd mount: `NAME_file` is the
+//! path of a file with the value of the secret `NAME`.
 
 use std::io::Read;
 use std::path::Path;
@@ -12,7 +12,8 @@ use super::{ConfigSources, SECRETS, environment, read_file};
 /// The most bytes of such a file.
 const BYTES_MAX: u64 = 64 * 1024;
 
-/// The path of the secret that the file of this option contains: `auth.admin_password` for `auth.admin_password_file`.
+/// The path of the secret that the file of this option contains: `auth.admin_password` for
+/// `auth.admin_password_file`.
 pub(super) fn secret_of(path: &[String]) -> Option<Vec<String>> {
     let (last, parents) = path.split_last()?;
     let secret = last.strip_suffix("_file")?;

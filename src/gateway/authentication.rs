@@ -6,8 +6,8 @@ use session::{Handshake, ServerState};
 /// The preferred header for API keys: it can hold nothing else.
 const API_KEY: &str = "x-api-key";
 
-/// The members of a query with an API key or an access token, for clients that can send no headers, as browsers do on
-/// sockets. Queries are not logged.
+/// The members of a query with an API key or an access token, for clients that can send no headers,
+/// as browsers do on sockets. Queries are not logged.
 const API_KEY_QUERY: &str = "api_key";
 const TOKEN_QUERY: &str = "token";
 
@@ -20,7 +20,8 @@ pub(super) fn is_credential(text: &str) -> bool {
     text.starts_with(KEY_PREFIX) || is_access_token(text)
 }
 
-/// Whether a member of a query is a credential, and no parameter. Applications may have tokens of their own there.
+/// Whether a member of a query is a credential, and no parameter. Applications may have tokens of
+/// their own there.
 pub(super) fn is_credential_member(name: &str, text: &str) -> bool {
     name == API_KEY_QUERY || (name == TOKEN_QUERY && is_credential(text))
 }

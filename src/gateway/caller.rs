@@ -214,7 +214,8 @@ impl<'a> MethodCaller<'a> {
         let reply = tokio::select! {
             biased;
             answer = answered => answer.unwrap_or_else(|_| Err(ErrorCode::InternalError.into()))?,
-            // Such as a change of the password, which ends the login of its caller and returns a new one.
+            // Such as a change of the password, which ends the login of its caller and returns a
+            // new one.
             error = self.access_revoked(method), if !method.starts_with("auth:") => return Err(error),
         };
         Ok(reply.into_payload())

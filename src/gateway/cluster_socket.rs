@@ -1,5 +1,6 @@
 //! `/ws/cluster`: the events of a cluster for dashboards that speak plain WebSocket, as messages
-//! `{type, timestamp, data}`. It calls the same methods as everybody, so it needs the same permission.
+//! `{type, timestamp, data}`. It calls the same methods as everybody, so it needs the same
+//! permission.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;

@@ -1,5 +1,5 @@
-//! The parts of the server in `/health`: whether each works, and if not, why. Without names or data, because everybody
-//! may read them.
+//! The parts of the server in `/health`: whether each works, and if not, why. Without names or
+//! data, because everybody may read them.
 
 use serde_json::{Map, Value as Json, json};
 

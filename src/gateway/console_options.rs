@@ -5,15 +5,15 @@ use std::net::SocketAddr;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// The console: pages at /console to look at the server and to change it. It calls the methods that everybody
-/// may call who has the permission.
+/// The console: pages at /console to look at the server and to change it. It calls the methods that
+/// everybody may call who has the permission.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct ConsoleOptions {
     /// Whether there is a console.
     pub enabled: bool,
-    /// An address and port of its own, such as "127.0.0.1:8081", which has the whole API too: the console is
-    /// then only there. "" serves it with everything else.
+    /// An address and port of its own, such as "127.0.0.1:8081", which has the whole API too: the
+    /// console is then only there. "" serves it with everything else.
     pub listen: String,
 }
 

@@ -34,7 +34,8 @@ impl ForwardedConnections {
         Self { threads, turn: AtomicUsize::new(0) }
     }
 
-    /// Serves a client. It speaks HTTP, without TLS: the node that it is connected to has ended that.
+    /// Serves a client. It speaks HTTP, without TLS: the node that it is connected to has ended
+    /// that.
     pub fn serve(&self, connection: ForwardedConnection) {
         let turn = self.turn.fetch_add(1, Ordering::Relaxed) % self.threads.len().max(1);
         if let Some((_, thread)) = self.threads.get(turn) {

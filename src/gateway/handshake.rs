@@ -1,4 +1,5 @@
-//! The WebSocket handshake: checks the request, admits the connection, and opens or resumes its session.
+//! The WebSocket handshake: checks the request, admits the connection, and opens or resumes its
+//! session.
 
 use std::io;
 use std::net::IpAddr;

@@ -56,7 +56,8 @@ macro_rules! service {
     }};
 }
 
-/// Admits a connection under the limits of [`HttpConnections`], waiting for a free slot if necessary.
+/// Admits a connection under the limits of [`HttpConnections`], waiting for a free slot if
+/// necessary.
 async fn admit<T: AsyncRead + AsyncWrite + Unpin>(
     gateway: GatewayState,
     io: T,
@@ -149,7 +150,8 @@ pub fn listen(gateway: &GatewayState, listener: TcpListener) -> Result<GatewaySe
 /// A connection, the address of its client, and the node that forwards it.
 pub(super) type ForwardedConnection = (Box<dyn cluster::Stream>, SocketAddr, Option<cluster::ForwardingNode>);
 
-/// Serves connections that arrive in another way than through the listening socket: HTTP/1.1 without TLS.
+/// Serves connections that arrive in another way than through the listening socket: HTTP/1.1
+/// without TLS.
 pub(super) async fn serve_connections(
     gateway: GatewayState,
     mut arriving: mpsc::UnboundedReceiver<ForwardedConnection>,

@@ -1,5 +1,6 @@
-//! A port for the metrics and the health of this process alone (`telemetry.listen`). Nodes of a cluster need
-//! it, because their other ports lead to the leader, and so does a store without a server.
+//! A port for the metrics and the health of this process alone (`telemetry.listen`). Nodes of a
+//! cluster need it, because their other ports lead to the leader, and so does a store without a
+//! server.
 
 use std::net::{SocketAddr, TcpListener};
 use std::time::Duration;
@@ -25,8 +26,8 @@ const CONNECTIONS_MAX: usize = 1_000;
 /// How long a client may take to send its request: idle connections must not keep a monitor out.
 const REQUEST: Duration = Duration::from_secs(1);
 
-/// The committed entries that a node may lack and still be ready. A rolling restart must wait for one that lacks more:
-/// until then it does not count for a majority.
+/// The committed entries that a node may lack and still be ready. A rolling restart must wait for
+/// one that lacks more: until then it does not count for a majority.
 const LAG_MAX: u64 = 1_000;
 
 /// The open port. It closes when this is dropped.

@@ -23,11 +23,12 @@ use store::deliver_replies;
 /// Bytes of WebSocket messages that wait for a slow client, besides its outbox.
 const BUFFER_BYTES: usize = 64 * 1024;
 
-/// All routes of a running server, for `App::service`: `/ws`, `/api/v1`, `/helios.js` and the others. They
-/// take every path, so register them last; those before them come first.
+/// All routes of a running server, for `App::service`: `/ws`, `/api/v1`, `/helios.js` and the
+/// others. They take every path, so register them last; those before them come first.
 ///
 /// The application has the connections, so their limits are its own (`HttpServer::max_connections`,
-/// `client_request_timeout`): those of `gateway` for HTTP connections only hold for the server's own port.
+/// `client_request_timeout`): those of `gateway` for HTTP connections only hold for the server's
+/// own port.
 ///
 /// ```no_run
 /// use actix_web::{App, HttpServer, web};
@@ -70,7 +71,8 @@ impl HttpServiceFactory for MountedRoutes {
     }
 }
 
-/// Opens a WebSocket. The application has the socket, so bytes pass through the bodies of request and response.
+/// Opens a WebSocket. The application has the socket, so bytes pass through the bodies of request
+/// and response.
 async fn upgrade(request: HttpRequest, payload: Payload, gateway: Data<GatewayState>) -> HttpResponse {
     let id = observe::request_id_from(request.headers());
     let AcceptedHandshake { response, session, address } = match negotiate(&gateway, request.head(), id).await
@@ -82,7 +84,8 @@ async fn upgrade(request: HttpRequest, payload: Payload, gateway: Data<GatewaySt
                 .map_into_boxed_body();
         }
     };
-    // Dropping either end tells the other one: a connection that ends without a closing frame ends the body.
+    // Dropping either end tells the other one: a connection that ends without a closing frame ends
+    // the body.
     let (writer, body) = tokio::io::duplex(BUFFER_BYTES);
     let reader = StreamReader::new(payload.map_err(io::Error::other));
     let socket = (tokio::io::join(reader, writer), address);

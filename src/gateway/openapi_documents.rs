@@ -1,5 +1,6 @@
-//! The OpenAPI document as text: whole, and split by the namespaces of methods. Swagger UI parses its
-//! document again for each operation that is opened, which takes ten seconds with the whole one.
+//! The OpenAPI document as text: whole, and split by the namespaces of methods. Swagger UI parses
+//! its document again for each operation that is opened, which takes ten seconds with the whole
+//! one.
 
 use std::collections::BTreeMap;
 
@@ -27,7 +28,8 @@ impl OpenApiDocuments {
     }
 }
 
-/// The paths of each namespace. An operation has that as its tag, after "rpc " if it is below `/rpc`.
+/// The paths of each namespace. An operation has that as its tag, after "rpc " if it is below
+/// `/rpc`.
 fn split(paths: &Json) -> BTreeMap<&str, Json> {
     let mut parts = BTreeMap::new();
     for (path, operations) in paths.as_object().into_iter().flatten() {

@@ -66,8 +66,8 @@ pub struct GatewayOptions {
     pub tls: TlsOptions,
     /// Graceful shutdown: the longest time to finish running requests after SIGTERM.
     pub drain_timeout: DurationOption,
-    /// Graceful shutdown: clients are told to reconnect at different times, one in each millisecond, but
-    /// all within this window.
+    /// Graceful shutdown: clients are told to reconnect at different times, one in each
+    /// millisecond, but all within this window.
     pub drain_window: DurationOption,
 }
 

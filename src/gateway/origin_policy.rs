@@ -1,4 +1,5 @@
-//! The host names and origins that requests may have, against DNS rebinding and cross-site requests.
+//! The host names and origins that requests may have, against DNS rebinding and cross-site
+//! requests.
 
 use std::net::IpAddr;
 

@@ -64,7 +64,8 @@ pub(super) async fn accept(
     Ok((response, open_session(gateway, request, address, dialect).await?, address))
 }
 
-/// Accepts a socket of plain messages. `talk` serves it by calling methods, until it returns or the session ends.
+/// Accepts a socket of plain messages. `talk` serves it by calling methods, until it returns or the
+/// session ends.
 pub(super) async fn accept_messages<
     Talk: AsyncFnOnce(Caller, Arc<Link>, SocketMessages) + Unpin + 'static,
 >(

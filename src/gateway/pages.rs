@@ -61,8 +61,8 @@ pub(super) async fn console(request: HttpRequest) -> HttpResponse {
     page
 }
 
-/// `GET /console/{name}`: its scripts, styles and images. The page itself has no slash at its end: its links are relative,
-/// so that they also work behind a path prefix of a proxy.
+/// `GET /console/{name}`: its scripts, styles and images. The page itself has no slash at its end:
+/// its links are relative, so that they also work behind a path prefix of a proxy.
 pub(super) async fn console_file(request: HttpRequest) -> HttpResponse {
     match request.match_info().query("name") {
         "" => HttpResponse::Found().insert_header((LOCATION, "../console")).finish(),

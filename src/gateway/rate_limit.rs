@@ -1,5 +1,5 @@
-//! The rate limit of an address, which is checked before authentication, and the headers that report
-//! rate limits.
+//! The rate limit of an address, which is checked before authentication, and the headers that
+//! report rate limits.
 
 use actix_web::HttpResponse;
 use actix_web::dev::ServiceRequest;

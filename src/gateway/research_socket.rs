@@ -1,5 +1,5 @@
-//! `/stream` and `/ws/leaderboard`: events of research for existing clients, as messages `{type, …}`. Only the
-//! server says anything: clients choose what they follow.
+//! `/stream` and `/ws/leaderboard`: events of research for existing clients, as messages
+//! `{type, …}`. Only the server says anything: clients choose what they follow.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -125,7 +125,8 @@ enum Wanted {
 const OTHER_NAMES: [(&str, &str); 2] =
     [("leaderboard.updates", "leaderboard"), ("validation.complete", "validations")];
 
-/// Reads `{action: "subscribe", channels: […]}`, or `{type: "subscribe", channel: "…"}` as some clients have it.
+/// Reads `{action: "subscribe", channels: […]}`, or `{type: "subscribe", channel: "…"}` as some
+/// clients have it.
 fn wanted(text: &str) -> Result<Wanted, String> {
     let message: Json =
         serde_json::from_str(text).map_err(|error| format!("the message is not JSON: {error}"))?;
@@ -164,7 +165,8 @@ fn channels_of(event: &Json) -> &'static [&'static str] {
     }
 }
 
-/// Projects that the client may not read, and when that was found out: not each of their events is worth a question.
+/// Projects that the client may not read, and when that was found out: not each of their events is
+/// worth a question.
 type ClosedProjects = HashMap<String, Instant>;
 
 /// How long a project counts as closed.
@@ -178,7 +180,8 @@ async fn pass_on(caller: &Caller, link: &Link, event: &Json, closed: &mut Closed
     if project.is_some_and(|project| closed.contains_key(project)) {
         return;
     }
-    // Events of projects have only ids, and with `research.keys` all have: the client gets what it may read.
+    // Events of projects have only ids, and with `research.keys` all have: the client gets what it
+    // may read.
     let is_whole = data["domain"].is_string();
     let hypothesis = async || match is_whole {
         true => Some(data.clone()),

@@ -1,4 +1,5 @@
-//! Clients of Socket.IO at `/socket.io/`: long-polling requests, and the handshake of their WebSockets.
+//! Clients of Socket.IO at `/socket.io/`: long-polling requests, and the handshake of their
+//! WebSockets.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -77,7 +78,8 @@ pub(super) fn routes(config: &mut ServiceConfig, gateway: &GatewayState) {
     }
 }
 
-/// Answers a request to `/ws` without an upgrade: our own client polls where WebSockets are blocked.
+/// Answers a request to `/ws` without an upgrade: our own client polls where WebSockets are
+/// blocked.
 pub(super) async fn poll_socket(
     request: HttpRequest,
     body: Payload,

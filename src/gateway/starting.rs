@@ -1,5 +1,5 @@
-//! Answers HTTP requests while the store is read at the start: 503 with the progress, instead of silence. The process is
-//! alive all the while, as `/livez` says.
+//! Answers HTTP requests while the store is read at the start: 503 with the progress, instead of
+//! silence. The process is alive all the while, as `/livez` says.
 
 use std::io::{self, Write};
 use std::net::TcpListener as StdListener;
@@ -36,8 +36,8 @@ pub struct StartingServer {
 }
 
 impl StartingServer {
-    /// Answers on the sockets that other servers are going to use: that of the gateway, with its TLS, and that of the
-    /// port for metrics.
+    /// Answers on the sockets that other servers are going to use: that of the gateway, with its
+    /// TLS, and that of the port for metrics.
     ///
     /// # Errors
     /// If the thread cannot be started, or the certificate cannot be used.

@@ -50,7 +50,8 @@ pub struct GatewayState {
     pub(super) openapi: Arc<OnceLock<OpenApiDocuments>>,
 }
 
-/// The options that may change while the server runs, and what follows from them. Clones share them.
+/// The options that may change while the server runs, and what follows from them. Clones share
+/// them.
 #[derive(Clone, Debug)]
 pub struct LiveGateway {
     options: Live<GatewayOptions>,
@@ -76,7 +77,8 @@ const ROUTES: [&str; 9] =
     ["/health", "/livez", "/ready", "/readyz", "/metrics", "/live", "/universes", "/jobs", "/console"];
 
 impl GatewayState {
-    /// Closes HTTP connections on which no request runs, until none is left or `gateway.drain_timeout` is over.
+    /// Closes HTTP connections on which no request runs, until none is left or
+    /// `gateway.drain_timeout` is over.
     pub async fn close_idle_connections(&self) {
         // Responses may still be on their way after the handlers have finished.
         let limit = self.options.get().drain_timeout.get().max(Duration::from_secs(1));

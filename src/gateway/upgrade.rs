@@ -1,5 +1,5 @@
-//! The upgrade to a WebSocket: finds the protocol that a request is for. An accepted connection leaves
-//! HTTP and becomes a connection actor.
+//! The upgrade to a WebSocket: finds the protocol that a request is for. An accepted connection
+//! leaves HTTP and becomes a connection actor.
 
 use std::io;
 

@@ -1,4 +1,5 @@
-//! The activity of the last day, sampled at three resolutions, so that charts are there when somebody looks.
+//! The activity of the last day, sampled at three resolutions, so that charts are there when
+//! somebody looks.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Weak};

@@ -19,7 +19,8 @@ use store::Store;
 
 const PERMISSION: &str = "admin:backups";
 
-/// How long a backup or its verification may take before its caller is answered. It goes on afterwards.
+/// How long a backup or its verification may take before its caller is answered. It goes on
+/// afterwards.
 const TIMEOUT: Duration = Duration::from_secs(3_600);
 
 #[derive(Clone, Debug)]

@@ -1,5 +1,6 @@
-//! The topic `cluster:events`: what happens to the nodes of a cluster, as `{type, timestamp, data}`. Its history is
-//! durable, so a subscriber that resumes after a fail-over learns of that too.
+//! The topic `cluster:events`: what happens to the nodes of a cluster, as
+//! `{type, timestamp, data}`. Its history is durable, so a subscriber that resumes after a
+//! fail-over learns of that too.
 
 use std::time::Duration;
 

@@ -74,7 +74,8 @@ pub trait ConfigControl: Send + Sync {
     /// # Errors
     /// If something is wrong with the new configuration.
     fn diff(&self, new: &NewConfig) -> Result<Vec<OptionChange>, ConfigError>;
-    /// Applies a change, completely or not at all. Returns the new version; `None` if nothing has changed.
+    /// Applies a change, completely or not at all. Returns the new version; `None` if nothing has
+    /// changed.
     fn apply(&self, new: NewConfig, by: ChangedBy) -> BoxFuture<Result<Option<ConfigVersion>, ConfigError>>;
     /// Returns the versions, the oldest first.
     fn versions(&self) -> Vec<ConfigVersion>;

@@ -1,4 +1,5 @@
-//! `system:metrics`, `system:memory` and `system:profile`: what an administrator looks at when a server is slow or large.
+//! `system:metrics`, `system:memory` and `system:profile`: what an administrator looks at when a
+//! server is slow or large.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,6 +1,6 @@
-//! `metrics:define` and the others for custom metrics: counters, gauges and histograms of the application,
-//! which Prometheus reads with those of the server. Their definitions outlive a restart, their values do
-//! not.
+//! `metrics:define` and the others for custom metrics: counters, gauges and histograms of the
+//! application, which Prometheus reads with those of the server. Their definitions outlive a
+//! restart, their values do not.
 
 use std::sync::Arc;
 

@@ -120,7 +120,8 @@ pub fn add_jobs(
     jobs::add(to, &job_deps(jobs, topics, kv, plugins));
 }
 
-/// Registers the namespace `backups`. `files` is the data directory; without it, only keys are backed up.
+/// Registers the namespace `backups`. `files` is the data directory; without it, only keys are
+/// backed up.
 pub fn add_backups(
     to: &mut RegistryBuilder,
     options: &BackupOptions,

@@ -114,8 +114,8 @@ fn has_secret(text: &str) -> bool {
     SECRETS.iter().any(|word| text.contains(word))
 }
 
-/// The text of a frame, in JSON also if it is MessagePack. `None` for binary ones that are something else, or that are
-/// too long to be watched as a whole.
+/// The text of a frame, in JSON also if it is MessagePack. `None` for binary ones that are
+/// something else, or that are too long to be watched as a whole.
 fn decoded(frame: &WatchedFrame) -> Option<String> {
     if !frame.binary {
         return Some(String::from_utf8_lossy(&frame.content).into_owned());

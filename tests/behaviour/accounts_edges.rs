@@ -1,4 +1,5 @@
-//! Accounts at their edges: what a change leaves half done, what is repeated to a caller, what outlives a right.
+//! Accounts at their edges: what a change leaves half done, what is repeated to a caller, what
+//! outlives a right.
 
 use std::io::Write;
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! `/api/*` over HTTP, in the shapes that existing front ends know: `tests/behaviour/api_shapes.json` has them.
+//! `/api/*` over HTTP, in the shapes that existing front ends know:
+//! `tests/behaviour/api_shapes.json` has them.
 
 use std::collections::HashMap;
 use std::io::Read;
@@ -46,8 +47,8 @@ fn read((status, _, body): &Answer) -> (u16, Value) {
     (*status, serde_json::from_str(body).unwrap_or_else(|_| panic!("{body}")))
 }
 
-/// Whether a value has the shape of an example: at least the same members, of the same kinds. An array in the example
-/// has one element, which all must be like; null fits anything.
+/// Whether a value has the shape of an example: at least the same members, of the same kinds. An
+/// array in the example has one element, which all must be like; null fits anything.
 fn same_shape(found: &Value, example: &Value, at: &str) {
     match (found, example) {
         (_, Value::Null) => {}

@@ -1,4 +1,5 @@
-//! The port of the store as a door: what a web page gets, which keys are seen, and how connections are told apart.
+//! The port of the store as a door: what a web page gets, which keys are seen, and how connections
+//! are told apart.
 
 use helios::testing::TestServer;
 use serde_json::{Value, json};
@@ -158,7 +159,8 @@ async fn a_scan_goes_on_beside_any_number_of_others_and_sees_what_stays() {
         cursor = lines.next().unwrap().parse().unwrap();
         assert!(cursor < 1 << 53, "{cursor} is exact in JavaScript");
         seen.extend(lines.filter(|line| line.starts_with("key:")).map(str::to_owned));
-        // Whoever scans at the same time changes nothing, and what goes before the cursor moves what is behind it.
+        // Whoever scans at the same time changes nothing, and what goes before the cursor moves
+        // what is behind it.
         for other in 0..5 {
             ask(format!("SCAN {} COUNT 3", other << 12)).await;
         }

@@ -1,4 +1,5 @@
-//! The cases of `protocol-spec/conformance.json`, which the clients in JavaScript and Python pass too.
+//! The cases of `protocol-spec/conformance.json`, which the clients in JavaScript and Python pass
+//! too.
 
 use helios::client::{Client, ClientError, ClientOptions, Received};
 use helios::protocol::RequestId;
@@ -23,7 +24,8 @@ struct Player<'a> {
 }
 
 impl Player<'_> {
-    /// Waits for an answer, and answers the calls of the server meanwhile. Returns the progress too.
+    /// Waits for an answer, and answers the calls of the server meanwhile. Returns the progress
+    /// too.
     async fn answer(&mut self, id: &RequestId) -> (Result<Value, ClientError>, Vec<Value>) {
         let (id, mut progress) = (id.to_string(), Vec::new());
         loop {

@@ -1,4 +1,5 @@
-//! Administrators follow what happens to the nodes: in the topic `cluster:events`, or at `/ws/cluster`.
+//! Administrators follow what happens to the nodes: in the topic `cluster:events`, or at
+//! `/ws/cluster`.
 
 use helios::client::{Client, ClientOptions, ConnectError};
 use helios::testing::{MockFrame, MockStarling, MockWebSocket};

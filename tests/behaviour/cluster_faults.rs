@@ -1,6 +1,7 @@
 //! Three nodes on three machines, as far as they can tell: network namespaces with cables that are
-//! pulled out. Nodes are killed, stopped for a while and cut off under eight clients, and no answered
-//! write is lost. HELIOS_CLUSTER_FAULTS=200 asks for more rounds, HELIOS_SEED for other ones.
+//! pulled out. Nodes are killed, stopped for a while and cut off under eight clients, and no
+//! answered write is lost. HELIOS_CLUSTER_FAULTS=200 asks for more rounds, HELIOS_SEED for other
+//! ones.
 
 #![expect(clippy::disallowed_methods, reason = "these tests have threads of their own")]
 
@@ -175,8 +176,8 @@ impl Register {
     }
 }
 
-/// Writes growing numbers and reads them back, from any node. After a write without an answer it goes
-/// on with another key: that write may still happen.
+/// Writes growing numbers and reads them back, from any node. After a write without an answer it
+/// goes on with another key: that write may still happen.
 fn client(addresses: &[SocketAddr], number: u64, answered: &AtomicU64, ended: &AtomicBool) -> Vec<Register> {
     let (mut random, mut registers) = (Random::seeded(number), vec![Register::new(number, 0)]);
     while !ended.load(Ordering::Relaxed) {

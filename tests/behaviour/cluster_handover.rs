@@ -1,4 +1,5 @@
-//! A leader that stops or transfers leadership hands its clients and their volatile topics over to the next one.
+//! A leader that stops or transfers leadership hands its clients and their volatile topics over to
+//! the next one.
 
 use helios::client::{Client, ClientOptions};
 use helios::testing::{MockFrame, MockStarling, MockWebSocket};

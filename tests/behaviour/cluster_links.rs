@@ -1,4 +1,5 @@
-//! The connections between nodes: the link that carries all web clients of a follower, and those of Raft.
+//! The connections between nodes: the link that carries all web clients of a follower, and those of
+//! Raft.
 
 use helios::testing::{MockStarling, TestProxy};
 use serde_json::json;
@@ -89,7 +90,8 @@ async fn a_slow_reader_on_a_follower_is_closed_and_the_others_on_its_link_miss_n
     panic!("100 MB were accepted for a client that reads nothing");
 }
 
-/// Reads publications with these numbers. If the connection ends, it calls `repair` and resumes the session. Returns how often.
+/// Reads publications with these numbers. If the connection ends, it calls `repair` and resumes the
+/// session. Returns how often.
 async fn read_across_cuts(
     subscriber: &mut MockStarling,
     mut numbers: std::ops::Range<u64>,
@@ -115,7 +117,8 @@ async fn read_across_cuts(
     resumes
 }
 
-/// Cuts the connection of a link in the middle of publications. Unless the follower `can_reconnect`, the link ends.
+/// Cuts the connection of a link in the middle of publications. Unless the follower
+/// `can_reconnect`, the link ends.
 async fn cut_links(can_reconnect: bool) {
     let mut cluster =
         Cluster::planned("serve", &format!("{NEWS}history_size = 100\n[limits]\nenabled = false"));
@@ -133,7 +136,8 @@ async fn cut_links(can_reconnect: bool) {
         if !can_reconnect {
             cables[leader].forward_to("127.0.0.1:1");
         }
-        // Somewhere in the first three of five publications. The leader opens the connections of Raft, so they stay.
+        // Somewhere in the first three of five publications. The leader opens the connections of
+        // Raft, so they stay.
         cables[leader].cut_after_sent_to_client(1 + cut * 37 % 499);
         let numbers = 5 * cut..5 * (cut + 1);
         for data in numbers.clone() {

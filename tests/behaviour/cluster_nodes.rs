@@ -64,8 +64,8 @@ pub(crate) fn wait_for<T>(what: &str, mut ask: impl FnMut() -> Option<T>) -> T {
 }
 
 impl Cluster {
-    /// Three nodes that know each other's names, like in the documentation. `program` is atlas or serve,
-    /// `config` the text of a configuration file.
+    /// Three nodes that know each other's names, like in the documentation. `program` is atlas or
+    /// serve, `config` the text of a configuration file.
     pub(crate) fn start(program: &'static str, config: &str) -> Self {
         Self::start_limited(program, config, None)
     }
@@ -215,7 +215,8 @@ impl Cluster {
         })
     }
 
-    /// Sends a request over HTTP to a node, with a token unless that is empty. `None` if there is no answer.
+    /// Sends a request over HTTP to a node, with a token unless that is empty. `None` if there is
+    /// no answer.
     pub(crate) fn http(
         &self,
         number: usize,

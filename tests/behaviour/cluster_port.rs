@@ -1,5 +1,5 @@
-//! What the port of the store offers on a cluster: requests that run once, reads that see what they must,
-//! and its nodes.
+//! What the port of the store offers on a cluster: requests that run once, reads that see what they
+//! must, and its nodes.
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;

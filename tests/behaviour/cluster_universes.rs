@@ -1,4 +1,5 @@
-//! Universes on a cluster: they survive the loss of each node, and come and go with the data of a store by itself.
+//! Universes on a cluster: they survive the loss of each node, and come and go with the data of a
+//! store by itself.
 
 use helios::base::Random;
 use helios::client::{Client, ClientOptions};
@@ -21,7 +22,8 @@ fn large_text() -> String {
     (0..40_000).map(|_| format!("{:016x}", random.next_u64())).collect()
 }
 
-/// Creates a universe with two commits; the first has a large state. Returns its id and that commit.
+/// Creates a universe with two commits; the first has a large state. Returns its id and that
+/// commit.
 async fn with_history(peer: &mut Client) -> (Value, Value) {
     let made = ask(peer, "universe:create", json!({ "state": { "text": large_text(), "n": 0 } })).await;
     let universe = made["universes"][0]["id"].clone();

@@ -1,5 +1,5 @@
-//! What programs that embed the server can do beyond methods: listeners, states, tokens, broadcasts, and
-//! an actix-web application of their own.
+//! What programs that embed the server can do beyond methods: listeners, states, tokens,
+//! broadcasts, and an actix-web application of their own.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{Shutdown, TcpStream};

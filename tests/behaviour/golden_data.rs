@@ -1,7 +1,7 @@
 //! A data directory that an earlier version wrote opens with all that was in it.
 //!
-//! `golden_data/0.1.0` has its files, compressed: a snapshot, the log after it, and the objects of universes.
-//! They are never written again. A new format gets another directory beside it.
+//! `golden_data/0.1.0` has its files, compressed: a snapshot, the log after it, and the objects of
+//! universes. They are never written again. A new format gets another directory beside it.
 
 use std::fs::{self, File};
 

@@ -1,5 +1,5 @@
-//! HTTP hooks: an endpoint in any language answers methods, decides who may connect and subscribe, and
-//! learns of ended sessions; also when it fails.
+//! HTTP hooks: an endpoint in any language answers methods, decides who may connect and subscribe,
+//! and learns of ended sessions; also when it fails.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
@@ -19,8 +19,8 @@ use crate::wait::until;
 
 pub(crate) type Seen = Arc<Mutex<Vec<(String, Value)>>>;
 
-/// An application that answers each event by a function. Gives its address, and the headers and bodies
-/// that it has seen.
+/// An application that answers each event by a function. Gives its address, and the headers and
+/// bodies that it has seen.
 pub(crate) fn application(
     answer: impl Fn(&Value) -> (u16, Value) + Send + Sync + 'static,
 ) -> (SocketAddr, Seen) {

@@ -1,4 +1,5 @@
-//! Bodies that are never finished and answers that nobody takes keep a share of the memory and no more.
+//! Bodies that are never finished and answers that nobody takes keep a share of the memory and no
+//! more.
 
 use std::io::Read;
 use std::path::Path;

@@ -475,7 +475,8 @@ impl Drop for Hand {
     }
 }
 
-/// Enqueues a job that sleeps, and waits until a worker runs it: a lease alone may still be on its way there.
+/// Enqueues a job that sleeps, and waits until a worker runs it: a lease alone may still be on its
+/// way there.
 async fn sleeping_job(peer: &mut Client, seconds: &str) -> Value {
     let directory = tempfile::tempdir().unwrap();
     let marker = directory.path().join("begun");

@@ -67,7 +67,8 @@ async fn no_universe_is_a_way_round_the_rules() {
     let mut root = peer_of(&server, &root).await;
     let mut bert = peer_of(&server, &bert).await;
     let id = crate::universe_keys::fork(&mut root).await;
-    // Whoever may everything has changed it there; whoever may not cannot bring it back, nor see it.
+    // Whoever may everything has changed it there; whoever may not cannot bring it back, nor see
+    // it.
     let set = json!({ "universe": id, "key": "user:anna:note", "value": "theirs" });
     root.request("kv:set", &set).await.unwrap();
     let merge = json!({ "target": "main", "sources": [id] });

@@ -1,6 +1,6 @@
 //! `protocol-spec/methods/`: the built-in methods with the schemas that the server has for them.
-//! `UPDATE=1 cargo test --features testing --test behaviour method_spec` writes them. Errors, notes and
-//! the first version stay as they are.
+//! `UPDATE=1 cargo test --features testing --test behaviour method_spec` writes them. Errors, notes
+//! and the first version stay as they are.
 
 use std::collections::BTreeMap;
 

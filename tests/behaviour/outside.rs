@@ -1,4 +1,5 @@
-//! With programs that others use: nginx before the server, containers, a clock that is changed under a running process.
+//! With programs that others use: nginx before the server, containers, a clock that is changed
+//! under a running process.
 
 use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Stdio};

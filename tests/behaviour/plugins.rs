@@ -1,5 +1,5 @@
-//! Plugins as an administrator and an application meet them: by every way that leads to a key, compiled in and in
-//! WebAssembly.
+//! Plugins as an administrator and an application meet them: by every way that leads to a key,
+//! compiled in and in WebAssembly.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

@@ -178,7 +178,8 @@ async fn failures_are_found_by_their_words_and_their_circumstances() {
         assert_eq!(ann.post("/api/v1/failures", failure).await.0, 201);
     }
     let similar = async |to: Value| ann.post("/api/v1/failures/similar", to).await.1["data"].clone();
-    // The same words in another order: all of cosine and Jaccard, and 0.7 of the context without causes.
+    // The same words in another order: all of cosine and Jaccard, and 0.7 of the context without
+    // causes.
     let turned = similar(json!({ "hypothesis": "number3 summit reach steps larger" })).await;
     let found = turned["failures"].as_array().unwrap();
     assert_eq!((found.len(), &turned["risk"]), (5, &json!("high")), "{turned}");

@@ -1,5 +1,5 @@
-//! Long work of the research workspace: files in the background, studies with a universe of their own, benchmarks;
-//! and what it does with many records.
+//! Long work of the research workspace: files in the background, studies with a universe of their
+//! own, benchmarks; and what it does with many records.
 
 use helios::base::DurationOption;
 use helios::client::{Client, ClientOptions};

@@ -1,4 +1,5 @@
-//! `/api/v1/*` and `/admin/*`: the shapes of answers, keys over HTTP, calls over HTTP, and what administrators see.
+//! `/api/v1/*` and `/admin/*`: the shapes of answers, keys over HTTP, calls over HTTP, and what
+//! administrators see.
 
 use std::collections::HashMap;
 use std::io::{BufRead, BufReader, Read, Write};

@@ -346,7 +346,8 @@ fn keys_are_listed_and_replaced_from_the_shell() {
     assert!(text.contains("there is no data directory"), "{text}");
 }
 
-/// Adds to a key until it has come back and added some more. Gives how many additions were answered.
+/// Adds to a key until it has come back and added some more. Gives how many additions were
+/// answered.
 async fn add(url: tokio::sync::watch::Receiver<String>, key: usize) -> u64 {
     let now = url.borrow().clone();
     let mut ann = MockStarling::connect(&now).await;
@@ -427,7 +428,8 @@ async fn a_rolling_restart_loses_no_request_and_no_session() {
     }
 }
 
-/// Keeps a value with the only session. What is called saved is on the disk, whether the peer has come back or not.
+/// Keeps a value with the only session. What is called saved is on the disk, whether the peer has
+/// come back or not.
 async fn keep_value(server: &helios::testing::TestServer, value: &str) {
     let starling = server.starlings().filter(|_| true).pop().unwrap();
     starling.set("last", value).unwrap();

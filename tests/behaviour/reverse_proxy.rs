@@ -162,8 +162,8 @@ async fn the_configuration_outlives_the_process_and_may_be_a_file() {
     assert_eq!(get(proxy).await.1, "two", "a wrong file changes nothing");
 }
 
-/// The server behind the proxy is killed and comes back on another port: the client goes on where it
-/// was, without knowing of either.
+/// The server behind the proxy is killed and comes back on another port: the client goes on where
+/// it was, without knowing of either.
 #[tokio::test]
 async fn a_session_through_the_proxy_survives_the_death_of_its_server() {
     let directory = tempfile::tempdir().unwrap();

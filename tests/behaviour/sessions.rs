@@ -717,7 +717,8 @@ async fn a_store_that_refuses_is_reported_and_stops_nobody() {
     for _ in 0..3 {
         let error = failure(peer.request("starling:state", &Value::Null).await.unwrap_err());
         assert_eq!(error.code, "STORE_UNAVAILABLE");
-        // The session can come back nevertheless, as long as the server lives, so calls are written down first.
+        // The session can come back nevertheless, as long as the server lives, so calls are written
+        // down first.
         let error = failure(peer.request("demo:progress", &Value::Null).await.unwrap_err());
         assert_eq!(error.code, "STORE_UNAVAILABLE");
         assert_eq!(peer.request("demo:echo", &json!(1)).await.unwrap(), 1);

@@ -273,7 +273,8 @@ async fn an_answer_lets_out_what_its_own_subscription_gets() {
         until("it has begun again", started).await;
         publish(&mut ann, &name, json!(round)).await;
         drop(disk);
-        // A client takes what comes before the second answer for something of the first subscription.
+        // A client takes what comes before the second answer for something of the first
+        // subscription.
         let first = answer_or_publication(&mut bob, &second).await;
         assert!(matches!(first, Received::Response { .. }), "{first:?} comes before the answer");
         assert_eq!(bob.expect_publication(&name).await, round);

@@ -189,7 +189,8 @@ async fn durable_publications_keep_their_order_under_load() {
     ann.answer(&last.unwrap()).await.unwrap();
     let wanted: Vec<i64> = (0..500).collect();
     expect_data(&mut bob, &wanted).await;
-    // Whoever clears the store clears the histories too: subscribers are told, and old positions mean nothing.
+    // Whoever clears the store clears the histories too: subscribers are told, and old positions
+    // mean nothing.
     let old = publish(&mut ann, json!(500)).await["position"].clone();
     expect_data(&mut bob, &[500]).await;
     server.store().run(helios::store::Command::Clear { keep: [].into() }).await.unwrap().unwrap();

@@ -1,4 +1,5 @@
-//! The keys of the application in universes: forked from `main`, changed apart, merged back in one commit.
+//! The keys of the application in universes: forked from `main`, changed apart, merged back in one
+//! commit.
 
 use helios::client::{Client, ClientError};
 use helios::testing::TestServer;

@@ -493,8 +493,8 @@ async fn a_long_history_is_reported_page_by_page() {
     assert!(starts && reported[120] == "created");
 }
 
-/// The reader of JSON takes an object that begins with this key for what its text says. In the record of a universe it
-/// could not be read again, and no server would start over it.
+/// The reader of JSON takes an object that begins with this key for what its text says. In the
+/// record of a universe it could not be read again, and no server would start over it.
 #[tokio::test]
 async fn a_key_that_could_not_be_read_again_is_refused() {
     let server = TestServer::start();
@@ -503,7 +503,8 @@ async fn a_key_that_could_not_be_read_again_is_refused() {
     let keys = ["$serde_json::private::RawValue", "\\u0024serde_json::private::RawValue"];
     for (number, key) in keys.into_iter().enumerate() {
         let id = format!("e996f0d2-4115-4a64-b77f-e4ae77b0000{number}");
-        // Behind another key it is one like any other; written down in the order of the names, it comes first.
+        // Behind another key it is one like any other; written down in the order of the names, it
+        // comes first.
         let payload = format!(r#"{{"metadata":{{"m":{{"a":1,"{key}":"["}}}}}}"#);
         let request =
             format!(r#"{head},"requestId":"{id}","method":"universe:create","payload":{payload}}}"#);

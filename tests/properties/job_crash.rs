@@ -1,5 +1,6 @@
-//! A real server and eight workers, processes all of them, killed with SIGKILL again and again while there is work: nothing is lost, nothing is done twice in
-//! what Helios keeps, jobs of one priority begin in their order, and a job begins again only after its lease has ended.
+//! A real server and eight workers, processes all of them, killed with SIGKILL again and again
+//! while there is work: nothing is lost, nothing is done twice in what Helios keeps, jobs of one
+//! priority begin in their order, and a job begins again only after its lease has ended.
 //! `HELIOS_JOBS=n` takes n jobs.
 
 use std::collections::BTreeMap;
@@ -68,8 +69,8 @@ async fn enqueue(shared: Arc<Shared>, jobs: std::ops::Range<u64>) {
 /// What a worker process writes before its reports.
 const REPORT: &str = "::";
 
-/// A worker until its server is gone, or it is killed. It reports each lease that it gets, and each that is over, on its standard
-/// output. `held` are the leases that it had in the life before.
+/// A worker until its server is gone, or it is killed. It reports each lease that it gets, and each
+/// that is over, on its standard output. `held` are the leases that it had in the life before.
 async fn work(url: &str, name: &str, held: Vec<Value>) -> Result<(), Box<dyn std::error::Error>> {
     let mut peer = Client::connect(url, &Default::default()).await?;
     let params = json!({ "worker": name, "types": ["count"], "concurrency": 4, "held": held.iter().map(token).collect::<Value>() });
@@ -122,8 +123,8 @@ async fn a_worker_that_is_killed() {
 /// What a worker process is told.
 const LIFE: &str = "HELIOS_TEST_WORKER";
 
-/// A worker process that is killed now and then. Half of the times the next one knows what it had, as after a break of the
-/// line; the others it has forgotten.
+/// A worker process that is killed now and then. Half of the times the next one knows what it had,
+/// as after a break of the line; the others it has forgotten.
 fn live(shared: &Shared, name: &str, mut random: Random) {
     let mut held = BTreeMap::<String, Value>::new();
     while !shared.over.load(Ordering::Relaxed) {
@@ -240,7 +241,8 @@ async fn run(seed: u64, jobs: u64) {
     for _ in 0..4 + jobs / 500 {
         let (before, limit) = (shared.started.lock().len(), Instant::now() + Duration::from_secs(10));
         tokio::time::sleep(Duration::from_millis(50 + random.next_u64() % 300)).await;
-        // On a busy machine, workers may not have come back yet: then a kill would interrupt nobody.
+        // On a busy machine, workers may not have come back yet: then a kill would interrupt
+        // nobody.
         while shared.started.lock().len() == before && Instant::now() < limit {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }

@@ -1,5 +1,5 @@
-//! Laws that hold for any input: simple models beside the real thing, with crashes at any moment. Seeds are
-//! printed; `HELIOS_SEED=n` runs one alone, `HELIOS_RUNS=n` runs more.
+//! Laws that hold for any input: simple models beside the real thing, with crashes at any moment.
+//! Seeds are printed; `HELIOS_SEED=n` runs one alone, `HELIOS_RUNS=n` runs more.
 
 #![allow(
     unused_qualifications,

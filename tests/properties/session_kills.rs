@@ -1,5 +1,6 @@
-//! A client that is told things while it comes and goes, reads or does not, and the server is killed in between: when it is
-//! back it gets everything that it does not have, once and in order, or is told that something is missing.
+//! A client that is told things while it comes and goes, reads or does not, and the server is
+//! killed in between: when it is back it gets everything that it does not have, once and in order,
+//! or is told that something is missing.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -27,7 +28,8 @@ struct Life {
     owed: VecDeque<u64>,
     /// Something did not fit while bob was away.
     turned_away: bool,
-    /// A loss was told of, and that this has happened is maybe not on the disk: after a kill it is told once more.
+    /// A loss was told of, and that this has happened is maybe not on the disk: after a kill it is
+    /// told once more.
     loss_reported: bool,
     /// Such a kill has happened: whatever is written down since, the loss is told of once more.
     notified_again: bool,

@@ -14,7 +14,8 @@ use crate::server::Server;
 /// Messages that each session misses.
 const MISSED: u64 = 3;
 
-/// Runs something for everybody, some at a time: a thundering herd is the server's trouble, not the test's.
+/// Runs something for everybody, some at a time: a thundering herd is the server's trouble, not the
+/// test's.
 pub(crate) async fn all<T, F: Future<Output = T>>(work: Vec<F>, at_once: usize) -> Vec<T> {
     futures_util::StreamExt::collect(futures_util::StreamExt::buffer_unordered(
         futures_util::stream::iter(work),
@@ -29,7 +30,8 @@ async fn begin(url: String) -> MockStarling {
     starling
 }
 
-/// Comes back, and looks at everything that is there: all that was missed, once, in order, and nothing else.
+/// Comes back, and looks at everything that is there: all that was missed, once, in order, and
+/// nothing else.
 async fn come_back(mut starling: MockStarling) -> MockStarling {
     starling.cut();
     let resumed = starling.resume().await;

@@ -1,4 +1,5 @@
-//! Writes that the threads of their clients run themselves are as good as those of the writer thread.
+//! Writes that the threads of their clients run themselves are as good as those of the writer
+//! thread.
 
 use std::sync::Arc;
 use std::sync::mpsc::channel;

@@ -59,7 +59,8 @@ impl Drop for Server {
 struct Client(BufReader<TcpStream>);
 
 impl Client {
-    /// Sends commands, and reads as many lines as their answers have. `None` once the server is gone.
+    /// Sends commands, and reads as many lines as their answers have. `None` once the server is
+    /// gone.
     fn ask(&mut self, commands: &str, lines: usize) -> Option<Vec<String>> {
         self.0.get_mut().write_all(commands.as_bytes()).ok()?;
         let read = |_| {

@@ -45,7 +45,8 @@ fn get(store: &Store, key: &str) -> Option<String> {
     store.view().value(key.as_bytes()).map(|value| String::from_utf8_lossy(value.as_bytes()).into_owned())
 }
 
-/// A disk with keys `1` to `count`, their values the same, as a power cut leaves it: all is flushed.
+/// A disk with keys `1` to `count`, their values the same, as a power cut leaves it: all is
+/// flushed.
 fn disk_with(count: u32) -> MemoryDisk {
     let disk = MemoryDisk::new(7);
     let store = open(&disk).unwrap();

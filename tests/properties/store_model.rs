@@ -1,7 +1,8 @@
 //! The store beside a map, with the power cut at any operation of the disk.
 //!
-//! What was answered is there afterwards; what was asked last and not answered is there or not, whole; nothing
-//! else is. In the modes that answer before the flush, some prefix of what was answered is there, whole.
+//! What was answered is there afterwards; what was asked last and not answered is there or not,
+//! whole; nothing else is. In the modes that answer before the flush, some prefix of what was
+//! answered is there, whole.
 
 use std::sync::Arc;
 
@@ -48,8 +49,8 @@ impl Run {
         Store::open(&self.options, deps).expect("it opens")
     }
 
-    /// Wishes until the power is cut, several at once. Adds the state after each of them, and gives how many of the last
-    /// ones have no answer.
+    /// Wishes until the power is cut, several at once. Adds the state after each of them, and gives
+    /// how many of the last ones have no answer.
     fn live(&mut self, store: &Store, states: &mut Vec<Model>) -> usize {
         let rt = tokio::runtime::Builder::new_current_thread().build().unwrap();
         self.versions.see(&store.view());

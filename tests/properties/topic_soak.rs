@@ -1,5 +1,6 @@
-//! Many sessions subscribe, are cut off, come back and subscribe anew while others publish. Whatever happens, each of them
-//! gets every publication of its topics once and in order, and the server's memory stays what it was.
+//! Many sessions subscribe, are cut off, come back and subscribe anew while others publish.
+//! Whatever happens, each of them gets every publication of its topics once and in order, and the
+//! server's memory stays what it was.
 //!
 //! `HELIOS_SOAK` says for how many seconds, `HELIOS_SOAK_SESSIONS` with how many sessions.
 
@@ -91,7 +92,8 @@ impl Listener {
             0 => {
                 let at = (self.random.next_u64() % 3) as usize;
                 let topic = self.seen.keys().nth(at).unwrap().clone();
-                // What came by the subscription before lies in front of this answer: it is taken first.
+                // What came by the subscription before lies in front of this answer: it is taken
+                // first.
                 self.starling.request("topic:unsubscribe", json!({ "topic": topic })).await.unwrap();
                 self.listen(Duration::from_millis(1), soak).await;
                 let since = json!({ "topic": topic, "since": self.starling.topic_position(&topic) });
@@ -111,8 +113,8 @@ impl Listener {
         }
     }
 
-    /// Subscribes, ends that and subscribes again as a page does that mounts twice: without waiting for answers. To our
-    /// client, what comes before the last answer is of a subscription before.
+    /// Subscribes, ends that and subscribes again as a page does that mounts twice: without waiting
+    /// for answers. To our client, what comes before the last answer is of a subscription before.
     async fn mount_twice(&mut self, soak: &Soak) {
         let at = (self.random.next_u64() % 3) as usize;
         let wanted = self.seen.keys().nth(at).unwrap().clone();
@@ -152,7 +154,8 @@ impl Listener {
     }
 }
 
-/// Whoever has subscribed to a pattern gets every publication of every topic that fits, also where nobody else is.
+/// Whoever has subscribed to a pattern gets every publication of every topic that fits, also where
+/// nobody else is.
 async fn overhear(mut peer: Client, soak: Rc<Soak>) {
     let published = |it: &Received| matches!(it, Received::Notification { published: Some(_), .. });
     let (mut seen, mut over) = (BTreeMap::<String, u64>::new(), None);

@@ -1,4 +1,5 @@
-//! Ten thousand subscribers of one topic are cut off at once, miss something, and come back at once.
+//! Ten thousand subscribers of one topic are cut off at once, miss something, and come back at
+//! once.
 //!
 //! `HELIOS_STORM` says how many sessions; goal P6 asks for 10,000 (`make storm`).
 
@@ -71,7 +72,8 @@ async fn every_subscriber_of_a_topic_is_cut_off_at_once_and_misses_nothing() {
     }
 }
 
-/// A million topics with a subscriber each are to fit into a gibibyte. `HELIOS_TOPICS` says how many there are.
+/// A million topics with a subscriber each are to fit into a gibibyte. `HELIOS_TOPICS` says how
+/// many there are.
 #[tokio::test]
 async fn topics_with_one_subscriber_are_small() {
     const EACH: usize = 1_000;

@@ -1,5 +1,5 @@
-//! A real server, killed with SIGKILL while peers work on universes. What was answered is there again, with the same
-//! ids; what was not is there as a whole or not at all.
+//! A real server, killed with SIGKILL while peers work on universes. What was answered is there
+//! again, with the same ids; what was not is there as a whole or not at all.
 
 use std::sync::Arc;
 use std::time::Duration;

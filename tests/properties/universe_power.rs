@@ -1,6 +1,8 @@
-//! Universes with the power cut at any operation of the disk, between the log and the objects beside it too.
+//! Universes with the power cut at any operation of the disk, between the log and the objects
+//! beside it too.
 //!
-//! What was answered is there afterwards, with its history; what was asked last and not answered is there or not, whole.
+//! What was answered is there afterwards, with its history; what was asked last and not answered is
+//! there or not, whole.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,5 +1,5 @@
-//! Universes beside deep copies: whatever is done, a change in one is visible in no other, and after any restart
-//! everything is there with the same ids.
+//! Universes beside deep copies: whatever is done, a change in one is visible in no other, and
+//! after any restart everything is there with the same ids.
 
 use std::collections::BTreeMap;
 use std::path::Path;

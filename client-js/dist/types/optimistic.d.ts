@@ -16,8 +16,8 @@ export class Optimistic<Value> {
     confirmed: Value;
     /** Changes without an answer, the oldest first. @type {Set<(value: Value) => Value>} */
     pending: Set<(value: Value) => Value>;
-    /** How often the server has told its value. */
-    told: number;
+    /** How often the server has sent its value. */
+    updates: number;
     /** @type {Emitter<{ change: Value }>} */
     events: Emitter<{
         change: Value;

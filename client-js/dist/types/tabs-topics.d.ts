@@ -4,8 +4,8 @@ export class TabTopics {
     /** @param {import('./index.js').Starling} client */
     constructor(client: import("./index.js").Starling);
     client: import("./index.js").Starling<any, any>;
-    /** @type {Map<string, Map<TabConnection, Wish>>} */
-    wishes: Map<string, Map<TabConnection, Wish>>;
+    /** @type {Map<string, Map<TabConnection, TabInterest>>} */
+    interests: Map<string, Map<TabConnection, TabInterest>>;
     /**
      * Subscribes a tab. What it has missed since a position is in the history.
      * @param {TabConnection} tab
@@ -28,9 +28,9 @@ export class TabTopics {
      * Puts what a tab has missed before what has arrived meanwhile.
      * @param {string} topic
      * @param {string} since
-     * @param {Wish} wish
+     * @param {TabInterest} interest
      */
-    replay(topic: string, since: string, wish: Wish): Promise<{
+    replay(topic: string, since: string, interest: TabInterest): Promise<{
         topic: string;
         position: any;
         recovered: boolean;
@@ -56,11 +56,11 @@ export class TabTopics {
     publish(name: string, publication: Publication): void;
     /**
      * @param {TabConnection} tab
-     * @param {Wish} wish
+     * @param {TabInterest} interest
      * @param {string} name
      * @param {Publication} publication
      */
-    deliver(tab: TabConnection, { filter }: Wish, name: string, { topic, data, ...published }: Publication): void;
+    deliver(tab: TabConnection, { filter }: TabInterest, name: string, { topic, data, ...published }: Publication): void;
     /**
      * @param {string} name
      * @param {string} topic
@@ -77,9 +77,9 @@ export class TabTopics {
     /**
      * @param {TabConnection} tab
      * @param {string} topic
-     * @param {Wish} [wish] only this one, not a newer one
+     * @param {TabInterest} [interest] only this one, not a newer one
      */
-    remove(tab: TabConnection, topic: string, wish?: Wish): boolean;
+    remove(tab: TabConnection, topic: string, interest?: TabInterest): boolean;
     /** @param {TabConnection} tab */
     leave(tab: TabConnection): void;
     /** @param {string} topic */
@@ -88,7 +88,7 @@ export class TabTopics {
 /**
  * What a tab wants of a topic. `held` are publications that arrive before the tab has its answer.
  */
-export type Wish = {
+export type TabInterest = {
     filter: Record<string, string | string[]>;
     presence: boolean;
     held: Publication[] | null;

@@ -17,8 +17,9 @@ pub struct TokenOptions {
     /// Age at which the signing key is rotated; the previous key stays valid for the tokens that it
     /// has signed. "0s" disables the rotation.
     pub key_rotation: DurationOption,
-    /// A secret that several servers share, of at least 32 characters: each accepts the tokens of the others,
-    /// and restores the state in them. "" for keys of its own. Preferably set by HELIOS__TOKENS__KEY.
+    /// A secret that several servers share, of at least 32 characters: each accepts the tokens of
+    /// the others, and restores the state in them. "" for keys of its own. Preferably set by
+    /// HELIOS__TOKENS__KEY.
     pub key: Secret,
     /// The secret before it, whose tokens are still accepted.
     pub previous_key: Secret,

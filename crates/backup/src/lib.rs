@@ -1,8 +1,9 @@
-//! Backups of a store: on schedule or by hand, in a directory or in a bucket that speaks S3, encrypted if there is a
-//! key.
+//! Backups of a store: on schedule or by hand, in a directory or in a bucket that speaks S3,
+//! encrypted if there is a key.
 //!
-//! A backup is a directory that `store::tools` makes. In a plain directory it stays as it is. In a bucket, or with a
-//! key, its files are cut into parts; the file with the list comes last, so that an incomplete backup has none.
+//! A backup is a directory that `store::tools` makes. In a plain directory it stays as it is. In a
+//! bucket, or with a key, its files are cut into parts; the file with the list comes last, so that
+//! an incomplete backup has none.
 
 mod bucket;
 mod error;
@@ -50,7 +51,8 @@ enum Place {
 pub struct NewBackup {
     /// Its name.
     pub name: String,
-    /// A universe that is incomplete in the backup, as it already was in the store. The rest is usable.
+    /// A universe that is incomplete in the backup, as it already was in the store. The rest is
+    /// usable.
     pub problem: Option<ToolError>,
 }
 
@@ -66,7 +68,8 @@ fn time_of(name: &str) -> Option<Timestamp> {
     time.to_zoned(jiff::tz::TimeZone::UTC).ok().map(|time| time.timestamp())
 }
 
-/// When a backup of this name was made, in milliseconds since the Unix epoch; `None` if it is not the name of one.
+/// When a backup of this name was made, in milliseconds since the Unix epoch; `None` if it is not
+/// the name of one.
 pub fn made_at(name: &str) -> Option<u64> {
     u64::try_from(time_of(name)?.as_millisecond()).ok()
 }
@@ -122,8 +125,8 @@ impl Backups {
         made.map(|problem| NewBackup { name, problem })
     }
 
-    /// The name of a backup that is made now. If there is one of the same second, or somebody is making it, it is that of
-    /// the next second.
+    /// The name of a backup that is made now. If there is one of the same second, or somebody is
+    /// making it, it is that of the next second.
     fn unused_name(&self, now: Timestamp) -> Result<String, BackupError> {
         let mut taken = self.list()?;
         if let Place::Parts(parts) = &self.0 {
@@ -141,7 +144,8 @@ impl Backups {
         Ok(name.expect("the seconds do not end"))
     }
 
-    /// Returns the names of all complete backups that [`Backups::create`] has made, the oldest first.
+    /// Returns the names of all complete backups that [`Backups::create`] has made, the oldest
+    /// first.
     ///
     /// # Errors
     /// If the place cannot be read.
@@ -160,7 +164,8 @@ impl Backups {
         Ok(names)
     }
 
-    /// Verifies every byte of a backup, its keys and its universes. `staging` is a directory for its files.
+    /// Verifies every byte of a backup, its keys and its universes. `staging` is a directory for
+    /// its files.
     ///
     /// # Errors
     /// If any part of it is damaged.
@@ -199,8 +204,9 @@ impl Backups {
         }
     }
 
-    /// Deletes all but the newest backups, and what interrupted attempts have left. Those from the future were made when
-    /// the clock was wrong, and count as the oldest. Returns how many backups were deleted.
+    /// Deletes all but the newest backups, and what interrupted attempts have left. Those from the
+    /// future were made when the clock was wrong, and count as the oldest. Returns how many backups
+    /// were deleted.
     ///
     /// # Errors
     /// If one cannot be deleted.

@@ -15,15 +15,15 @@ pub struct BackupOptions {
     pub to: String,
     /// How many are kept. Older ones are deleted.
     pub keep: usize,
-    /// A secret that encrypts them, of at least 16 characters; "" leaves them readable. Without it, they cannot be
-    /// restored: keep it in another place. Preferably set by HELIOS__BACKUP__KEY.
+    /// A secret that encrypts them, of at least 16 characters; "" leaves them readable. Without it,
+    /// they cannot be restored: keep it in another place. Preferably set by HELIOS__BACKUP__KEY.
     pub key: Secret,
     /// The service that keeps the bucket.
     pub s3: S3Options,
 }
 
-/// A service that speaks S3. The environment variables AWS_ENDPOINT_URL, AWS_REGION, AWS_ACCESS_KEY_ID and
-/// AWS_SECRET_ACCESS_KEY set these options too.
+/// A service that speaks S3. The environment variables AWS_ENDPOINT_URL, AWS_REGION,
+/// AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY set these options too.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct S3Options {

@@ -38,7 +38,8 @@ impl MetricGroup for BackupMetrics {
     }
 }
 
-/// The time of the last backup on schedule, in milliseconds since the Unix epoch; `None` if none was made yet.
+/// The time of the last backup on schedule, in milliseconds since the Unix epoch; `None` if none
+/// was made yet.
 pub fn last_backup(metrics: &Metrics) -> Option<u64> {
     let seconds = metrics.group::<BackupMetrics>().last.get();
     u64::try_from(seconds).ok().filter(|seconds| *seconds > 0).map(|seconds| seconds * 1_000)
@@ -49,8 +50,9 @@ pub fn is_failing(metrics: &Metrics) -> bool {
     metrics.group::<BackupMetrics>().failing.get() > 0
 }
 
-/// Makes a backup whenever the last one is older than `every`, also if that was before a restart. `patience` is how much
-/// older the last one may get: nodes that share a place take turns by it. Completes when the store is closed.
+/// Makes a backup whenever the last one is older than `every`, also if that was before a restart.
+/// `patience` is how much older the last one may get: nodes that share a place take turns by it.
+/// Completes when the store is closed.
 pub async fn run_schedule<Patience: Future<Output = Duration>>(
     options: BackupOptions,
     store: Store,

@@ -1,5 +1,6 @@
-//! Encrypts the parts of backups: ChaCha20-Poly1305 with a random nonce, and a key that HKDF derives from the secret.
-//! The name of a part is authenticated, so that none can take the place of another.
+//! Encrypts the parts of backups: ChaCha20-Poly1305 with a random nonce, and a key that HKDF
+//! derives from the secret. The name of a part is authenticated, so that none can take the place of
+//! another.
 
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use ring::hkdf::{HKDF_SHA256, Salt};

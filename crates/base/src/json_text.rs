@@ -11,7 +11,8 @@ pub fn unescaped_len(bytes: &[u8]) -> usize {
 
 #[inline]
 fn needs_escape(byte: u8) -> bool {
-    // Flipping a bit moves the quote next to the control characters, so that one comparison finds both.
+    // Flipping a bit moves the quote next to the control characters, so that one comparison finds
+    // both.
     (byte ^ 2 <= 0x20) | (byte == b'\\')
 }
 

@@ -14,7 +14,8 @@ impl<T> Live<T> {
         Self(Arc::new(ArcSwap::from_pointee(value)))
     }
 
-    /// The current value. It takes no lock; keep it only for one operation, so that the next one sees changes.
+    /// The current value. It takes no lock; keep it only for one operation, so that the next one
+    /// sees changes.
     pub fn get(&self) -> Guard<Arc<T>> {
         self.0.load()
     }

@@ -21,8 +21,8 @@ pub fn escape_for_terminal(text: &str) -> String {
     shown
 }
 
-/// Whether standard error shows lines that replace each other: it is a terminal, and not one that knows no commands
-/// (`TERM=dumb`).
+/// Whether standard error shows lines that replace each other: it is a terminal, and not one that
+/// knows no commands (`TERM=dumb`).
 pub fn shows_progress() -> bool {
     std::io::stderr().is_terminal() && std::env::var_os("TERM").is_none_or(|name| name != "dumb")
 }

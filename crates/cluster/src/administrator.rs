@@ -17,7 +17,8 @@ use crate::wire::{AdminRequest, NodeRequest, NodeResponse};
 /// How often a request follows the leader.
 const REDIRECTS_MAX: usize = 3;
 
-/// Executes requests of the operator of the cluster, on the node that they concern. Clones share it.
+/// Executes requests of the operator of the cluster, on the node that they concern. Clones share
+/// it.
 #[derive(Clone)]
 pub struct Administrator {
     pub(crate) node: Arc<RaftNode>,
@@ -61,8 +62,8 @@ impl Administrator {
         self.node.statistics.latency()
     }
 
-    /// Executes a request on the named node, or on this one. What only the leader can do goes to it.
-    /// `T` is the type of its answer in [`reports`](crate::reports).
+    /// Executes a request on the named node, or on this one. What only the leader can do goes to
+    /// it. `T` is the type of its answer in [`reports`](crate::reports).
     ///
     /// # Errors
     /// If the request is refused, or the node that it concerns does not answer.
@@ -76,8 +77,9 @@ impl Administrator {
         T::deserialize(answer).map_err(|error| AdminError::Refused(format!("an unexpected answer: {error}")))
     }
 
-    /// Begins a leadership transfer on the leader, and returns the node that takes over. It is for requests to the
-    /// server, which finishes those before the transfer. The log says if the transfer fails later.
+    /// Begins a leadership transfer on the leader, and returns the node that takes over. It is for
+    /// requests to the server, which finishes those before the transfer. The log says if the
+    /// transfer fails later.
     ///
     /// # Errors
     /// If that node is unknown, does not vote or does not answer.

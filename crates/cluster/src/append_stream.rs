@@ -11,8 +11,9 @@ use crate::raft_types::RaftTypes;
 /// How long a follower may wait to hear what is committed, if no entries follow that tell it.
 const COMMIT_DELAY: Duration = Duration::from_millis(2);
 
-/// Leaves out requests that only tell what is committed, if the next entries come soon enough to tell it
-/// too: half of all requests while clients write. The response to the entries counts for both.
+/// Leaves out requests that only tell what is committed, if the next entries come soon enough to
+/// tell it too: half of all requests while clients write. The response to the entries counts for
+/// both.
 pub(crate) fn join_commits(
     requests: impl Stream<Item = AppendEntriesRequest<RaftTypes>> + Unpin,
 ) -> impl Stream<Item = AppendEntriesRequest<RaftTypes>> {

@@ -38,8 +38,8 @@ fn file(path: &Path) -> impl FnOnce(io::Error) -> CertificateError {
     move |source| CertificateError::File { path, source }
 }
 
-/// Writes `ca.pem`, and for each node `NAME.pem` and `NAME-key.pem`, to a directory. An authority that
-/// is there already signs the new certificates. Returns the files that were written.
+/// Writes `ca.pem`, and for each node `NAME.pem` and `NAME-key.pem`, to a directory. An authority
+/// that is there already signs the new certificates. Returns the files that were written.
 ///
 /// # Errors
 /// If a file cannot be written, or a name cannot be used in a certificate.

@@ -118,13 +118,14 @@ impl ClusterNode {
         }
     }
 
-    /// Makes each leadership transfer wait for the receiver, so that a server can hand its clients over first.
-    /// Call it once, and close the receiver before [`ClusterNode::hand_over`].
+    /// Makes each leadership transfer wait for the receiver, so that a server can hand its clients
+    /// over first. Call it once, and close the receiver before [`ClusterNode::hand_over`].
     pub fn transfer_requests(&self) -> mpsc::Receiver<TransferRequest> {
         self.node.transfers.subscribe()
     }
 
-    /// Stops the node at once: later requests fail, and the outcome of those in progress is unknown.
+    /// Stops the node at once: later requests fail, and the outcome of those in progress is
+    /// unknown.
     pub async fn close(&self) {
         let node = Arc::clone(&self.node);
         if let Some(runtime) = &self.runtime {

@@ -1,4 +1,5 @@
-//! A node that stops tells the others, so that its clients keep their sockets until they have moved.
+//! A node that stops tells the others, so that its clients keep their sockets until they have
+//! moved.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -22,7 +23,8 @@ impl RaftNode {
         self.departures.send(departure).is_ok()
     }
 
-    /// Tells the followers that this leader stops. One that does not hear it disconnects its clients at the change.
+    /// Tells the followers that this leader stops. One that does not hear it disconnects its
+    /// clients at the change.
     pub(crate) async fn announce_handover(&self) {
         let (departure, members) =
             (Departure { node: self.id(), window_ms: 0 }, self.server_metrics().membership_config);

@@ -5,9 +5,9 @@
 //! client is told are ours.
 //!
 //! Reading order: `options`, `raft_types`, `log_storage`, `state_machine` (what the consensus works
-//! on), `wire`, `append_stream`, `network`, `handler` (between nodes), `node`, `proposer`, `members`,
-//! `admin`, `transfer`, `statistics`; `tcp`, `server`, `relay`, `multiplex`, `departure`, `cluster_node`
-//! (sockets and threads).
+//! on), `wire`, `append_stream`, `network`, `handler` (between nodes), `node`, `proposer`,
+//! `members`, `admin`, `transfer`, `statistics`; `tcp`, `server`, `relay`, `multiplex`,
+//! `departure`, `cluster_node` (sockets and threads).
 
 mod admin;
 mod administrator;

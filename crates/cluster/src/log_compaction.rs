@@ -7,8 +7,8 @@ use crate::state_machine::SNAPSHOT_RETRY;
 use store::StoreError;
 
 impl RaftNode {
-    /// Removes entries that a snapshot has, or asks for one if the log is too long. `asked` is when that was last. Returns
-    /// whether the consensus still runs.
+    /// Removes entries that a snapshot has, or asks for one if the log is too long. `asked` is when
+    /// that was last. Returns whether the consensus still runs.
     pub(crate) async fn compact_log(&self, asked: &mut Option<Instant>) -> bool {
         let bytes_max = self.options.log_bytes_max.0;
         let snapshot = self.replica.snapshot_file().map(|file| file.meta.at);

@@ -87,7 +87,8 @@ impl RaftLogStorage<RaftTypes> for LogStorage {
     }
 
     async fn truncate_after(&mut self, last: Option<LogIdOf<RaftTypes>>) -> io::Result<()> {
-        // If it came back after a power failure, it could contradict a snapshot that is installed next.
+        // If it came back after a power failure, it could contradict a snapshot that is installed
+        // next.
         let (done, flushed) = oneshot::channel();
         self.0.truncate(last.map_or(0, |last| last.index + 1), Box::new(|result| drop(done.send(result))));
         flushed.await.unwrap_or_else(|_| Err(io::ErrorKind::BrokenPipe.into()))

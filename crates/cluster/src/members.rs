@@ -210,7 +210,8 @@ impl RaftNode {
 
     async fn next_step(&self, node: u64, member: &Member) -> Result<Option<(Change, bool)>, String> {
         if self.log.state().purged.is_none() {
-            // With a snapshot a new node gets the id of the history, and data from before the cluster.
+            // With a snapshot a new node gets the id of the history, and data from before the
+            // cluster.
             if self.replica.snapshot_file().is_none() {
                 self.take_snapshot().await.map_err(|error| error.to_string())?;
             }

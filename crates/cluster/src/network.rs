@@ -31,8 +31,9 @@ const PIECE_BYTES: usize = 1 << 20;
 /// How long the other node may take for a piece.
 const PIECE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How long the other node may take to flush entries, and the network for each of their bytes (8 Mbit/s). Openraft
-/// suggests less than a heartbeat for any size, in which a large entry would never arrive.
+/// How long the other node may take to flush entries, and the network for each of their bytes (8
+/// Mbit/s). Openraft suggests less than a heartbeat for any size, in which a large entry would
+/// never arrive.
 const FLUSH_TIMEOUT: Duration = Duration::from_millis(500);
 const BYTE_TIMEOUT: Duration = Duration::from_micros(1);
 
@@ -139,7 +140,8 @@ impl<L: NodeLink> RaftPeer<L> {
             let begins = offset.unwrap_or(0);
             let (vote, meta) = (vote(from), Box::new(file.meta.clone()));
             let request = NodeRequest::Snapshot { vote, meta, offset: begins, length };
-            // After the last piece, the other node verifies and loads the snapshot: 10 MB in a second.
+            // After the last piece, the other node verifies and loads the snapshot: 10 MB in a
+            // second.
             let limit = PIECE_TIMEOUT + Duration::from_millis(length / 10_000);
             let call = self.link.call(request, std::mem::take(&mut piece));
             match tokio::time::timeout(limit, call).await??.0 {

@@ -1,5 +1,5 @@
-//! A running node of a cluster: leader election and replication by Raft, the store, and the tasks between
-//! them.
+//! A running node of a cluster: leader election and replication by Raft, the store, and the tasks
+//! between them.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64};
@@ -147,8 +147,8 @@ impl RaftNode {
         self.replica.node()
     }
 
-    /// What the consensus tells about this node. It is a copy: as long as it is only borrowed, the consensus
-    /// waits, and so does the next borrower.
+    /// What the consensus tells about this node. It is a copy: as long as it is only borrowed, the
+    /// consensus waits, and so does the next borrower.
     pub(crate) fn metrics(&self) -> RaftMetrics<RaftTypes> {
         self.raft.metrics().borrow_watched().clone()
     }
@@ -204,7 +204,8 @@ impl RaftNode {
         }
     }
 
-    /// A transfer of leadership passes through a moment without a leader, which is no reason for a warning.
+    /// A transfer of leadership passes through a moment without a leader, which is no reason for a
+    /// warning.
     async fn warn_without_leader(self: Arc<Self>) {
         tokio::time::sleep(HOUSEKEEPING).await;
         if self.leader().is_none() {
@@ -243,8 +244,8 @@ impl RaftNode {
         }
     }
 
-    /// Makes sure that this node leads, and has applied everything that was committed before. Returns the
-    /// term.
+    /// Makes sure that this node leads, and has applied everything that was committed before.
+    /// Returns the term.
     async fn confirm(&self, policy: ReadPolicy) -> Result<Option<u64>, StoreError> {
         // If another node leads now, what this one waits for may never come.
         let limit = 2 * self.options.election_timeout.get();
@@ -283,8 +284,8 @@ impl RaftNode {
         self.replica.leads() && self.has_majority()
     }
 
-    /// Whether a majority has answered this node so recently that no other one can lead. If another one
-    /// leads: whether it was heard recently.
+    /// Whether a majority has answered this node so recently that no other one can lead. If another
+    /// one leads: whether it was heard recently.
     pub(crate) fn has_majority(&self) -> bool {
         let now = self.metrics();
         let alone = now.membership_config.voter_ids().count() < 2;

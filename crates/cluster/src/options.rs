@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 
 use base::{ByteSize, DurationOption};
 
-/// A cluster of three or five nodes that are one durable store. The option raft makes this process one
-/// of its nodes.
+/// A cluster of three or five nodes that are one durable store. The option raft makes this process
+/// one of its nodes.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct ClusterOptions {
@@ -29,22 +29,23 @@ pub struct ClusterOptions {
     /// Addresses of nodes of an existing cluster that this node joins, unless it belongs to it.
     pub join: Vec<String>,
     /// Which writes a read sees: "linearizable" all that were answered before it; "lease" the same
-    /// without asking the other nodes, if clocks run at the same speed; "local" those that this node
-    /// has applied, on any node.
+    /// without asking the other nodes, if clocks run at the same speed; "local" those that this
+    /// node has applied, on any node.
     pub reads: ReadConsistency,
     /// What a node does with clients if another one leads: "forward" their connections to the
     /// leader, or "refuse" their writes with its address.
     pub writes: FollowerWrites,
     /// Time between heartbeats of the leader.
     pub heartbeat: DurationOption,
-    /// Time without a heartbeat of the leader before a node starts an election, extended at random up to
-    /// twice as long.
+    /// Time without a heartbeat of the leader before a node starts an election, extended at random
+    /// up to twice as long.
     pub election_timeout: DurationOption,
     /// How long a write may wait for a majority; then its outcome is unknown.
     pub commit_timeout: DurationOption,
     /// Size of the replicated log in memory at which a snapshot replaces it.
     pub log_bytes_max: ByteSize,
-    /// Maximum number of connections from other nodes. Clients that they forward count where they arrive.
+    /// Maximum number of connections from other nodes. Clients that they forward count where they
+    /// arrive.
     pub connections_max: usize,
     /// Certificates of the nodes: `helios cluster certs` makes them.
     pub tls: ClusterTls,
@@ -54,7 +55,8 @@ pub struct ClusterOptions {
 #[derive(Clone, Default, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct ClusterTls {
-    /// PEM file with the certificate of the authority that signs those of all nodes; "" disables TLS.
+    /// PEM file with the certificate of the authority that signs those of all nodes; "" disables
+    /// TLS.
     pub ca: PathBuf,
     /// PEM file with the certificate of this node.
     pub cert: PathBuf,

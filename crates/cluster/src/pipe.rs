@@ -17,8 +17,8 @@ use tokio_util::task::AbortOnDropHandle;
 /// How long a client may take to end its side once the leader has ended the other.
 pub(crate) const FAREWELL: Duration = Duration::from_secs(2);
 
-/// How long one side may accept nothing. The leader has its own rules for slow readers, but cannot end a
-/// connection whose other half is stuck here.
+/// How long one side may accept nothing. The leader has its own rules for slow readers, but cannot
+/// end a connection whose other half is stuck here.
 const STALLED: Duration = Duration::from_secs(60);
 
 /// How long a node that stops waits for the answer to a client.
@@ -43,15 +43,16 @@ enum Conversation {
     WebSocket,
 }
 
-/// Forwards everything until the leader ends the connection, or the client does and has its answers.
-/// After `closing`, it ends once the client waits for nothing.
+/// Forwards everything until the leader ends the connection, or the client does and has its
+/// answers. After `closing`, it ends once the client waits for nothing.
 pub(crate) async fn join(
     client: impl AsyncRead + AsyncWrite + Send + 'static,
     leader: impl AsyncRead + AsyncWrite + Send + 'static,
     closing: impl Future<Output = ()>,
 ) {
     let conversation = Arc::new(Mutex::new(Conversation::Answered(Instant::now())));
-    // A task of its own: otherwise each message would poll everything else that the caller waits for.
+    // A task of its own: otherwise each message would poll everything else that the caller waits
+    // for.
     let copying = AbortOnDropHandle::new(tokio::spawn(copy_both(client, leader, Arc::clone(&conversation))));
     let answered = async {
         while !conversation.lock().is_over() {
@@ -95,7 +96,8 @@ async fn copy_both(
         let up = copy(from_client, to_leader, |_| conversation.lock().client_sent());
         let down = copy(from_leader, to_client, |bytes| conversation.lock().leader_sent(bytes));
     }
-    // After an error, nobody is there for the other direction. But a leader that reads no more may have answered.
+    // After an error, nobody is there for the other direction. But a leader that reads no more may
+    // have answered.
     tokio::select! {
         ended = &mut up => if ended.err().is_none_or(|error| error.kind() == io::ErrorKind::BrokenPipe) {
             drop(down.await);
@@ -125,7 +127,8 @@ async fn copy(
     to.shutdown().await
 }
 
-/// Copies while `to` takes everything at once. Returns what it has not taken, or `None` at the end of `from`.
+/// Copies while `to` takes everything at once. Returns what it has not taken, or `None` at the end
+/// of `from`.
 fn poll_copy(
     cx: &mut Context<'_>,
     mut from: Pin<&mut impl AsyncRead>,

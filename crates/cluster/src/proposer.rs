@@ -14,8 +14,8 @@ use tokio::time::timeout;
 use crate::node::RaftNode;
 use crate::raft_types::LogRecords;
 
-/// Batches that wait for a majority at the same time. Requests gather meanwhile: with two, 64 clients
-/// wrote 17,000 times a second instead of 18,700.
+/// Batches that wait for a majority at the same time. Requests gather meanwhile: with two, 64
+/// clients wrote 17,000 times a second instead of 18,700.
 const IN_FLIGHT_MAX: usize = 1;
 
 /// Without a majority a batch waits for good, but requests are answered again once it is given up.
@@ -48,8 +48,8 @@ impl RaftNode {
         }
     }
 
-    /// Appends a batch to the log, and returns what waits for its outcome: the proposal, if it was not
-    /// accepted.
+    /// Appends a batch to the log, and returns what waits for its outcome: the proposal, if it was
+    /// not accepted.
     async fn submit(&self, proposal: Proposal) -> impl Future<Output = Option<Proposal>> + Send + use<> {
         let (responder, outcome) = OneshotResponder::new_pair();
         let records = LogRecords(proposal.records.clone());
@@ -66,8 +66,8 @@ impl RaftNode {
         }
     }
 
-    /// After a refusal this node may still lead, for example if it could not hand over. A blank entry
-    /// then separates what was refused from what follows.
+    /// After a refusal this node may still lead, for example if it could not hand over. A blank
+    /// entry then separates what was refused from what follows.
     pub(crate) fn resume(self: &Arc<Self>) {
         if !self.replica.waits_for_blank() || self.resuming.swap(true, Ordering::AcqRel) {
             return;

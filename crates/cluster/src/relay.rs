@@ -27,14 +27,15 @@ use crate::wire::{ClientPort, Departure, NodeRequest, NodeResponse};
 /// How long a new client waits for a leader: an election takes about a second.
 const LEADER_WAIT: Duration = Duration::from_secs(5);
 
-/// Clients that a node takes to the leader at the same time. After a fail-over, all of them at once (a thundering herd)
-/// would delay the heartbeats until the next election.
+/// Clients that a node takes to the leader at the same time. After a fail-over, all of them at once
+/// (a thundering herd) would delay the heartbeats until the next election.
 const DIALS_MAX: usize = 16;
 
 /// How long a node that stops waits for the leader to take note of it.
 const NOTICE_WAIT: Duration = Duration::from_secs(1);
 
-/// The exponential backoff between attempts to take a client to the leader. It begins anew with each leader.
+/// The exponential backoff between attempts to take a client to the leader. It begins anew with
+/// each leader.
 const RETRY_MIN: Duration = Duration::from_millis(4);
 const RETRY_MAX: Duration = Duration::from_millis(50);
 
@@ -54,8 +55,8 @@ pub struct Relay {
 pub(crate) struct Uplink {
     /// Places for connections to the leader that are being opened.
     dials: Semaphore,
-    /// The link for web clients, and the term in which it was opened. That of an earlier term is about to end, also if
-    /// the same node leads again.
+    /// The link for web clients, and the term in which it was opened. That of an earlier term is
+    /// about to end, also if the same node leads again.
     link: Mutex<Option<(u64, LinkAttempt)>>,
 }
 
@@ -85,8 +86,8 @@ impl Relay {
         self.node.replica.leads() || self.node.options.writes == FollowerWrites::Refuse
     }
 
-    /// Whether this node leads, and a majority has answered it recently. Another one may lead soon after
-    /// this ends, so what depends on a single leader must end too.
+    /// Whether this node leads, and a majority has answered it recently. Another one may lead soon
+    /// after this ends, so what depends on a single leader must end too.
     pub fn leads(&self) -> bool {
         self.node.leads()
     }
@@ -96,8 +97,8 @@ impl Relay {
         self.node.replica.tenure().filter(|_| self.node.has_majority())
     }
 
-    /// Before this node stops: makes the leader ask the clients that it forwards to move to another node, spread
-    /// over `window`. Returns whether they are asked.
+    /// Before this node stops: makes the leader ask the clients that it forwards to move to another
+    /// node, spread over `window`. Returns whether they are asked.
     pub async fn announce_departure(&self, window: Duration) -> bool {
         let departure = Departure { node: self.node.id(), window_ms: window.as_millis() as u64 };
         let ask =
@@ -110,8 +111,8 @@ impl Relay {
         self.node.departures.subscribe()
     }
 
-    /// Waits until the leader was silent for so long that there would be another one, if there were a
-    /// majority.
+    /// Waits until the leader was silent for so long that there would be another one, if there were
+    /// a majority.
     async fn leader_lost(&self) {
         let mut silence = Duration::ZERO;
         while silence < LEADER_WAIT {
@@ -122,26 +123,29 @@ impl Relay {
         }
     }
 
-    /// Before this leader stops: makes the followers keep the connections to it when another node leads.
+    /// Before this leader stops: makes the followers keep the connections to it when another node
+    /// leads.
     pub async fn announce_handover(&self) {
         self.node.announce_handover().await;
     }
 
-    /// Waits until the leader or the term changes. Returns how long connections to the former leader are kept.
+    /// Waits until the leader or the term changes. Returns how long connections to the former
+    /// leader are kept.
     fn leader_changed(&self) -> impl Future<Output = Duration> + Send + use<> {
         let (node, mut changes) = (Arc::clone(&self.node), self.node.raft.server_metrics());
         let leadership = |now: &RaftServerMetrics<RaftTypes>| (now.current_leader, now.vote.leader_id.term);
         let before @ (_, term) = leadership(&changes.borrow_watched());
         async move {
             while leadership(&changes.borrow_watched()) == before && changes.changed().await.is_ok() {}
-            // A leader that has lost its power says nothing. One that stops closes them when its clients have moved.
+            // A leader that has lost its power says nothing. One that stops closes them when its
+            // clients have moved.
             if node.ending_term.load(Ordering::Relaxed) == term { HANDOVER_MAX } else { Duration::ZERO }
         }
     }
 
     /// Forwards a client to a port of the leader until either side ends the connection. Returns its
-    /// stream if this node leads now. After `closing`, it ends once the client has its answer. `refusal` is
-    /// what the client is sent if there is no leader.
+    /// stream if this node leads now. After `closing`, it ends once the client has its answer.
+    /// `refusal` is what the client is sent if there is no leader.
     ///
     /// # Errors
     /// If the connection fails.
@@ -205,7 +209,8 @@ impl Relay {
         }
     }
 
-    /// The link to the leader, which is opened if there is none. `None` if its version has no links.
+    /// The link to the leader, which is opened if there is none. `None` if its version has no
+    /// links.
     async fn link(&self) -> io::Result<Option<MultiplexedLink>> {
         let mut known = self.uplink.link.lock().await;
         let leader_changed = self.leader_changed();

@@ -65,7 +65,8 @@ impl RaftSnapshotBuilder<RaftTypes> for SnapshotBuilder {
             let began = Instant::now();
             let written = blocking(self.0.mode, move || task.run()).await;
             self.0.count(SnapshotKind::Created, written.as_ref().ok(), began);
-            // An error here would end the consensus. The node can go on with its last snapshot and a longer log.
+            // An error here would end the consensus. The node can go on with its last snapshot and
+            // a longer log.
             if let Some(file) = written.ok().or_else(|| self.0.replica.snapshot_file()) {
                 return Ok(snapshot(file));
             }

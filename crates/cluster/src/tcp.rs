@@ -37,10 +37,11 @@ pub(crate) struct TcpLink {
     dialer: Dialer,
     node: Option<u64>,
     address: String,
-    /// The open connection, unless a call was cut short: its response could be taken for that of the
-    /// next one.
+    /// The open connection, unless a call was cut short: its response could be taken for that of
+    /// the next one.
     stream: Option<BufReader<Box<dyn Stream>>>,
-    /// The connection that is being opened. It outlives a call: its round trips may take longer than a heartbeat.
+    /// The connection that is being opened. It outlives a call: its round trips may take longer
+    /// than a heartbeat.
     connecting: Option<AbortOnDropHandle<io::Result<Box<dyn Stream>>>>,
 }
 

@@ -49,7 +49,8 @@ impl Transfers {
         requests
     }
 
-    /// Waits until the server has handed over. It learns of the end of the transfer when the result is dropped.
+    /// Waits until the server has handed over. It learns of the end of the transfer when the result
+    /// is dropped.
     async fn prepare(&self) -> Result<oneshot::Sender<()>, String> {
         let ((ready, prepared), (end, over)) = (oneshot::channel(), oneshot::channel());
         if let Some(server) = self.server.get()
@@ -62,12 +63,14 @@ impl Transfers {
 }
 
 impl RaftNode {
-    /// Whether this node takes clients of others. During a transfer, they wait there for the next leader.
+    /// Whether this node takes clients of others. During a transfer, they wait there for the next
+    /// leader.
     pub(crate) fn takes_clients(&self) -> bool {
         self.leads() && self.transfers.turn.available_permits() > 0
     }
 
-    /// The node that is to lead: the named one if it can, or else the other voter with the most entries.
+    /// The node that is to lead: the named one if it can, or else the other voter with the most
+    /// entries.
     pub(crate) async fn successor(&self, name: Option<&str>) -> Result<ClusterPeer, String> {
         let mut voters = self.peers().into_iter().filter(|peer| peer.votes);
         let Some(name) = name else {

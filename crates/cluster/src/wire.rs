@@ -94,12 +94,14 @@ pub enum NodeRequest {
         #[serde(default)]
         port: ClientPort,
     },
-    /// From here on it is a multiplexed link, which carries the web clients of the caller. The answer is its id.
+    /// From here on it is a multiplexed link, which carries the web clients of the caller. The
+    /// answer is its id.
     Link {
         /// The id of the caller.
         via: u64,
     },
-    /// From here on it continues a link whose connection was cut. The answer is the bytes that the node has received.
+    /// From here on it continues a link whose connection was cut. The answer is the bytes that the
+    /// node has received.
     ResumeLink {
         /// The id of the link.
         link: u64,

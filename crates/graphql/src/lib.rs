@@ -1,10 +1,10 @@
 //! GraphQL over the methods of a server, for clients that have it already.
 //!
-//! The schema is made from the JSON Schemas that methods have anyway (`types`, `schema`): those that only
-//! read are queries, all others mutations, and topics and keys are subscriptions (`subscriptions`). Each
-//! field calls its method through a [`Caller`](session::Caller), so that permissions, limits and metrics
-//! are the same as everywhere. Who answers it is up to the transport: an HTTP request, or a session for
-//! WebSockets (`socket`) and event streams.
+//! The schema is made from the JSON Schemas that methods have anyway (`types`, `schema`): those
+//! that only read are queries, all others mutations, and topics and keys are subscriptions
+//! (`subscriptions`). Each field calls its method through a [`Caller`](session::Caller), so that
+//! permissions, limits and metrics are the same as everywhere. Who answers it is up to the
+//! transport: an HTTP request, or a session for WebSockets (`socket`) and event streams.
 
 mod operations;
 mod options;

@@ -10,7 +10,8 @@ use serde::{Deserialize, Serialize};
 pub struct GraphQlOptions {
     /// Whether GraphQL is enabled.
     pub enabled: bool,
-    /// Whether clients may ask for the schema, which tools need. It lists what system:methods lists.
+    /// Whether clients may ask for the schema, which tools need. It lists what system:methods
+    /// lists.
     pub introspection: bool,
     /// Maximum nesting depth of the fields of a request.
     pub depth_max: usize,
@@ -18,7 +19,8 @@ pub struct GraphQlOptions {
     pub complexity_max: usize,
     /// Maximum number of requests in a batch.
     pub batch_max: usize,
-    /// How many queries are kept, so that clients only send their hash (automatic persisted queries).
+    /// How many queries are kept, so that clients only send their hash (automatic persisted
+    /// queries).
     pub persisted_max: usize,
 }
 

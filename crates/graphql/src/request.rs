@@ -11,8 +11,8 @@ use session::MethodFailure;
 /// The longest query, in bytes. While it is parsed, other clients of the thread wait.
 const QUERY_BYTES_MAX: usize = 100_000;
 
-/// The most bytes that the results of one request have together: a short query can ask for a long value
-/// many times.
+/// The most bytes that the results of one request have together: a short query can ask for a long
+/// value many times.
 const RESULTS_BYTES_MAX: usize = 16 << 20;
 
 /// Prepares a request.

@@ -24,8 +24,8 @@ use base::StarlingId;
 use protocol::{Codec, Payload};
 
 /// Stores durable histories; implemented over the key-value store in `methods/topics`. Every
-/// publication that is written, by this hub or in another commit, comes back through [`Hub::deliver_persisted`]
-/// in order, and only then goes to subscribers.
+/// publication that is written, by this hub or in another commit, comes back through
+/// [`Hub::deliver_persisted`] in order, and only then goes to subscribers.
 pub trait HistoryStore: Send + Sync + Debug + 'static {
     /// Returns the epoch of these histories; it differs for every store.
     fn epoch(&self) -> u32;
@@ -120,8 +120,8 @@ impl PublicationRecord {
 }
 
 impl Hub {
-    /// Encodes a publication as the [`HistoryStore`] stores it, for callers that write it in a commit of
-    /// their own.
+    /// Encodes a publication as the [`HistoryStore`] stores it, for callers that write it in a
+    /// commit of their own.
     ///
     /// # Errors
     /// If the topic name is invalid, its namespace is not configured, or the data is too long.

@@ -1,4 +1,5 @@
-//! Publications for those who are there, such as "ann is typing": they are neither kept nor replayed.
+//! Publications for those who are there, such as "ann is typing": they are neither kept nor
+//! replayed.
 
 use std::sync::Arc;
 

@@ -5,7 +5,8 @@
 //! `subscribe` and `publish` hold the public operations, `presence` knows which sessions are in a
 //! topic, `maintenance` runs the timers, `durable_history` handles histories that outlive the
 //! process, `snapshot` those that move to another server, and `outlet` publications between
-//! servers. A topic's lock orders its publications, so that every subscriber gets them in that order.
+//! servers. A topic's lock orders its publications, so that every subscriber gets them in that
+//! order.
 //!
 //! Not here on purpose: sockets and sessions (a subscriber is anything that implements
 //! [`Listener`]), keys and values, and authorization, which callers check first.
@@ -113,8 +114,8 @@ struct Inner {
     sequence: AtomicU64,
     /// Total bytes of all histories.
     history_bytes: AtomicU64,
-    /// Publishers waiting for their publication to come back from the [`HistoryStore`], by publication
-    /// id.
+    /// Publishers waiting for their publication to come back from the [`HistoryStore`], by
+    /// publication id.
     pending_publishes: Mutex<HashMap<u64, oneshot::Sender<usize>>>,
     last_publish_id: AtomicU64,
     closed: AtomicBool,

@@ -13,7 +13,8 @@ use base::{ByteSize, DurationOption, Secret};
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct NatsOptions {
-    /// The NATS servers, such as "nats://10.0.0.5:4222" or "tls://nats.example.com". Without any, NATS is not used.
+    /// The NATS servers, such as "nats://10.0.0.5:4222" or "tls://nats.example.com". Without any,
+    /// NATS is not used.
     pub servers: Vec<String>,
     /// The namespaces whose publications this server sends to the others.
     pub export: Vec<String>,
@@ -27,10 +28,11 @@ pub struct NatsOptions {
     pub password: Secret,
     /// A file with the certificate authority of the NATS servers (PEM). Empty: those of the system.
     pub ca: PathBuf,
-    /// Bytes of the last publications of each exported namespace, from which others fetch what they have missed.
+    /// Bytes of the last publications of each exported namespace, from which others fetch what they
+    /// have missed.
     pub buffer_bytes: ByteSize,
-    /// How often this server says that it is there. After five times as long without it, the others tell their
-    /// subscribers of a gap.
+    /// How often this server says that it is there. After five times as long without it, the others
+    /// tell their subscribers of a gap.
     pub heartbeat: DurationOption,
 }
 

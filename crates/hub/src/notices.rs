@@ -12,7 +12,8 @@ use protocol::Payload;
 pub(super) const LAGGED: &str = "lagged";
 
 impl Hub {
-    /// Notifies the subscribers of a topic that publications are missing; `missed` is 0 if their number is unknown.
+    /// Notifies the subscribers of a topic that publications are missing; `missed` is 0 if their
+    /// number is unknown.
     pub(super) fn notify_gap(&self, topic: &Topic, state: &TopicState, missed: u64, reason: &str) {
         let data = serde_json::json!({ "topic": &*topic.name, "missed": missed, "reason": reason });
         if let Ok(data) = Payload::json(&data) {

@@ -12,15 +12,16 @@ use super::topic::Topic;
 
 /// Takes the publications of this server to others.
 pub trait Outlet: Send + Sync + Debug + 'static {
-    /// Takes a publication. It is called in the order of each topic and under its lock, so it must not wait.
+    /// Takes a publication. It is called in the order of each topic and under its lock, so it must
+    /// not wait.
     fn forward(&self, namespace: &str, publication: &PublishRequest);
     /// Notes that publications of a namespace were not forwarded.
     fn forward_gap(&self, namespace: &str);
 }
 
 impl Hub {
-    /// Publishes what another server has published: it does not go to the [`Outlet`] again, and is not written to a
-    /// durable history. Waits while too many publications are on their way.
+    /// Publishes what another server has published: it does not go to the [`Outlet`] again, and is
+    /// not written to a durable history. Waits while too many publications are on their way.
     ///
     /// # Errors
     /// As for [`Hub::publish`]. The subscribers of the topic are notified of the gap then.
@@ -44,8 +45,9 @@ impl Hub {
         published.map(drop)
     }
 
-    /// Tells the subscribers of all topics in a namespace that publications of another server may be missing. Those
-    /// who are disconnected learn it when they return: no position from before can be recovered.
+    /// Tells the subscribers of all topics in a namespace that publications of another server may
+    /// be missing. Those who are disconnected learn it when they return: no position from before
+    /// can be recovered.
     pub fn report_remote_gap(&self, namespace: &str) {
         let Some(namespace) = self.namespace(namespace) else { return };
         let topics = || self.0.table.select(|topic| topic.namespace.name() == namespace.name());
@@ -70,7 +72,8 @@ impl Hub {
         namespace.floor.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Tells other servers that publications of durable topics may not have come through [`Hub::deliver_persisted`].
+    /// Tells other servers that publications of durable topics may not have come through
+    /// [`Hub::deliver_persisted`].
     pub fn forward_durable_gap(&self) {
         let Some(outlet) = &self.0.deps.outlet else { return };
         let durable = self.0.namespaces.all().filter(|namespace| namespace.options().durable);

@@ -64,7 +64,8 @@ pub struct PresencePage {
     pub anonymous: usize,
 }
 
-/// A page ends early when its members say more than this about themselves: it must fit into one message.
+/// A page ends early when its members say more than this about themselves: it must fit into one
+/// message.
 const ABOUT_BYTES_MAX: usize = 512 * 1024;
 
 impl Presence {

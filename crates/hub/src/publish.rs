@@ -32,7 +32,8 @@ pub struct PublishRequest {
     pub tags: Tags,
     /// The publisher; `None` if it is not disclosed or is the server itself.
     pub from: Option<Sender>,
-    /// Only for subscribers who are connected now: it is not kept, and has the position of the one before.
+    /// Only for subscribers who are connected now: it is not kept, and has the position of the one
+    /// before.
     pub ephemeral: bool,
     /// The session that does not get it, mostly that of the publisher.
     pub except: Option<StarlingId>,
@@ -143,8 +144,8 @@ impl Hub {
         Ok(self.start_publication(request).await?.delivered().await)
     }
 
-    /// Publishes a message without waiting for its subscribers. Publications that are started one after
-    /// the other arrive in this order. While too many are on their way, this waits for them
+    /// Publishes a message without waiting for its subscribers. Publications that are started one
+    /// after the other arrive in this order. While too many are on their way, this waits for them
     /// ([`crate::TopicOptions::in_flight_max`]).
     ///
     /// # Errors

@@ -153,7 +153,8 @@ impl Shard {
             let is_idle = round.is_empty() && waiting.is_empty() && self.queue.lock().is_empty();
             let lagging = (lapped || is_idle) && self.drain();
             match (is_idle, lagging) {
-                // The tasks of a thread run in turn: this returns after the connections have written.
+                // The tasks of a thread run in turn: this returns after the connections have
+                // written.
                 (false, _) => tokio::task::yield_now().await,
                 (true, true) => drop(tokio::time::timeout(BACKLOG_RETRY, self.wakeup.notified()).await),
                 (true, false) => self.wakeup.notified().await,
@@ -187,7 +188,8 @@ impl Shard {
         lapped
     }
 
-    /// Offers a round to the subscribers whose turn it is. Returns their number, and that of all slots.
+    /// Offers a round to the subscribers whose turn it is. Returns their number, and that of all
+    /// slots.
     fn offer_slice(&self, round: &mut Round) -> (usize, usize) {
         let ShardTopics { all, lagging } = &mut *self.topics.lock();
         let topic = round.topic();

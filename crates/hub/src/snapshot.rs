@@ -18,8 +18,8 @@ use super::topic::Topic;
 /// What a topic takes in a snapshot beside its name, at most.
 const TOPIC_BYTES: usize = 64;
 
-/// The positions and the newest publications of volatile topics. Restore it once at most: two hubs that continue
-/// from it would give the same positions to different publications.
+/// The positions and the newest publications of volatile topics. Restore it once at most: two hubs
+/// that continue from it would give the same positions to different publications.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct TopicsSnapshot {
     namespaces: BTreeMap<String, NamespaceRecord>,
@@ -43,8 +43,9 @@ struct TopicRecord {
 }
 
 impl Hub {
-    /// Closes the hub, and takes a snapshot of these volatile namespaces that has about `bytes_max` of JSON at most.
-    /// What does not fit is treated as expired: first the oldest publications, then topics.
+    /// Closes the hub, and takes a snapshot of these volatile namespaces that has about `bytes_max`
+    /// of JSON at most. What does not fit is treated as expired: first the oldest publications,
+    /// then topics.
     pub fn close_with_snapshot(&self, namespaces: &[String], bytes_max: usize) -> TopicsSnapshot {
         self.close();
         let (mut snapshot, mut room, mut histories) = (TopicsSnapshot::default(), bytes_max, Vec::new());

@@ -1,5 +1,5 @@
-//! Identity: who a caller is, what it may do, and the tokens that prove it. Pure: keys and times are
-//! arguments, and nothing is stored.
+//! Identity: who a caller is, what it may do, and the tokens that prove it. Pure: keys and times
+//! are arguments, and nothing is stored.
 //!
 //! `principal` is the authenticated caller, `permission` matches permissions against grants. `keys`
 //! and `signing` are the signing keys of tokens and their use; `state_token` is the token for

@@ -15,7 +15,8 @@ use ring::hmac;
 use super::keys::TokenKey;
 
 /// Makes `jsonwebtoken` use the signatures of this file. If the program has installed another
-/// provider before, that one stays: HS256 is the same everywhere. To be called before the first token.
+/// provider before, that one stays: HS256 is the same everywhere. To be called before the first
+/// token.
 pub fn install() {
     static PROVIDER: CryptoProvider = CryptoProvider {
         signer_factory: |algorithm, key| Ok(Box::new(Hs256::new(*algorithm, key.as_bytes())?)),

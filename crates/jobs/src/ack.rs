@@ -1,5 +1,5 @@
-//! Acknowledges jobs, and the other operations of the holder of a lease: failure reports, lease renewal
-//! and the release of a job.
+//! Acknowledges jobs, and the other operations of the holder of a lease: failure reports, lease
+//! renewal and the release of a job.
 
 use serde_json::value::RawValue;
 

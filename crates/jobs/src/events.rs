@@ -96,8 +96,8 @@ impl EventRecorder {
     }
 }
 
-/// Records the span of an attempt that has ended, whichever worker made it. Without a trace of the caller that enqueued the
-/// job, it is one of its own.
+/// Records the span of an attempt that has ended, whichever worker made it. Without a trace of the
+/// caller that enqueued the job, it is one of its own.
 fn record_attempt(job: &Job, error: Option<&str>) {
     let Some(attempt) = job.history.last() else { return };
     let caused = job.trace.zip(job.attempt_span());

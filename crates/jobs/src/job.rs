@@ -221,7 +221,8 @@ pub struct JobLogLine {
     pub text: String,
 }
 
-/// Bytes of a line in the log of a job, what each needs besides, and bytes of all: the oldest ones are dropped.
+/// Bytes of a line in the log of a job, what each needs besides, and bytes of all: the oldest ones
+/// are dropped.
 pub(super) const LOG_LINE_MAX: usize = 1_024;
 const LOG_LINE_FRAME: usize = 64;
 const LOG_MAX: usize = 16 * 1_024;
@@ -247,7 +248,8 @@ impl Job {
         self.trace.map(|trace| trace.with_span(id))
     }
 
-    /// What log lines of its handler say: its id instead of that of a request, and the span of the attempt.
+    /// What log lines of its handler say: its id instead of that of a request, and the span of the
+    /// attempt.
     pub(super) fn labels(&self) -> RequestLabels {
         RequestLabels { id: self.id.hyphenated(), user: None, trace: self.attempt_span() }
     }

@@ -4,8 +4,8 @@
 //! exactly once.
 //!
 //! A job is a key of the store, and each change of its state is one transaction of the store
-//! ([`store::Transaction`]), which reads and writes atomically: two workers never hold the same lease,
-//! and a change can be part of any other commit. There is no second copy of the state and no
+//! ([`store::Transaction`]), which reads and writes atomically: two workers never hold the same
+//! lease, and a change can be part of any other commit. There is no second copy of the state and no
 //! thread: waiting jobs are found by the order of their keys, also after a restart.
 //!
 //! In reading order: `ids`, `job` and `keys` define the data. `step` is one transition of the state
@@ -129,8 +129,8 @@ pub enum JobNotification {
 const NOTIFICATIONS_MAX: usize = 10_000;
 
 impl JobQueue {
-    /// Opens the job queue of a store. It gives out leases and runs timers once [`JobQueue::run_maintenance`]
-    /// runs.
+    /// Opens the job queue of a store. It gives out leases and runs timers once
+    /// [`JobQueue::run_maintenance`] runs.
     pub fn new(store: &Store, options: &QueueOptions, random: Random) -> Self {
         let heads = Heads::default();
         heads.rescan(&store.view(), options.retention_max);

@@ -58,7 +58,8 @@ impl JobQueue {
                         if !std::mem::replace(&mut refused, true) {
                             tracing::error!(%error, "due jobs wait until the store can write");
                         }
-                        // One commit for all may exceed a limit. A smaller one leaves out what cannot be written.
+                        // One commit for all may exceed a limit. A smaller one leaves out what
+                        // cannot be written.
                         batch = (batch / 2).max(1);
                         wait = PAUSE;
                     }

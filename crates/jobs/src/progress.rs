@@ -1,5 +1,5 @@
-//! What running jobs say: progress reports, which go to the event listener and are kept in memory while the job runs, and
-//! lines for its log, which are kept with it.
+//! What running jobs say: progress reports, which go to the event listener and are kept in memory
+//! while the job runs, and lines for its log, which are kept with it.
 
 use std::collections::HashMap;
 
@@ -82,8 +82,8 @@ impl JobQueue {
         Ok(())
     }
 
-    /// Adds a line to the log of a running job, which is kept as long as the job. Of a longer one, the first 1,024 bytes are
-    /// kept.
+    /// Adds a line to the log of a running job, which is kept as long as the job. Of a longer one,
+    /// the first 1,024 bytes are kept.
     ///
     /// # Errors
     /// If the lease is no longer valid, or the store cannot write.

@@ -1,5 +1,5 @@
-//! How many jobs of each owner wait, for `jobs.waiting_share`: one counter for an owner, which a step writes once
-//! however many of its jobs it moves.
+//! How many jobs of each owner wait, for `jobs.waiting_share`: one counter for an owner, which a
+//! step writes once however many of its jobs it moves.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,8 @@ use super::{JobQueue, keys};
 use store::{Expiry, Value, View};
 
 impl JobQueue {
-    /// Corrects counters that a version without them has left too high, as an earlier leader of the cluster.
+    /// Corrects counters that a version without them has left too high, as an earlier leader of the
+    /// cluster.
     pub(super) async fn recount_shares(&self) {
         let view = self.store().view();
         // An error is a panic, which is already logged.
@@ -70,7 +71,8 @@ pub(super) fn waiting_of(view: &View, subject: &str) -> usize {
     counter(view, &keys::share(subject)) + view.count(keys::legacy_waiting_of(subject).as_bytes())
 }
 
-/// What is to be added to the counters that differ from the waiting jobs. Reads all of those, if there is a counter.
+/// What is to be added to the counters that differ from the waiting jobs. Reads all of those, if
+/// there is a counter.
 fn corrections(view: &View) -> BTreeMap<String, isize> {
     let keys = view.prefix(keys::SHARES.as_bytes()).filter_map(|(key, _)| str::from_utf8(key).ok());
     let counted = |key: &str| {

@@ -10,8 +10,8 @@ use super::step::{EventKind, JobEvent, JobStep};
 use super::{JobNotification, JobQueue};
 use store::{Command, CommandError, CommitOutcome, StoreError, StoreWork, Transaction, WorkResult};
 
-/// A commit takes no more steps once it has this many, or their payloads, results and effects this many bytes: its
-/// changes are one message to those who watch them.
+/// A commit takes no more steps once it has this many, or their payloads, results and effects this
+/// many bytes: its changes are one message to those who watch them.
 const COMMIT_STEPS_MAX: usize = 128;
 const COMMIT_BYTES_MAX: usize = 64 * 1024;
 
@@ -44,8 +44,8 @@ impl JobQueue {
         .await
     }
 
-    /// Runs the commands of steps in order. They share commits, and so records of the log; one that is
-    /// refused leaves the others in force.
+    /// Runs the commands of steps in order. They share commits, and so records of the log; one that
+    /// is refused leaves the others in force.
     pub(super) async fn run(&self, commands: Vec<Command>) -> Vec<StepOutcome> {
         let (total, commits) = (commands.len(), commits_of(commands));
         let counts: Vec<usize> = commits.iter().map(Vec::len).collect();
@@ -103,8 +103,8 @@ impl JobQueue {
     }
 }
 
-/// A step that is part of a larger commit. Complete it with [`PendingTransaction::committed`] after the
-/// commit, or ask [`PendingTransaction::abort_reason`] why it was aborted.
+/// A step that is part of a larger commit. Complete it with [`PendingTransaction::committed`] after
+/// the commit, or ask [`PendingTransaction::abort_reason`] why it was aborted.
 #[must_use]
 #[derive(Debug)]
 pub struct PendingTransaction<T> {

@@ -130,8 +130,8 @@ impl JobContext {
         self.0.queue.progress(id, token, percent, message.map(str::to_owned), data).await
     }
 
-    /// Adds a line to the log of the job. Its owner and administrators see the last lines as long as the job
-    /// is kept, of each the first 1,024 bytes.
+    /// Adds a line to the log of the job. Its owner and administrators see the last lines as long
+    /// as the job is kept, of each the first 1,024 bytes.
     ///
     /// # Errors
     /// If the lease is no longer valid, or the store cannot write.

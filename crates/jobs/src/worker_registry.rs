@@ -43,7 +43,8 @@ pub enum WorkerMessage {
         /// What has happened.
         kind: EventKind,
     },
-    /// One of its leases has expired: it gets no more until [`super::WorkerSession::record_heartbeat`].
+    /// One of its leases has expired: it gets no more until
+    /// [`super::WorkerSession::record_heartbeat`].
     Silent,
 }
 

@@ -51,14 +51,16 @@ impl CertificateStore {
         self.config.load_full()
     }
 
-    /// A configuration for servers that take one for good. Each handshake gets the current certificate.
+    /// A configuration for servers that take one for good. Each handshake gets the current
+    /// certificate.
     pub fn server_config(self: &Arc<Self>) -> ServerConfig {
         let mut config = ServerConfig::clone(&self.config());
         config.cert_resolver = Arc::clone(self) as Arc<dyn ResolvesServerCert>;
         config
     }
 
-    /// Loads the files again if one has changed. If that fails, the certificates from before stay in use.
+    /// Loads the files again if one has changed. If that fails, the certificates from before stay
+    /// in use.
     fn follow_files(&self) {
         // Another handshake is looking already.
         let Some(mut checked) = self.checked.try_lock() else { return };

@@ -1,6 +1,7 @@
 //! File descriptors: connections must not use up those that the store needs for its files.
 
-/// Descriptors that connections leave to files and to connections with other servers, if the limit allows.
+/// Descriptors that connections leave to files and to connections with other servers, if the limit
+/// allows.
 #[cfg(unix)]
 const RESERVED: u64 = 256;
 
@@ -8,8 +9,8 @@ const RESERVED: u64 = 256;
 #[cfg(unix)]
 const UNLIMITED: u64 = 10_240;
 
-/// Returns the limit of descriptors, and how many of them clients must leave. The first call raises the limit of
-/// the process as far as the system allows without further rights.
+/// Returns the limit of descriptors, and how many of them clients must leave. The first call raises
+/// the limit of the process as far as the system allows without further rights.
 #[cfg(unix)]
 fn limits() -> (u64, u64) {
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
@@ -25,8 +26,8 @@ fn limits() -> (u64, u64) {
     })
 }
 
-/// Returns how many connections of clients the process can have at most. A port takes a part of them, so that the
-/// idle clients of one do not shut out those of another.
+/// Returns how many connections of clients the process can have at most. A port takes a part of
+/// them, so that the idle clients of one do not shut out those of another.
 pub fn client_descriptors() -> usize {
     #[cfg(unix)]
     {
@@ -37,8 +38,9 @@ pub fn client_descriptors() -> usize {
     usize::MAX
 }
 
-/// Whether a new connection leaves enough file descriptors to the rest of the process (`ulimit -n`). The
-/// system assigns the lowest free number, so the number of a new one tells how many are open.
+/// Whether a new connection leaves enough file descriptors to the rest of the process
+/// (`ulimit -n`). The system assigns the lowest free number, so the number of a new one tells how
+/// many are open.
 #[cfg(unix)]
 pub fn leaves_descriptors(connection: &impl std::os::fd::AsRawFd) -> bool {
     let (limit, reserved) = limits();

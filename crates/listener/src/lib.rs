@@ -1,5 +1,5 @@
-//! Listening sockets and their TLS certificates: what the HTTP server and the port of the store have in
-//! common.
+//! Listening sockets and their TLS certificates: what the HTTP server and the port of the store
+//! have in common.
 
 mod certificates;
 mod descriptors;

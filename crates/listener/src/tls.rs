@@ -36,8 +36,8 @@ impl TlsOptions {
         one.then(|| "cert and key belong together: set both or none".to_owned())
     }
 
-    /// Loads both files. When they change, later handshakes get the new certificate. `protocols` are offered to
-    /// clients (ALPN), the preferred one first.
+    /// Loads both files. When they change, later handshakes get the new certificate. `protocols`
+    /// are offered to clients (ALPN), the preferred one first.
     ///
     /// # Errors
     /// If they cannot be read, or do not work together.

@@ -14,7 +14,8 @@ use crate::metrics::NatsMetrics;
 use base::Random;
 use hub::NatsOptions;
 
-/// Messages that wait for NATS, and for each task here. What is dropped beyond them is fetched later.
+/// Messages that wait for NATS, and for each task here. What is dropped beyond them is fetched
+/// later.
 const QUEUE_MAX: usize = 256;
 
 /// The time between pings. After three without an answer, the connection is opened again.

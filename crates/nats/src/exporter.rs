@@ -60,7 +60,8 @@ impl Exporter {
         self.broadcast(&mut next, true).await;
     }
 
-    /// Sends one message from the number `next` on. What has gathered during the last one goes together.
+    /// Sends one message from the number `next` on. What has gathered during the last one goes
+    /// together.
     async fn broadcast(&self, next: &mut u64, closed: bool) {
         if !self.connection.is_connected() {
             return;

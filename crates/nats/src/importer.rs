@@ -15,7 +15,8 @@ use hub::{Hub, PublishError, PublishRequest};
 /// The origins that are remembered. Each start of a server is a new one.
 const ORIGINS_MAX: usize = 100_000;
 
-/// How long a fetch may wait for room on the connection. It is repeated anyway, and timeouts must go on.
+/// How long a fetch may wait for room on the connection. It is repeated anyway, and timeouts must
+/// go on.
 const SEND_WAIT: Duration = Duration::from_millis(50);
 
 pub(crate) struct Importer {
@@ -27,8 +28,8 @@ pub(crate) struct Importer {
     origins: HashMap<String, ReceiveWindow>,
     /// The heartbeats since this server was connected to NATS last.
     disconnected: u64,
-    /// Whether a gap was reported since the last heartbeat, and the reason of one that waits for the next: each is
-    /// work for all topics and their subscribers.
+    /// Whether a gap was reported since the last heartbeat, and the reason of one that waits for
+    /// the next: each is work for all topics and their subscribers.
     reported: bool,
     unreported: Option<&'static str>,
     /// Why a publication was refused since the last heartbeat, for the log.
@@ -59,7 +60,8 @@ impl Importer {
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             tokio::select! {
-                // An answer comes before the broadcasts that follow it, or they would leave the next hole.
+                // An answer comes before the broadcasts that follow it, or they would leave the
+                // next hole.
                 biased;
                 _ = ticks.tick() => self.tick(),
                 Some(answer) = answers.next() => self.receive(&answer.payload, Arrival::Fetched).await,
@@ -128,7 +130,8 @@ impl Importer {
         }
     }
 
-    /// Returns the reason of a gap if NATS has been away for too long: there may be origins that were never heard.
+    /// Returns the reason of a gap if NATS has been away for too long: there may be origins that
+    /// were never heard.
     fn check_connection(&mut self) -> Option<&'static str> {
         let (is_connected, now_ms) = (self.connection.is_connected(), self.connection.now_ms());
         if is_connected && self.disconnected > 0 {
@@ -138,8 +141,8 @@ impl Importer {
         (self.disconnected == PATIENCE_HEARTBEATS + 1).then_some("NATS cannot be reached")
     }
 
-    /// Returns the reason of a gap if an origin has become silent. There is another when it is given up: it may have
-    /// gone on publishing for those who have subscribed since.
+    /// Returns the reason of a gap if an origin has become silent. There is another when it is
+    /// given up: it may have gone on publishing for those who have subscribed since.
     fn check_origins(&mut self) -> Option<&'static str> {
         let now_ms = self.connection.now_ms();
         let forgotten = self.origins.extract_if(|_, window| window.is_forgotten(now_ms));

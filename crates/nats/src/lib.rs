@@ -1,11 +1,12 @@
 //! Topics between servers and clusters, through core NATS.
 //!
-//! NATS delivers a message at most once. So each server numbers the publications that it exports, keeps the last
-//! ones in a retransmission buffer, and sends heartbeats. A server that imports them finds holes by the numbers and
-//! fetches them from their origin. What it cannot get, it reports to its subscribers as a gap.
+//! NATS delivers a message at most once. So each server numbers the publications that it exports,
+//! keeps the last ones in a retransmission buffer, and sends heartbeats. A server that imports them
+//! finds holes by the numbers and fetches them from their origin. What it cannot get, it reports to
+//! its subscribers as a gap.
 //!
-//! Reading order: `wire`, `send_buffer`, `receive_window` (the protocol: pure, and independent of NATS);
-//! `exporter`, `importer` (a task for each namespace); `connection`.
+//! Reading order: `wire`, `send_buffer`, `receive_window` (the protocol: pure, and independent of
+//! NATS); `exporter`, `importer` (a task for each namespace); `connection`.
 
 mod connection;
 mod exporter;

@@ -1,7 +1,8 @@
-//! What a server has received from one origin: puts its publications in order, drops duplicates, and decides when
-//! to fetch and when to report a gap. Pure.
+//! What a server has received from one origin: puts its publications in order, drops duplicates,
+//! and decides when to fetch and when to report a gap. Pure.
 //!
-//! It keeps nothing that arrives early: after a hole, everything is fetched again from there (go-back-N).
+//! It keeps nothing that arrives early: after a hole, everything is fetched again from there
+//! (go-back-N).
 
 use std::mem;
 use std::ops::Range;
@@ -14,11 +15,12 @@ pub(crate) const PATIENCE_HEARTBEATS: u64 = 5;
 /// How long a silent origin is remembered.
 const FORGET_MS: u64 = 600_000;
 
-/// The oldest publications that a server asks an unknown origin for. It is less than [`FORGET_MS`], so that one which
-/// was forgotten brings no duplicates.
+/// The oldest publications that a server asks an unknown origin for. It is less than [`FORGET_MS`],
+/// so that one which was forgotten brings no duplicates.
 const AGE_MAX_MS: u64 = FORGET_MS / 2;
 
-/// What the first fetch asks for from before this server began: the origin measures the age a moment later.
+/// What the first fetch asks for from before this server began: the origin measures the age a
+/// moment later.
 const MARGIN_MS: u64 = 500;
 
 /// How a message has come.
@@ -38,7 +40,8 @@ pub(crate) struct Accepted {
     pub(crate) publications: Vec<Encoded>,
 }
 
-/// The state of one origin. Times are milliseconds of a monotonic clock that began when this server did.
+/// The state of one origin. Times are milliseconds of a monotonic clock that began when this server
+/// did.
 #[derive(Debug)]
 pub(crate) struct ReceiveWindow {
     /// The number that subscribers get next; unknown until the first fetch is answered.
@@ -50,7 +53,8 @@ pub(crate) struct ReceiveWindow {
     closed: bool,
     heartbeat_ms: u64,
     heard_ms: u64,
-    /// When nothing was missing last, or something missing arrived; `None` once a gap was reported for it.
+    /// When nothing was missing last, or something missing arrived; `None` once a gap was reported
+    /// for it.
     progress_ms: Option<u64>,
     /// When the fetch was sent that is not answered yet.
     fetched_ms: Option<u64>,
@@ -88,7 +92,8 @@ impl ReceiveWindow {
             if mem::replace(&mut self.lagging, accepted.gap) && accepted.gap {
                 (self.next, self.lagging, accepted.publications) = (Some(known.end), false, Vec::new());
             }
-            // The first fetch is limited in age, so it has left out publications from the lifetime of this server.
+            // The first fetch is limited in age, so it has left out publications from the lifetime
+            // of this server.
             accepted.gap |= before.is_none() && now_ms > AGE_MAX_MS && known.start > 0;
         }
         self.known = Some(known);
@@ -116,7 +121,8 @@ impl ReceiveWindow {
         self.closed && self.is_complete()
     }
 
-    /// Returns what to ask the origin for now. A fetch without an answer is repeated after a heartbeat.
+    /// Returns what to ask the origin for now. A fetch without an answer is repeated after a
+    /// heartbeat.
     pub(crate) fn fetch(&mut self, now_ms: u64) -> Option<Fetch> {
         // An origin that was not heard since the last fetch would not hear this one.
         let waits = |sent_ms| now_ms < sent_ms + self.heartbeat_ms || self.heard_ms <= sent_ms;
@@ -127,8 +133,8 @@ impl ReceiveWindow {
         Some(self.next.map_or(Fetch::WithinMs(now_ms.min(AGE_MAX_MS) + MARGIN_MS), Fetch::From))
     }
 
-    /// Whether a gap is to be reported now, because the origin is silent or does not answer. Returns `true` once
-    /// for each outage.
+    /// Whether a gap is to be reported now, because the origin is silent or does not answer.
+    /// Returns `true` once for each outage.
     pub(crate) fn times_out(&mut self, now_ms: u64) -> bool {
         let is_late = |since_ms: &mut u64| now_ms > *since_ms + PATIENCE_HEARTBEATS * self.heartbeat_ms;
         !self.is_over() && self.progress_ms.take_if(is_late).is_some()

@@ -60,8 +60,8 @@ impl SendBuffer {
         self.entries.push_back(entry);
     }
 
-    /// Returns what a fetch asks for, or its beginning: less than `bytes_max`. A publication that is larger by
-    /// itself counts as lost.
+    /// Returns what a fetch asks for, or its beginning: less than `bytes_max`. A publication that
+    /// is larger by itself counts as lost.
     pub(crate) fn read(&self, fetch: Fetch, bytes_max: usize, now_ms: u64) -> SequenceRange {
         let first = match fetch {
             Fetch::From(number) => number.min(self.end()),
@@ -83,7 +83,8 @@ impl SendBuffer {
         segment
     }
 
-    /// The number of the first publication since a time; that of the last evicted one if it is too late for that.
+    /// The number of the first publication since a time; that of the last evicted one if it is too
+    /// late for that.
     fn first_since(&self, since_ms: u64) -> u64 {
         match self.evicted_ms {
             Some(evicted_ms) if evicted_ms >= since_ms => self.first - 1,

@@ -1,4 +1,5 @@
-//! A hundred servers over a network that drops, delays and duplicates messages, and cuts servers off.
+//! A hundred servers over a network that drops, delays and duplicates messages, and cuts servers
+//! off.
 
 use std::collections::BTreeMap;
 
@@ -150,7 +151,8 @@ impl Network {
         (0..500).for_each(|_| self.step(false));
     }
 
-    /// What each living server has of each other origin, with the number of that origin's publications.
+    /// What each living server has of each other origin, with the number of that origin's
+    /// publications.
     fn outcomes(&self) -> impl Iterator<Item = (&Imported, u64)> {
         let living = self.servers.iter().enumerate().filter(|(_, server)| !server.dead);
         living.flat_map(move |(number, server)| {

@@ -48,8 +48,8 @@ impl SequenceRange {
 pub(crate) enum Fetch {
     /// The publications from this number on.
     From(u64),
-    /// Those of the last so many milliseconds, for a server that has none of this origin yet. It is a duration
-    /// because their clocks need not agree.
+    /// Those of the last so many milliseconds, for a server that has none of this origin yet. It is
+    /// a duration because their clocks need not agree.
     WithinMs(u64),
 }
 

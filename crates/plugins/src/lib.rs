@@ -6,8 +6,8 @@
 //! that fails several times in a row is left alone for a while.
 //!
 //! In reading order: `plugin` and `manifest` (what a plugin is), `command` (what it decides about),
-//! `slot` and `breaker` (how it is called), `registry` (all plugins), `administration`, `records` and `folder` (where
-//! they are kept), `wasm` (modules), `builtin`.
+//! `slot` and `breaker` (how it is called), `registry` (all plugins), `administration`, `records`
+//! and `folder` (where they are kept), `wasm` (modules), `builtin`.
 
 mod administration;
 mod breaker;

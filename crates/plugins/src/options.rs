@@ -11,8 +11,8 @@ use base::ByteSize;
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct PluginOptions {
-    /// The directory with plugins in WebAssembly, one folder each: plugin.json and plugin.wasm. Empty:
-    /// only the built-in ones. New plugins do nothing until an administrator enables them.
+    /// The directory with plugins in WebAssembly, one folder each: plugin.json and plugin.wasm.
+    /// Empty: only the built-in ones. New plugins do nothing until an administrator enables them.
     pub dir: PathBuf,
     /// The most memory that one instance of a plugin may use.
     pub memory_max: ByteSize,

@@ -1,4 +1,5 @@
-//! What a plugin is: the trait that compiled-in plugins implement and WebAssembly modules are behind.
+//! What a plugin is: the trait that compiled-in plugins implement and WebAssembly modules are
+//! behind.
 
 use std::fmt::Debug;
 

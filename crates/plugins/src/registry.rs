@@ -32,7 +32,8 @@ pub(crate) struct PluginsInner {
     pub(crate) slots: ArcSwap<Vec<Arc<PluginSlot>>>,
     /// Folders without a plugin that works, and why.
     pub(crate) broken: Mutex<Vec<(String, String)>>,
-    /// Held while plugins are brought up to date, so that an older state never replaces a newer one.
+    /// Held while plugins are brought up to date, so that an older state never replaces a newer
+    /// one.
     pub(crate) applying: Mutex<()>,
     /// Whether any plugin decides about commands or learns of them: others cost a look at this.
     pub(crate) sees_commands: AtomicBool,
@@ -52,8 +53,8 @@ pub struct PluginReview {
 }
 
 impl Plugins {
-    /// Loads the plugins of a server: the built-in ones, those that are compiled in, and those of the
-    /// directory. What cannot be loaded is listed with its problem.
+    /// Loads the plugins of a server: the built-in ones, those that are compiled in, and those of
+    /// the directory. What cannot be loaded is listed with its problem.
     pub fn open(store: &Store, options: &PluginOptions, compiled_in: Vec<Arc<dyn Plugin>>) -> Self {
         let metrics = store.metrics().group::<PluginMetrics>();
         let slot = |origin| {
@@ -86,8 +87,8 @@ impl Plugins {
         self.0.sees_commands.load(Ordering::Acquire)
     }
 
-    /// Lets the plugins decide about a command, in the order of their priority. Returns whether one has
-    /// replaced its value.
+    /// Lets the plugins decide about a command, in the order of their priority. Returns whether one
+    /// has replaced its value.
     ///
     /// # Errors
     /// If one refuses it, or fails and is not to be ignored then.
@@ -127,8 +128,8 @@ impl Plugins {
         }
     }
 
-    /// Tells plugins of an event. Those without the permission for its data only learn the id that it is
-    /// about.
+    /// Tells plugins of an event. Those without the permission for its data only learn the id that
+    /// it is about.
     pub fn emit(&self, kind: &str, source: &str, needs: Option<Permission>, data: impl FnOnce() -> Json) {
         if !self.0.gets_events.load(Ordering::Acquire) {
             return;
@@ -141,7 +142,8 @@ impl Plugins {
         }
     }
 
-    /// Lets plugins examine a hypothesis: `{text, context, evidence, assumptions, predictions, domain}`.
+    /// Lets plugins examine a hypothesis:
+    /// `{text, context, evidence, assumptions, predictions, domain}`.
     pub async fn validate(&self, hypothesis: &Json) -> Vec<PluginReview> {
         let mut reviews = Vec::new();
         for slot in self.slots().iter().filter(|slot| slot.does(Permission::Hypotheses)) {

@@ -146,7 +146,8 @@ impl PluginSlot {
                 });
                 work.await.unwrap_or_else(|error| Err(PluginError::Failed(error.to_string())))
             };
-            // A little more than a module has itself, so that its own error is the one that is reported.
+            // A little more than a module has itself, so that its own error is the one that is
+            // reported.
             let patience = Duration::from_millis(within_ms + 50);
             tokio::time::timeout(patience, working).await.unwrap_or(Err(PluginError::TimedOut(within_ms)))
         };

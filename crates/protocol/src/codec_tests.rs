@@ -22,7 +22,8 @@ fn any_json() -> impl Strategy<Value = Value> {
         any::<bool>().prop_map(Value::from),
         any::<i64>().prop_map(Value::from),
         any::<u64>().prop_map(Value::from),
-        // Quarters are exact in binary; serde may read other decimals one unit in the last place off.
+        // Quarters are exact in binary; serde may read other decimals one unit in the last place
+        // off.
         (-4_000_000..4_000_000).prop_map(|quarters: i32| json!(f64::from(quarters) / 4.0)),
         ".{0,40}".prop_map(Value::from),
     ];

@@ -38,7 +38,8 @@ macro_rules! error_codes {
             /// All codes, in the order of the table.
             pub const ALL: &'static [Self] = &[$( Self::$variant, )*];
 
-            /// Returns the error with this code on the wire, unless the code is one of an application.
+            /// Returns the error with this code on the wire, unless the code is one of an
+            /// application.
             pub fn named(code: &str) -> Option<Self> {
                 match code { $( $name => Some(Self::$variant), )* _ => None }
             }

@@ -52,7 +52,8 @@ pub const SUBPROTOCOL_JSON: &str = "helios-starling.v1";
 /// Additional subprotocol of a client whose first message resumes a session.
 pub const SUBPROTOCOL_RESUME: &str = "helios-starling.resume";
 
-/// Offered beside the subprotocol by a client that opens another connection when it is asked to move. Never chosen.
+/// Offered beside the subprotocol by a client that opens another connection when it is asked to
+/// move. Never chosen.
 pub const SUBPROTOCOL_MOVE: &str = "helios-starling.move";
 
 /// Topic of the first message of a client that resumes a session.

@@ -1,4 +1,5 @@
-//! A reverse proxy of one's own: `cargo run -p helios-proxy --example reverse_proxy 127.0.0.1:8081 127.0.0.1:3000`.
+//! A reverse proxy of one's own:
+//! `cargo run -p helios-proxy --example reverse_proxy 127.0.0.1:8081 127.0.0.1:3000`.
 
 use std::error::Error;
 

@@ -1,5 +1,6 @@
-//! Calls one HTTP endpoint from inside the program, as the proxy calls backends: connections are used
-//! again, names are resolved when they expire, and a circuit breaker spares an endpoint that fails.
+//! Calls one HTTP endpoint from inside the program, as the proxy calls backends: connections are
+//! used again, names are resolved when they expire, and a circuit breaker spares an endpoint that
+//! fails.
 
 use std::future::poll_fn;
 use std::pin::Pin;

@@ -34,8 +34,8 @@ pub(crate) struct BackendEndpoint {
     /// The last active check.
     pub(crate) last_check: Mutex<Option<CheckResult>>,
     condition: Mutex<HealthCondition>,
-    /// Whether requests must be admitted by the condition, and their success reported to it. While all is
-    /// well nobody takes its lock.
+    /// Whether requests must be admitted by the condition, and their success reported to it. While
+    /// all is well nobody takes its lock.
     careful: AtomicBool,
     share: AtomicU32,
     started: Instant,
@@ -162,8 +162,8 @@ impl BackendEndpoint {
         u32::try_from(self.metrics.running.get()).unwrap_or(0)
     }
 
-    /// Asks to send a request. `None` if a trial is running whose outcome decides, unless nobody else
-    /// is left.
+    /// Asks to send a request. `None` if a trial is running whose outcome decides, unless nobody
+    /// else is left.
     pub(crate) fn admit(self: &Arc<Self>, desperate: bool) -> Option<Permit> {
         let careful = self.careful.load(Ordering::Acquire);
         if careful && !self.condition.lock().admit() && !desperate {

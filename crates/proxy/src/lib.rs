@@ -18,9 +18,10 @@
 //! ```
 //!
 //! A few threads accept connections and serve them; none takes a lock that another one holds.
-//! Reading order: `config`, `table` (routes); `client` (connections of clients), `http1` (messages),
-//! `forward` (a request on its way), `balance` (which backend), `upstream` (connections to backends);
-//! `health` (pure state machines, and the tasks that drive them); `proxy` (the handle).
+//! Reading order: `config`, `table` (routes); `client` (connections of clients), `http1`
+//! (messages), `forward` (a request on its way), `balance` (which backend), `upstream` (connections
+//! to backends); `health` (pure state machines, and the tasks that drive them); `proxy` (the
+//! handle).
 
 mod balance;
 mod body;

@@ -24,20 +24,20 @@ pub struct ProxyOptions {
     /// Certificates for listen_tls, chosen by the host name that the client asks for; the first is
     /// the default. Changed files are loaded within seconds.
     pub certificates: Vec<TlsOptions>,
-    /// Servers that get all requests, such as "127.0.0.1:3000": the shortest configuration. With it,
-    /// there are no other backends and routes.
+    /// Servers that get all requests, such as "127.0.0.1:3000": the shortest configuration. With
+    /// it, there are no other backends and routes.
     pub to: Vec<String>,
     /// Time between health checks of the servers in `to`. Other backends have their own.
     pub health_interval: DurationOption,
-    /// TOML file with backends and routes. Changes are applied within a second. Without it, they are
-    /// kept in the store.
+    /// TOML file with backends and routes. Changes are applied within a second. Without it, they
+    /// are kept in the store.
     pub file: PathBuf,
     /// Worker threads; 0 is one per CPU.
     pub workers: usize,
     /// Maximum number of client connections; more are refused.
     pub connections_max: usize,
-    /// Other proxies in front of this one, as addresses or blocks such as "10.0.0.0/8". What they say
-    /// about the client is kept (X-Forwarded-For and others); from anyone else it is replaced.
+    /// Other proxies in front of this one, as addresses or blocks such as "10.0.0.0/8". What they
+    /// say about the client is kept (X-Forwarded-For and others); from anyone else it is replaced.
     pub trusted_proxies: Vec<String>,
     /// The zone of this proxy. Backends in the same zone are preferred.
     pub zone: String,

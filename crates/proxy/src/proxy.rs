@@ -177,8 +177,8 @@ impl Proxy {
     }
 
     /// Replaces the configuration. The next request sees it; running requests are finished as they
-    /// began. What is known about unchanged backends is kept. The first call opens the proxy, even if
-    /// its configuration is refused: then requests are answered with 404.
+    /// began. What is known about unchanged backends is kept. The first call opens the proxy, even
+    /// if its configuration is refused: then requests are answered with 404.
     ///
     /// # Errors
     /// With all problems, if it is not valid. Then the one before stays in use.
@@ -271,8 +271,8 @@ impl Proxy {
         Ok(BackendEndpoint::new((id, backend), failures, connector, idle, metrics, &shared.generation))
     }
 
-    /// Shuts down gracefully: accepts no new connections, and finishes running requests for as long as
-    /// the options allow. Then all connections are closed.
+    /// Shuts down gracefully: accepts no new connections, and finishes running requests for as long
+    /// as the options allow. Then all connections are closed.
     pub async fn drain(&self) {
         let shared = &self.shared;
         shared.closing.cancel();

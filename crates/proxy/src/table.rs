@@ -54,7 +54,8 @@ pub(crate) struct RouteEntry {
 }
 
 impl RoutingTable {
-    /// Builds the table of a valid configuration. What has not changed is taken from the one before.
+    /// Builds the table of a valid configuration. What has not changed is taken from the one
+    /// before.
     pub(crate) fn new(
         config: ProxyConfig,
         endpoints: Endpoints,
@@ -96,8 +97,8 @@ impl RoutingTable {
     /// The route for a request.
     ///
     /// # Errors
-    /// If there is none, or if the path leads to another one in the eyes of some servers: the rules of
-    /// that route could be passed by.
+    /// If there is none, or if the path leads to another one in the eyes of some servers: the rules
+    /// of that route could be passed by.
     pub(crate) fn find(&self, host: &str, parts: &Parts) -> Result<Arc<RouteEntry>, ProxyRefusal> {
         let host = base::split_port(host).map_or(host, |(host, _)| host);
         let host = host.strip_suffix('.').unwrap_or(host);
@@ -130,8 +131,8 @@ impl RoutingTable {
     }
 }
 
-/// The path as some servers read it, if that differs: with encoded slashes as slashes (nginx, Node's
-/// frameworks), and without parameters after semicolons (Java's servers).
+/// The path as some servers read it, if that differs: with encoded slashes as slashes (nginx,
+/// Node's frameworks), and without parameters after semicolons (Java's servers).
 fn lenient_reading(path: &str) -> Option<String> {
     if !path.contains(['%', ';']) {
         return None;

@@ -17,7 +17,8 @@ use store::{
 /// Commands above this total weight are sent to the store before more are read.
 const WORK_MAX: usize = 1_024;
 
-/// Up to this weight, commands may run on the thread of their connection, whose other clients wait meanwhile.
+/// Up to this weight, commands may run on the thread of their connection, whose other clients wait
+/// meanwhile.
 const COMBINED_WORK_MAX: usize = 256;
 
 /// Maximum number of reads of unknown size that may wait for the writes before them.
@@ -182,8 +183,8 @@ impl ResponseBatch {
         })
     }
 
-    /// Counts the existing values of some keys, and a gap to fill, as work: a short request can write
-    /// them all again.
+    /// Counts the existing values of some keys, and a gap to fill, as work: a short request can
+    /// write them all again.
     pub(super) fn weigh<'a>(&mut self, keys: impl Iterator<Item = &'a [u8]>, gap: usize) {
         let bytes = self.value_bytes(keys).saturating_add(gap);
         self.weight = self.weight.saturating_add(bytes / WEIGHT_BYTES);

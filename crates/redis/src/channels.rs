@@ -24,8 +24,8 @@ const MESSAGE_BYTES: usize = 64;
 
 /// Topics of the server that are channels as well.
 pub trait ChannelTopics: Send + Sync + std::fmt::Debug {
-    /// Publishes on a topic. Returns how many subscribers it has or why that failed, or `None` if this channel is
-    /// no topic.
+    /// Publishes on a topic. Returns how many subscribers it has or why that failed, or `None` if
+    /// this channel is no topic.
     fn publish(&self, channel: &[u8], data: &[u8]) -> Option<Result<usize, String>>;
 }
 

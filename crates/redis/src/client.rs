@@ -9,7 +9,8 @@ use super::session::RedisSession;
 const NAME_BYTES_MAX: usize = 256;
 
 impl RedisSession {
-    /// CLIENT SETNAME | GETNAME | ID | INFO | LIST | KILL | PAUSE | UNPAUSE; SETINFO is accepted and ignored.
+    /// CLIENT SETNAME | GETNAME | ID | INFO | LIST | KILL | PAUSE | UNPAUSE; SETINFO is accepted
+    /// and ignored.
     pub(super) fn client(&mut self, command: usize, args: Args<'_>, batch: &mut ResponseBatch) {
         let subcommand = args.get(1).to_ascii_uppercase();
         self.show_activity(batch.answers.resp3);

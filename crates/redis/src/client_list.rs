@@ -150,7 +150,8 @@ impl ClientList {
         Ok(wanted.map(|client| client.line()).collect())
     }
 
-    /// CLIENT KILL address | [ID id] [ADDR address] [TYPE type] [SKIPME yes|no]. Returns how many connections end.
+    /// CLIENT KILL address | [ID id] [ADDR address] [TYPE type] [SKIPME yes|no]. Returns how many
+    /// connections end.
     pub(super) fn kill(&self, args: Args<'_>, own: u64) -> Result<usize, String> {
         let (mut wanted, mut address, mut kind, mut spares_own) = (None, None, None, true);
         if args.len() == 3 {

@@ -19,8 +19,8 @@ use super::session::RedisSession;
 /// How long a client has to read its last responses when the port closes.
 const GRACE: Duration = Duration::from_secs(2);
 
-/// How often it is checked that a subscriber may still be here: its login may have ended, and in a cluster
-/// publishers go to the node that leads now.
+/// How often it is checked that a subscriber may still be here: its login may have ended, and in a
+/// cluster publishers go to the node that leads now.
 const LOOK: Duration = Duration::from_secs(1);
 
 /// Capacity that an empty buffer keeps; the memory of larger requests is released.
@@ -202,7 +202,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
             };
         }
         self.batch.finish().await;
-        // The client has the error of what was not executed. Its next connection leads to the leader.
+        // The client has the error of what was not executed. Its next connection leads to the
+        // leader.
         self.session.closing |= self.port.has_moved();
         more && !self.session.closing
     }

@@ -1,5 +1,5 @@
-//! Options of a JSON line besides its command: the id of a write that runs once, and which writes a node of a
-//! cluster must have before it answers.
+//! Options of a JSON line besides its command: the id of a write that runs once, and which writes a
+//! node of a cluster must have before it answers.
 
 use blake3::Hasher;
 

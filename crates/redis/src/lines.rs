@@ -44,9 +44,11 @@ pub(super) struct JsonLine {
     pub(super) limit: Option<usize>,
     #[serde(default)]
     pub(super) ops: Vec<Self>,
-    /// The id of a write, such as a UUID: it is executed once, however often it is sent within ten minutes.
+    /// The id of a write, such as a UUID: it is executed once, however often it is sent within ten
+    /// minutes.
     pub(super) id: Option<String>,
-    /// For reads on a node of a cluster: which writes it must see. "local" are those that the node has.
+    /// For reads on a node of a cluster: which writes it must see. "local" are those that the node
+    /// has.
     pub(super) reads: Option<String>,
     /// The read waits until the node has this revision.
     pub(super) revision: Option<u64>,

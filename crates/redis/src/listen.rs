@@ -92,7 +92,8 @@ impl AtlasSocket {
         Self { plugins: Some(plugins.clone()), ..self }
     }
 
-    /// Some channels are topics of the server: what is published there must be delivered to `channels`.
+    /// Some channels are topics of the server: what is published there must be delivered to
+    /// `channels`.
     #[must_use]
     pub fn with_topics(self, channels: Arc<Channels>, topics: Arc<dyn ChannelTopics>) -> Self {
         Self { channels: (channels, Some(topics)), ..self }

@@ -144,7 +144,8 @@ impl PortState {
             return;
         };
         let channel = [b"__keyspace@0__:", key].concat();
-        // Comparing longer names with all patterns would take too long, so PUBLISH refuses them too.
+        // Comparing longer names with all patterns would take too long, so PUBLISH refuses them
+        // too.
         if events.keyspace && channel.len() <= NAME_BYTES_MAX {
             self.channels.deliver(&channel, event.as_bytes());
         }

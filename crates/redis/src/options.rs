@@ -23,11 +23,11 @@ pub struct AtlasOptions {
     /// The account needs the permission atlas:access, which gives access to all keys, those of the
     /// server included. Clients that do not authenticate have no access then.
     pub accounts: bool,
-    /// Topics that are channels too, such as "chat:*": PUBLISH publishes there, and SUBSCRIBE hears them, whatever
-    /// the rules of their namespaces say. Other channels exist only on this port.
+    /// Topics that are channels too, such as "chat:*": PUBLISH publishes there, and SUBSCRIBE hears
+    /// them, whatever the rules of their namespaces say. Other channels exist only on this port.
     pub topics: Vec<String>,
-    /// Keyspace notifications, in the letters of Redis, such as "KEA": changes of keys are messages on
-    /// channels. CONFIG SET changes it on this node until the next start.
+    /// Keyspace notifications, in the letters of Redis, such as "KEA": changes of keys are messages
+    /// on channels. CONFIG SET changes it on this node until the next start.
     pub notify_keyspace_events: String,
     /// Threads that serve the port; 0 is one for every two CPUs.
     pub workers: usize,

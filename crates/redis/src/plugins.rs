@@ -27,7 +27,8 @@ impl RedisSession {
         StoreCommand { name: name.to_uppercase(), writes, keys, session: format!("redis-{}", self.id), user }
     }
 
-    /// Asks about a command of the Redis protocol. Returns other arguments if its value was replaced.
+    /// Asks about a command of the Redis protocol. Returns other arguments if its value was
+    /// replaced.
     ///
     /// # Errors
     /// If it is refused.
@@ -43,7 +44,8 @@ impl RedisSession {
         let keys = match spec.kind {
             CommandKind::Session(_) => return Ok(None),
             CommandKind::Read(_) | CommandKind::Flush => named(),
-            // Planned to see what it writes. What depends on the present value is known by its keys alone.
+            // Planned to see what it writes. What depends on the present value is known by its keys
+            // alone.
             CommandKind::Write(plan) => match plan(args, now) {
                 Ok(planned) => {
                     let commands = planned.into_commands();
@@ -104,8 +106,8 @@ fn write_value(part: &mut Json, value: &Value) {
 /// A command as plugins see it: its name, whether it writes, and its keys.
 type ShownLine = (String, bool, Vec<CommandKey>);
 
-/// What a line does to keys, one entry for each operation. One that is invalid is left out: it gets its
-/// error anyway.
+/// What a line does to keys, one entry for each operation. One that is invalid is left out: it gets
+/// its error anyway.
 fn shown(line: &JsonLine, now: u64, keyspace: Keyspace) -> Vec<ShownLine> {
     let cmd = line.cmd.as_deref().unwrap_or_default();
     let written = |cmd: &str, op: &JsonLine| {

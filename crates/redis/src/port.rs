@@ -87,7 +87,8 @@ impl PortState {
         self.relay.as_ref().is_some_and(|relay| !relay.serves_here())
     }
 
-    /// How many other nodes have what was written: every write is on a majority before it is answered.
+    /// How many other nodes have what was written: every write is on a majority before it is
+    /// answered.
     pub(super) async fn replicas(&self) -> i64 {
         let Some(relay) = &self.relay else { return 0 };
         let peers = relay.peers(PeerRequest::List).await.unwrap_or_default();

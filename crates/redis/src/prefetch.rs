@@ -20,8 +20,8 @@ pub(super) struct Prefetcher {
 }
 
 impl Prefetcher {
-    /// Counts a request. If it was not seen yet, prefetches the keys of the reads at the start of `pipeline`,
-    /// which begins with it.
+    /// Counts a request. If it was not seen yet, prefetches the keys of the reads at the start of
+    /// `pipeline`, which begins with it.
     pub(super) fn before_request(&mut self, pipeline: Option<&[u8]>, store: &Store) {
         if let (0, Some(bytes)) = (self.seen, pipeline) {
             let view = store.view();

@@ -1,5 +1,5 @@
-//! What the port needs to know of a cluster. On a node that does not lead, clients are forwarded to the
-//! leader: whatever they send works as if they were connected to it.
+//! What the port needs to know of a cluster. On a node that does not lead, clients are forwarded to
+//! the leader: whatever they send works as if they were connected to it.
 
 use std::fmt::Debug;
 use std::io;

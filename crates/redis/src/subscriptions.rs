@@ -101,8 +101,8 @@ fn write((pattern, message): &ReceivedMessage, to: &mut ResponseBuffer) {
 }
 
 impl RedisSession {
-    /// Whether the connection may only change its subscriptions: version 2 of the protocol cannot tell messages
-    /// from answers.
+    /// Whether the connection may only change its subscriptions: version 2 of the protocol cannot
+    /// tell messages from answers.
     pub(super) fn only_subscribes(&self, resp3: bool) -> bool {
         !resp3 && self.subscriptions.as_ref().is_some_and(|all| all.len() > 0)
     }

@@ -39,7 +39,8 @@ impl QueuedTransaction {
         self.aborted = true;
     }
 
-    /// Keeps what plugins were shown of a command, unless the transaction is aborted: then nothing bounds it.
+    /// Keeps what plugins were shown of a command, unless the transaction is aborted: then nothing
+    /// bounds it.
     pub(super) fn show(&mut self, command: StoreCommand) {
         if !self.aborted {
             self.shown.push(command);

@@ -1,5 +1,6 @@
-//! Solves a file of QAPLIB or TSPLIB: `cargo run --release -p helios-research --example solve -- nug30.dat qap memetic
-//! 1000 6124`, with the budget in milliseconds and, if it is known, the best cost. Ten seeds; prints what each has found.
+//! Solves a file of QAPLIB or TSPLIB: `cargo run --release -p helios-research --example solve --
+//! nug30.dat qap memetic 1000 6124`, with the budget in milliseconds and, if it is known, the best
+//! cost. Ten seeds; prints what each has found.
 
 use std::sync::atomic::AtomicBool;
 

@@ -25,7 +25,8 @@ impl Actor {
         Self { is_admin: true, caller: AuditCaller::server(), ..Self::default() }
     }
 
-    /// Whether it may change what belongs to an account; what anonymous callers have made belongs to all of them.
+    /// Whether it may change what belongs to an account; what anonymous callers have made belongs
+    /// to all of them.
     pub(crate) fn owns(&self, owner: Option<&String>) -> bool {
         self.is_admin || self.subject.as_ref() == owner
     }

@@ -1,5 +1,5 @@
-//! Announces what was committed, whoever has done it: runs of jobs, studies, and notifications. So nothing is
-//! announced that a failure takes back.
+//! Announces what was committed, whoever has done it: runs of jobs, studies, and notifications. So
+//! nothing is announced that a failure takes back.
 
 use serde_json::json;
 use store::{Change, StorePosition, Value, WatchError};

@@ -1,5 +1,5 @@
-//! Algorithms as lists show them: those that can be run here, with what was measured, and sample rows
-//! that were never measured and are marked so.
+//! Algorithms as lists show them: those that can be run here, with what was measured, and sample
+//! rows that were never measured and are marked so.
 
 use std::sync::LazyLock;
 

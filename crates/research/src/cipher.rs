@@ -40,8 +40,8 @@ impl std::fmt::Debug for Cipher {
 }
 
 impl Cipher {
-    /// Reads keys: 32 bytes in URL-safe base64 each, separated by commas, the newest first. `None` if
-    /// there is none.
+    /// Reads keys: 32 bytes in URL-safe base64 each, separated by commas, the newest first. `None`
+    /// if there is none.
     ///
     /// # Errors
     /// If one of them is no key; the error does not contain it.
@@ -78,8 +78,8 @@ impl Cipher {
         BASE64.decode(stored).is_ok_and(|token| is_long(&token))
     }
 
-    /// Encrypts what was stored with the newest key, if it has another one, or none and `plain` says that it should have.
-    /// `None` if it can stay, or no key fits.
+    /// Encrypts what was stored with the newest key, if it has another one, or none and `plain`
+    /// says that it should have. `None` if it can stay, or no key fits.
     pub(crate) fn renewed(&self, stored: &[u8], plain: bool, now_ms: u64) -> Option<String> {
         if stored.first() == Some(&b'{') {
             return plain.then(|| self.seal(stored, now_ms));

@@ -210,7 +210,8 @@ impl JsonSchema for Domain {
     }
 
     fn json_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
-        // Not an enumeration: upper and lower case are the same, and its error says which there are.
+        // Not an enumeration: upper and lower case are the same, and its error says which there
+        // are.
         schemars::json_schema!({ "type": "string", "description": "quantum, materials, optimization, ml, nas, synthesis or graph" })
     }
 }

@@ -20,8 +20,8 @@ pub trait Record: Serialize + DeserializeOwned + Send + 'static {
     const SEALED: bool = false;
 }
 
-/// The id of a record: a prefix, and a UUIDv7 in 32 hexadecimal digits. Sorted as text, ids are sorted
-/// by creation time.
+/// The id of a record: a prefix, and a UUIDv7 in 32 hexadecimal digits. Sorted as text, ids are
+/// sorted by creation time.
 pub struct RecordId<T>(Uuid, PhantomData<fn() -> T>);
 
 impl<T> RecordId<T> {

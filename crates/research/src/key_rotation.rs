@@ -1,5 +1,5 @@
-//! Key rotation: records that an older key protects, or none, are encrypted with the newest one. Then the server
-//! needs the older keys only to read backups from before.
+//! Key rotation: records that an older key protects, or none, are encrypted with the newest one.
+//! Then the server needs the older keys only to read backups from before.
 
 use store::{Command, Condition, Expiry, Value};
 
@@ -16,8 +16,8 @@ const CHANGED_MAX: usize = 100;
 const RECORDS: &[u8] = b"research:";
 
 impl Research {
-    /// Encrypts all records with the newest of `research.keys`, and logs how many had another one, and how many no key opens.
-    /// If all have it, they are read and stay as they are.
+    /// Encrypts all records with the newest of `research.keys`, and logs how many had another one,
+    /// and how many no key opens. If all have it, they are read and stay as they are.
     pub async fn rotate_keys(self) {
         let records = self.runs.records.clone();
         // Kept no longer, so that the workspace ends with the server.
@@ -52,7 +52,8 @@ async fn rotate(records: RecordStore) -> Result<(usize, usize), ResearchError> {
 }
 
 impl RecordStore {
-    /// The commands that encrypt the next records again, how many cannot be read, and the key at which to go on.
+    /// The commands that encrypt the next records again, how many cannot be read, and the key at
+    /// which to go on.
     fn renewed_from(&self, start: &[u8]) -> (Vec<Command>, usize, Option<Vec<u8>>) {
         let sealed = [
             all::<Hypothesis>(),

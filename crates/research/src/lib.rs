@@ -1,14 +1,16 @@
-//! The research workspace: people state hypotheses, have them examined by rules that explain themselves,
-//! run algorithms whose results the server measures itself, and work together on projects.
+//! The research workspace: people state hypotheses, have them examined by rules that explain
+//! themselves, run algorithms whose results the server measures itself, and work together on
+//! projects.
 //!
-//! Nothing pretends: no number is invented, no finding comes from a language model, and sample rows are
-//! marked as such. Data are records in the store, and long work runs as jobs. This crate opens no sockets and knows no
-//! WebSocket messages.
+//! Nothing pretends: no number is invented, no finding comes from a language model, and sample rows
+//! are marked as such. Data are records in the store, and long work runs as jobs. This crate opens
+//! no sockets and knows no WebSocket messages.
 //!
-//! In reading order: `domains`, `examination` (rules that try to refute a claim; pure), `problems` and
-//! `solvers` (what is measured, and the algorithms; pure); `id`, `records` and `cipher` (how records are
-//! stored), `actor` and `events`; `hypotheses`, `runs` (with the leaderboard), `studies`, `projects`,
-//! `profiles`, `webhooks`, `analytics`, `export`; `model` (opinions of a language model, off by default).
+//! In reading order: `domains`, `examination` (rules that try to refute a claim; pure), `problems`
+//! and `solvers` (what is measured, and the algorithms; pure); `id`, `records` and `cipher` (how
+//! records are stored), `actor` and `events`; `hypotheses`, `runs` (with the leaderboard),
+//! `studies`, `projects`, `profiles`, `webhooks`, `analytics`, `export`; `model` (opinions of a
+//! language model, off by default).
 
 mod actor;
 mod analytics;
@@ -189,8 +191,8 @@ impl Research {
         self.runs.records.cipher.is_some()
     }
 
-    /// Passes events on to plugins, until the workspace is closed. Only those that may read hypotheses learn more
-    /// than an id.
+    /// Passes events on to plugins, until the workspace is closed. Only those that may read
+    /// hypotheses learn more than an id.
     pub async fn inform(self, plugins: Plugins) {
         let mut events = self.listen();
         // Kept so that the channel closes with the server.

@@ -1,5 +1,5 @@
-//! A language model that may be asked for an opinion. Off by default: nothing else in the workspace needs one, and its
-//! answers are never findings.
+//! A language model that may be asked for an opinion. Off by default: nothing else in the workspace
+//! needs one, and its answers are never findings.
 
 use std::fmt::Debug;
 use std::sync::Arc;
@@ -21,8 +21,8 @@ const ANSWER_MAX: u64 = 1 << 20;
 #[serde(default, deny_unknown_fields)]
 pub struct ModelOptions {
     /// The address of its chat completions, as OpenAI and compatible servers have them, such as
-    /// "http://127.0.0.1:11434/v1/chat/completions". "" asks nobody. Hypotheses are sent there only when somebody
-    /// asks for an opinion.
+    /// "http://127.0.0.1:11434/v1/chat/completions". "" asks nobody. Hypotheses are sent there only
+    /// when somebody asks for an opinion.
     pub url: String,
     /// The name of the model.
     pub name: String,

@@ -18,7 +18,8 @@ pub struct ResearchOptions {
     /// research:write or research:admin.
     pub everyone: bool,
     /// Keys that encrypt hypotheses and what is derived from them: 32 bytes in URL-safe base64,
-    /// separated by commas. The first one encrypts, all decrypt. Without any, they are stored as text.
+    /// separated by commas. The first one encrypts, all decrypt. Without any, they are stored as
+    /// text.
     pub keys: Secret,
     /// How long one run of an algorithm takes, unless the request says otherwise. The leaderboard
     /// compares runs with this budget.
@@ -27,7 +28,8 @@ pub struct ResearchOptions {
     pub budget_max: DurationOption,
     /// Algorithms that run at the same time. More than one disturb each other's times.
     pub workers: usize,
-    /// Hypotheses, studies and projects that one user may have, of each. Administrators may have more.
+    /// Hypotheses, studies and projects that one user may have, of each. Administrators may have
+    /// more.
     pub records_per_user: usize,
     /// Networks in which webhooks may call addresses that are not public, such as "127.0.0.0/8".
     pub webhook_networks: Vec<String>,

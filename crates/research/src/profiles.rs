@@ -151,7 +151,8 @@ pub struct Profiles {
 }
 
 impl Profiles {
-    /// Reads the profile of a user, by the id or the name of the account. What was never written is that of the account.
+    /// Reads the profile of a user, by the id or the name of the account. What was never written is
+    /// that of the account.
     ///
     /// # Errors
     /// If there is no such account.

@@ -1,5 +1,5 @@
-//! The records in the store: how they are written, found and encrypted. Each change is one commit with
-//! its line in the audit log.
+//! The records in the store: how they are written, found and encrypted. Each change is one commit
+//! with its line in the audit log.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -188,7 +188,8 @@ impl RecordStore {
         Command::set(key.into_bytes(), value)
     }
 
-    /// The command that writes a record which expires at a time in milliseconds since the Unix epoch.
+    /// The command that writes a record which expires at a time in milliseconds since the Unix
+    /// epoch.
     pub(crate) fn put_until<T: Record>(&self, key: String, record: &T, at: u64) -> Command {
         match self.put_at(key, record) {
             Command::Set { key, value, condition, .. } => {
@@ -230,8 +231,8 @@ impl RecordStore {
         Ok(replaced.load(Ordering::Acquire))
     }
 
-    /// Commits a change together with its audit record. `plan` sees the current version of the store,
-    /// and no other change of research comes between.
+    /// Commits a change together with its audit record. `plan` sees the current version of the
+    /// store, and no other change of research comes between.
     pub(crate) async fn change<T: Send + 'static>(
         &self,
         caller: &AuditCaller,

@@ -20,7 +20,8 @@ const STEP_S: u64 = 15;
 /// How many of these steps a user stays active.
 const STEPS: u64 = 20;
 
-/// Most calls are of users who have called a moment ago. These slots know some of them without a lock.
+/// Most calls are of users who have called a moment ago. These slots know some of them without a
+/// lock.
 const SLOTS: usize = 1_024;
 
 /// Counts the users who are active.
@@ -112,7 +113,8 @@ mod tests {
             (0..200_000).for_each(|_| active.called(UserId::generate(), now));
             assert_eq!(active.count(now), 200_000);
         }
-        // The table makes room for new ones, instead of growing with each of the 1,400,000 that were ever here.
+        // The table makes room for new ones, instead of growing with each of the 1,400,000 that
+        // were ever here.
         assert!(active.0.users.lock().capacity() < 1_000_000);
     }
 

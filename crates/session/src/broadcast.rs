@@ -10,8 +10,8 @@ use crate::dispatch::{Peer, SendError, Starling};
 use protocol::{Codec, Outgoing, Payload, is_topic_name};
 
 impl ServerState {
-    /// Sends a notification to all sessions for which `filter` returns `true`. Returns the number of
-    /// sessions that it was queued for.
+    /// Sends a notification to all sessions for which `filter` returns `true`. Returns the number
+    /// of sessions that it was queued for.
     ///
     /// # Errors
     /// If the topic name is invalid or the data cannot be encoded.

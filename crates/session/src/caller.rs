@@ -77,11 +77,13 @@ pub struct MethodFailure {
     pub details: Option<Value>,
 }
 
-/// Events that wait for a client that reads slowly. Then its session waits, and ends if it is too slow.
+/// Events that wait for a client that reads slowly. Then its session waits, and ends if it is too
+/// slow.
 const EVENTS_MAX: usize = 64;
 
 impl MethodFailure {
-    /// Events were missed, so the feed ends: a reader that continued would have a gap without knowing.
+    /// Events were missed, so the feed ends: a reader that continued would have a gap without
+    /// knowing.
     pub fn missed(details: Value) -> Self {
         let message = "events were missed: subscribe again".to_owned();
         Self { code: "EVENTS_MISSED".to_owned(), message, details: Some(details) }
@@ -113,7 +115,8 @@ impl Caller {
         answered.await.unwrap_or_else(|_| Err(MethodFailure::closed()))
     }
 
-    /// Follows a feed until the stream is dropped. If it ends by itself, its last event is an error.
+    /// Follows a feed until the stream is dropped. If it ends by itself, its last event is an
+    /// error.
     pub fn follow(&self, feed: Feed) -> impl Stream<Item = FeedEvent> + Send + use<> {
         let (events, receiver) = mpsc::channel(EVENTS_MAX);
         let _ = self.0.send(CallerCommand::Follow { feed, events });

@@ -59,7 +59,8 @@ impl Features {
 }
 
 impl Capabilities {
-    /// The capabilities of this version. `proxy` is whether messages are forwarded to other sessions.
+    /// The capabilities of this version. `proxy` is whether messages are forwarded to other
+    /// sessions.
     pub fn new(now_ms: u64, proxy: bool) -> Self {
         let protocol = ProtocolInfo { name: PROTOCOL_NAME, version: PROTOCOL_VERSION, timestamp: now_ms };
         Self { protocol, features: Features::new(proxy) }

@@ -57,7 +57,7 @@ enum Phase {
     Closing,
     /// The peer has sent its close frame or violated the framing. Everything it sends is ignored.
     Discarding {
-        /// Whether to wait for its end of the stream, so that a reset does not lose our close frame.
+        /// Whether to wait for its end of the stream, so that no reset loses our close frame.
         linger: bool,
     },
 }
@@ -95,7 +95,7 @@ thread_local! {
 }
 
 impl<T: SocketStream, S: ConnectionHandler> Connection<T, S> {
-    /// Starts the actor on this thread, and returns its handle. `unread` are bytes that came with the handshake.
+    /// Starts the actor on this thread, and returns its handle. `unread` came with the handshake.
     pub fn start_on(
         (socket, address): (T, Option<IpAddr>),
         unread: BytesMut,

@@ -22,7 +22,8 @@ pub struct ConnectionMetrics {
     pub received_bytes: PerThreadCounter,
     /// Bytes written to sockets.
     pub sent_bytes: PerThreadCounter,
-    /// Whole messages read, by kind: request, response, notification, error, ack, text, json, binary, refused.
+    /// Whole messages read, by kind: request, response, notification, error, ack, text, json,
+    /// binary, refused.
     pub messages_received: PerThreadCounterVec,
     /// Whole messages written.
     pub messages_sent: PerThreadCounter,

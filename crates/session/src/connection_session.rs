@@ -27,7 +27,8 @@ use protocol::{Decoded, Dialect, Incoming, TOPIC_AUTH_EXPIRED, TOPIC_RESUME};
 #[derive(Debug)]
 pub struct ConnectionSession {
     starlings: Starlings,
-    /// The place among the connections, released when this is dropped; `None` if the transport holds it.
+    /// The place among the connections, released when this is dropped; `None` if the transport
+    /// holds it.
     _slot: Option<ConnectionSlot>,
     state: State,
 }

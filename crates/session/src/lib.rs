@@ -1,14 +1,14 @@
 //! WebSocket connections and the sessions behind them.
 //!
 //! `websocket` is the framing, `connection` the actor of one socket, `link` its thread-safe handle.
-//! `virtual_connection` is the same without a socket, and `message_socket` a socket without a session: together
-//! they carry other protocols. `caller` and `session_caller` call methods and follow topics for them.
-//! `connection_session` binds a socket to its session; `inbound` and `route` process its messages;
-//! `idempotency` and `request_sequencer` keep a repeated request from running twice. `session` is
-//! the state that outlives a socket, `recovery` the session resumption, `manager` the session table
-//! with admission control, `account_sessions` the index by account, `message_pool` the interning of
-//! missed messages. Not here: the implementation of any method, the storage of sessions, and HTTP beyond
-//! the raw socket that an upgrade leaves behind.
+//! `virtual_connection` is the same without a socket, and `message_socket` a socket without a
+//! session: together they carry other protocols. `caller` and `session_caller` call methods and
+//! follow topics for them. `connection_session` binds a socket to its session; `inbound` and
+//! `route` process its messages; `idempotency` and `request_sequencer` keep a repeated request from
+//! running twice. `session` is the state that outlives a socket, `recovery` the session resumption,
+//! `manager` the session table with admission control, `account_sessions` the index by account,
+//! `message_pool` the interning of missed messages. Not here: the implementation of any method, the
+//! storage of sessions, and HTTP beyond the raw socket that an upgrade leaves behind.
 
 mod account_sessions;
 mod active_users;

@@ -1,4 +1,5 @@
-//! Listeners of the embedding program: for the events of sessions, and for frames outside the protocol.
+//! Listeners of the embedding program: for the events of sessions, and for frames outside the
+//! protocol.
 
 use std::fmt;
 use std::sync::Arc;
@@ -28,9 +29,9 @@ type Callback = dyn Fn(&Starling, ServerEvent<'_>) + Send + Sync;
 #[derive(Clone)]
 pub struct ServerListener(Arc<Callback>);
 
-/// All listeners, called in the order of registration, on the thread of the connection, or that of the
-/// one before it if the client was back at once: they must be short, or hand their work on. They may be
-/// added and removed at any time.
+/// All listeners, called in the order of registration, on the thread of the connection, or that of
+/// the one before it if the client was back at once: they must be short, or hand their work on.
+/// They may be added and removed at any time.
 #[derive(Default)]
 pub struct Listeners(ArcSwap<Vec<ServerListener>>);
 

@@ -1,5 +1,5 @@
-//! A queue with one reader. An empty one takes a fraction of the memory of a channel, of which each client
-//! needs two.
+//! A queue with one reader. An empty one takes a fraction of the memory of a channel, of which each
+//! client needs two.
 
 use std::collections::VecDeque;
 

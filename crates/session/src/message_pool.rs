@@ -1,5 +1,5 @@
-//! Interning of missed messages: disconnected sessions that miss the same bytes, such as a broadcast or a
-//! change of a watched key, hold them once, and so does the storage of sessions.
+//! Interning of missed messages: disconnected sessions that miss the same bytes, such as a
+//! broadcast or a change of a watched key, hold them once, and so does the storage of sessions.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
-/// The pool is emptied at any of these limits, so that it keeps few delivered messages alive. Sessions that
-/// already share a message still share it afterwards.
+/// The pool is emptied at any of these limits, so that it keeps few delivered messages alive.
+/// Sessions that already share a message still share it afterwards.
 const MESSAGES_MAX: usize = 4_096;
 const BYTES_MAX: usize = 16 << 20;
 const AGE_MAX: Duration = Duration::from_secs(5);

@@ -21,8 +21,8 @@ const USUAL_FRAME_BYTES: usize = 256;
 const SPARE_BYTES_MAX: usize = 64 * 1024;
 
 thread_local! {
-    /// The buffer of a finished write, for the next outbox. Connections of a thread mostly write one after the other, so
-    /// that their answers need no allocation, and idle ones have no buffer.
+    /// The buffer of a finished write, for the next outbox. Connections of a thread mostly write
+    /// one after the other, so that their answers need no allocation, and idle ones have no buffer.
     static SPARE: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
 }
 
@@ -83,8 +83,8 @@ impl Outbox {
         Ok(())
     }
 
-    /// Queues the message that `encode` appends to the buffer, which saves a copy. Returns its payload;
-    /// `None`, with nothing queued, if `encode` returns `false` or the outbox is full.
+    /// Queues the message that `encode` appends to the buffer, which saves a copy. Returns its
+    /// payload; `None`, with nothing queued, if `encode` returns `false` or the outbox is full.
     pub(super) fn push_in_place(
         &mut self,
         opcode: Opcode,

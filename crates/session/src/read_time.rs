@@ -1,5 +1,6 @@
-//! The time at which a socket was read. All messages of one read have arrived together, so they share one reading
-//! of each clock. The deadline and the duration of a call count from then, as they do for its caller.
+//! The time at which a socket was read. All messages of one read have arrived together, so they
+//! share one reading of each clock. The deadline and the duration of a call count from then, as
+//! they do for its caller.
 
 use std::cell::Cell;
 use std::time::Instant;

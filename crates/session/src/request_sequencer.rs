@@ -88,8 +88,8 @@ const MESSAGES_MAX: usize = 10_000;
 const BYTES_MAX: usize = 16 << 20;
 
 impl RequestSequencer {
-    /// Creates the queue of a connection that takes a session over. What the previous connection has
-    /// received is processed first.
+    /// Creates the queue of a connection that takes a session over. What the previous connection
+    /// has received is processed first.
     pub(super) fn after(previous: Arc<RequestBacklog>, link: &Arc<Link>) -> Self {
         let sequencer = Self::default();
         {
@@ -130,7 +130,8 @@ impl RequestSequencer {
         });
     }
 
-    /// Reserves a place for a request that is being persisted. [`RequestSequencer::mark_ready`] fills it.
+    /// Reserves a place for a request that is being persisted. [`RequestSequencer::mark_ready`]
+    /// fills it.
     pub(super) fn reserve(&self) -> u64 {
         self.wait_for_previous();
         let mut queue = self.0.borrow_mut();

@@ -1,5 +1,5 @@
-//! Serves a [`Caller`](super::Caller) by a session of its own: it can subscribe, and lasts as long as the
-//! client.
+//! Serves a [`Caller`](super::Caller) by a session of its own: it can subscribe, and lasts as long
+//! as the client.
 
 use std::collections::HashMap;
 
@@ -57,8 +57,8 @@ fn error(failure: &Failure<'_>) -> MethodFailure {
 }
 
 impl SessionCaller {
-    /// Serves a caller with this connection until the caller or the session ends. Returns why the session
-    /// has ended: its close code, and the reason.
+    /// Serves a caller with this connection until the caller or the session ends. Returns why the
+    /// session has ended: its close code, and the reason.
     pub async fn run(
         connection: VirtualConnection,
         mut commands: mpsc::UnboundedReceiver<CallerCommand>,
@@ -68,7 +68,8 @@ impl SessionCaller {
         loop {
             let is_full = own.connection.is_full();
             tokio::select! {
-                // Answers are read before more is asked: many long ones would not fit into the outbox.
+                // Answers are read before more is asked: many long ones would not fit into the
+                // outbox.
                 biased;
                 event = own.connection.next() => match event {
                     VirtualEvent::Message(text) => own.receive(&text).await,

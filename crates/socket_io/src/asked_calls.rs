@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use protocol::RequestId;
 
-/// The calls of the server, by the number that the client answers. A client that answers none does not
-/// make it grow without end: the oldest are forgotten, and their callers get a timeout.
+/// The calls of the server, by the number that the client answers. A client that answers none does
+/// not make it grow without end: the oldest are forgotten, and their callers get a timeout.
 #[derive(Debug, Default)]
 pub(super) struct AskedCalls {
     waiting: BTreeMap<u64, RequestId>,

@@ -33,7 +33,8 @@ impl Assembler {
         }
     }
 
-    /// Takes an attachment, and returns the packet with the last one. Together they have at most `limit` bytes.
+    /// Takes an attachment, and returns the packet with the last one. Together they have at most
+    /// `limit` bytes.
     pub(super) fn attachment(&mut self, bytes: Vec<u8>, limit: usize) -> Result<Assembled, Unexpected> {
         let Some(packet) = &mut self.packet else { return Err(Unexpected) };
         self.bytes += bytes.len();
@@ -68,7 +69,8 @@ fn insert(data: &mut Value, attachments: &mut [Option<Vec<u8>>]) -> Option<()> {
     }
 }
 
-/// Takes the bytes out of data, and leaves a place for each. Data that clients could not read then stays as it is.
+/// Takes the bytes out of data, and leaves a place for each. Data that clients could not read then
+/// stays as it is.
 pub(super) fn extract(data: &mut Value) -> Vec<Vec<u8>> {
     let mut attachments = Vec::new();
     if places_in(data).is_some_and(|places| places <= ATTACHMENTS_MAX) {

@@ -40,8 +40,8 @@ pub(super) struct NamespaceClient {
     asked: AskedCalls,
 }
 
-/// Events follow the answer to a new client after this time: some clients listen to events only once they
-/// know that they are connected, and would miss one that comes together with that answer.
+/// Events follow the answer to a new client after this time: some clients listen to events only
+/// once they know that they are connected, and would miss one that comes together with that answer.
 const SETTLE: Duration = Duration::from_millis(5);
 
 /// A call of a method, and what becomes of its result.
@@ -96,7 +96,8 @@ impl NamespaceClient {
         loop {
             let is_full = connection.is_full();
             tokio::select! {
-                // Answers are sent before more is asked: many long ones would not fit into the outbox.
+                // Answers are sent before more is asked: many long ones would not fit into the
+                // outbox.
                 biased;
                 event = connection.next() => match event {
                     VirtualEvent::Message(text) => {
@@ -135,7 +136,8 @@ impl NamespaceClient {
         }
     }
 
-    /// The server has closed the session. Clients that get a packet for that do not come back by themselves.
+    /// The server has closed the session. Clients that get a packet for that do not come back by
+    /// themselves.
     fn disconnect(&self, code: u16) {
         let comes_back = CloseCode::ALL.into_iter().any(|known| known.code() == code && known.reconnect());
         match &self.to.engine {
@@ -181,8 +183,8 @@ impl NamespaceClient {
         }
     }
 
-    /// Resumes the connection of a client, and sends the events that it has missed. Returns `false` if too
-    /// much is gone: then it begins anew.
+    /// Resumes the connection of a client, and sends the events that it has missed. Returns `false`
+    /// if too much is gone: then it begins anew.
     fn accept(&mut self, back: ResumedClient) -> bool {
         let missed = self.to.missed.after(back.seen).filter(|_| back.namespace == self.namespace);
         let Some(missed) = missed else {

@@ -23,8 +23,8 @@ use identity::Principal;
 use protocol::CloseCode;
 use session::{Backlog, ConnectionSlot, Link, VirtualConnection, wait_for_room};
 
-/// Sends each message back, as the test suite of Engine.IO wants it: HELIOS_TEST_ENGINE_ECHO. Not in release
-/// builds.
+/// Sends each message back, as the test suite of Engine.IO wants it: HELIOS_TEST_ENGINE_ECHO. Not
+/// in release builds.
 #[cfg(debug_assertions)]
 static ECHOES: std::sync::LazyLock<bool> =
     std::sync::LazyLock::new(|| std::env::var_os("HELIOS_TEST_ENGINE_ECHO").is_some());
@@ -121,14 +121,15 @@ impl Engine {
         }
     }
 
-    /// Waits until the client has read enough that a message of `length` bytes may follow, as long as the
-    /// session is open.
+    /// Waits until the client has read enough that a message of `length` bytes may follow, as long
+    /// as the session is open.
     pub(super) async fn wait_for_room(&self, length: usize, connection: &VirtualConnection) {
         let limit = self.io.queue_bytes_max();
         wait_for_room(|| self.state.lock().has_room(length, limit) || !connection.is_open()).await;
     }
 
-    /// Waits for packets, as the body of a long-polling request. `request` is its number if the client has one.
+    /// Waits for packets, as the body of a long-polling request. `request` is its number if the
+    /// client has one.
     ///
     /// # Errors
     /// If the connection is over, or another request waits already, which ends the connection.
@@ -191,7 +192,8 @@ impl Engine {
         matches!(self.state.lock().transport, PacketTransport::Polling { .. })
     }
 
-    /// The most bytes in the body of a request. One message of our own clients may be as long as in a WebSocket.
+    /// The most bytes in the body of a request. One message of our own clients may be as long as in
+    /// a WebSocket.
     pub fn body_bytes_max(&self) -> usize {
         let frame = self.own.as_ref().map(|_| self.io.shared().options.get().frame_bytes_max.0 + 1);
         frame.unwrap_or_default().max(PAYLOAD_BYTES_MAX)

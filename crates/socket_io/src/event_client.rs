@@ -56,7 +56,8 @@ impl EventClient {
         loop {
             let is_full = connection.is_full();
             tokio::select! {
-                // Answers are sent before more is asked: many long ones would not fit into the outbox.
+                // Answers are sent before more is asked: many long ones would not fit into the
+                // outbox.
                 biased;
                 event = connection.next() => match event {
                     VirtualEvent::Message(text) => self.receive_message(&text, &connection).await,

@@ -1,10 +1,12 @@
 //! Clients of Socket.IO 4: their packets in, the same sessions, methods and topics behind.
 //!
-//! `engine_packet`, `transport` and `engine` are the layer below (Engine.IO 4): long polling and WebSockets,
-//! the change from one to the other, and the heartbeat. `packet` and `binary` are the packets of Socket.IO,
-//! `events` what they mean for a session; `connect` finds or opens it, and `client` is one client in one
-//! namespace, with the packets that it may have missed. `polling_client` is one of our own clients where
-//! WebSockets are blocked, `event_client` one without the layers of Socket.IO. Sessions, limits and rights are those of [`session`]: a client is a [`VirtualConnection`].
+//! `engine_packet`, `transport` and `engine` are the layer below (Engine.IO 4): long polling and
+//! WebSockets, the change from one to the other, and the heartbeat. `packet` and `binary` are the
+//! packets of Socket.IO, `events` what they mean for a session; `connect` finds or opens it, and
+//! `client` is one client in one namespace, with the packets that it may have missed.
+//! `polling_client` is one of our own clients where WebSockets are blocked, `event_client` one
+//! without the layers of Socket.IO. Sessions, limits and rights are those of [`session`]: a client
+//! is a [`VirtualConnection`].
 //!
 //! [`VirtualConnection`]: session::VirtualConnection
 

@@ -59,7 +59,8 @@ impl Engine {
         }
     }
 
-    /// Forgets a namespace that the client is no longer connected to, unless it has connected again.
+    /// Forgets a namespace that the client is no longer connected to, unless it has connected
+    /// again.
     pub(super) fn leave(&self, namespace: &str, events: &ClientEvents) {
         let mut namespaces = self.namespaces.lock();
         if namespaces.get(namespace).is_some_and(|now| Arc::ptr_eq(now, events)) {

@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use base::DurationOption;
 
-/// Clients of Socket.IO 4, at /socket.io/. An event with the name of a method calls it; what the method
-/// returns is the acknowledgement. Publications are events with the name of their topic.
+/// Clients of Socket.IO 4, at /socket.io/. An event with the name of a method calls it; what the
+/// method returns is the acknowledgement. Publications are events with the name of their topic.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct SocketIoOptions {
@@ -16,8 +16,8 @@ pub struct SocketIoOptions {
     pub enabled: bool,
     /// The namespaces that clients may connect to. Each is a session of its own.
     pub namespaces: Vec<String>,
-    /// A method that decides who may connect: it gets the namespace and what the client sends as "auth",
-    /// and its error refuses the client. "" admits all that may open a WebSocket.
+    /// A method that decides who may connect: it gets the namespace and what the client sends as
+    /// "auth", and its error refuses the client. "" admits all that may open a WebSocket.
     pub connect: String,
     /// Time between pings (heartbeat).
     pub ping_interval: DurationOption,
@@ -25,13 +25,14 @@ pub struct SocketIoOptions {
     pub ping_timeout: DurationOption,
     /// How long a client may take until it connects to a namespace.
     pub connect_timeout: DurationOption,
-    /// Connection state recovery: how long a client that has lost its connection may come back and get
-    /// what it has missed, such as "2m". Then each event has one more argument, its offset, which the client
-    /// in JavaScript needs and others must ignore. "0s" disables it.
+    /// Connection state recovery: how long a client that has lost its connection may come back and
+    /// get what it has missed, such as "2m". Then each event has one more argument, its offset,
+    /// which the client in JavaScript needs and others must ignore. "0s" disables it.
     pub recovery: DurationOption,
-    /// What events mean that have not the name of a method: "chat message -> publish chat:lobby" publishes
-    /// on a topic, whose publications all clients get as this event; "send -> method chat:send" calls a
-    /// method; "new-user <- users:new" gives notifications with this topic another name.
+    /// What events mean that have not the name of a method: "chat message -> publish chat:lobby"
+    /// publishes on a topic, whose publications all clients get as this event; "send -> method
+    /// chat:send" calls a method; "new-user <- users:new" gives notifications with this topic
+    /// another name.
     pub events: Vec<EventRule>,
 }
 

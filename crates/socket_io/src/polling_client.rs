@@ -1,4 +1,5 @@
-//! One of our own clients that cannot use a WebSocket: it polls, and its messages are those of a session.
+//! One of our own clients that cannot use a WebSocket: it polls, and its messages are those of a
+//! session.
 
 use std::sync::Arc;
 
@@ -9,8 +10,8 @@ use super::engine::Engine;
 use super::engine_packet::EnginePacket;
 use session::{Mailbox, Unread, VirtualConnection, VirtualEvent};
 
-/// The messages of such a client, which numbers its requests: browsers and proxies may repeat one whose
-/// answer was lost. Number 0 is a request without one, which is never taken for a repetition.
+/// The messages of such a client, which numbers its requests: browsers and proxies may repeat one
+/// whose answer was lost. Number 0 is a request without one, which is never taken for a repetition.
 #[derive(Debug, Default)]
 pub(super) struct PollingClient {
     /// `None` is the answer to a ping.
@@ -57,7 +58,8 @@ impl PollingClient {
         loop {
             let is_full = connection.is_full();
             tokio::select! {
-                // Answers are sent before more is asked: many long ones would not fit into the queue.
+                // Answers are sent before more is asked: many long ones would not fit into the
+                // queue.
                 biased;
                 event = connection.next() => match event {
                     VirtualEvent::Message(text) => {

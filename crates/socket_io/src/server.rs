@@ -86,8 +86,8 @@ impl SocketIo {
         self.keep(Engine::open(self, random_id(), handshake, link, None))
     }
 
-    /// Opens a connection of one of our own clients that cannot use a WebSocket: it polls, and its messages
-    /// are those of `session`.
+    /// Opens a connection of one of our own clients that cannot use a WebSocket: it polls, and its
+    /// messages are those of `session`.
     pub fn open_polling(&self, session: ConnectionSession, address: Option<IpAddr>) -> Arc<Engine> {
         let client = Arc::new(PollingClient::default());
         let handshake = SocketIoHandshake { principal: Principal::default(), address, slot: None };

@@ -66,8 +66,8 @@ impl TransportState {
         Self { transport, queue: VecDeque::new(), queued_bytes: 0, polls: 0, upgrading: false }
     }
 
-    /// Lets a request wait for packets, and returns its id. It takes the place of an earlier one with the
-    /// same number, which the network has repeated.
+    /// Lets a request wait for packets, and returns its id. It takes the place of an earlier one
+    /// with the same number, which the network has repeated.
     pub(super) fn begin_poll(&mut self, number: u64) -> Result<u64, PollError> {
         let id = self.polls + 1;
         match &mut self.transport {
@@ -101,8 +101,8 @@ impl TransportState {
         self.queued_bytes
     }
 
-    /// Whether the client has read enough that a message of `length` bytes may follow, or reads nothing any
-    /// more. `queue_bytes_max` is the limit for clients that poll.
+    /// Whether the client has read enough that a message of `length` bytes may follow, or reads
+    /// nothing any more. `queue_bytes_max` is the limit for clients that poll.
     pub(super) fn has_room(&self, length: usize, queue_bytes_max: usize) -> bool {
         match &self.transport {
             PacketTransport::Ended(_) => true,

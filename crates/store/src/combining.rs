@@ -1,5 +1,6 @@
-//! Flat combining: a thread that serves many clients runs their writes itself, as one batch, instead
-//! of waking the writer thread and being woken by it. Those two hops cost more than short writes do.
+//! Flat combining: a thread that serves many clients runs their writes itself, as one batch,
+//! instead of waking the writer thread and being woken by it. Those two hops cost more than short
+//! writes do.
 //!
 //! Nothing here waits for a flush. If answers need one (`sync_mode = "every"`), or the writer
 //! is busy, its thread does the work, and is woken once for all requests of this one.
@@ -16,7 +17,8 @@ use super::outcome::WorkResult;
 use super::queue::WriterQueue;
 use super::reply_batching::ReplyTo;
 
-/// How long a thread waits for the batch of another one, before it leaves its own to the writer thread.
+/// How long a thread waits for the batch of another one, before it leaves its own to the writer
+/// thread.
 const TURN_WAIT: Duration = Duration::from_micros(500);
 
 impl Store {
@@ -38,7 +40,8 @@ impl Store {
         answered.await.unwrap_or(Err(StoreError::Closed))
     }
 
-    /// Runs the waiting requests on this thread. Returns `false` if they are left to the writer thread.
+    /// Runs the waiting requests on this thread. Returns `false` if they are left to the writer
+    /// thread.
     fn combine(&self) -> bool {
         if self.0.options.sync_mode == SyncMode::Every {
             return false;

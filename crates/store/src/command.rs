@@ -26,8 +26,8 @@ pub enum Command {
         /// The condition for doing it.
         condition: Condition,
     },
-    /// Sets the expiry time of a key. Returns [`super::CommandOutcome::Written`], with `done` if the key
-    /// exists.
+    /// Sets the expiry time of a key. Returns [`super::CommandOutcome::Written`], with `done` if
+    /// the key exists.
     Expire {
         /// The key.
         key: Key,
@@ -90,11 +90,12 @@ pub enum Command {
         /// The payload.
         data: Value,
     },
-    /// Reads the state between the commands before and after it. Returns [`super::CommandOutcome::Read`].
+    /// Reads the state between the commands before and after it. Returns
+    /// [`super::CommandOutcome::Read`].
     Read(ReadOp),
     /// Reads the state and decides which commands to execute, or aborts the whole commit. Returns
-    /// its answer as [`super::CommandOutcome::Read`] if it has one; otherwise the number of these commands
-    /// as [`super::CommandOutcome::Number`].
+    /// its answer as [`super::CommandOutcome::Read`] if it has one; otherwise the number of these
+    /// commands as [`super::CommandOutcome::Number`].
     Transact(Transaction),
 }
 

@@ -131,7 +131,8 @@ impl CommandEngine {
         (CommitOutcome::Done { revision: self.state.revision, outcomes }, committed)
     }
 
-    /// Executes a command. If it is refused, its changes are undone, and earlier ones of the commit stay.
+    /// Executes a command. If it is refused, its changes are undone, and earlier ones of the commit
+    /// stay.
     fn with_savepoint(&mut self, command: Command, at: u64) -> Result<CommandOutcome, CommandError> {
         let (changes, bytes) = (self.pending.len(), self.pending_bytes);
         self.undo = Some(UndoLog::default());

@@ -5,10 +5,11 @@
 //! writer thread executes each [`Command`], appends its [`Change`]s to the log, flushes once for
 //! all waiting requests (group commit), publishes the new version, notifies watches and replies.
 //!
-//! Reading order: `value`, `change`, `command`, `transaction`, `state`, `engine` (pure); `disk`, `log`,
-//! `snapshot`, `manifest`, `recovery`, `log_writer` (files); `queue`, `writer`,
-//! `writer_thread`, `combining`, `snapshot_scheduler` (the writer); `watch`, `watch_registry` (watches); `objects`, `tools`;
-//! `replicated` (one node of a cluster, in place of the writer thread).
+//! Reading order: `value`, `change`, `command`, `transaction`, `state`, `engine` (pure); `disk`,
+//! `log`, `snapshot`, `manifest`, `recovery`, `log_writer` (files); `queue`, `writer`,
+//! `writer_thread`, `combining`, `snapshot_scheduler` (the writer); `watch`, `watch_registry`
+//! (watches); `objects`, `tools`; `replicated` (one node of a cluster, in place of the writer
+//! thread).
 
 mod archive;
 mod capped_list;

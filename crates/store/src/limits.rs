@@ -30,8 +30,8 @@ const DATA_BYTES_UNKNOWN: usize = 4 << 30;
 /// Digits of the number at the end of an entry's key in a numbered list.
 const NUMBER_DIGITS: usize = 20;
 
-/// Accounts, roles and the audit log may exceed the limit of the whole store by an eighth: a client that fills it must
-/// not lock out those who can stop it.
+/// Accounts, roles and the audit log may exceed the limit of the whole store by an eighth: a client
+/// that fills it must not lock out those who can stop it.
 const ADMINISTRATION: [&str; 3] = ["auth:", "rbac:", "audit:"];
 
 impl StoreLimits {
@@ -97,8 +97,9 @@ impl StoreLimits {
         Ok(())
     }
 
-    /// By how much the write of a key may exceed the limit of the whole store. Objects get some too: they must leave
-    /// the log before garbage collection can make room. So do jobs that exist: they grow before they are deleted.
+    /// By how much the write of a key may exceed the limit of the whole store. Objects get some
+    /// too: they must leave the log before garbage collection can make room. So do jobs that exist:
+    /// they grow before they are deleted.
     fn headroom(&self, key: &[u8], exists: bool) -> usize {
         let is_in = |families: &[&str]| families.iter().any(|family| key.starts_with(family.as_bytes()));
         let moves_job = is_in(&["queue:"]) || (exists && is_in(&["job:"]));

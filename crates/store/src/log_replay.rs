@@ -38,11 +38,12 @@ impl<'a> LogReplay<'a> {
         Self { disk, directory: &options.data_dir, manifest, read_bytes, ahead, recent }
     }
 
-    /// Applies the records that are newer than the state that `load` returns. The first segments are
-    /// decoded while it runs. Returns the state, and what was found in each segment.
+    /// Applies the records that are newer than the state that `load` returns. The first segments
+    /// are decoded while it runs. Returns the state, and what was found in each segment.
     ///
     /// # Errors
-    /// If anything but the end of the log is damaged or missing. The error is that of the first such segment.
+    /// If anything but the end of the log is damaged or missing. The error is that of the first
+    /// such segment.
     pub(super) fn apply_to(
         &mut self,
         load: impl FnOnce() -> Result<StoreState, OpenError>,

@@ -47,8 +47,8 @@ impl TracedRequest {
         Some(Box::new(Self { caller, span: Span::begin(Some(caller)), began: Instant::now() }))
     }
 
-    /// Records the time until the answer, and what has failed. The requests of `callers` were written by the same group
-    /// commit.
+    /// Records the time until the answer, and what has failed. The requests of `callers` were
+    /// written by the same group commit.
     fn end(&self, failure: Option<&str>, callers: &[TraceContext]) {
         let links = callers.iter().copied().filter(|caller| *caller != self.caller);
         self.span.end(failure, || {

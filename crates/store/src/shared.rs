@@ -102,7 +102,8 @@ impl StoreShared {
         self.save_failed.store(false, Ordering::Relaxed);
     }
 
-    /// Takes over the time of the snapshot that was read at the start, if there was one and the system knows it.
+    /// Takes over the time of the snapshot that was read at the start, if there was one and the
+    /// system knows it.
     pub(super) fn began_with(&self, directory: &Path, revision: Option<u64>) {
         let path = revision.map(|revision| snapshot::path(directory, revision));
         if let Some(at) = path.and_then(|path| self.disk.created_at(&path)) {
@@ -124,8 +125,8 @@ impl StoreShared {
         self.save_failed.load(Ordering::Relaxed)
     }
 
-    /// Returns when the last snapshot was made (without one, when the store was opened), in milliseconds since the
-    /// Unix epoch.
+    /// Returns when the last snapshot was made (without one, when the store was opened), in
+    /// milliseconds since the Unix epoch.
     pub(super) fn saved_at(&self) -> u64 {
         self.saved_at.load(Ordering::Relaxed)
     }

@@ -243,8 +243,8 @@ impl View {
         self.state.outgrows_cache()
     }
 
-    /// Loads the entries of keys into the processor's cache, all at once: in a large store, that halves
-    /// the time of their lookups.
+    /// Loads the entries of keys into the processor's cache, all at once: in a large store, that
+    /// halves the time of their lookups.
     pub fn prefetch<'k>(&self, keys: impl IntoIterator<Item = &'k [u8]>) {
         self.state.prefetch(keys);
     }

@@ -1,4 +1,5 @@
-//! The writer thread: sleeps until it is woken or maintenance is due, and then works with the writer.
+//! The writer thread: sleeps until it is woken or maintenance is due, and then works with the
+//! writer.
 
 use std::fmt::Debug;
 use std::sync::Arc;

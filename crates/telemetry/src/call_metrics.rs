@@ -1,5 +1,5 @@
-//! The metrics of one method. Each thread counts its calls in a cell of its own; the cells are merged into the
-//! metrics of all requests before those are read.
+//! The metrics of one method. Each thread counts its calls in a cell of its own; the cells are
+//! merged into the metrics of all requests before those are read.
 
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
@@ -25,7 +25,8 @@ pub struct CallMetrics {
 /// The metrics of all requests, over sockets and over HTTP.
 #[derive(Debug)]
 pub(super) struct RequestMetrics {
-    /// Requests answered, by `method` (GET, WS …), `endpoint` (route or registered method) and `status`.
+    /// Requests answered, by `method` (GET, WS …), `endpoint` (route or registered method) and
+    /// `status`.
     pub(super) counts: IntCounterVec,
     /// Time from the complete request to its answer.
     pub(super) times: HistogramVec,
@@ -52,7 +53,8 @@ impl CallMetrics {
         &self.endpoint
     }
 
-    /// Counts the time of a call, and the call itself if it has succeeded. A failure is counted by its code.
+    /// Counts the time of a call, and the call itself if it has succeeded. A failure is counted by
+    /// its code.
     pub fn observe(&self, succeeded: bool, took: Duration, trace: Option<TraceContext>) {
         let cells = self.cells.get_or_init(|| self.all.new_cells());
         let cell = cells.get_or(|| self.new_cell()).0.lock();

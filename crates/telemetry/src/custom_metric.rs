@@ -37,7 +37,8 @@ pub struct CustomMetric {
     /// The names of its labels.
     #[serde(default)]
     pub labels: Vec<String>,
-    /// For a histogram, the upper bounds of its buckets in ascending order; by default from 0.005 to 10.
+    /// For a histogram, the upper bounds of its buckets in ascending order; by default from 0.005
+    /// to 10.
     #[serde(default)]
     pub buckets: Vec<f64>,
 }

@@ -1,4 +1,5 @@
-//! Custom metrics: counters, gauges and histograms that an application defines while the server runs.
+//! Custom metrics: counters, gauges and histograms that an application defines while the server
+//! runs.
 
 use std::collections::{BTreeMap, HashSet};
 

@@ -1,8 +1,8 @@
-//! Telemetry: metrics, log lines and traces of the process, the request that they belong to, and the
-//! resources that the process uses.
+//! Telemetry: metrics, log lines and traces of the process, the request that they belong to, and
+//! the resources that the process uses.
 //!
-//! Each crate defines its own metrics as a [`MetricGroup`]. Labels come from closed sets, never from ids
-//! or from what a client has sent.
+//! Each crate defines its own metrics as a [`MetricGroup`]. Labels come from closed sets, never
+//! from ids or from what a client has sent.
 
 mod call_metrics;
 mod custom_metric;

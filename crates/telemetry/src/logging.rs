@@ -61,8 +61,8 @@ impl Drop for TelemetryGuard {
 /// Changes the level of the running log.
 static FILTER: OnceLock<reload::Handle<EnvFilter, Registry>> = OnceLock::new();
 
-/// Starts the log and the traces of this process, until the guard is dropped. Can be called once per
-/// process. Neither ever blocks the caller, and a log that cannot be written stops nothing.
+/// Starts the log and the traces of this process, until the guard is dropped. Can be called once
+/// per process. Neither ever blocks the caller, and a log that cannot be written stops nothing.
 ///
 /// # Errors
 /// If an option is invalid, a file cannot be opened, or the log was already started.
@@ -95,8 +95,8 @@ pub fn init(options: &TelemetryOptions) -> Result<TelemetryGuard, LoggingError> 
     Ok(TelemetryGuard { _traces: traces, log })
 }
 
-/// Applies the options that may change while the process runs: the log level, and the part of the traces that
-/// is recorded.
+/// Applies the options that may change while the process runs: the log level, and the part of the
+/// traces that is recorded.
 ///
 /// # Errors
 /// If the level is invalid.

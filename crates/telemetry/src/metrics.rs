@@ -84,7 +84,8 @@ impl Metrics {
         (requests as u64, timed.map(|metric| metric.get_histogram().get_sample_sum()).sum())
     }
 
-    /// Returns how many requests took at most how many seconds since the start, for each bound of the histogram.
+    /// Returns how many requests took at most how many seconds since the start, for each bound of
+    /// the histogram.
     pub fn request_times(&self) -> TimeBuckets {
         let timed = self.requests.merged().times.collect();
         let timed = timed.iter().flat_map(MetricFamily::get_metric);
@@ -157,8 +158,9 @@ impl Metrics {
         TextEncoder::new().encode_to_string(&self.gather()).unwrap_or_default()
     }
 
-    /// Renders all metrics for those who accept these content types: as OpenMetrics, where requests have exemplars
-    /// with the ids of their traces, or in the Prometheus text format. Returns the content type too.
+    /// Renders all metrics for those who accept these content types: as OpenMetrics, where requests
+    /// have exemplars with the ids of their traces, or in the Prometheus text format. Returns the
+    /// content type too.
     pub fn page(&self, accept: &str) -> (&'static str, String) {
         match accept.contains("application/openmetrics-text") {
             true => (OPEN_METRICS, open_metrics::encode(&self.gather(), &self.requests.exemplars)),

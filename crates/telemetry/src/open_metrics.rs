@@ -1,5 +1,5 @@
-//! The OpenMetrics text format, which has exemplars: for each bucket of the time of requests, the trace of the last one
-//! in it. Source: <https://prometheus.io/docs/specs/om/open_metrics_spec/>
+//! The OpenMetrics text format, which has exemplars: for each bucket of the time of requests, the
+//! trace of the last one in it. Source: <https://prometheus.io/docs/specs/om/open_metrics_spec/>
 
 use std::collections::HashMap;
 use std::fmt::Write;
@@ -82,7 +82,8 @@ pub(super) fn encode(families: &[MetricFamily], exemplars: &Exemplars) -> String
         let Ok(text) = TextEncoder::new().encode_to_string(std::slice::from_ref(family)) else { continue };
         let name = family.name();
         let is_counter = family.get_field_type() == MetricType::COUNTER;
-        // OpenMetrics names a counter without the suffix of its samples; one without that suffix is no counter to it.
+        // OpenMetrics names a counter without the suffix of its samples; one without that suffix is
+        // no counter to it.
         let (called, kind) = match name.strip_suffix("_total") {
             Some(called) if is_counter => (called, None),
             _ => (name, is_counter.then_some("unknown")),

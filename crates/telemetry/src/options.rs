@@ -30,8 +30,8 @@ pub struct TelemetryOptions {
     /// Serve the metrics at /metrics in the Prometheus text format.
     pub metrics: bool,
     /// A port of its own for /metrics, /health and /ready of this process alone, such as
-    /// "127.0.0.1:9100"; "" disables it. Nodes of a cluster need it, because their other ports lead to
-    /// the leader, and so does `helios atlas`. Everybody who can reach the port can read them.
+    /// "127.0.0.1:9100"; "" disables it. Nodes of a cluster need it, because their other ports lead
+    /// to the leader, and so does `helios atlas`. Everybody who can reach the port can read them.
     pub listen: String,
     /// Traces: spans of requests for OpenTelemetry.
     pub traces: TraceOptions,

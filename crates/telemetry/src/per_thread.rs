@@ -1,5 +1,5 @@
-//! Counters for what happens with every message. Each thread adds to a cell of its own, and a scrape adds up
-//! the cells, so that workers do not contend for a cache line (a sharded counter).
+//! Counters for what happens with every message. Each thread adds to a cell of its own, and a
+//! scrape adds up the cells, so that workers do not contend for a cache line (a sharded counter).
 
 use std::sync::atomic::{AtomicU64, Ordering};
 

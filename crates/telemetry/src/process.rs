@@ -1,5 +1,5 @@
-//! The resources that this process uses: processor time, memory, files and threads, as Linux reports
-//! them in `/proc`. Elsewhere they are unknown.
+//! The resources that this process uses: processor time, memory, files and threads, as Linux
+//! reports them in `/proc`. Elsewhere they are unknown.
 
 use std::fs;
 use std::sync::Arc;

@@ -5,13 +5,15 @@ use std::fmt::{self, Write};
 use pprof::{ProfilerGuard, ProfilerGuardBuilder};
 use thiserror::Error;
 
-/// Samples per second of processor time. A prime number, so that work that repeats itself is not met at the same place.
+/// Samples per second of processor time. A prime number, so that work that repeats itself is not
+/// met at the same place.
 const FREQUENCY: i32 = 99;
 
 /// Rare stacks are left out above this size.
 const BYTES_MAX: usize = 512 << 10;
 
-/// Stacks are not walked in these libraries, where the signal may have interrupted a lock of the walk itself.
+/// Stacks are not walked in these libraries, where the signal may have interrupted a lock of the
+/// walk itself.
 const BLOCKED: [&str; 4] = ["libc", "libgcc", "pthread", "vdso"];
 
 /// A profile that is being recorded. There can be one at a time in a process.
@@ -48,9 +50,9 @@ impl CpuProfile {
         }
     }
 
-    /// Ends it. Each line is a stack, from the thread to the innermost function, separated by semicolons, and the
-    /// number of its samples: "collapsed stacks", which tools for flame graphs read. Takes a second or more,
-    /// because it reads the symbols of the program.
+    /// Ends it. Each line is a stack, from the thread to the innermost function, separated by
+    /// semicolons, and the number of its samples: "collapsed stacks", which tools for flame graphs
+    /// read. Takes a second or more, because it reads the symbols of the program.
     ///
     /// # Errors
     /// If the samples cannot be read.

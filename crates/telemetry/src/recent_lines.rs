@@ -58,8 +58,8 @@ pub(super) fn keep(line: &[u8]) {
     RECENT.lock().push(without_colours(text.trim_end()));
 }
 
-/// Returns the latest lines of this process's log: those after `number` that contain a text, at most the newest `limit`.
-/// Empty if the log was not started by [`super::init`].
+/// Returns the latest lines of this process's log: those after `number` that contain a text, at
+/// most the newest `limit`. Empty if the log was not started by [`super::init`].
 pub fn recent_log_lines(number: u64, limit: usize, contains: &str) -> Vec<LoggedLine> {
     RECENT.lock().after(number, limit, contains)
 }

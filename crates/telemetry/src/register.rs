@@ -1,5 +1,5 @@
-//! Creates metrics and registers them. A name that is invalid or taken is a mistake in the program, and
-//! these functions panic.
+//! Creates metrics and registers them. A name that is invalid or taken is a mistake in the program,
+//! and these functions panic.
 
 use prometheus::core::Collector;
 use prometheus::{

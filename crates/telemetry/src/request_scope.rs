@@ -48,7 +48,8 @@ pub fn enter_request(labels: RequestLabels) -> RequestScope {
     RequestScope { before: CURRENT.replace(Some(labels)) }
 }
 
-/// Polls a future in the scope of a request: log lines name it, and what the future causes belongs to its trace.
+/// Polls a future in the scope of a request: log lines name it, and what the future causes belongs
+/// to its trace.
 pub async fn in_request<F: Future>(labels: RequestLabels, future: F) -> F::Output {
     let mut future = pin!(future);
     poll_fn(|context| {

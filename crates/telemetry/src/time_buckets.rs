@@ -38,7 +38,8 @@ impl TimeBuckets {
         )
     }
 
-    /// The duration in seconds that a part of them, such as 0.99, did not exceed, estimated within its bucket. 0 without any.
+    /// The duration in seconds that a part of them, such as 0.99, did not exceed, estimated within
+    /// its bucket. 0 without any.
     pub fn quantile(&self, part: f64) -> f64 {
         let wanted = part * self.0.last().map_or(0, |(_, count)| *count) as f64;
         let mut below = (0.0, 0);

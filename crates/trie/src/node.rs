@@ -18,7 +18,8 @@ pub(super) enum Node<V> {
     Branch(Arc<Branch<V>>),
 }
 
-/// One key and its value, shared. The key is in the same allocation, so a lookup reads one place in memory.
+/// One key and its value, shared. The key is in the same allocation, so a lookup reads one place in
+/// memory.
 pub(super) struct Leaf<V>(ThinArc<(V, OnceBox<ContentId>), u8>);
 
 /// Two to seventeen children whose keys are equal before nibble `at`.

@@ -1,5 +1,6 @@
-//! Prefetching. In a large tree, a lookup waits for memory at each node, and cannot ask for the next node before it
-//! has this one. Several lookups that descend side by side wait at the same time (memory-level parallelism).
+//! Prefetching. In a large tree, a lookup waits for memory at each node, and cannot ask for the
+//! next node before it has this one. Several lookups that descend side by side wait at the same
+//! time (memory-level parallelism).
 
 use std::hint::black_box;
 
@@ -10,8 +11,8 @@ use super::tree::Tree;
 const LANES: usize = 16;
 
 impl<V> Tree<V> {
-    /// Brings what lookups of these keys will read into the processor's cache. `reach` reads from a value what
-    /// is behind a pointer. It changes nothing but the time that the lookups take.
+    /// Brings what lookups of these keys will read into the processor's cache. `reach` reads from a
+    /// value what is behind a pointer. It changes nothing but the time that the lookups take.
     pub fn prefetch<'k>(&self, keys: impl IntoIterator<Item = &'k [u8]>, reach: impl Fn(&V)) {
         let Some(root) = &self.root else { return };
         let mut keys = keys.into_iter().peekable();

@@ -84,8 +84,9 @@ struct Seen {
 
 impl Seen {
     /// Whether a common ancestor may lie behind a deleted commit: both sides reach that commit, or
-    /// the other side has commits that are old enough to be its ancestors, or may have had some. Behind
-    /// a common ancestor, it may hide that another one that was found is not among the lowest.
+    /// the other side has commits that are old enough to be its ancestors, or may have had some.
+    /// Behind a common ancestor, it may hide that another one that was found is not among the
+    /// lowest.
     fn may_hide_an_ancestor(&self, found: &[(ContentId, Commit)]) -> bool {
         self.cuts.iter().any(|(cut, child)| {
             let mark = self.marks.get(cut).copied().unwrap_or_default();

@@ -84,14 +84,15 @@ impl ObjectArchive {
         Self { objects, overlay, write_lock, pinned, unreadable }
     }
 
-    /// Opens the objects of a store. That may wait for the store, so it has a thread: the caller's may be that
-    /// of a runtime.
+    /// Opens the objects of a store. That may wait for the store, so it has a thread: the caller's
+    /// may be that of a runtime.
     pub(super) fn open(store: &Store, options: &UniverseOptions) -> io::Result<Self> {
         let open = || {
             let unavailable = |error| UniverseEvents::unavailable(&store.options().data_dir, &error);
             let objects = store.objects(options.cache_bytes.0).unwrap_or_else(unavailable);
             if objects.is_empty() {
-                // A new object store has no cut histories. If this write fails, the first sweep repeats it.
+                // A new object store has no cut histories. If this write fails, the first sweep
+                // repeats it.
                 let _ = objects.put([], [(CUTS_NAMED.to_vec(), Vec::new())]);
             }
             Self::new(objects)

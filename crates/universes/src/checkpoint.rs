@@ -25,7 +25,8 @@ pub(super) struct Checkpoint {
 
 impl Checkpoint {
     /// Plans a checkpoint of all journal entries up to `number`. Only states and commits in the
-    /// overlay have objects to write. Universes that the last checkpoint has covered may be left out.
+    /// overlay have objects to write. Universes that the last checkpoint has covered may be left
+    /// out.
     pub(super) fn of<'a>(
         shared: &UniversesShared,
         universes: impl Iterator<Item = &'a Arc<Universe>>,

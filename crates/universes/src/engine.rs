@@ -218,8 +218,8 @@ impl UniverseEngine {
         }
     }
 
-    /// As [`UniverseEngine::find_commit`], but searches the history of the universe first if the text is
-    /// the id of a state: other universes may have had the same state.
+    /// As [`UniverseEngine::find_commit`], but searches the history of the universe first if the
+    /// text is the id of a state: other universes may have had the same state.
     pub(super) fn find_commit_of(
         &self,
         universe: &Universe,

@@ -88,7 +88,8 @@ impl UniverseWriter {
                 name.strip_prefix(BY_TREE).and_then(|id| id.try_into().ok()).map(ContentId::from_bytes);
             commit && tree.is_none_or(|tree| marked.contains(&tree) || trie::Tree::<()>::is_empty_id(tree))
         };
-        // On a cluster a sweep may be cut short. No history may lead to a commit whose state is partly gone then.
+        // On a cluster a sweep may be cut short. No history may lead to a commit whose state is
+        // partly gone then.
         let first = match self.shared.store.is_replicated() && !cut.is_empty() {
             true => objects.sweep(|id| !cut.contains(id), |_, _| true)?,
             false => ObjectTotals::default(),

@@ -12,8 +12,8 @@ use store::{AtomicCommit, Command, CommitOutcome, StoreWork, WorkResult};
 /// The number of journal entries that are deleted in one commit.
 const JOURNAL_DELETIONS_MAX: usize = 10_000;
 
-/// The universes that eviction and expiry scan per tick, on average. A scan visits all universes, so with more of
-/// them it runs less often, and its share of the writer's time stays the same.
+/// The universes that eviction and expiry scan per tick, on average. A scan visits all universes,
+/// so with more of them it runs less often, and its share of the writer's time stays the same.
 const SCANNED_PER_TICK: usize = 10_000;
 
 impl UniverseWriter {

@@ -4,8 +4,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Map, Value as Json};
 
-/// The metadata of a universe: a JSON object. It is kept as text, because every universe has it in memory,
-/// and a map takes 650 bytes for its first member.
+/// The metadata of a universe: a JSON object. It is kept as text, because every universe has it in
+/// memory, and a map takes 650 bytes for its first member.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(from = "Map<String, Json>")]
 pub struct UniverseMetadata(Box<RawValue>);

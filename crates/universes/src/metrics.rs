@@ -5,7 +5,8 @@ use prometheus::{Histogram, IntCounter, IntGauge, Registry};
 use telemetry::MetricGroup;
 use telemetry::register::{counter, gauge, histogram};
 
-/// The metrics `helios_universe*`, `helios_vst*` (versioned state trees) and `helios_l1*` (the cache of objects).
+/// The metrics `helios_universe*`, `helios_vst*` (versioned state trees) and `helios_l1*` (the
+/// cache of objects).
 #[derive(Debug)]
 pub struct UniverseMetrics {
     /// Current number of universes.
@@ -26,7 +27,8 @@ pub struct UniverseMetrics {
     pub failures: IntCounter,
     /// Time of operations that were written together (group commit), including the flush.
     pub operation_duration: Histogram,
-    /// Time to compute what a group commit writes: the new nodes of the changed states, and their ids.
+    /// Time to compute what a group commit writes: the new nodes of the changed states, and their
+    /// ids.
     pub commit_duration: Histogram,
     /// New objects: nodes of trees, and commits.
     pub new_objects: IntCounter,

@@ -47,8 +47,8 @@ pub(super) struct UniverseWriter {
     pub(super) failed: bool,
     /// When the oldest journal entry was written that no checkpoint covers.
     pub(super) waiting_since: Option<Instant>,
-    /// The universes that were written since the last checkpoint began. `None` if the next one must look at all: after
-    /// the start, and after a failure.
+    /// The universes that were written since the last checkpoint began. `None` if the next one must
+    /// look at all: after the start, and after a failure.
     pub(super) changed: Option<HashSet<UniverseId>>,
     pub(super) last_maintenance: Instant,
     /// The ticks of maintenance since it last looked at all universes.

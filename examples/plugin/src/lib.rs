@@ -10,8 +10,8 @@
 use extism_pdk::{config, info, plugin_fn, var, FnResult, Json};
 use serde_json::{json, Value};
 
-/// Decides about a command: `{command, writes, keys: [{key, value?, ttlMs?}], session, user}`. An empty object
-/// allows it.
+/// Decides about a command: `{command, writes, keys: [{key, value?, ttlMs?}], session, user}`. An
+/// empty object allows it.
 #[plugin_fn]
 pub fn before_command(Json(command): Json<Value>) -> FnResult<Json<Value>> {
     let least: usize = config::get("digits")?.and_then(|text| text.parse().ok()).unwrap_or(13);
@@ -44,7 +44,8 @@ pub fn on_event(Json(event): Json<Value>) -> FnResult<()> {
     Ok(())
 }
 
-/// Examines a hypothesis: `{text, context, evidence, assumptions, predictions, domain}`. Returns what is wrong.
+/// Examines a hypothesis: `{text, context, evidence, assumptions, predictions, domain}`. Returns
+/// what is wrong.
 #[plugin_fn]
 pub fn validate(Json(hypothesis): Json<Value>) -> FnResult<Json<Value>> {
     let text = hypothesis["text"].as_str().unwrap_or_default();
@@ -57,8 +58,8 @@ pub fn validate(Json(hypothesis): Json<Value>) -> FnResult<Json<Value>> {
     Ok(Json(json!([])))
 }
 
-/// Writes a report in one of the formats of the manifest: `{format, report}`. A report is a list of rows, or an
-/// object with several.
+/// Writes a report in one of the formats of the manifest: `{format, report}`. A report is a list of
+/// rows, or an object with several.
 #[plugin_fn]
 pub fn export(Json(request): Json<Value>) -> FnResult<String> {
     let rows = request["report"].as_array().cloned().unwrap_or_default();

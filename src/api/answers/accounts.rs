@@ -1,5 +1,5 @@
-//! The answers of `auth:*`, `users:*`, `roles:*`, `audit:*`, `token:*` and `limits:*`. Users, roles,
-//! keys and records of the audit log are types of the accounts.
+//! The answers of `auth:*`, `users:*`, `roles:*`, `audit:*`, `token:*` and `limits:*`. Users,
+//! roles, keys and records of the audit log are types of the accounts.
 
 use serde::Deserialize;
 

@@ -31,7 +31,8 @@ pub struct OptionDescription {
     pub about: Cow<'static, str>,
     /// Its value. Secrets are shown as "***".
     pub value: Value,
-    /// Where the value comes from: "default", a file, an environment variable, a flag, or a change while the server runs.
+    /// Where the value comes from: "default", a file, an environment variable, a flag, or a change
+    /// while the server runs.
     pub source: String,
     /// The value that it has without a configuration; null if it would not exist.
     pub default: Option<Value>,

@@ -72,7 +72,8 @@ answers! {
         sequence: u64,
         #[schemars(with = "Option<Progress>")]
         progress?: Option<Option<Progress>>,
-        /// The span of this attempt, as W3C Trace Context writes it, for the spans of the worker; only in leases.
+        /// The span of this attempt, as W3C Trace Context writes it, for the spans of the worker;
+        /// only in leases.
         traceparent?: Option<String>,
         /// What other systems have added to its trace; only in leases.
         tracestate?: Option<String>,

@@ -39,7 +39,8 @@ answers! {
         name_base64: Option<String>,
         /// Whether it is a whole key.
         key: bool,
-        /// How many keys begin with it; null for a key, and for callers who may not read all of them.
+        /// How many keys begin with it; null for a key, and for callers who may not read all of
+        /// them.
         keys: Option<u64>,
     }
     /// The folders and keys below a prefix.

@@ -1,4 +1,5 @@
-//! The answers of the built-in methods. Where a crate has the type already, the handler returns that one.
+//! The answers of the built-in methods. Where a crate has the type already, the handler returns
+//! that one.
 
 mod accounts;
 mod backups;

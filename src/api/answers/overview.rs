@@ -39,7 +39,8 @@ answers! {
         memory: Option<u64>,
         /// When the last snapshot was written, or the store was opened.
         last_snapshot: u64,
-        /// When the last scheduled backup was made; null if there is no schedule, or none was made yet.
+        /// When the last scheduled backup was made; null if there is no schedule, or none was made
+        /// yet.
         last_backup: Option<u64>,
     }
     /// What happened within one step; rates are per second.

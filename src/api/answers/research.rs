@@ -15,7 +15,8 @@ answers! {
     ResearchDomains {
         domains: Vec<DomainSummary>,
     }
-    /// An algorithm of the catalogue. Numbers that were not measured here are those of a sample row.
+    /// An algorithm of the catalogue. Numbers that were not measured here are those of a sample
+    /// row.
     ResearchAlgorithm {
         id: String,
         name: String,

@@ -103,7 +103,8 @@ answers! {
     }
     #[derive(Deserialize)]
     ProcessorProfile {
-        /// The stacks that were met, each with the number of samples, as tools for flame graphs read them.
+        /// The stacks that were met, each with the number of samples, as tools for flame graphs
+        /// read them.
         stacks: String,
     }
     Pong {

@@ -1,5 +1,5 @@
-//! The answer of `universe:benchmark`, with the names that existing front ends expect. A `status` is
-//! "met" or "not met".
+//! The answer of `universe:benchmark`, with the names that existing front ends expect. A `status`
+//! is "met" or "not met".
 
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -89,7 +89,8 @@ answers! {
         recommendation: &'static str,
         priority: &'static str,
     }
-    /// The last ten runs against the ten before them: improving, stable, declining or insufficient-data.
+    /// The last ten runs against the ten before them: improving, stable, declining or
+    /// insufficient-data.
     #[derive(Clone, Debug, Default)]
     BenchmarkTrends {
         vst_latency: &'static str,

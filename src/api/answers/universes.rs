@@ -164,7 +164,8 @@ answers! {
         /// How many there are in all pages.
         total: usize,
     }
-    /// What has happened to universes since the start of the server. Means are null before the first operation.
+    /// What has happened to universes since the start of the server. Means are null before the
+    /// first operation.
     #[derive(Deserialize)]
     UniverseStatistics {
         universes: usize,

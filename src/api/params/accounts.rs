@@ -96,7 +96,8 @@ pub(crate) struct AuditListParams {
     pub(crate) before: Option<u64>,
     /// The maximum number of records to return, at most 1000.
     pub(crate) limit: Option<usize>,
-    /// Only this action, such as "auth.login", actions that begin with this text, or all that end with it, such as "create".
+    /// Only this action, such as "auth.login", actions that begin with this text, or all that end
+    /// with it, such as "create".
     pub(crate) action: Option<String>,
     /// Only actions of the user with this name or id.
     pub(crate) user: Option<String>,

@@ -47,6 +47,7 @@ pub(crate) struct OneNode {
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct AnyNode {
-    /// The name of the node: for a transfer, the node with the most entries if absent; otherwise the leader.
+    /// The name of the node: for a transfer, the node with the most entries if absent; otherwise
+    /// the leader.
     pub(crate) node: Option<String>,
 }

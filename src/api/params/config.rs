@@ -4,7 +4,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json};
 
-/// Parameters of `config:diff` and `config:apply`. Without any, the server reads its file and environment again.
+/// Parameters of `config:diff` and `config:apply`. Without any, the server reads its file and
+/// environment again.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ConfigChange {

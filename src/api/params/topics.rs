@@ -18,8 +18,8 @@ pub(crate) struct TopicPublishParams<D = Value> {
     /// Tags that subscribers can filter by.
     #[serde(default)]
     pub(crate) tags: Tags,
-    /// false: only for those who are subscribed now. It is not kept, and not sent again after a lost
-    /// connection.
+    /// false: only for those who are subscribed now. It is not kept, and not sent again after a
+    /// lost connection.
     #[serde(default = "yes")]
     pub(crate) history: bool,
     /// false: the publisher itself does not get it.
@@ -102,8 +102,8 @@ pub(crate) struct TopicSubscribeParams {
     /// Whether to be notified when subscribers join and leave (presence).
     #[serde(default)]
     pub(crate) presence: bool,
-    /// What other members learn about this one, such as {"name": "Ann", "typing": true}: any JSON of up to
-    /// 1 KiB. Subscribing again changes it.
+    /// What other members learn about this one, such as {"name": "Ann", "typing": true}: any JSON
+    /// of up to 1 KiB. Subscribing again changes it.
     pub(crate) about: Option<Value>,
 }
 

@@ -1,4 +1,5 @@
-//! Backups on a cluster: a follower makes them, so that the leader has time for clients. If it is lost, the next one does.
+//! Backups on a cluster: a follower makes them, so that the leader has time for clients. If it is
+//! lost, the next one does.
 
 use std::time::Duration;
 
@@ -7,8 +8,8 @@ use ::cluster::reports::{ClusterPeer, ClusterStatus};
 use backup::BackupOptions;
 use store::Store;
 
-/// Makes backups when it is this node's turn, until its store is closed. The nodes find those of each other in `backup.to`,
-/// which they share. `nodes` are as many as the configuration names.
+/// Makes backups when it is this node's turn, until its store is closed. The nodes find those of
+/// each other in `backup.to`, which they share. `nodes` are as many as the configuration names.
 pub(crate) async fn run_backup_turns(
     options: BackupOptions,
     store: Store,
@@ -42,7 +43,8 @@ const LOOK_AGAIN: Duration = Duration::from_millis(500);
 /// The place of a node if nobody does.
 const LAST: u32 = 4;
 
-/// The place of this node in the queue: followers by their ids, then the leader. `None` while nobody leads.
+/// The place of this node in the queue: followers by their ids, then the leader. `None` while
+/// nobody leads.
 fn place(status: &ClusterStatus) -> Option<u32> {
     status.peers.iter().find(|peer| peer.leads)?;
     let order = |peer: &ClusterPeer| (peer.leads, peer.id);

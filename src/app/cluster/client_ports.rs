@@ -21,7 +21,8 @@ use crate::gateway::GatewayOptions;
 /// How long a TLS handshake may take.
 const HANDSHAKE: Duration = Duration::from_secs(10);
 
-/// How long a node that stops waits for the next client to move to another one, and for all of them.
+/// How long a node that stops waits for the next client to move to another one, and for all of
+/// them.
 const MOVE: Duration = Duration::from_secs(1);
 const MOVE_MAX: Duration = Duration::from_secs(5);
 
@@ -91,8 +92,9 @@ pub(super) struct Clients {
 }
 
 impl Clients {
-    /// The graceful shutdown of a follower. Clients that can do so open a connection to another node while this one
-    /// still works (make before break). The others are disconnected when their time is over.
+    /// The graceful shutdown of a follower. Clients that can do so open a connection to another
+    /// node while this one still works (make before break). The others are disconnected when their
+    /// time is over.
     pub(super) async fn drain(self, options: GatewayOptions) {
         self.running.close();
         let window = reconnect_window(self.running.len(), &options);

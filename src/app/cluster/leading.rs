@@ -1,5 +1,5 @@
-//! The server while its node leads. It has a thread and a system of actors of its own: when they end, so
-//! does everything that it has started.
+//! The server while its node leads. It has a thread and a system of actors of its own: when they
+//! end, so does everything that it has started.
 
 use std::net::TcpListener;
 use std::sync::Arc;
@@ -87,8 +87,8 @@ impl Leading {
         let _ = (&mut self.ended).await;
     }
 
-    /// Finishes running requests, and completes when the store has everything for the next leader. The server ends
-    /// when its clients have moved there.
+    /// Finishes running requests, and completes when the store has everything for the next leader.
+    /// The server ends when its clients have moved there.
     pub(super) async fn hand_over(&self, cause: HandoverCause) {
         let (done, handed_over) = oneshot::channel();
         let _ = self.commands.send(Command::HandOver(cause, done));

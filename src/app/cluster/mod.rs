@@ -1,6 +1,6 @@
-//! A server on several nodes. One of them, the leader of the store, serves all clients; the others forward
-//! theirs to it. When it fails, another one takes over with everything that the store has, as after a
-//! restart: sessions, requests in progress, jobs, accounts, universes, durable topics.
+//! A server on several nodes. One of them, the leader of the store, serves all clients; the others
+//! forward theirs to it. When it fails, another one takes over with everything that the store has,
+//! as after a restart: sessions, requests in progress, jobs, accounts, universes, durable topics.
 
 mod arriving;
 mod backup_turns;
@@ -75,9 +75,9 @@ pub struct ClusterServer {
 }
 
 impl ClusterServer {
-    /// Joins the cluster that the configuration names, and serves clients: here while this node leads,
-    /// otherwise through the leader. `make` builds the server whenever this node becomes the leader.
-    /// The reverse proxy does not run on a cluster.
+    /// Joins the cluster that the configuration names, and serves clients: here while this node
+    /// leads, otherwise through the leader. `make` builds the server whenever this node becomes the
+    /// leader. The reverse proxy does not run on a cluster.
     ///
     /// # Errors
     /// If an option is invalid, an address is in use, or files are damaged.
@@ -147,8 +147,8 @@ impl ClusterServer {
         &self.store
     }
 
-    /// Makes the server read its configuration again if this node leads; otherwise that of the leader counts.
-    /// `source` is why, such as "signal".
+    /// Makes the server read its configuration again if this node leads; otherwise that of the
+    /// leader counts. `source` is why, such as "signal".
     pub(crate) fn reload(&self, source: &'static str) {
         self.reload.send_replace(source);
     }

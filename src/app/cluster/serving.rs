@@ -33,8 +33,8 @@ impl Serving {
     }
 }
 
-/// Lets another node lead by `transfer`. The server keeps the sockets of its clients until they are there, and then ends.
-/// Returns `false` if it has lost its tenure before.
+/// Lets another node lead by `transfer`. The server keeps the sockets of its clients until they are
+/// there, and then ends. Returns `false` if it has lost its tenure before.
 pub(super) async fn step_down(
     relay: &Relay,
     (server, tenure): (&Leading, Tenure),
@@ -49,7 +49,8 @@ pub(super) async fn step_down(
             return false;
         }
     }
-    // No earlier: should this node fail while requests finish, the followers must drop its connections at once.
+    // No earlier: should this node fail while requests finish, the followers must drop its
+    // connections at once.
     relay.announce_handover().await;
     transfer.await;
     if relay.leads() {

@@ -56,8 +56,8 @@ impl Supervisor {
         let (arriving, transfers) = (Arriving::new(others), self.node.transfer_requests());
         let mut state = BetweenRoles { arriving, transfers, former: None };
         let ended = self.serve(&mut state).await;
-        // Other nodes keep their clients until there is another leader. New ones are refused, so that they and
-        // their balancers try the next node at once.
+        // Other nodes keep their clients until there is another leader. New ones are refused, so
+        // that they and their balancers try the next node at once.
         drop((state.arriving, state.transfers, self.sockets));
         let ended = match ended {
             Ok(serving) => {
@@ -206,7 +206,8 @@ impl Supervisor {
         })
     }
 
-    /// Forwards the clients of all ports to the leader. New ones are accepted until the guard is dropped.
+    /// Forwards the clients of all ports to the leader. New ones are accepted until the guard is
+    /// dropped.
     fn forward_clients(&self, arriving: &Arriving) -> Result<(Clients, DropGuard), ClusterServerError> {
         let (running, end, closed) = (TaskTracker::new(), CancellationToken::new(), CancellationToken::new());
         let clients = Clients { relay: self.node.relay(), here: arriving.sender(), running, end };

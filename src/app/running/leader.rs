@@ -1,5 +1,5 @@
-//! The server on the leader of a cluster: it also serves the clients of other nodes, and hands all of them
-//! over when it stops or transfers leadership.
+//! The server on the leader of a cluster: it also serves the clients of other nodes, and hands all
+//! of them over when it stops or transfers leadership.
 
 use std::net::{Shutdown, TcpListener};
 use std::time::{Duration, Instant};
@@ -26,7 +26,8 @@ const CLOSING_WAIT: Duration = Duration::from_millis(100);
 /// How long a client may take to move to the next leader.
 const MOVE: Duration = Duration::from_secs(5);
 
-/// How long connections may take to end if no other node takes over. The next server of this node waits for that.
+/// How long connections may take to end if no other node takes over. The next server of this node
+/// waits for that.
 const LAST_WRITES: Duration = Duration::from_secs(1);
 
 impl RunningServer {
@@ -66,9 +67,10 @@ impl RunningServer {
         }
     }
 
-    /// Finishes running requests, and leaves sessions and topics in the store for the next leader. Clients that can
-    /// move keep their sockets (make before break). The server writes nothing after this. `closing` is its
-    /// listener, if that is to refuse new clients; otherwise they wait in its backlog.
+    /// Finishes running requests, and leaves sessions and topics in the store for the next leader.
+    /// Clients that can move keep their sockets (make before break). The server writes nothing
+    /// after this. `closing` is its listener, if that is to refuse new clients; otherwise they wait
+    /// in its backlog.
     pub(in crate::app) async fn hand_over(&mut self, closing: Option<&TcpListener>) -> MovingClients {
         let started = Instant::now();
         if closing.is_none() {
@@ -83,7 +85,8 @@ impl RunningServer {
         self.handle.pause().await;
         let starlings = &self.gateway.starlings;
         let mut moving = starlings.hand_over(self.move_window());
-        // The HTTP server has its socket until it ends. Where that cannot be shut down, as on macOS, it answers 503.
+        // The HTTP server has its socket until it ends. Where that cannot be shut down, as on
+        // macOS, it answers 503.
         if closing.is_some_and(|listener| SockRef::from(listener).shutdown(Shutdown::Read).is_err()) {
             self.handle.resume().await;
         }
@@ -109,7 +112,8 @@ impl RunningServer {
         reconnect_window(self.gateway.starlings.count() / 4, &self.gateway.options.get())
     }
 
-    /// Stops after [`RunningServer::hand_over`], once the clients have moved or `no_leader` completes.
+    /// Stops after [`RunningServer::hand_over`], once the clients have moved or `no_leader`
+    /// completes.
     pub(in crate::app) async fn stop_when_moved(self, mut moving: MovingClients, no_leader: impl Future) {
         let abandoned = CancellationToken::new();
         let moved = async {

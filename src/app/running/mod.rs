@@ -29,7 +29,8 @@ use store::Store;
 use telemetry::Metrics;
 use universes::Universes;
 
-/// A running server. Stop it with [`RunningServer::drain`] or [`RunningServer::stop`]; dropping it does not.
+/// A running server. Stop it with [`RunningServer::drain`] or [`RunningServer::stop`]; dropping it
+/// does not.
 #[derive(Debug)]
 pub struct RunningServer {
     gateway: GatewayState,
@@ -137,8 +138,8 @@ impl RunningServer {
         MountedRoutes(self.gateway.clone())
     }
 
-    /// Adds and removes listeners while the server runs: for the events of sessions, and for frames outside
-    /// the protocol.
+    /// Adds and removes listeners while the server runs: for the events of sessions, and for frames
+    /// outside the protocol.
     pub fn listeners(&self) -> &Listeners {
         &self.gateway.shared.hooks.listeners
     }
@@ -247,7 +248,8 @@ impl RunningServer {
             self.gateway.starlings.close_all(CloseCode::Restart, "the server restarts");
             self.gateway.starlings.persist_or_end_all().await;
             self.gateway.shared.hub.close();
-            // Not the graceful stop of the HTTP server: it looks only once a second, and on a cluster all clients wait.
+            // Not the graceful stop of the HTTP server: it looks only once a second, and on a
+            // cluster all clients wait.
             self.handle.pause().await;
             self.gateway.close_idle_connections().await;
             self.handle.stop(false).await;

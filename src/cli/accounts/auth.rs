@@ -40,8 +40,8 @@ enum Command {
         /// Prints the access token instead of saving the login. It is valid for a few minutes.
         #[arg(long, conflicts_with_all = ["json", "save"])]
         print_token: bool,
-        /// Prints the complete answer of the server as JSON, including the refresh token, instead of
-        /// saving the login.
+        /// Prints the complete answer of the server as JSON, including the refresh token, instead
+        /// of saving the login.
         #[arg(long)]
         json: bool,
         /// Saves the login to this file, for --login and HELIOS_LOGIN.

@@ -19,9 +19,10 @@ use crate::config::{Config, ConfigFlag, ConfigSources, environment_variables};
 /// Runs a reverse proxy: HTTP in front of other servers, with load balancing and health checks.
 ///
 /// Without a subcommand, starts one that only does that. `helios proxy --to 127.0.0.1:3000` sends
-/// everything to one server. With --file, backends and routes come from a TOML file, which may change
-/// while it runs. Otherwise they are kept in the data directory and changed by the subcommands, which
-/// need an administrator's login. Within `helios serve`, the option proxy.listen starts the same proxy.
+/// everything to one server. With --file, backends and routes come from a TOML file, which may
+/// change while it runs. Otherwise they are kept in the data directory and changed by the
+/// subcommands, which need an administrator's login. Within `helios serve`, the option proxy.listen
+/// starts the same proxy.
 #[derive(Args, Debug)]
 #[command(args_conflicts_with_subcommands = true)]
 pub(super) struct ProxyArgs {
@@ -48,8 +49,8 @@ struct RunArgs {
     /// Directory for backends, routes and accounts.
     #[arg(long, value_name = "DIR", default_value = "proxy-data")]
     data_dir: String,
-    /// Configuration file (TOML) with timeouts, certificates and so on; `helios default-config` prints
-    /// one.
+    /// Configuration file (TOML) with timeouts, certificates and so on; `helios default-config`
+    /// prints one.
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
 }
@@ -74,7 +75,8 @@ enum Command {
         #[command(flatten)]
         server: ServerArgs,
     },
-    /// Sends a request through the proxy, and prints the answer and the route that it took, as JSON.
+    /// Sends a request through the proxy, and prints the answer and the route that it took, as
+    /// JSON.
     Try {
         /// The host that the client asks for, such as www.example.com.
         host: String,

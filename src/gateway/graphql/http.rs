@@ -1,4 +1,5 @@
-//! GraphQL over HTTP: requests by GET and POST, several at once, and subscriptions as server-sent events.
+//! GraphQL over HTTP: requests by GET and POST, several at once, and subscriptions as server-sent
+//! events.
 
 use std::convert::Infallible;
 

@@ -1,5 +1,5 @@
-//! GraphiQL: writes and runs requests in a browser, with the documentation of the schema. It needs nothing
-//! from other servers.
+//! GraphiQL: writes and runs requests in a browser, with the documentation of the schema. It needs
+//! nothing from other servers.
 
 use actix_web::http::header::{CACHE_CONTROL, CONTENT_ENCODING, CONTENT_SECURITY_POLICY, CONTENT_TYPE};
 use actix_web::{HttpRequest, HttpResponse};

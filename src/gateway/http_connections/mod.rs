@@ -273,7 +273,8 @@ impl HttpConnections {
     }
 }
 
-/// The most connections with a regular slot: idle ones are closed for new ones before descriptors run out.
+/// The most connections with a regular slot: idle ones are closed for new ones before descriptors
+/// run out.
 fn limit(options: &GatewayOptions) -> usize {
     options.http_connections_max.min(client_descriptors() / 4)
 }

@@ -1,4 +1,5 @@
-//! `/admin/*` except accounts, the cluster and the proxy: configuration, sessions, topics, metrics, rate limits.
+//! `/admin/*` except accounts, the cluster and the proxy: configuration, sessions, topics, metrics,
+//! rate limits.
 
 use actix_web::http::StatusCode;
 use actix_web::http::header::CONTENT_TYPE;

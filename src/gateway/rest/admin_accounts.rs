@@ -1,4 +1,5 @@
-//! `/admin/users`, `/admin/roles` and `/admin/audit`: accounts, their permissions and the audit log.
+//! `/admin/users`, `/admin/roles` and `/admin/audit`: accounts, their permissions and the audit
+//! log.
 
 use super::method_route::{MethodRoute, RenamedParam, renamed, verbatim};
 use crate::api;

@@ -1,5 +1,5 @@
-//! `/admin/cluster/*`: the nodes of a cluster, and the custom metrics of the application. The query parameter
-//! `node` names the node that is asked; without it, it is the leader.
+//! `/admin/cluster/*`: the nodes of a cluster, and the custom metrics of the application. The query
+//! parameter `node` names the node that is asked; without it, it is the leader.
 
 use actix_web::web::Path;
 

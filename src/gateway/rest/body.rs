@@ -79,7 +79,8 @@ pub(super) fn query<T: DeserializeOwned>(request: &HttpRequest) -> Result<T, Res
     read.map_err(|error| invalid(format!("the query is invalid: {}", placed(&error))))
 }
 
-/// Parses a text of a request as the type that its method takes, such as an id. `field` names it in the error.
+/// Parses a text of a request as the type that its method takes, such as an id. `field` names it in
+/// the error.
 pub(super) fn parse<T: DeserializeOwned>(field: &str, text: String) -> Result<T, RestError> {
     let invalid = |error| RestError::of(&MethodError::invalid([format!("/{field}: {error}")]), false);
     serde_json::from_value(text.into()).map_err(invalid)

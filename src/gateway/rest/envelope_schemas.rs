@@ -1,4 +1,5 @@
-//! The schemas of what all routes have in common: the envelopes of errors and of answers, and events.
+//! The schemas of what all routes have in common: the envelopes of errors and of answers, and
+//! events.
 
 #![expect(dead_code, reason = "the types describe responses for OpenAPI")]
 

@@ -1,12 +1,13 @@
-//! `/api/v1/jobs`: the job queue for clients and workers without a WebSocket, with the names and units
-//! of existing servers.
+//! `/api/v1/jobs`: the job queue for clients and workers without a WebSocket, with the names and
+//! units of existing servers.
 
 use serde_json::{Map, Value as Json};
 
 use super::method_route::{AnswerForm, MethodRoute, RenamedParam, bare, renamed, seconds};
 use crate::api;
 
-/// The routes. Those of one path stand next to each other, and fixed paths before those with braces.
+/// The routes. Those of one path stand next to each other, and fixed paths before those with
+/// braces.
 pub(super) const ROUTES: &[MethodRoute] = &[
     bare("list_jobs", "get", "/jobs", api::JOBS_LIST.name),
     MethodRoute {

@@ -1,5 +1,5 @@
-//! The bodies of `/api/v1/kv/*`. They differ from the types of `kv:*` as those of existing servers do: times are
-//! in seconds, and a string is text.
+//! The bodies of `/api/v1/kv/*`. They differ from the types of `kv:*` as those of existing servers
+//! do: times are in seconds, and a string is text.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

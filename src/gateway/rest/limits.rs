@@ -1,5 +1,5 @@
-//! The middleware of the REST API: enforces the rate limit of the address, reports the limits in every
-//! response, and gives errors their body.
+//! The middleware of the REST API: enforces the rate limit of the address, reports the limits in
+//! every response, and gives errors their body.
 
 use actix_web::body::{BoxBody, MessageBody};
 use actix_web::dev::{ServiceRequest, ServiceResponse};

@@ -49,8 +49,8 @@ pub(super) fn rename(object: &mut Json, name: &str, to: Option<&str>) {
     }
 }
 
-/// An answer that clients may keep and ask about again: with an entity tag, its age, and whether it was computed
-/// for this request.
+/// An answer that clients may keep and ask about again: with an entity tag, its age, and whether it
+/// was computed for this request.
 fn fresh(route: &MethodRoute, rest: &RestRequest, mut answer: Json) -> HttpResponse {
     let mut taken =
         |name: &str| answer.as_object_mut().and_then(|answer| answer.remove(name)).unwrap_or_default();
@@ -81,7 +81,8 @@ fn fresh(route: &MethodRoute, rest: &RestRequest, mut answer: Json) -> HttpRespo
 const LIMIT: u64 = 100;
 const LIMIT_MAX: u64 = 1_000;
 
-/// The page of a list: its limit, the `cursor` of the next one, and how many items there are in all.
+/// The page of a list: its limit, the `cursor` of the next one, and how many items there are in
+/// all.
 fn page(rest: &RestRequest, items: &Json, total: Option<&Json>) -> Option<Json> {
     let (shown, total) = (items.as_array()?.len() as u64, total?.as_u64()?);
     let query = form_urlencoded::parse(rest.request.query_string().as_bytes()).collect::<Vec<_>>();

@@ -138,8 +138,8 @@ impl CollectedParams<'_> {
     }
 }
 
-/// The value of a text in a query, as the parameter wants it. One that does not fit stays a text, which the
-/// method refuses.
+/// The value of a text in a query, as the parameter wants it. One that does not fit stays a text,
+/// which the method refuses.
 fn typed(shape: Option<RestShape<'_>>, text: &str) -> Json {
     let is = |kind: &str| shape.is_some_and(|shape| shape.accepts(kind));
     if is("array") {

@@ -1,6 +1,6 @@
-//! Routes that are rows of a table: each calls a method, in the [REST shape](super::rest_shape) of its
-//! types. A row says where existing clients expect something else. The same row describes the route in
-//! OpenAPI.
+//! Routes that are rows of a table: each calls a method, in the [REST shape](super::rest_shape) of
+//! its types. A row says where existing clients expect something else. The same row describes the
+//! route in OpenAPI.
 
 use actix_web::http::Method as Verb;
 use actix_web::web::{self, Payload, ServiceConfig};

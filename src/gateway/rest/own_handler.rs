@@ -5,7 +5,8 @@ use schemars::generate::SchemaSettings;
 use schemars::{JsonSchema, schema_for};
 use serde_json::Value as Json;
 
-/// A handler. Unless it says otherwise, its parameters and its answer are those of the route's method.
+/// A handler. Unless it says otherwise, its parameters and its answer are those of the route's
+/// method.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct OwnHandler {
     /// Gives a route the handler.
@@ -15,7 +16,8 @@ pub(super) struct OwnHandler {
     pub(super) params: Option<fn() -> Json>,
     pub(super) answer: Option<fn() -> Json>,
     pub(super) media_type: &'static str,
-    /// Optional texts that it also reads: the place ("header" or "query"), the name and a description.
+    /// Optional texts that it also reads: the place ("header" or "query"), the name and a
+    /// description.
     pub(super) reads: &'static [(&'static str, &'static str, &'static str)],
     /// Its other statuses, with their meaning.
     pub(super) statuses: &'static [(u16, &'static str)],

@@ -70,8 +70,8 @@ impl RestRequest {
         Ok(bare(StatusCode::OK, &self.call(request.untyped()).await?))
     }
 
-    /// Calls a method once more for a request that goes on. Its rate limits were checked at its beginning,
-    /// its credentials are checked again.
+    /// Calls a method once more for a request that goes on. Its rate limits were checked at its
+    /// beginning, its credentials are checked again.
     pub(super) async fn call_again<A: DeserializeOwned>(
         &self,
         request: MethodRequest<A>,
@@ -98,8 +98,8 @@ impl RestRequest {
         self.answered(caller.call(method, payload, progress).await, anonymous)
     }
 
-    /// Calls any method by its name. A call that waits for jobs is a long poll, and ends with its client, so
-    /// that they go to other workers.
+    /// Calls any method by its name. A call that waits for jobs is a long poll, and ends with its
+    /// client, so that they go to other workers.
     pub(super) async fn call_waiting<A: DeserializeOwned>(
         &self,
         method: &str,

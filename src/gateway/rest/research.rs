@@ -1,5 +1,5 @@
-//! The research workspace over HTTP, with the paths and names of existing clients. Each route is a method
-//! of `research:*`; only exports and the audit log have handlers of their own.
+//! The research workspace over HTTP, with the paths and names of existing clients. Each route is a
+//! method of `research:*`; only exports and the audit log have handlers of their own.
 
 use actix_web::HttpResponseBuilder;
 use actix_web::body::SizedStream;
@@ -24,7 +24,8 @@ use crate::gateway::health::iso_time;
 use accounts::AuditRecord;
 use research::ExportStatus;
 
-/// The routes. Those of one path stand next to each other, and fixed paths before those with braces.
+/// The routes. Those of one path stand next to each other, and fixed paths before those with
+/// braces.
 pub(super) const ROUTES: &[MethodRoute] = &[
     bare("stream_study", "get", "/research/{id}/stream", api::RESEARCH_STUDY.name)
         .handled_by(study_stream::STREAM),

@@ -72,7 +72,8 @@ impl<'a> RestShape<'a> {
         }
     }
 
-    /// The first part that `pick` finds in this schema, in one that it refers to, or in an alternative.
+    /// The first part that `pick` finds in this schema, in one that it refers to, or in an
+    /// alternative.
     fn find(self, pick: &impl Fn(&'a Json) -> Option<&'a Json>) -> Option<Self> {
         if let Some(part) = pick(self.part) {
             return Some(Self { part, ..self });

@@ -1,4 +1,5 @@
-//! The tables of routes that a server has. The router and the OpenAPI document are both made from them.
+//! The tables of routes that a server has. The router and the OpenAPI document are both made from
+//! them.
 
 use super::method_route::MethodRoute;
 use super::{
@@ -11,7 +12,8 @@ use session::dispatch::Registry;
 pub(super) const API: &str = "/api/v1";
 pub(super) const ADMIN: &str = "/admin";
 
-/// Each table with the path that it is below, and the method of its feature if that can be disabled.
+/// Each table with the path that it is below, and the method of its feature if that can be
+/// disabled.
 const TABLES: [(&str, &[MethodRoute], Option<&str>); 11] = [
     (API, auth::ROUTES, Some(api::AUTH_LOGIN.name)),
     (API, kv::ROUTES, None),

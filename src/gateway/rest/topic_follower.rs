@@ -1,4 +1,5 @@
-//! A client that follows a topic over HTTP: it reads the history at its own speed, and is woken by publications.
+//! A client that follows a topic over HTTP: it reads the history at its own speed, and is woken by
+//! publications.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -172,7 +173,8 @@ impl TopicFollower {
         }
     }
 
-    /// Reads the next publications, unless some are unsent. Returns an event if part of them is lost.
+    /// Reads the next publications, unless some are unsent. Returns an event if part of them is
+    /// lost.
     fn read(&mut self) -> Option<FollowedEvent> {
         if !self.unsent.is_empty() {
             return None;

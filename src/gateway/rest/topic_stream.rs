@@ -1,5 +1,5 @@
-//! `/api/v1/topics/{topic}/stream` and `/poll`: publications as server-sent events (SSE), as lines of JSON, and by
-//! long polling, for pages and programs without our client.
+//! `/api/v1/topics/{topic}/stream` and `/poll`: publications as server-sent events (SSE), as lines
+//! of JSON, and by long polling, for pages and programs without our client.
 
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;

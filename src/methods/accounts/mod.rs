@@ -131,8 +131,8 @@ impl AccountDeps {
     }
 }
 
-/// Returns the permission that a method needs, if any, and the one that suffices for the caller's own
-/// data.
+/// Returns the permission that a method needs, if any, and the one that suffices for the caller's
+/// own data.
 fn permissions_of(ctx: &Context, method: &str) -> Result<[Option<String>; 2], MethodError> {
     let methods = ctx.starling().server().registry.public();
     let found = methods

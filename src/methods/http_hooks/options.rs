@@ -9,9 +9,9 @@ use base::{DurationOption, Secret};
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct HookOptions {
-    /// The URL that events are posted to, such as "http://127.0.0.1:3000/helios"; "" disables hooks.
-    /// The access rules "method hooks:subscribe" and "method hooks:publish" of topic namespaces ask
-    /// it, too.
+    /// The URL that events are posted to, such as "http://127.0.0.1:3000/helios"; "" disables
+    /// hooks. The access rules "method hooks:subscribe" and "method hooks:publish" of topic
+    /// namespaces ask it, too.
     pub url: String,
     /// Signs each request, so that the application can tell that it comes from this server.
     /// Preferably set by HELIOS__HOOKS__SECRET.

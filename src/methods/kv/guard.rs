@@ -5,7 +5,8 @@ use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError};
 use store::Command;
 
-/// The name of a command in the Redis protocol; `None` for what does not change a key of the application.
+/// The name of a command in the Redis protocol; `None` for what does not change a key of the
+/// application.
 fn name(command: &Command) -> Option<&'static str> {
     match command {
         Command::Set { .. } => Some("SET"),

@@ -173,8 +173,9 @@ impl KeyRules {
         Page { entries, next: None }
     }
 
-    /// Returns what follows `prefix` in the names that the caller may read, up to the next colon: folders, and keys that end
-    /// there. At most `limit` of them, and where the next ones begin. Does not visit what is in a folder.
+    /// Returns what follows `prefix` in the names that the caller may read, up to the next colon:
+    /// folders, and keys that end there. At most `limit` of them, and where the next ones begin.
+    /// Does not visit what is in a folder.
     pub(super) fn folders(
         &self,
         principal: &Principal,

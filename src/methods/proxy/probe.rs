@@ -22,7 +22,8 @@ pub(super) async fn probe(
         http::Request::builder().method(&*it.method).uri(&it.path).header("host", &it.host).body(());
     let request = request.map_err(|error| MethodError::invalid([format!("/path or /host: {error}")]))?;
     let route = proxy.route_of(&it.host, request);
-    // The first address is that of HTTP, if there is one: the certificate would be for another name.
+    // The first address is that of HTTP, if there is one: the certificate would be for another
+    // name.
     let Some(address) = proxy.addresses().first().filter(|_| proxy.accepts_http()) else {
         return Err(MethodError::of(ErrorCode::Conflict, "The proxy has no address for HTTP (proxy.listen)"));
     };

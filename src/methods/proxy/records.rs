@@ -25,13 +25,14 @@ pub struct ProxyRecords {
     store: Store,
     /// What the configuration comes from if not from the store, such as a file.
     source: Option<String>,
-    /// Held while the proxy is brought up to date, so that an older state never replaces a newer one.
+    /// Held while the proxy is brought up to date, so that an older state never replaces a newer
+    /// one.
     applying: Arc<Mutex<()>>,
 }
 
 impl ProxyRecords {
-    /// Connects a proxy with a store. If its configuration has another source, methods cannot change
-    /// it.
+    /// Connects a proxy with a store. If its configuration has another source, methods cannot
+    /// change it.
     pub fn new(proxy: Arc<Proxy>, store: &Store, source: Option<String>) -> Self {
         Self { proxy, store: store.clone(), source, applying: Arc::default() }
     }

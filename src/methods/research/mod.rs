@@ -1,5 +1,5 @@
-//! `research:*`: hypotheses, measured algorithms, projects and webhooks. This layer says who calls; the
-//! crate `research` does the work, and knows who may see a project.
+//! `research:*`: hypotheses, measured algorithms, projects and webhooks. This layer says who calls;
+//! the crate `research` does the work, and knows who may see a project.
 
 mod algorithms;
 mod analytics;
@@ -67,7 +67,8 @@ fn writes(about: &str) -> MethodOptions {
     MethodOptions::described(about)
 }
 
-/// Options of a method whose answer has what may be encrypted where it is stored: then it is not written elsewhere.
+/// Options of a method whose answer has what may be encrypted where it is stored: then it is not
+/// written elsewhere.
 fn sealed(to: &Methods<'_>, options: MethodOptions) -> MethodOptions {
     if to.deps.research.encrypts() { options.with_secret_answer() } else { options }
 }

@@ -83,7 +83,8 @@ pub async fn publish_research_events(research: Research, deps: TopicDeps) {
     }
 }
 
-/// Publishes an event. With `hides`, it has only ids: what waits for a client that is away may be written to the disk.
+/// Publishes an event. With `hides`, it has only ids: what waits for a client that is away may be
+/// written to the disk.
 async fn publish(deps: &TopicDeps, event: &ResearchEvent, hides: bool) {
     let message = |data| json!({ "type": event.kind, "data": data });
     let ids = || json!({ "id": event.data["id"], "project": event.project });

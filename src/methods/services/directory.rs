@@ -151,7 +151,8 @@ impl ServiceDirectory {
         Ok(())
     }
 
-    /// Removes a provider of a method, and the method with the last one. Returns whether it was one.
+    /// Removes a provider of a method, and the method with the last one. Returns whether it was
+    /// one.
     pub(super) fn withdraw(&self, name: &str, session: StarlingId) -> bool {
         self.remove(&mut self.0.state.lock(), name, session)
     }

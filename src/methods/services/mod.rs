@@ -1,5 +1,5 @@
-//! Services: clients that provide methods for everybody (`services:*`). The server passes each call to
-//! a provider with a free slot, and its answer, progress and notifications back to the caller.
+//! Services: clients that provide methods for everybody (`services:*`). The server passes each call
+//! to a provider with a free slot, and its answer, progress and notifications back to the caller.
 
 mod call;
 mod directory;
@@ -21,8 +21,8 @@ const PERMISSION: &str = "service:provide";
 /// The longest time limit for an answer, in milliseconds: an hour.
 const TIMEOUT_MAX_MS: u64 = 3_600_000;
 
-/// Namespaces of the server, whether they are enabled or not. Who provides a method there could decide
-/// about others: access rules of topics may name `hooks:subscribe`.
+/// Namespaces of the server, whether they are enabled or not. Who provides a method there could
+/// decide about others: access rules of topics may name `hooks:subscribe`.
 const BUILT_IN: [&str; 20] = [
     "admin",
     "audit",

@@ -1,4 +1,5 @@
-//! `topic:history`, `topic:presence`, `topic:stats`, `topic:namespaces` and `topic:list`: read-only methods.
+//! `topic:history`, `topic:presence`, `topic:stats`, `topic:namespaces` and `topic:list`: read-only
+//! methods.
 
 use serde_json::json;
 use serde_json::value::RawValue;
@@ -73,7 +74,8 @@ fn fit_into_answer(mut past: Vec<HistoryEntry>, first: bool) -> Vec<HistoryEntry
     past
 }
 
-/// A caller with this permission may see all topics, whatever their rules, but not what is published there.
+/// A caller with this permission may see all topics, whatever their rules, but not what is
+/// published there.
 const SEE_ALL: &str = "admin:topics";
 
 /// Checks that a caller may see how a topic is used.

@@ -16,8 +16,8 @@ impl UniverseShape {
     }
 }
 
-/// The members of [`Universe`] and [`UniverseDetails`]. Metadata of the application with such a name is
-/// not shown.
+/// The members of [`Universe`] and [`UniverseDetails`]. Metadata of the application with such a
+/// name is not shown.
 const KNOWN: [&str; 17] = [
     "id",
     "name",

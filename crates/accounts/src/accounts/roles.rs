@@ -14,7 +14,8 @@ use store::{Command, View};
 /// The role of administrators. It cannot be changed, because nobody could change it back.
 pub(super) const ADMIN: &str = "admin";
 
-/// The grants of built-in roles in older versions. A role that still has them gets the current ones.
+/// The grants of built-in roles in older versions. A role that still has them gets the current
+/// ones.
 const BEFORE: [(&str, &[&str]); 3] = [
     // The first one included the jobs of all users.
     ("user", &["kv:get", "kv:set", "kv:delete", "job:create", "job:view"]),

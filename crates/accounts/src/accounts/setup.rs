@@ -47,7 +47,8 @@ impl Accounts {
     /// Creates the first administrator.
     ///
     /// # Errors
-    /// If the code is wrong or was used, there is an administrator, or the name or the password is invalid.
+    /// If the code is wrong or was used, there is an administrator, or the name or the password is
+    /// invalid.
     pub async fn set_up(
         &self,
         caller: &AuditCaller,

@@ -83,8 +83,9 @@ impl Accounts {
         Ok(UserSummary { id, username, roles, created_at, disabled, metadata })
     }
 
-    /// Returns users sorted by id, beginning after `after`, whose names contain a text; and the one after which the next page
-    /// begins, if there is one. A page with few or no users may be followed by others: it ends after many that do not fit.
+    /// Returns users sorted by id, beginning after `after`, whose names contain a text; and the one
+    /// after which the next page begins, if there is one. A page with few or no users may be
+    /// followed by others: it ends after many that do not fit.
     ///
     /// # Errors
     /// If a stored record is unreadable.
@@ -267,7 +268,8 @@ impl Accounts {
         Ok(self.any_admin(view, |_, _| Ok(true))? == Some(true))
     }
 
-    /// Whether something holds for an administrator and its roles; `None` if there is no administrator.
+    /// Whether something holds for an administrator and its roles; `None` if there is no
+    /// administrator.
     fn any_admin(
         &self,
         view: &View,

@@ -68,9 +68,9 @@ impl AuditHead {
 }
 
 impl AuditLog {
-    /// Opens the audit log of a store. The last `keep` records stay in the store. [`AuditLog::run_maintenance`]
-    /// moves older ones to sealed segments, which are kept for `keep_ms` milliseconds, or forever
-    /// if that is 0.
+    /// Opens the audit log of a store. The last `keep` records stay in the store.
+    /// [`AuditLog::run_maintenance`] moves older ones to sealed segments, which are kept for
+    /// `keep_ms` milliseconds, or forever if that is 0.
     pub fn new(store: &Store, keep: u64, keep_ms: u64) -> Self {
         Self { store: store.clone(), keep, keep_ms, write_lock: Arc::default() }
     }
@@ -122,8 +122,8 @@ impl AuditLog {
         }
     }
 
-    /// Records what has changed in the configuration since the last start, if anything has. `config`
-    /// is the configuration without secrets.
+    /// Records what has changed in the configuration since the last start, if anything has.
+    /// `config` is the configuration without secrets.
     ///
     /// # Errors
     /// If the record cannot be written.

@@ -1,4 +1,5 @@
-//! Carries a link over a connection, and after a cut over the next one, which begins with what the other end has missed.
+//! Carries a link over a connection, and after a cut over the next one, which begins with what the
+//! other end has missed.
 
 use std::future::{poll_fn, ready};
 use std::io;
@@ -65,8 +66,8 @@ impl LinkDriver {
         self.input.received
     }
 
-    /// Carries the link until the connection is cut; the other end has `received` bytes so far. After that, or after this
-    /// future is dropped, it can go on over another one.
+    /// Carries the link until the connection is cut; the other end has `received` bytes so far.
+    /// After that, or after this future is dropped, it can go on over another one.
     ///
     /// # Errors
     /// If the other node is silent, breaks the protocol, or has missed more than the ring has.
@@ -94,7 +95,8 @@ impl LinkDriver {
 impl DriverState {
     async fn receive(&self, mut from: impl AsyncRead + Unpin, input: &mut LinkInput) -> io::Result<()> {
         loop {
-            // Rolling fan-out: what arrives while one slice of clients is written to joins the writes to the next.
+            // Rolling fan-out: what arrives while one slice of clients is written to joins the
+            // writes to the next.
             let readers_wait = self.link.with(Multiplexer::wake_readers);
             if readers_wait {
                 tokio::task::yield_now().await;

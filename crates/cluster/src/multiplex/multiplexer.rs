@@ -51,8 +51,8 @@ pub(super) struct Multiplexer {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum LinkPhase {
     Connected,
-    /// It waits for a new connection. No stream can write: a session takes what was written for delivered, unless its
-    /// client sends acknowledgements.
+    /// It waits for a new connection. No stream can write: a session takes what was written for
+    /// delivered, unless its client sends acknowledgements.
     Suspended,
     Broken,
 }
@@ -123,7 +123,8 @@ impl Multiplexer {
         }
     }
 
-    /// Writes one chunk. Its length does not depend on the window, so equal messages are equal chunks.
+    /// Writes one chunk. Its length does not depend on the window, so equal messages are equal
+    /// chunks.
     pub(super) fn poll_write(
         &mut self,
         id: StreamId,

@@ -1,4 +1,5 @@
-//! Resumes a link whose connection was cut: the follower connects again, and each end says how many bytes it has.
+//! Resumes a link whose connection was cut: the follower connects again, and each end says how many
+//! bytes it has.
 
 use std::collections::HashMap;
 use std::io;
@@ -13,7 +14,8 @@ use super::LinkDriver;
 use crate::tcp::{Stream, exchange};
 use crate::wire::{self, NodeRequest, NodeResponse};
 
-/// How long a link waits for its next connection. The leader notices the death of a follower so much later.
+/// How long a link waits for its next connection. The leader notices the death of a follower so
+/// much later.
 const RESUME_WAIT: Duration = Duration::from_secs(1);
 
 /// A connection for a link, and the bytes that the other end has received before.
@@ -65,7 +67,8 @@ impl ServedLinks {
     }
 }
 
-/// Carries the end of a follower until the link ends. A leader of an older version gives it no id, and cannot resume it.
+/// Carries the end of a follower until the link ends. A leader of an older version gives it no id,
+/// and cannot resume it.
 pub(crate) async fn carry_to_leader<F: Future<Output = io::Result<Box<dyn Stream>>>>(
     mut driver: LinkDriver,
     (connection, id): (Box<dyn Stream>, Option<u64>),

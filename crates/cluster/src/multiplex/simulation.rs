@@ -134,8 +134,8 @@ async fn subscribe(link: &MultiplexedLink, position: &mut u64, seed: u64) -> io:
     Ok(())
 }
 
-/// Runs until each client has each publication. Returns the resumed and the failed links, and the bytes that the
-/// leader has sent.
+/// Runs until each client has each publication. Returns the resumed and the failed links, and the
+/// bytes that the leader has sent.
 async fn simulate(faults: &'static [Fault]) -> (u64, u64, u64) {
     let (publish, published) = watch::channel(0);
     let (links, resumes, failures) = Default::default();

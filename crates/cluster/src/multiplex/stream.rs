@@ -28,8 +28,9 @@ pub struct ForwardingNode {
 }
 
 impl ForwardingNode {
-    /// Writes bytes that many clients get, after all that were written to the connection of this one. Returns `false`,
-    /// with nothing written, if it would have to wait or the connection has ended.
+    /// Writes bytes that many clients get, after all that were written to the connection of this
+    /// one. Returns `false`, with nothing written, if it would have to wait or the connection has
+    /// ended.
     pub fn try_write_shared(&self, bytes: &Bytes) -> bool {
         self.link.with(|link| link.try_write_shared(self.stream, bytes))
     }

@@ -1,4 +1,5 @@
-//! Flow control of one stream of a link: a window in each direction, and the chunks that wait for its reader.
+//! Flow control of one stream of a link: a window in each direction, and the chunks that wait for
+//! its reader.
 
 use std::collections::VecDeque;
 use std::io;

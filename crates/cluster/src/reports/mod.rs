@@ -1,5 +1,5 @@
-//! What a node answers to an [`AdminRequest`](crate::AdminRequest). Nodes of different versions work
-//! together, so unknown members are ignored, and a new one needs a default.
+//! What a node answers to an [`AdminRequest`](crate::AdminRequest). Nodes of different versions
+//! work together, so unknown members are ignored, and a new one needs a default.
 
 mod changes;
 mod latency;

@@ -1,6 +1,6 @@
 //! A whole cluster in one thread, with its own time: messages are lost, late, doubled and out of
-//! order, nodes lose their power and come back, parts of the cluster cannot reach each other. Clients
-//! write down what they were told, and it must be what a single store could have told them.
+//! order, nodes lose their power and come back, parts of the cluster cannot reach each other.
+//! Clients write down what they were told, and it must be what a single store could have told them.
 
 mod history;
 mod trouble;
@@ -177,8 +177,8 @@ fn new_features_wait_until_the_last_node_is_upgraded() {
     });
 }
 
-/// HELIOS_CLUSTERS seeds from HELIOS_SEED on. What the consensus draws by itself is not determined by
-/// them, so a seed that fails may need several runs.
+/// HELIOS_CLUSTERS seeds from HELIOS_SEED on. What the consensus draws by itself is not determined
+/// by them, so a seed that fails may need several runs.
 #[test]
 fn a_cluster_answers_like_a_single_store_whatever_happens_to_its_nodes() {
     // HELIOS_LOG=debug shows what the nodes do.

@@ -117,8 +117,8 @@ impl World {
         self.power_on(number).await;
     }
 
-    /// A machine has just voted. Sometimes it loses its power at once, and nobody hears of its candidate
-    /// any more: if the vote was not on the disk, its term gets a second leader.
+    /// A machine has just voted. Sometimes it loses its power at once, and nobody hears of its
+    /// candidate any more: if the vote was not on the disk, its term gets a second leader.
     pub(super) async fn voted(self: &Arc<Self>, voter: usize, candidate: usize) {
         if !self.trouble.load(Ordering::Relaxed) || !self.random.lock().next_u64().is_multiple_of(4) {
             return;

@@ -1,5 +1,6 @@
-//! What an operator needs to know of a node's past: how fast the others answer, how long it ran and in
-//! which role, and its snapshots. As reports for `helios cluster` and `/admin/cluster/*`, and as metrics.
+//! What an operator needs to know of a node's past: how fast the others answer, how long it ran and
+//! in which role, and its snapshots. As reports for `helios cluster` and `/admin/cluster/*`, and as
+//! metrics.
 
 mod contacts;
 mod metrics;

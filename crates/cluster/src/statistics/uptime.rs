@@ -1,5 +1,5 @@
-//! How long a node has run, in which role, and how its runs ended. Saved every few seconds, so that a
-//! crash is known by the run that has no end.
+//! How long a node has run, in which role, and how its runs ended. Saved every few seconds, so that
+//! a crash is known by the run that has no end.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -107,7 +107,8 @@ impl Uptime {
         (up, all.saturating_sub(up))
     }
 
-    /// The share of a period in which the node ran, in percent. Before its first start, nothing counts.
+    /// The share of a period in which the node ran, in percent. Before its first start, nothing
+    /// counts.
     fn share(&self, period_ms: u64) -> f64 {
         let (Some(first), Some(last)) = (self.runs.front(), self.runs.back()) else { return 100.0 };
         let from = last.seen.saturating_sub(period_ms).max(first.began);

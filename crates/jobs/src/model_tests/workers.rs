@@ -120,7 +120,8 @@ impl Office {
                 }
             }
         }
-        // To test unresponsive workers: `self.sessions.borrow().iter().for_each(WorkerSession::record_heartbeat);`
+        // To test unresponsive workers:
+        // `self.sessions.borrow().iter().for_each(WorkerSession::record_heartbeat);`
     }
 
     fn check(&self) {

@@ -1,5 +1,5 @@
-//! `audit`: records the last commands and events in memory. Changes by administrators are in the audit
-//! log of the server, which lasts.
+//! `audit`: records the last commands and events in memory. Changes by administrators are in the
+//! audit log of the server, which lasts.
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};

@@ -1,6 +1,6 @@
-//! What a module can call: the functions of Extism's plug-in development kits, without the one that makes HTTP
-//! requests. So plugins can be written with the kits for Rust, Go, C, Zig and AssemblyScript
-//! (<https://extism.org/docs/concepts/pdk>).
+//! What a module can call: the functions of Extism's plug-in development kits, without the one that
+//! makes HTTP requests. So plugins can be written with the kits for Rust, Go, C, Zig and
+//! AssemblyScript (<https://extism.org/docs/concepts/pdk>).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -63,7 +63,8 @@ impl WasmPlugin {
     /// Loads a module.
     ///
     /// # Errors
-    /// If it is invalid, lacks a function that its manifest promises, or wants what plugins do not get.
+    /// If it is invalid, lacks a function that its manifest promises, or wants what plugins do not
+    /// get.
     pub(crate) fn load(manifest: Manifest, code: &[u8], memory_max: usize) -> Result<Self, String> {
         let mut config = Config::default();
         config.consume_fuel(true).allow_start_fn(false);

@@ -9,7 +9,8 @@ use helios_plugins::{CommandKey, PluginOptions, PluginState, Plugins, StoreComma
 use serde_json::{Map, Value as Json, json};
 use store::{Store, StoreDeps, StoreOptions, Value};
 
-/// A module whose function `before_command` has this body, and whose answers are in its memory from 0 on.
+/// A module whose function `before_command` has this body, and whose answers are in its memory from
+/// 0 on.
 fn module(body: &str, data: &str) -> String {
     format!(
         r#"(module

@@ -31,7 +31,8 @@ pub use skip::{MalformedMsgPack, skip_value};
 /// is malformed or has binary data.
 pub fn to_json(message: &[u8]) -> Option<Value> {
     let read = |bytes| Raw { codec: Codec::MsgPack, bytes }.read().ok();
-    // Behind the head of the array and the type, 0xc4 begins bytes and 0xd9 a text, each with its length.
+    // Behind the head of the array and the type, 0xc4 begins bytes and 0xd9 a text, each with its
+    // length.
     let [array, kind, 0xc4, 16, rest @ ..] = message else { return read(message) };
     let (id, rest) = rest.split_first_chunk()?;
     read(&[&[*array, *kind, 0xd9, 36][..], &RequestId::from_bytes(*id).as_ascii(), rest].concat())

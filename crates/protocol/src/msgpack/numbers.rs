@@ -17,8 +17,8 @@ const KEPT: &[u8] = b"$serde_json::private::";
 const NUMBER: &[u8] = b"\x81\xbc$serde_json::private::Number";
 const JSON: &[u8] = b"\x81\xbe$serde_json::private::RawValue";
 
-/// Replaces these maps by what they stand for: 64-bit integers exactly, other numbers as the nearest
-/// double, JSON text as its value.
+/// Replaces these maps by what they stand for: 64-bit integers exactly, other numbers as the
+/// nearest double, JSON text as its value.
 pub(crate) fn plain(bytes: Vec<u8>) -> Result<Vec<u8>, Error> {
     if memmem::find(&bytes, KEPT).is_none() {
         return Ok(bytes);

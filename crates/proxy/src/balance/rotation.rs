@@ -1,5 +1,6 @@
 //! Round robin as a list that is walked in circles: with weights, each backend is in it as often as
-//! its weight says, evenly spread (smooth weighted round robin). A request costs one atomic addition.
+//! its weight says, evenly spread (smooth weighted round robin). A request costs one atomic
+//! addition.
 
 /// The order in which members take turns.
 #[derive(Clone, Default, Debug)]

@@ -34,8 +34,8 @@ impl Selection {
     }
 }
 
-/// Selects members by their state (`None` is draining) and by whether they are in the local zone. Also
-/// returns whether none of them is known to work.
+/// Selects members by their state (`None` is draining) and by whether they are in the local zone.
+/// Also returns whether none of them is known to work.
 fn select(states: &[Option<Availability>], local: &[bool]) -> (Vec<usize>, bool) {
     use Availability::{Ejected, Open, Ready, Trial};
     let of = |wanted: &[Availability]| -> Vec<usize> {
@@ -43,7 +43,8 @@ fn select(states: &[Option<Availability>], local: &[bool]) -> (Vec<usize>, bool)
         (0..states.len()).filter(fits).collect()
     };
     // Panic threshold: if most were ejected, the rest would not carry the load, and the fault is
-    // probably not theirs. If nobody is left, those whose health checks pass are better than nobody.
+    // probably not theirs. If nobody is left, those whose health checks pass are better than
+    // nobody.
     let desperate = of(&[Ready, Ejected]).is_empty();
     let (mut available, with_ejected) = (of(&[Ready, Trial]), of(&[Ready, Trial, Ejected]));
     if desperate {

@@ -27,8 +27,8 @@ enum End {
     Bad(BadMessage),
 }
 
-/// How long a connection stays open after its last response, so that the client can read it: without
-/// data from the client, and while it still sends a request body.
+/// How long a connection stays open after its last response, so that the client can read it:
+/// without data from the client, and while it still sends a request body.
 const LINGER: Duration = Duration::from_secs(2);
 const LINGER_MAX: Duration = Duration::from_secs(30);
 

@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use base::{ByteSize, Cidr, DurationOption};
 
-/// Which requests go to which backends. Of the routes that match a request, the one with the highest
-/// priority is taken; then the one with the most specific host, path and headers.
+/// Which requests go to which backends. Of the routes that match a request, the one with the
+/// highest priority is taken; then the one with the most specific host, path and headers.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Route {
@@ -31,7 +31,8 @@ pub struct Route {
     pub hash_by: String,
     /// Session affinity: the name of a cookie that keeps a client on its backend; "" is none.
     pub sticky_cookie: String,
-    /// What replaces the matched prefix of the path, such as "/" or "/v2"; without it, the path stays.
+    /// What replaces the matched prefix of the path, such as "/" or "/v2"; without it, the path
+    /// stays.
     pub replace_prefix: Option<String>,
     /// Changes to the headers of requests.
     pub request_headers: HeaderEdits,

@@ -112,7 +112,8 @@ impl Attempt<'_> {
         }
     }
 
-    /// Waits for the head of the response. The time limit starts anew while the request is being sent.
+    /// Waits for the head of the response. The time limit starts anew while the request is being
+    /// sent.
     async fn response(&mut self, exchange: &mut Exchange) -> Result<ResponseHead, UpstreamFailure> {
         let limit = self.response_timeout();
         let early = self.early.clone();
@@ -184,7 +185,8 @@ impl Attempt<'_> {
         if self.parts.headers.contains_key(EXPECT)
             && let Some(client) = &self.early
         {
-            // The library does not pass on what the backend says, so the client need not wait for it.
+            // The library does not pass on what the backend says, so the client need not wait for
+            // it.
             poll_fn(|cx| {
                 client.lock().early(StatusCode::CONTINUE, &HeaderMap::new(), cx);
                 Poll::Ready(())

@@ -79,8 +79,8 @@ impl Default for Gzip {
 type Polled = Poll<Option<Result<Frame<Bytes>, ResponseError>>>;
 
 impl Gzip {
-    /// The next compressed piece. When the backend pauses, everything so far is put out: server-sent
-    /// events are not held back.
+    /// The next compressed piece. When the backend pauses, everything so far is put out:
+    /// server-sent events are not held back.
     pub(super) fn poll_frame(&mut self, mut source: impl FnMut() -> Polled) -> Polled {
         loop {
             if self.ended {

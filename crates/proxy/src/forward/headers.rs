@@ -77,7 +77,8 @@ pub(super) fn remove_hop_by_hop(headers: &mut HeaderMap) {
 }
 
 fn remove_all(headers: &mut HeaderMap, names: &[HeaderName]) {
-    // There are few headers and rarely one of these, so looking at all is quicker than removing each.
+    // There are few headers and rarely one of these, so looking at all is quicker than removing
+    // each.
     if headers.keys().any(|name| names.contains(name)) {
         for name in names {
             headers.remove(name);

@@ -46,8 +46,8 @@ impl Latency {
         self.average.store(u64::from(average.to_bits()) << 32 | u64::from(now_ms), Relaxed);
     }
 
-    /// The average in microseconds (exponentially weighted, sensitive to peaks). It fades without new
-    /// samples, so that a slow backend is tried again.
+    /// The average in microseconds (exponentially weighted, sensitive to peaks). It fades without
+    /// new samples, so that a slow backend is tried again.
     pub(crate) fn average_micros(&self, now_ms: u64) -> f32 {
         let average = self.average.load(Relaxed);
         let age_ms = (now_ms as u32).wrapping_sub(average as u32);

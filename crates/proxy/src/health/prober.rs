@@ -1,5 +1,5 @@
-//! Active health checks. Each backend has a task of its own, so a dead one never delays the checks of
-//! others.
+//! Active health checks. Each backend has a task of its own, so a dead one never delays the checks
+//! of others.
 
 use std::future::poll_fn;
 use std::pin::Pin;

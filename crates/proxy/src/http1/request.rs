@@ -121,8 +121,8 @@ fn target_of(method: &Method, target: Bytes, host: Option<&Authority>) -> Result
 /// percent-encoding only where it is needed.
 ///
 /// # Errors
-/// If the path has `.` or `..` segments. Clients resolve them before they send; what is left of them
-/// would lead a backend past the route that was matched.
+/// If the path has `.` or `..` segments. Clients resolve them before they send; what is left of
+/// them would lead a backend past the route that was matched.
 pub(crate) fn check_path(uri: Uri) -> Result<Uri, BadMessage> {
     const WRONG: BadMessage = BadMessage::new("the path is invalid");
     let path = uri.path();
@@ -153,8 +153,8 @@ pub(crate) fn check_path(uri: Uri) -> Result<Uri, BadMessage> {
     }
 }
 
-/// Decodes letters, digits and `-._~`, which mean the same in both forms (RFC 3986, 6.2.2.2). `None`
-/// for an incomplete code or a NUL.
+/// Decodes letters, digits and `-._~`, which mean the same in both forms (RFC 3986, 6.2.2.2).
+/// `None` for an incomplete code or a NUL.
 fn decode_unreserved(path: &str) -> Option<String> {
     let mut text = String::with_capacity(path.len());
     let mut rest = path;

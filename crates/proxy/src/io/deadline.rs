@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use tokio::time::{Instant, Sleep, sleep_until};
 
-/// A moment that moves with each step of a connection. The timer below stays where it is, unless the
-/// new moment is earlier.
+/// A moment that moves with each step of a connection. The timer below stays where it is, unless
+/// the new moment is earlier.
 #[derive(Debug)]
 pub(crate) struct Deadline {
     timer: Pin<Box<Sleep>>,

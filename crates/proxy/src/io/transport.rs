@@ -42,8 +42,8 @@ impl ProxyTransport {
         Poll::Ready(Ok(written))
     }
 
-    /// Whether an idle connection can be used again: nothing has arrived and it is not closed. Costs
-    /// no system call while nothing has happened.
+    /// Whether an idle connection can be used again: nothing has arrived and it is not closed.
+    /// Costs no system call while nothing has happened.
     pub(crate) fn is_quiet(&self) -> bool {
         let stream = match self {
             Self::Tcp(stream) => stream,

@@ -33,7 +33,8 @@ struct Direction {
 }
 
 impl Direction {
-    /// Moves bytes until one side must wait. Ready once the stream has ended and that was passed on.
+    /// Moves bytes until one side must wait. Ready once the stream has ended and that was passed
+    /// on.
     fn poll_copy(
         &mut self,
         cx: &mut Context<'_>,

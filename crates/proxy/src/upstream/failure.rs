@@ -41,8 +41,8 @@ impl UpstreamFailure {
         !matches!(self, Self::Client(_) | Self::Exhausted)
     }
 
-    /// Whether nothing of the request has reached the backend, so that it can be sent again whatever
-    /// it does.
+    /// Whether nothing of the request has reached the backend, so that it can be sent again
+    /// whatever it does.
     pub(crate) fn reached_nobody(&self) -> bool {
         matches!(self, Self::Unresolved | Self::Connect(_) | Self::ConnectTimeout(_) | Self::Tls(_))
     }

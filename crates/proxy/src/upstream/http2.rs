@@ -29,8 +29,8 @@ impl Http2Connection {
     }
 }
 
-/// Whether a request has failed only because its connection ends, and can be sent again: the backend
-/// has not looked at it (RFC 9113, 8.7), or it may be sent twice.
+/// Whether a request has failed only because its connection ends, and can be sent again: the
+/// backend has not looked at it (RFC 9113, 8.7), or it may be sent twice.
 pub(crate) fn is_stale(error: &hyper::Error, repeatable: bool) -> bool {
     let cause = error.source().and_then(|cause| cause.downcast_ref::<h2::Error>());
     let refused = cause.is_some_and(|cause| {

@@ -24,7 +24,8 @@ pub(crate) struct BackendConnection {
 pub(crate) struct IdleConnections {
     workers: Box<[WorkerConnections]>,
     created: Instant,
-    /// When all were closed the last time, in nanoseconds after that. Those that were in use then are not kept.
+    /// When all were closed the last time, in nanoseconds after that. Those that were in use then
+    /// are not kept.
     closed_at: AtomicU64,
 }
 

@@ -1,6 +1,6 @@
-//! One of three backends is killed, hangs, is slow or flaps while requests come all the time, and the
-//! configuration changes twice a second. No idempotent request may fail. `HELIOS_PROXY_SOAK`
-//! is how many seconds each trouble lasts, `HELIOS_PROXY_RATE` how many requests a second there are.
+//! One of three backends is killed, hangs, is slow or flaps while requests come all the time, and
+//! the configuration changes twice a second. No idempotent request may fail. `HELIOS_PROXY_SOAK` is
+//! how many seconds each trouble lasts, `HELIOS_PROXY_RATE` how many requests a second there are.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -39,7 +39,8 @@ impl Load {
                 let mut stream = BufReader::new(TcpStream::connect(proxy).unwrap());
                 while !ended.load(Ordering::Relaxed) {
                     thread::sleep(next.saturating_duration_since(Instant::now()));
-                    // What was not sent while it waited for a backend follows, up to two seconds of it.
+                    // What was not sent while it waited for a backend follows, up to two seconds of
+                    // it.
                     let behind = next.elapsed().min(Duration::from_secs(2));
                     next = Instant::now().max(next) - behind + Duration::from_secs(1) * CLIENTS / rate;
                     sent.fetch_add(1, Ordering::Relaxed);

@@ -43,7 +43,8 @@ fn clients_may_speak_http2_without_tls() {
         "2 200"
     );
     assert_eq!(curl(&["--http2-prior-knowledge", &url("/drip/2")]), "data: 0\ndata: 1\n");
-    // The proxy's own answers to HEAD, and empty ones of the backend, which leave its connection usable.
+    // The proxy's own answers to HEAD, and empty ones of the backend, which leave its connection
+    // usable.
     let own = ["--http2-prior-knowledge", "-I", "--path-as-is", "-w", "%{http_code}", "-o", "/dev/null"];
     assert_eq!(curl(&[&own[..], &[&url("/a/..")]].concat()), "400");
     let before = backend.connections();

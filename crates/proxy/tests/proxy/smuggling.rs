@@ -1,5 +1,5 @@
-//! Request smuggling: forms that two parsers could read differently. Each is sent raw, and both sides
-//! are checked: what the client gets, and what the backend saw.
+//! Request smuggling: forms that two parsers could read differently. Each is sent raw, and both
+//! sides are checked: what the client gets, and what the backend saw.
 
 use std::io::Write;
 

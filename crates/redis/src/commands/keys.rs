@@ -70,7 +70,8 @@ pub(super) fn object(context: &ReadContext<'_>, args: Args<'_>, to: &mut Respons
     }
 }
 
-/// MEMORY USAGE key [SAMPLES count]: the key, the value and their entry, without a share of the tree.
+/// MEMORY USAGE key [SAMPLES count]: the key, the value and their entry, without a share of the
+/// tree.
 pub(super) fn memory(context: &ReadContext<'_>, args: Args<'_>, to: &mut ResponseBuffer) {
     if !args.get(1).eq_ignore_ascii_case(b"usage") {
         return to.error("ERR only MEMORY USAGE is supported");

@@ -26,7 +26,8 @@ pub struct DomainSummary {
     pub benchmarks: usize,
     /// Hypotheses that belong to no project.
     pub recent_hypotheses: usize,
-    /// The mean score of examinations in each of the last seven weeks, from 0 to 1; the latest last.
+    /// The mean score of examinations in each of the last seven weeks, from 0 to 1; the latest
+    /// last.
     pub learning_curve: Vec<Option<f64>>,
     /// The best measured quality, from 0 to 1.
     pub state_of_art: Option<f64>,

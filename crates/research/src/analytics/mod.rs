@@ -199,7 +199,8 @@ impl Analytics {
         })
     }
 
-    /// Compares each pair of algorithms: in a domain, or in the first one where all of them were measured.
+    /// Compares each pair of algorithms: in a domain, or in the first one where all of them were
+    /// measured.
     ///
     /// # Errors
     /// If one does not exist there, or there are not from 2 to 20.
@@ -241,8 +242,8 @@ impl Analytics {
         domains.iter().filter_map(best).collect()
     }
 
-    /// Chooses measured algorithms of a domain by quality, speed and reliability, the best one first.
-    /// Those below the least quality are left out.
+    /// Chooses measured algorithms of a domain by quality, speed and reliability, the best one
+    /// first. Those below the least quality are left out.
     pub fn select(&self, domain: Domain, min_quality: f64) -> Vec<Selected> {
         let board = self.runs.board();
         let score = |entry: &BoardEntry| -> Option<f64> {

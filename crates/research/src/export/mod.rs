@@ -52,8 +52,8 @@ pub struct ExportRequest {
     pub kind: ExportKind,
     /// The format of the file.
     pub format: ExportFormat,
-    /// Parts: algorithms, leaderboard, statistics and metadata. If it is empty, a report has all of them, and other files
-    /// what their kind says.
+    /// Parts: algorithms, leaderboard, statistics and metadata. If it is empty, a report has all of
+    /// them, and other files what their kind says.
     pub include: Vec<String>,
     /// Only a domain.
     pub domain: Option<Domain>,
@@ -100,8 +100,8 @@ pub struct Exports {
 }
 
 impl Exports {
-    /// Writes a file with what the caller may see. It may take a moment, so it runs on a thread of its
-    /// own.
+    /// Writes a file with what the caller may see. It may take a moment, so it runs on a thread of
+    /// its own.
     ///
     /// # Errors
     /// If the caller may not see the project, or the format is not available.

@@ -20,7 +20,8 @@ const ROW: f32 = 16.0;
 const TEXT: f32 = 9.0;
 const GAP: f32 = 8.0;
 
-/// What is drawn on a page. Pages are counted before any is written, so that each knows how many there are.
+/// What is drawn on a page. Pages are counted before any is written, so that each knows how many
+/// there are.
 enum Mark {
     Text { x: f32, y: f32, size: f32, bold: bool, text: String },
     Bar { x: f32, y: f32, width: f32, height: f32 },

@@ -28,7 +28,8 @@ pub(super) struct ReportTable {
     pub(super) columns: Vec<String>,
     /// Its rows, each with as many cells as there are columns.
     pub(super) rows: Vec<Vec<TableCell>>,
-    /// How many rows were measured, if that is a question. They come first, however the table is sorted.
+    /// How many rows were measured, if that is a question. They come first, however the table is
+    /// sorted.
     pub(super) measured: Option<usize>,
 }
 

@@ -1,4 +1,5 @@
-//! Files that are written in the background: a job exports them, and a link leads to them for a day.
+//! Files that are written in the background: a job exports them, and a link leads to them for a
+//! day.
 
 use accounts::AuditCaller;
 use base64::Engine;

@@ -3,7 +3,8 @@
 use super::report::{ReportTable, TableCell};
 use crate::runs::BoardEntry;
 
-/// The name of an algorithm. Numbers of samples must not pass for measured ones, in whatever format.
+/// The name of an algorithm. Numbers of samples must not pass for measured ones, in whatever
+/// format.
 fn name(entry: &BoardEntry) -> TableCell {
     match entry.measured {
         true => entry.name.as_str().into(),

@@ -6,8 +6,8 @@ use serde_json::{Map, json};
 
 use super::report::{Chart, Report, ReportTable, TableCell};
 
-/// RFC 4180. Spreadsheets read cells that begin with these characters as formulas, so texts get a quote
-/// before them.
+/// RFC 4180. Spreadsheets read cells that begin with these characters as formulas, so texts get a
+/// quote before them.
 const FORMULA: [char; 6] = ['=', '+', '-', '@', '\t', '\r'];
 
 pub(super) fn csv(report: &Report) -> String {

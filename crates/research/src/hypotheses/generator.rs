@@ -1,6 +1,6 @@
-//! Proposes hypotheses from templates and the words of a domain. Nothing is looked up and no model is
-//! asked: a proposal is a well-formed question, not a finding. Where the server has algorithms for the
-//! domain, each proposal comes with the experiment that decides it.
+//! Proposes hypotheses from templates and the words of a domain. Nothing is looked up and no model
+//! is asked: a proposal is a well-formed question, not a finding. Where the server has algorithms
+//! for the domain, each proposal comes with the experiment that decides it.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

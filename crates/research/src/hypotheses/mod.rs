@@ -214,8 +214,8 @@ impl Hypotheses {
         Ok(hypothesis)
     }
 
-    /// Lists hypotheses, newest first: those of a project, or those that belong to none. Returns how
-    /// many there are altogether.
+    /// Lists hypotheses, newest first: those of a project, or those that belong to none. Returns
+    /// how many there are altogether.
     ///
     /// # Errors
     /// If the caller may not see the project.

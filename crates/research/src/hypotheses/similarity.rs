@@ -40,7 +40,8 @@ impl Corpus {
         weights
     }
 
-    /// The cosine of the angle between two texts: from 0 for no common word to 1. One of them is weighed already.
+    /// The cosine of the angle between two texts: from 0 for no common word to 1. One of them is
+    /// weighed already.
     pub(super) fn cosine(&self, one: &BTreeMap<&str, f64>, other: &[String]) -> f64 {
         let other = self.weights(other);
         let length = |of: &BTreeMap<&str, f64>| of.values().map(|weight| weight * weight).sum::<f64>().sqrt();

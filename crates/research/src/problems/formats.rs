@@ -33,8 +33,8 @@ fn file(text: impl Into<String>) -> FormatError {
     FormatError::File(text.into())
 }
 
-/// Reads an instance for one kind of problem. The format follows from it: QAPLIB for `qap`, TSPLIB for
-/// `tsp`, and for graphs DIMACS or Matrix Market.
+/// Reads an instance for one kind of problem. The format follows from it: QAPLIB for `qap`, TSPLIB
+/// for `tsp`, and for graphs DIMACS or Matrix Market.
 ///
 /// # Errors
 /// If the text has another format, or is too large.
@@ -58,7 +58,8 @@ pub fn read_instance(name: &str, kind: ProblemKind, text: &str) -> Result<Instan
     Ok(Instance { name: name.to_owned(), domain, best_known: None, problem })
 }
 
-/// Whether the edges of a file have a direction: the entries of a matrix unless it is symmetric, and the arcs of DIMACS.
+/// Whether the edges of a file have a direction: the entries of a matrix unless it is symmetric,
+/// and the arcs of DIMACS.
 fn has_direction(text: &str) -> bool {
     match text.lines().next().filter(|first| first.starts_with("%%MatrixMarket")) {
         Some(header) => !header.to_lowercase().contains("symmetric"),
@@ -183,7 +184,7 @@ fn distance(kind: &str, one: (f64, f64), other: (f64, f64)) -> i32 {
     }
 }
 
-/// The whole matrix for one that is written in this format. `None` if there are too few numbers, or the format is unknown.
+/// Expands a matrix of this format. `None` if there are too few numbers, or the format is unknown.
 fn whole(format: &str, len: usize, read: &[i32]) -> Option<Vec<i32>> {
     // Which columns of a row are written.
     let columns = |row: usize| match format {

@@ -1,5 +1,5 @@
-//! A table benchmark: the accuracy of every configuration is known, so that searches can be compared
-//! without training anything.
+//! A table benchmark: the accuracy of every configuration is known, so that searches can be
+//! compared without training anything.
 
 use base::Random;
 

@@ -37,7 +37,8 @@ pub(super) fn prefix_of(project: RecordId<Project>) -> String {
     records::index(ProjectActivity::KIND, &project.digits())
 }
 
-/// The commands that add an entry, and delete the oldest beyond what is kept. They belong to the commit of the change.
+/// The commands that add an entry, and delete the oldest beyond what is kept. They belong to the
+/// commit of the change.
 pub(crate) fn noted(
     records: &RecordStore,
     view: &View,

@@ -1,4 +1,5 @@
-//! What the audit log says about a changed project: only what differs, and of long texts only the beginning.
+//! What the audit log says about a changed project: only what differs, and of long texts only the
+//! beginning.
 
 use std::collections::HashSet;
 

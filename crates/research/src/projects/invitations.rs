@@ -80,7 +80,8 @@ impl Projects {
     /// Invites an account to a project. It becomes a member when it accepts.
     ///
     /// # Errors
-    /// If there is no such account, it is a member already, or the caller may not change the members.
+    /// If there is no such account, it is a member already, or the caller may not change the
+    /// members.
     pub async fn invite(
         &self,
         actor: &Actor,

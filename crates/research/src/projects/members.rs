@@ -66,7 +66,8 @@ impl Projects {
     /// Removes a member, or withdraws an invitation. Everybody may remove themselves.
     ///
     /// # Errors
-    /// If it is neither a member nor invited, it owns the project, or the caller may not remove others.
+    /// If it is neither a member nor invited, it owns the project, or the caller may not remove
+    /// others.
     pub async fn remove_collaborator(
         &self,
         actor: &Actor,
@@ -95,7 +96,8 @@ impl Projects {
         .await
     }
 
-    /// Shares a result with all members, who are notified. [`crate::Research::check_result`] says whether it exists.
+    /// Shares a result with all members, who are notified. [`crate::Research::check_result`] says
+    /// whether it exists.
     ///
     /// # Errors
     /// If the caller may not edit the project.

@@ -42,7 +42,8 @@ const LISTED_MAX: usize = 10_000;
 const HYPOTHESES_MAX: usize = 100;
 
 impl Projects {
-    /// Reads a project with the caller's role in it. A caller who may not see it learns that there is none.
+    /// Reads a project with the caller's role in it. A caller who may not see it learns that there
+    /// is none.
     pub(crate) fn access(
         &self,
         view: &View,
@@ -183,7 +184,8 @@ impl Projects {
         (self.records.get_all(&view, &page).into_iter().map(seen).collect(), total)
     }
 
-    /// Changes a project: editors what it says, administrators who may see it. Only its owner may give it away.
+    /// Changes a project: editors what it says, administrators who may see it. Only its owner may
+    /// give it away.
     ///
     /// # Errors
     /// If a value is invalid, or the caller's role does not suffice.
@@ -247,7 +249,8 @@ impl Projects {
         Ok(())
     }
 
-    /// Changes a project as its members see it then. Without a role, `edit` itself checks whether the caller may.
+    /// Changes a project as its members see it then. Without a role, `edit` itself checks whether
+    /// the caller may.
     pub(super) async fn edit(
         &self,
         actor: &Actor,

@@ -110,7 +110,8 @@ impl Record for Project {
     const PREFIX: &'static str = "proj";
 }
 
-/// A project that is to be created, or what changes of one. Fields that are missing stay as they are.
+/// A project that is to be created, or what changes of one. Fields that are missing stay as they
+/// are.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "camelCase", deny_unknown_fields)]
 pub struct ProjectEdit {

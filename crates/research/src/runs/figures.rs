@@ -18,9 +18,9 @@ pub(crate) fn median(mut values: Vec<f64>) -> Option<f64> {
     }
 }
 
-/// The time that the baseline needs for its median solution, by that of the algorithm for one that is as
-/// good. `None` if more than half of the runs are never as good. Only runs on the machine of the latest one count: times
-/// of others cannot be compared.
+/// The time that the baseline needs for its median solution, by that of the algorithm for one that
+/// is as good. `None` if more than half of the runs are never as good. Only runs on the machine of
+/// the latest one count: times of others cannot be compared.
 pub(super) fn speedup(cell: &[&Run], baseline: &[&Run]) -> Option<f64> {
     let machine = &cell.iter().max_by_key(|run| run.at)?.machine;
     let (cell, baseline) = (on(machine, cell), on(machine, baseline));
@@ -44,7 +44,8 @@ fn on<'a>(machine: &str, runs: &[&'a Run]) -> Vec<&'a Run> {
     runs.iter().copied().filter(|run| run.machine == machine).collect()
 }
 
-/// Where the quality goes: the last run, by the one before on the same instance. `scores` are in the order of time.
+/// Where the quality goes: the last run, by the one before on the same instance. `scores` are in
+/// the order of time.
 pub(super) fn trend(scores: &[(Time, &str, f64)]) -> Trend {
     let Some(((_, instance, after), earlier)) = scores.split_last() else { return Trend::Stable };
     match earlier.iter().rev().find(|(_, it, _)| it == instance) {

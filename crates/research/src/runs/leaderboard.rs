@@ -1,5 +1,5 @@
-//! The leaderboard: algorithms by the median quality of runs that this server has measured, at the same
-//! budget and on the same instances. Sample rows follow without a rank. Pure.
+//! The leaderboard: algorithms by the median quality of runs that this server has measured, at the
+//! same budget and on the same instances. Sample rows follow without a rank. Pure.
 
 use std::collections::BTreeMap;
 
@@ -43,8 +43,8 @@ pub struct BoardEntry {
     pub domain: Domain,
     /// What it is compared as.
     pub r#type: AlgorithmType,
-    /// The best known solution divided by the median of those that were found, in percent. The mean over all
-    /// instances.
+    /// The best known solution divided by the median of those that were found, in percent. The mean
+    /// over all instances.
     pub quality: Option<f64>,
     /// How much sooner than the baseline it is as good; null if it never is.
     pub speedup: Option<f64>,
@@ -93,7 +93,8 @@ pub struct Board {
     seeds: BTreeMap<(String, String), BTreeMap<u64, String>>,
 }
 
-/// The latest run of an algorithm on an instance with each of the seeds that count. Nobody can choose better ones.
+/// The latest run of an algorithm on an instance with each of the seeds that count. Nobody can
+/// choose better ones.
 type Cell<'a> = BTreeMap<u64, &'a Run>;
 
 impl Board {
@@ -133,8 +134,8 @@ impl Board {
         Self { content, is_cached: false, made_at: Time(now_ms), updated_at, seeds: seeds.collect(), entries }
     }
 
-    /// The seeds, from the first one to the last one, that an algorithm still has to be run with on an instance, on this
-    /// machine: times of others cannot be compared.
+    /// The seeds, from the first one to the last one, that an algorithm still has to be run with on
+    /// an instance, on this machine: times of others cannot be compared.
     pub(super) fn missing_seeds(&self, algorithm: &str, instance: &str, machine: &str) -> Option<(u64, u64)> {
         let done = self.seeds.get(&(algorithm.to_owned(), instance.to_owned()));
         let is_missing = |seed: &u64| done.is_none_or(|done| done.get(seed).is_none_or(|it| it != machine));
@@ -157,7 +158,8 @@ impl Board {
         entries
     }
 
-    /// A page of the leaderboard. `by` sorts measured entries by another number; samples stay behind them.
+    /// A page of the leaderboard. `by` sorts measured entries by another number; samples stay
+    /// behind them.
     pub fn page(
         &self,
         domain: Option<Domain>,

@@ -6,8 +6,8 @@ use crate::solvers::Milestone;
 
 const BUDGET: Budget = Budget { time_ms: 10, evaluations: 0 };
 
-/// Ten runs of an algorithm on each instance of its domain. They reach `share` of the best solution after
-/// `us`.
+/// Ten runs of an algorithm on each instance of its domain. They reach `share` of the best solution
+/// after `us`.
 pub(crate) fn measured_runs(algorithm: &str, domain: Domain, share: f64, us: u64) -> Vec<Run> {
     let solves = ALGORITHMS.iter().find(|it| it.id == algorithm).unwrap().solves;
     let instances = standard_instances();

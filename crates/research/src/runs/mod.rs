@@ -89,7 +89,8 @@ impl Runs {
     }
 
     /// Requests what is missing for a complete leaderboard of a domain: each algorithm on each
-    /// instance, with ten seeds and the same budget. Returns the jobs; what waits already is not queued again.
+    /// instance, with ten seeds and the same budget. Returns the jobs; what waits already is not
+    /// queued again.
     ///
     /// # Errors
     /// If there is no queue, or it is full.
@@ -176,12 +177,14 @@ impl Runs {
         let payload = payload.map_err(|error| ResearchError::invalid("request", error))?;
         let kind = RUN_JOB.parse().map_err(|error| ResearchError::invalid("type", error))?;
         let owner = JobOwner { subject: actor.subject.clone(), grants: actor.grants.clone() };
-        // Jobs are compared with those of the same name: a benchmark is the same whoever asks for it.
+        // Jobs are compared with those of the same name: a benchmark is the same whoever asks for
+        // it.
         let benchmark = dedup.is_some();
         let created_by = actor.name.clone().filter(|_| !benchmark);
         let job = NewJob { created_by, owner: Some(owner), dedup, ..NewJob::new(kind, payload) };
         let (job, pending) = queue.enqueue_in_commit(job)?;
-        // What is to be measured stands where only the server writes: a job of somebody else names none.
+        // What is to be measured stands where only the server writes: a job of somebody else names
+        // none.
         let until = self.records.store.now_ms() + REQUESTS_KEPT_MS;
         let request = self.records.put_until(records::key(id), work, until);
         let mut commands = vec![request, job];

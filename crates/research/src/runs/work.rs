@@ -82,8 +82,8 @@ fn start(
     Ok((guard, found))
 }
 
-/// Measures single runs outside of a job, for comparisons. Returns their objectives in the order of the
-/// seeds.
+/// Measures single runs outside of a job, for comparisons. Returns their objectives in the order of
+/// the seeds.
 pub(crate) async fn objectives(
     places: &Semaphore,
     algorithm: &'static Algorithm,
@@ -100,8 +100,8 @@ pub(crate) async fn objectives(
 }
 
 impl Runs {
-    /// Handles a job of the type [`RUN_JOB`]. What it has measured is written in the commit that ends the
-    /// job: exactly once, or not at all.
+    /// Handles a job of the type [`RUN_JOB`]. What it has measured is written in the commit that
+    /// ends the job: exactly once, or not at all.
     ///
     /// # Errors
     /// If the payload is invalid, or a run fails.

@@ -50,7 +50,8 @@ fn dsatur(graph: &Graph, search: &mut Search<'_>) -> Vec<u32> {
             break;
         }
     }
-    // Without time to choose, in the order that is left: each gets the first colour that its neighbours do not have.
+    // Without time to choose, in the order that is left: each gets the first colour that its
+    // neighbours do not have.
     for one in left {
         let taken: BTreeSet<u32> =
             graph.neighbours(one).iter().map(|other| colors[*other as usize]).collect();
@@ -60,7 +61,8 @@ fn dsatur(graph: &Graph, search: &mut Search<'_>) -> Vec<u32> {
     colors
 }
 
-/// Looks for a colouring with one colour less than the best, by removing conflicts between neighbours.
+/// Looks for a colouring with one colour less than the best, by removing conflicts between
+/// neighbours.
 pub(super) fn anneal_colors(graph: &Graph, search: &mut Search<'_>) {
     let mut colors = dsatur(graph, search);
     let mut used = count(&colors);

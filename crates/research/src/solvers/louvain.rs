@@ -1,5 +1,5 @@
-//! The Louvain method: vertices move to the community that gains most; then each community becomes a
-//! vertex, and the same begins again.
+//! The Louvain method: vertices move to the community that gains most; then each community becomes
+//! a vertex, and the same begins again.
 
 use std::collections::BTreeMap;
 

@@ -17,8 +17,8 @@ pub(super) trait PermutationProblem {
 
     fn make_move(&self, order: &mut [u32], i: usize, j: usize);
 
-    /// Updates the costs of all moves, where that of `i < j` stands at `i * len + j`, after the move
-    /// `(r, s)`.
+    /// Updates the costs of all moves, where that of `i < j` stands at `i * len + j`, after the
+    /// move `(r, s)`.
     fn update_moves(&self, order: &[u32], costs: &mut [i64], _: (usize, usize)) {
         self.all_moves(order, costs);
     }

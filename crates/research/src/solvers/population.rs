@@ -89,7 +89,8 @@ fn order_crossover(one: &[u32], other: &[u32], search: &mut Search<'_>) -> Vec<u
     child
 }
 
-/// Each place from one of the parents, as far as its thing is still free; what is left goes anywhere.
+/// Each place from one of the parents, as far as its thing is still free; what is left goes
+/// anywhere.
 fn place_crossover(one: &[u32], other: &[u32], search: &mut Search<'_>) -> Vec<u32> {
     const FREE: u32 = u32::MAX;
     let len = one.len();

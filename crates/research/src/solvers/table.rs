@@ -56,8 +56,8 @@ pub(super) fn evolve(table: &AccuracyTable, search: &mut Search<'_>) {
     }
 }
 
-/// Tree-structured Parzen estimator: random looks before the first estimate, the share of looks that
-/// count as good, and candidates for each look.
+/// Tree-structured Parzen estimator: random looks before the first estimate, the share of looks
+/// that count as good, and candidates for each look.
 const FIRST: usize = 20;
 const GOOD: f64 = 0.2;
 const CANDIDATES: usize = 24;

@@ -9,8 +9,8 @@ pub(super) fn search(problem: &impl PermutationProblem, search: &mut Search<'_>)
     walk(problem, search, &mut order, u64::MAX);
 }
 
-/// Makes this many moves from a solution, and leaves the best one that it has seen there. Returns its
-/// cost.
+/// Makes this many moves from a solution, and leaves the best one that it has seen there. Returns
+/// its cost.
 pub(super) fn walk(
     problem: &impl PermutationProblem,
     search: &mut Search<'_>,

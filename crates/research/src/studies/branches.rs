@@ -79,8 +79,8 @@ impl Studies {
         Ok(())
     }
 
-    /// Adds the result of an experiment to the branch of its hypothesis, and merges the branch if the experiment
-    /// supports it.
+    /// Adds the result of an experiment to the branch of its hypothesis, and merges the branch if
+    /// the experiment supports it.
     pub(super) async fn conclude(
         &self,
         study: &Study,

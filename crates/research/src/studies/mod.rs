@@ -1,6 +1,6 @@
-//! Studies: from a topic to a report. A study proposes hypotheses, examines them, tests those that can be
-//! tested by measured runs, and keeps what was learned. It runs as a job, and goes on where it was after a
-//! restart.
+//! Studies: from a topic to a report. A study proposes hypotheses, examines them, tests those that
+//! can be tested by measured runs, and keeps what was learned. It runs as a job, and goes on where
+//! it was after a restart.
 
 mod branches;
 mod study;

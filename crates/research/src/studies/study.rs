@@ -128,8 +128,8 @@ pub struct NewStudy {
     /// How many hypotheses it examines: from 1 to 20.
     #[serde(default = "five")]
     pub num_hypotheses: usize,
-    /// Whether it gets a universe: each hypothesis is a branch there, and those that an experiment supports are
-    /// merged.
+    /// Whether it gets a universe: each hypothesis is a branch there, and those that an experiment
+    /// supports are merged.
     #[serde(default)]
     pub universe: bool,
     /// The strategies of the examinations. By default all.

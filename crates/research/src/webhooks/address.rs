@@ -1,6 +1,6 @@
-//! Which addresses a webhook may call: public ones, and those that the options allow. Names are resolved
-//! for each call, and the connection goes to an address that was checked: a name that changes its address
-//! meanwhile gains nothing (DNS rebinding).
+//! Which addresses a webhook may call: public ones, and those that the options allow. Names are
+//! resolved for each call, and the connection goes to an address that was checked: a name that
+//! changes its address meanwhile gains nothing (DNS rebinding).
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -57,7 +57,8 @@ fn is_public_v4(address: Ipv4Addr) -> bool {
         || address.is_link_local()
         || address.is_documentation()
         || address.is_multicast()
-        // This network; carrier-grade NAT; protocol assignments and 6to4 relays; benchmarks; reserved.
+        // This network; carrier-grade NAT; protocol assignments and 6to4 relays; benchmarks;
+        // reserved.
         || a == 0
         || (a == 100 && (64..128).contains(&b))
         || (a == 192 && b == 0 && c == 0)

@@ -71,8 +71,9 @@ pub(super) fn deliveries_of(webhook: RecordId<Webhook>) -> String {
     records::index("delivery", &webhook.digits())
 }
 
-/// Signs the id, the time and the body of a message with a secret: as the standard says, whose key is what stands after
-/// "whsec_" in base64, and for the header `X-Helios-Signature`, whose key is the secret as it was given out.
+/// Signs the id, the time and the body of a message with a secret: as the standard says, whose key
+/// is what stands after "whsec_" in base64, and for the header `X-Helios-Signature`, whose key is
+/// the secret as it was given out.
 fn signatures(secret: &str, id: &str, seconds: u64, body: &str) -> (String, String) {
     let bytes = STANDARD.decode(secret.trim_start_matches("whsec_")).unwrap_or_default();
     let key = hmac::Key::new(hmac::HMAC_SHA256, &bytes);

@@ -1,5 +1,5 @@
-//! Webhooks: an address of somebody's application that is called for each event. Calls are signed, tried
-//! again by the job queue, and recorded.
+//! Webhooks: an address of somebody's application that is called for each event. Calls are signed,
+//! tried again by the job queue, and recorded.
 
 mod address;
 mod delivery;
@@ -115,8 +115,9 @@ impl Webhooks {
         }
     }
 
-    /// Enables or disables a webhook, or replaces its secret, which the answer has then. For a day, the header
-    /// `webhook-signature` has a signature with the one before too; `X-Helios-Signature` has room for one.
+    /// Enables or disables a webhook, or replaces its secret, which the answer has then. For a day,
+    /// the header `webhook-signature` has a signature with the one before too; `X-Helios-Signature`
+    /// has room for one.
     ///
     /// # Errors
     /// If the caller has no such webhook.
@@ -176,8 +177,8 @@ impl Webhooks {
         self.records.change(&actor.caller, plan).await
     }
 
-    /// Calls a webhook with an event "webhook.test", or once more for an earlier delivery. Returns the id of
-    /// the new delivery.
+    /// Calls a webhook with an event "webhook.test", or once more for an earlier delivery. Returns
+    /// the id of the new delivery.
     ///
     /// # Errors
     /// If the caller has no such webhook or delivery, or there is no queue.
@@ -222,7 +223,8 @@ impl Webhooks {
         Ok((page.ids.iter().filter_map(read).collect(), page.total))
     }
 
-    /// Keeps what is to be sent, and enqueues the job that sends it. `requested`: also if the webhook is disabled.
+    /// Keeps what is to be sent, and enqueues the job that sends it. `requested`: also if the
+    /// webhook is disabled.
     async fn enqueue(
         &self,
         webhook: &Webhook,

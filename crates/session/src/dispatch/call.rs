@@ -164,8 +164,8 @@ impl Call {
         }
     }
 
-    /// [`Call::run`] for a call that has waited since it was admitted: the caller may have logged out or lost a
-    /// permission meanwhile.
+    /// [`Call::run`] for a call that has waited since it was admitted: the caller may have logged
+    /// out or lost a permission meanwhile.
     pub(crate) fn run_delayed(
         self,
         payload: Option<Raw<'_>>,

@@ -148,8 +148,8 @@ impl Context {
         self.0.starling.publish(topic, data).await
     }
 
-    /// Sends a notification to all sessions for which `filter` returns `true`, connected or about to
-    /// return. Returns the number of sessions that it was queued for.
+    /// Sends a notification to all sessions for which `filter` returns `true`, connected or about
+    /// to return. Returns the number of sessions that it was queued for.
     ///
     /// # Errors
     /// If the topic name is invalid or the data cannot be encoded.

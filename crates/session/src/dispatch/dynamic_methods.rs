@@ -110,7 +110,8 @@ impl DynamicMethods {
         self.insert(name, options, handler::passing(handler), true)
     }
 
-    /// Removes a method that was added here. Running calls are finished. Returns whether it existed.
+    /// Removes a method that was added here. Running calls are finished. Returns whether it
+    /// existed.
     pub fn remove(&self, name: &str) -> bool {
         let _changing = self.0.names.lock();
         let mut methods = Table::clone(&self.0.methods.load());

@@ -64,7 +64,8 @@ pub struct Method {
     timeout: Duration,
     concurrency: usize,
     running: AtomicUsize,
-    /// Schemas are compiled when they are first needed: those of all methods would delay each start.
+    /// Schemas are compiled when they are first needed: those of all methods would delay each
+    /// start.
     schema: OnceLock<Result<SchemaValidator, String>>,
     #[cfg(feature = "testing")]
     answer: OnceLock<Option<SchemaValidator>>,

@@ -20,8 +20,8 @@ pub(super) fn describe(schema: &Validator, payload: &Value, secret: bool) -> Vec
     texts
 }
 
-/// An optional value or an enum is a choice of schemas, and "none of them fits" helps nobody. So the
-/// errors of the one that was meant are reported, or else the constants to choose from.
+/// An optional value or an enum is a choice of schemas, and "none of them fits" helps nobody. So
+/// the errors of the one that was meant are reported, or else the constants to choose from.
 fn add(texts: &mut Vec<String>, error: &ValidationError<'_>, secret: bool) {
     let place = error.instance_path().as_str();
     let choices = match error.kind() {

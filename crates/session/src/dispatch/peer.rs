@@ -121,8 +121,8 @@ pub trait SessionPeer: Send + Sync {
     fn presence(&self) -> watch::Receiver<bool>;
     /// Requests a heartbeat and waits until the peer has answered it.
     fn confirm_alive(&self) -> BoxFuture<()>;
-    /// Returns a token that is cancelled when the session ends, or continues in a reloaded page: that
-    /// page registers its watches and workers itself.
+    /// Returns a token that is cancelled when the session ends, or continues in a reloaded page:
+    /// that page registers its watches and workers itself.
     fn page_ended(&self) -> CancellationToken;
     /// Returns the calls of the session that wait for something.
     fn running_calls(&self) -> &RunningCalls;

@@ -56,8 +56,8 @@ pub struct Registry {
     topics: TopicHandlers,
 }
 
-/// The method of a call, for [`Registry::method`]. Most are an interned id: a reference count would be
-/// written by every call on every thread.
+/// The method of a call, for [`Registry::method`]. Most are an interned id: a reference count would
+/// be written by every call on every thread.
 #[derive(Debug)]
 pub(crate) enum MethodId {
     Fixed(usize),

@@ -1,4 +1,5 @@
-//! The calls of a session that wait for something, for administrators. Most calls are answered at once, and never here.
+//! The calls of a session that wait for something, for administrators. Most calls are answered at
+//! once, and never here.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -32,7 +33,8 @@ impl RunningCalls {
     }
 }
 
-/// Keeps a call in the list of its session until this is dropped. A caller without a session has no list.
+/// Keeps a call in the list of its session until this is dropped. A caller without a session has no
+/// list.
 pub(super) struct ListedCall<'a>(Option<(&'a dyn SessionPeer, RequestId)>);
 
 impl<'a> ListedCall<'a> {

@@ -14,8 +14,8 @@ pub enum SendError {
     /// The peer is gone or reads too slowly.
     #[error(transparent)]
     Delivery(#[from] DeliveryError),
-    /// The caller has no session: it has called over HTTP, and only gets the answer. Notifications of
-    /// the running call ([`super::Context::notify`]) do reach it, if it reads them as events.
+    /// The caller has no session: it has called over HTTP, and only gets the answer. Notifications
+    /// of the running call ([`super::Context::notify`]) do reach it, if it reads them as events.
     #[error("the caller has no session: it has called over HTTP")]
     NoSession,
     /// The topic name is invalid: it must be segments of letters, digits and underscores, joined by

@@ -87,9 +87,9 @@ impl Starling {
         self.notify_at(topic, data, read_time::wall_ms(&self.server().clock))
     }
 
-    /// Sends a notification whose timestamp is the time of its event, in milliseconds since the Unix epoch. If
-    /// several sessions get the same one while they are disconnected, it is in memory once. Over HTTP,
-    /// notifications have no timestamp.
+    /// Sends a notification whose timestamp is the time of its event, in milliseconds since the
+    /// Unix epoch. If several sessions get the same one while they are disconnected, it is in
+    /// memory once. Over HTTP, notifications have no timestamp.
     ///
     /// # Errors
     /// As [`Starling::notify`].

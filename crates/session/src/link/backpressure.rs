@@ -1,5 +1,5 @@
-//! Backpressure for long answers: they wait for room in the outbox, where other messages would close
-//! a slow consumer.
+//! Backpressure for long answers: they wait for room in the outbox, where other messages would
+//! close a slow consumer.
 
 use std::time::Duration;
 
@@ -11,12 +11,12 @@ use hub::DeliveryError;
 const ROOM_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Link {
-    /// Queues an answer, which may be long: it waits until the peer has read enough of those before it,
-    /// as long as it is `wanted`.
+    /// Queues an answer, which may be long: it waits until the peer has read enough of those before
+    /// it, as long as it is `wanted`.
     ///
     /// # Errors
-    /// As [`Link::send`], if there is no room after 10 seconds; [`DeliveryError::Closed`] if it is not
-    /// wanted any more before that.
+    /// As [`Link::send`], if there is no room after 10 seconds; [`DeliveryError::Closed`] if it is
+    /// not wanted any more before that.
     pub async fn send_in_turn(
         &self,
         opcode: Opcode,

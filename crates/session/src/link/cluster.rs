@@ -1,5 +1,5 @@
-//! The methods of a link that only a cluster uses: which node forwards it, and how its client moves to
-//! another one.
+//! The methods of a link that only a cluster uses: which node forwards it, and how its client moves
+//! to another one.
 
 use std::fmt::Debug;
 use std::sync::atomic::Ordering;
@@ -13,7 +13,8 @@ pub trait Forwarder: Debug + Send {
     /// The id of the node.
     fn node(&self) -> u64;
 
-    /// Writes frames that many connections get to the stream of this one: all of them without waiting, or nothing.
+    /// Writes frames that many connections get to the stream of this one: all of them without
+    /// waiting, or nothing.
     fn try_write_shared(&self, frames: &Bytes) -> bool;
 }
 
@@ -28,8 +29,8 @@ impl Link {
         self.state.lock().forwarder.as_deref().map(Forwarder::node)
     }
 
-    /// Passes a shared frame to the forwarder if nothing waits before it. That takes no system call, so waking the actor
-    /// would be most of its cost.
+    /// Passes a shared frame to the forwarder if nothing waits before it. That takes no system
+    /// call, so waking the actor would be most of its cost.
     pub(super) fn write_through(&self, state: &mut State, payload: &QueuedPayload<'_>) -> bool {
         let (QueuedPayload::Frame(frame), Some(forwarder)) = (payload, &state.forwarder) else {
             return false;
@@ -54,7 +55,8 @@ impl Link {
         self.can_move.load(Ordering::Relaxed)
     }
 
-    /// Ends the messages in both directions after the queued ones, but keeps the socket until either side closes it.
+    /// Ends the messages in both directions after the queued ones, but keeps the socket until
+    /// either side closes it.
     pub(crate) fn defer_close(&self) {
         let mut state = self.state.lock();
         if state.closing == CloseState::Open {
@@ -67,8 +69,8 @@ impl Link {
         self.state.lock().closing == CloseState::Deferred
     }
 
-    /// If the socket has not taken everything yet, nothing more is written. It stays open, because the peer still
-    /// has to read what the kernel has.
+    /// If the socket has not taken everything yet, nothing more is written. It stays open, because
+    /// the peer still has to read what the kernel has.
     pub(crate) fn mute_if_behind(&self) {
         let mut state = self.state.lock();
         if state.outbox.waiting() > 0 && matches!(state.closing, CloseState::Requested { .. }) {

@@ -7,7 +7,8 @@ use tokio::sync::mpsc;
 use super::{Link, State};
 use crate::websocket::Opcode;
 
-/// Frames that may wait for the one who watches. Further ones are left out, and counted by the next.
+/// Frames that may wait for the one who watches. Further ones are left out, and counted by the
+/// next.
 const WAITING_MAX: usize = 512;
 
 /// Bytes of a frame that are shown.

@@ -67,7 +67,8 @@ struct State {
 enum CloseState {
     #[default]
     Open,
-    /// No more messages pass, but the close frame waits: the client has a socket until it has moved.
+    /// No more messages pass, but the close frame waits: the client has a socket until it has
+    /// moved.
     Deferred,
     /// Nothing is written any more, because the next leader replays it.
     Muted,
@@ -130,7 +131,8 @@ impl Link {
     /// Queues one message.
     ///
     /// # Errors
-    /// If the connection is closing, or its outbox is full; in that case it is closed as a slow consumer.
+    /// If the connection is closing, or its outbox is full; in that case it is closed as a slow
+    /// consumer.
     pub fn send(&self, opcode: Opcode, payload: &[u8]) -> Result<(), DeliveryError> {
         self.push(&QueuedPayload::Message(opcode, payload), |outbox, limit| {
             outbox.push(opcode, payload, limit).is_ok()
@@ -151,8 +153,9 @@ impl Link {
         })
     }
 
-    /// Queues a message of the application that `encode` writes into the outbox, and shows its payload
-    /// to `queued`. Returns `false` if nothing was queued: [`Link::send_marked`] handles those cases.
+    /// Queues a message of the application that `encode` writes into the outbox, and shows its
+    /// payload to `queued`. Returns `false` if nothing was queued: [`Link::send_marked`] handles
+    /// those cases.
     pub(crate) fn send_in_place(
         &self,
         opcode: Opcode,

@@ -27,8 +27,9 @@ impl MovingClients {
 }
 
 impl Starlings {
-    /// Asks the peers whose connections a node of a cluster forwards to move to another one, each at a random
-    /// time within `window`. Those that cannot move are closed with code 1012, once they have their answers.
+    /// Asks the peers whose connections a node of a cluster forwards to move to another one, each
+    /// at a random time within `window`. Those that cannot move are closed with code 1012, once
+    /// they have their answers.
     pub fn announce_move(&self, node: u64, window: Duration) {
         let mut random = Random::from_system();
         for session in self.sessions() {
@@ -36,8 +37,8 @@ impl Starlings {
         }
     }
 
-    /// Before another node leads: asks all peers that can move to do so within `window`, and closes the
-    /// connections of the others.
+    /// Before another node leads: asks all peers that can move to do so within `window`, and closes
+    /// the connections of the others.
     pub fn hand_over(&self, window: Duration) -> MovingClients {
         let mut random = Random::from_system();
         MovingClients(

@@ -176,8 +176,8 @@ impl Starlings {
         everybody.iter().map(Session::starling).filter(|starling| filter(starling)).collect()
     }
 
-    /// Sends a notification to all sessions for which `filter` returns `true`. Returns the number of
-    /// sessions that it was queued for.
+    /// Sends a notification to all sessions for which `filter` returns `true`. Returns the number
+    /// of sessions that it was queued for.
     ///
     /// # Errors
     /// If the topic name is invalid or the data cannot be encoded.
@@ -226,7 +226,8 @@ impl Starlings {
         self.take_sessions().iter().for_each(|session| session.end(SessionEndReason::Moved));
     }
 
-    /// Empties the table. Clients that still come to resume are sent away, not told that their session has ended.
+    /// Empties the table. Clients that still come to resume are sent away, not told that their
+    /// session has ended.
     fn take_sessions(&self) -> Vec<Arc<Session>> {
         self.shared.drain(DrainPhase::Refusing);
         self.shared.table.write().clear()

@@ -166,9 +166,9 @@ impl Starlings {
             return Err(ResumeRefusal::Revoked);
         }
         let owner = session.principal();
-        // A token from before a log-in does not prove who has logged in since: the client that created the
-        // session could have kept a copy. Together with the credentials of the owner it is
-        // accepted. After a log-out there is no owner to prove.
+        // A token from before a log-in does not prove who has logged in since: the client that
+        // created the session could have kept a copy. Together with the credentials of the owner it
+        // is accepted. After a log-out there is no owner to prove.
         let since = claims.principal.is_none() && principal.is_same(&owner);
         let logged_out = owner.name().is_none() && principal.name().is_none();
         if owner.subject() != claims.principal && !since && !logged_out {

@@ -22,7 +22,8 @@ type Validate = Arc<dyn Fn(&Value) -> Result<(), String> + Send + Sync>;
 /// Names of the server's own states in a token.
 const RESERVED: [&str; 2] = ["connection", "info"];
 
-/// The namespace of a state provider is empty or reserved, or the server has a provider with this name.
+/// The namespace of a state provider is empty or reserved, or the server has a provider with this
+/// name.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 #[error("the namespace \"{0}\" of a state provider is empty, reserved or used twice")]
 pub struct InvalidNamespace(pub String);
@@ -32,9 +33,9 @@ pub struct InvalidNamespace(pub String);
 struct OwnProviders(Vec<StateProvider>);
 
 impl Starling {
-    /// Adds a part of the application's state to the tokens of this session alone; it replaces one with the same
-    /// namespace. To get the state back when the session has ended or the server was restarted, register
-    /// the provider at [`SessionEvent::New`] and [`SessionEvent::Loaded`].
+    /// Adds a part of the application's state to the tokens of this session alone; it replaces one
+    /// with the same namespace. To get the state back when the session has ended or the server was
+    /// restarted, register the provider at [`SessionEvent::New`] and [`SessionEvent::Loaded`].
     ///
     /// # Errors
     /// If the namespace is empty, reserved, or that of a provider for all sessions.
@@ -48,8 +49,8 @@ impl Starling {
     }
 }
 
-/// Checks the namespaces of state providers: with equal ones, each would overwrite the other's state in every
-/// token.
+/// Checks the namespaces of state providers: with equal ones, each would overwrite the other's
+/// state in every token.
 ///
 /// # Errors
 /// If one is empty, reserved or used twice.

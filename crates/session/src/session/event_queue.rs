@@ -6,9 +6,9 @@ use std::sync::Arc;
 use super::Session;
 use crate::recovery::{SessionEvent, emit};
 
-/// Events that were not emitted yet. A disconnect and the resume after it happen on two threads: both
-/// add their events under the lock of the session, so that listeners hear them in the order in which
-/// they happened. Without events it takes 8 bytes.
+/// Events that were not emitted yet. A disconnect and the resume after it happen on two threads:
+/// both add their events under the lock of the session, so that listeners hear them in the order in
+/// which they happened. Without events it takes 8 bytes.
 #[derive(Debug, Default)]
 pub(super) struct EventQueue(Option<Box<Queued>>);
 
@@ -24,7 +24,8 @@ impl EventQueue {
         self.0.get_or_insert_default().events.push_back(event);
     }
 
-    /// Returns whether the caller has to emit the events: there are some, and no other thread does it.
+    /// Returns whether the caller has to emit the events: there are some, and no other thread does
+    /// it.
     fn begin(&mut self) -> bool {
         self.0.as_mut().is_some_and(|queued| !std::mem::replace(&mut queued.is_emitting, true))
     }
@@ -40,8 +41,8 @@ impl EventQueue {
 }
 
 impl Session {
-    /// Emits the events in the queue, unless another thread does. No lock is held while listeners run,
-    /// so they can use the session.
+    /// Emits the events in the queue, unless another thread does. No lock is held while listeners
+    /// run, so they can use the session.
     pub(super) fn emit_events(self: &Arc<Self>) {
         if !self.state.lock().events.begin() {
             return;

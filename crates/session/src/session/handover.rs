@@ -1,5 +1,5 @@
-//! Make before break: the client of a session opens a connection to another node of the cluster before it
-//! gives up the one that it has.
+//! Make before break: the client of a session opens a connection to another node of the cluster
+//! before it gives up the one that it has.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,13 +11,14 @@ use super::Session;
 use crate::link::Link;
 use protocol::{CloseCode, TOPIC_DRAINING};
 
-/// How long the close frame waits for running requests, and how often it looks. The follower waits longer.
+/// How long the close frame waits for running requests, and how often it looks. The follower waits
+/// longer.
 const LAST_ANSWERS: Duration = Duration::from_secs(5);
 const STEP: Duration = Duration::from_millis(5);
 
 impl Session {
-    /// If `node` forwards the connection: asks a client that can move to do so after a while. Any other connection is
-    /// closed then.
+    /// If `node` forwards the connection: asks a client that can move to do so after a while. Any
+    /// other connection is closed then.
     pub(crate) fn announce_move(self: Arc<Self>, node: u64, after: Duration) {
         let Some(link) = self.link().filter(|link| link.forwarding_node() == Some(node)) else { return };
         if link.can_move() && self.dialect.extensions {
@@ -25,7 +26,8 @@ impl Session {
         }
         actix_rt::spawn(async move {
             sleep(after).await;
-            // Existing clients do not send a request again, and most would not get its answer on a new connection.
+            // Existing clients do not send a request again, and most would not get its answer on a
+            // new connection.
             let deadline = Instant::now() + LAST_ANSWERS;
             while !self.requests.is_empty() && Instant::now() < deadline {
                 sleep(STEP).await;
@@ -40,8 +42,8 @@ impl Session {
         let _ = self.starling().notify(TOPIC_DRAINING, &advice);
     }
 
-    /// Before another server continues the session: a client that can move is asked to, and keeps its socket, which
-    /// is returned. Any other connection is closed.
+    /// Before another server continues the session: a client that can move is asked to, and keeps
+    /// its socket, which is returned. Any other connection is closed.
     pub(crate) fn hand_over(self: &Arc<Self>, after: Duration) -> Option<Arc<Link>> {
         let link = self.link()?;
         if !(link.can_move() && self.dialect.extensions && self.is_resumable()) {
@@ -54,8 +56,8 @@ impl Session {
         Some(link)
     }
 
-    /// Detaches a connection that is being closed, without waiting for its end. Otherwise this server could
-    /// report the disconnect after the next one has reported the resume.
+    /// Detaches a connection that is being closed, without waiting for its end. Otherwise this
+    /// server could report the disconnect after the next one has reported the resume.
     pub(crate) fn detach_now(self: &Arc<Self>) {
         let Some(link) = self.link() else { return };
         // A message that is being read now is not counted, so the client sends it again.

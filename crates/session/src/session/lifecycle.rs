@@ -109,7 +109,8 @@ impl Session {
                     json!({ "timestamp": self.shared.clock.now_ms(), "recoveredFrom": recovery.from_ms });
                 self.notify_directly(link, TOPIC_RECOVERED, &data);
             }
-            // Messages that were sent before the connection was attached, while states were restored.
+            // Messages that were sent before the connection was attached, while states were
+            // restored.
             Some(_) => drop(state.replay(0, self.dialect.codec)),
             None => {}
         }
@@ -210,8 +211,8 @@ impl Session {
             // The next connection must find them paused.
             return self.pause_subscriptions();
         }
-        // Publications to this peer are delivered under the lock, so it must be free. If the peer has
-        // reconnected already, they are resumed again.
+        // Publications to this peer are delivered under the lock, so it must be free. If the peer
+        // has reconnected already, they are resumed again.
         drop(state);
         self.pause_subscriptions();
         if !self.is_disconnected() {

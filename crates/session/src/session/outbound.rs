@@ -71,8 +71,9 @@ impl SessionState {
         self.send_or_buffer(payload, kind, dialect, shared, |link| link.send_marked(opcode, payload))
     }
 
-    /// Sends an answer that `encode` writes into the outbox. Returns `false` if that is not possible,
-    /// for whatever reason: [`SessionState::send`] then buffers it, or says why it cannot be sent.
+    /// Sends an answer that `encode` writes into the outbox. Returns `false` if that is not
+    /// possible, for whatever reason: [`SessionState::send`] then buffers it, or says why it cannot
+    /// be sent.
     pub(super) fn answer_in_place(
         &mut self,
         encode: impl FnOnce(&mut Vec<u8>) -> bool,

@@ -20,7 +20,8 @@ use identity::{IssuedToken, Principal};
 use protocol::{CloseCode, Dialect, ErrorCode, Outgoing, Payload};
 
 thread_local! {
-    /// Messages that are not encoded in the outbox are encoded here, so that queues hold exact lengths.
+    /// Messages that are not encoded in the outbox are encoded here, so that queues hold exact
+    /// lengths.
     static SCRATCH: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
 }
 

@@ -22,8 +22,8 @@ const EMFILE: i32 = 24;
 /// How long to wait for a descriptor.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// Opens a file. A burst of connections can take all file descriptors for a moment, which must not count as
-/// a failure of the disk: that would stop all writes until a restart.
+/// Opens a file. A burst of connections can take all file descriptors for a moment, which must not
+/// count as a failure of the disk: that would stop all writes until a restart.
 #[expect(clippy::disallowed_methods, reason = "the store writes on threads of its own")]
 fn with_descriptor<T>(open: impl Fn() -> io::Result<T>) -> io::Result<T> {
     let began = Instant::now();
@@ -97,8 +97,8 @@ impl Disk for RealDisk {
     }
 }
 
-/// The lock of a directory. Closing the file would not be enough: a child process that is just being
-/// started still has a copy of it.
+/// The lock of a directory. Closing the file would not be enough: a child process that is just
+/// being started still has a copy of it.
 #[derive(Debug)]
 struct DirectoryLock(File);
 

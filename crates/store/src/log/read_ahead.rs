@@ -1,5 +1,5 @@
-//! Parallel decoding for recovery: threads read and verify the next segments of the log, while the caller
-//! applies their records in order.
+//! Parallel decoding for recovery: threads read and verify the next segments of the log, while the
+//! caller applies their records in order.
 
 use std::io::{self, Read};
 use std::mem;
@@ -15,7 +15,8 @@ const THREADS_MAX: usize = 4;
 /// Records are handed over in batches of about this many bytes.
 const BATCH_BYTES: usize = 256 * 1024;
 
-/// Records of one segment that may wait to be applied: all of them, with the default size of segments.
+/// Records of one segment that may wait to be applied: all of them, with the default size of
+/// segments.
 const WAITING_BYTES_MAX: usize = 64 << 20;
 
 /// How far recovery reads ahead.

@@ -1,5 +1,5 @@
-//! Objects in one file beside the log, `objects.redb`, with an LRU cache in front. An object never changes, so the
-//! cache needs no invalidation.
+//! Objects in one file beside the log, `objects.redb`, with an LRU cache in front. An object never
+//! changes, so the cache needs no invalidation.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

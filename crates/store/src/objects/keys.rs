@@ -31,7 +31,8 @@ pub(crate) const OBJECT_PREFIXES: [&str; 3] = [OBJECT_KEYS, PARTS, NAMES];
 /// The first byte of an object that is stored in parts. No packed object begins with it.
 const IN_PARTS: u8 = 255;
 
-/// The most bytes of a part, and the most bytes and commands of a commit: other writes get their turn in between.
+/// The most bytes of a part, and the most bytes and commands of a commit: other writes get their
+/// turn in between.
 const PART_BYTES: usize = 256 << 10;
 const COMMIT_BYTES: usize = 1 << 20;
 const COMMIT_COMMANDS: usize = 2_000;

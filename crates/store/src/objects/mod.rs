@@ -1,8 +1,8 @@
 //! A content-addressed object store, for the history of universes.
 //!
-//! A store by itself keeps the objects on disk (`file`), a cluster in replicated keys (`keys`); `transfer` moves
-//! them when one becomes the other. [`ObjectStore::put`] is durable, every read verifies the content, and
-//! [`ObjectStore::sweep`] is the garbage collection.
+//! A store by itself keeps the objects on disk (`file`), a cluster in replicated keys (`keys`);
+//! `transfer` moves them when one becomes the other. [`ObjectStore::put`] is durable, every read
+//! verifies the content, and [`ObjectStore::sweep`] is the garbage collection.
 
 mod cache;
 mod copy;
@@ -81,8 +81,8 @@ pub struct ObjectStoreStats {
 }
 
 impl ObjectStore {
-    /// Opens the file of objects in a data directory, or creates it. The caller holds the lock of the
-    /// directory.
+    /// Opens the file of objects in a data directory, or creates it. The caller holds the lock of
+    /// the directory.
     ///
     /// # Errors
     /// If the file is damaged or the disk fails.
@@ -91,8 +91,8 @@ impl ObjectStore {
         Ok(Self::of(&directory.join(FILE), Backend::File(file)))
     }
 
-    /// Creates the object store of a directory whose objects cannot be opened: each use fails with the
-    /// cause, and everything else works without it.
+    /// Creates the object store of a directory whose objects cannot be opened: each use fails with
+    /// the cause, and everything else works without it.
     pub fn unavailable(directory: &Path, cause: &ObjectStoreError) -> Self {
         let reason = match cause {
             ObjectStoreError::File { source, .. } => source.to_string(),
@@ -146,11 +146,12 @@ impl ObjectStore {
         self.find(id)?.ok_or_else(|| ObjectStoreError::Missing { path: self.0.path.clone(), id })
     }
 
-    /// Writes objects, then names, and blocks until they are durable. Returns the number and size of
-    /// new objects.
+    /// Writes objects, then names, and blocks until they are durable. Returns the number and size
+    /// of new objects.
     ///
     /// # Errors
-    /// If the disk is full or fails, or the cluster takes no writes. Some objects may have been written.
+    /// If the disk is full or fails, or the cluster takes no writes. Some objects may have been
+    /// written.
     pub fn put<'a>(
         &self,
         objects: impl IntoIterator<Item = (ContentId, &'a [u8])>,
@@ -167,8 +168,9 @@ impl ObjectStore {
         Ok(added)
     }
 
-    /// Checks that there is room for so many bytes of new data. On a cluster, [`ObjectStore::put`] may exceed the limit of
-    /// the store a little: that is for objects which leave its log, so that a full store can still be swept.
+    /// Checks that there is room for so many bytes of new data. On a cluster, [`ObjectStore::put`]
+    /// may exceed the limit of the store a little: that is for objects which leave its log, so that
+    /// a full store can still be swept.
     ///
     /// # Errors
     /// If the objects are in a store that would exceed its limit.

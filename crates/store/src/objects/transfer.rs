@@ -1,5 +1,6 @@
-//! Opens the objects of a store where they belong, and brings them there if the store has changed its kind: a
-//! cluster may begin with the directory of a store by itself, and a backup of a cluster is restored as one.
+//! Opens the objects of a store where they belong, and brings them there if the store has changed
+//! its kind: a cluster may begin with the directory of a store by itself, and a backup of a cluster
+//! is restored as one.
 
 use std::sync::Arc;
 
@@ -16,8 +17,8 @@ const IMPORTED: &[u8] = b"universe:imported";
 const BATCH_BYTES: usize = 16 << 20;
 
 impl Store {
-    /// Opens the object store. `cache_bytes` is the size of the cache of its file. Blocks, so it is not for
-    /// the thread of a runtime.
+    /// Opens the object store. `cache_bytes` is the size of the cache of its file. Blocks, so it is
+    /// not for the thread of a runtime.
     ///
     /// # Errors
     /// If its file is damaged, the disk fails, or the cluster takes no writes.

@@ -65,7 +65,8 @@ impl ObjectStore {
         catch_panics(check).map(drop).map_err(failed)
     }
 
-    /// Opens the object store of a directory, whose store has the keys of `view`, without changing its files.
+    /// Opens the object store of a directory, whose store has the keys of `view`, without changing
+    /// its files.
     ///
     /// # Errors
     /// If the file is missing or damaged.

@@ -86,7 +86,8 @@ impl ReplicaState {
             LogPayload::Blank => {
                 let led = self.leads();
                 self.barrier = Some(entry.at.term);
-                // After several refusals there are several: only the first one ends what was before.
+                // After several refusals there are several: only the first one ends what was
+                // before.
                 if self.leads() && !led {
                     applied.replies.extend(self.fail_in_flight(&self.not_leader()));
                     self.begin_tenure();
@@ -140,7 +141,8 @@ impl Replica {
         (state.applied, state.members.0, state.members.1.clone())
     }
 
-    /// Applies committed entries, publishes the new version, and replies to the callers that wait for it.
+    /// Applies committed entries, publishes the new version, and replies to the callers that wait
+    /// for it.
     ///
     /// # Errors
     /// If an entry cannot be read: another version of the program has written it.

@@ -138,8 +138,8 @@ impl ReplicatedLog {
         self.write(&mut memory, line, Some(flushed));
     }
 
-    /// Stores up to where entries are committed. It is written with the next entries: a node that has
-    /// forgotten it learns it again from the leader.
+    /// Stores up to where entries are committed. It is written with the next entries: a node that
+    /// has forgotten it learns it again from the leader.
     pub fn save_committed(&self, committed: Option<LogPosition>) {
         let mut memory = self.0.memory.lock();
         memory.content.committed = committed;
@@ -155,8 +155,8 @@ impl ReplicatedLog {
         }
     }
 
-    /// Removes the entries from an index on: another leader has replaced them. `flushed` is called when
-    /// they are gone for good.
+    /// Removes the entries from an index on: another leader has replaced them. `flushed` is called
+    /// when they are gone for good.
     pub fn truncate(&self, index: u64, flushed: Flushed) {
         let mut memory = self.0.memory.lock();
         while memory.content.entries.back().is_some_and(|entry| entry.at.index >= index) {

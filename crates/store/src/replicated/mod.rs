@@ -5,9 +5,9 @@
 //! of the same segments. The leader executes requests on its newest state and proposes the changes;
 //! every node applies committed entries in order and publishes the result.
 //!
-//! Reading order: `entry`, `format`, `scan`, `segments`, `flusher`, `log` (the log), `manifest`, `open`
-//! (files), `proposals`, `apply` (the state machine), `snapshots`, `reads`. The consensus is a
-//! library behind this interface, in the crate `cluster`.
+//! Reading order: `entry`, `format`, `scan`, `segments`, `flusher`, `log` (the log), `manifest`,
+//! `open` (files), `proposals`, `apply` (the state machine), `snapshots`, `reads`. The consensus is
+//! a library behind this interface, in the crate `cluster`.
 
 mod apply;
 mod entry;
@@ -51,8 +51,8 @@ pub use snapshots::{SnapshotFile, SnapshotMeta, SnapshotWriter};
 #[cfg(all(test, feature = "testing"))]
 mod tests;
 
-/// An unbroken time in which a node executes requests. It ends when another node may have written, and when the
-/// outcome of a write is unknown; so one term of Raft may have several.
+/// An unbroken time in which a node executes requests. It ends when another node may have written,
+/// and when the outcome of a write is unknown; so one term of Raft may have several.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Tenure(u32);
 
@@ -84,8 +84,9 @@ impl Replica {
         Store::replicated(Arc::clone(&self.0.shared), self.0.options.clone(), None)
     }
 
-    /// Returns a handle whose writes are refused once the tenure is over, also if this node leads again
-    /// (fencing). It is for a writer that decides by what it remembers: that may be outdated then.
+    /// Returns a handle whose writes are refused once the tenure is over, also if this node leads
+    /// again (fencing). It is for a writer that decides by what it remembers: that may be outdated
+    /// then.
     pub fn store_of(&self, tenure: Tenure) -> Store {
         Store::replicated(Arc::clone(&self.0.shared), self.0.options.clone(), Some(tenure))
     }

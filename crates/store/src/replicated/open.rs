@@ -39,8 +39,8 @@ pub struct ReplicaStart {
 }
 
 /// Opens the data directory of a cluster node. The state is that of the last snapshot; the entries
-/// after it are applied again. A directory of a store by itself becomes one of a node that can begin
-/// a cluster with its data; its old files stay.
+/// after it are applied again. A directory of a store by itself becomes one of a node that can
+/// begin a cluster with its data; its old files stay.
 ///
 /// # Errors
 /// If another process uses the directory, files are damaged, or the disk fails.

@@ -162,8 +162,8 @@ impl Replica {
         self.0.state.lock().tenure()
     }
 
-    /// A proposal was not accepted: its requests fail. No other is executed until a blank entry tells
-    /// what became of those before it.
+    /// A proposal was not accepted: its requests fail. No other is executed until a blank entry
+    /// tells what became of those before it.
     pub fn proposal_refused(&self, proposal: &Proposal) {
         let mut state = self.0.state.lock();
         state.barrier = None;
@@ -175,8 +175,8 @@ impl Replica {
         reply_batching::send_replies(answers.map(|(answer, _)| (answer, Err(refused.clone()))));
     }
 
-    /// Answers requests whose outcome has been unknown for too long: the cluster has no majority. No other
-    /// is executed until a blank entry is applied.
+    /// Answers requests whose outcome has been unknown for too long: the cluster has no majority.
+    /// No other is executed until a blank entry is applied.
     pub fn give_up_after(&self, limit: Duration) {
         let mut state = self.0.state.lock();
         let mut replies = Vec::new();
@@ -203,8 +203,8 @@ impl Replica {
 const IDLE: Duration = Duration::from_secs(1);
 
 impl ReplicaState {
-    /// Deletes expired keys, and follows a clock that is far behind the last commit: perhaps that of
-    /// another leader.
+    /// Deletes expired keys, and follows a clock that is far behind the last commit: perhaps that
+    /// of another leader.
     fn prepare(&mut self, now_ms: u64, batch: &mut Batch) {
         if !self.leads() {
             return;

@@ -62,7 +62,8 @@ impl ReadGate {
     }
 
     fn push(&self, waiting: Waiting) {
-        // Callers that wait for a closed store get `StoreError::Closed`, because `waiting` is dropped.
+        // Callers that wait for a closed store get `StoreError::Closed`, because `waiting` is
+        // dropped.
         if let Some(all) = &mut *self.waiting.lock() {
             all.push(waiting);
         }
@@ -75,8 +76,8 @@ impl ReadGate {
 }
 
 impl PendingReads {
-    /// Lets the reads go on, or fails them. `term` is the one in which this node leads; `None` lets all
-    /// of them see whatever this node has applied.
+    /// Lets the reads go on, or fails them. `term` is the one in which this node leads; `None` lets
+    /// all of them see whatever this node has applied.
     pub fn answer(self, result: &Result<Option<u64>, StoreError>) {
         let mut replies = Vec::new();
         for waiting in self.0 {

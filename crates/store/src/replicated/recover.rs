@@ -1,5 +1,5 @@
-//! The last resort after most nodes of a cluster are lost for good: one node begins a new cluster with
-//! what it has.
+//! The last resort after most nodes of a cluster are lost for good: one node begins a new cluster
+//! with what it has.
 
 use std::path::Path;
 
@@ -27,8 +27,8 @@ pub struct Salvage {
     pub uncommitted: u64,
 }
 
-/// Turns the data directory of a node into one that begins a new cluster, with everything in its log.
-/// With `write` false, it only tells what that is. The old manifest stays beside the new one.
+/// Turns the data directory of a node into one that begins a new cluster, with everything in its
+/// log. With `write` false, it only tells what that is. The old manifest stays beside the new one.
 ///
 /// # Errors
 /// If the directory is in use or not that of a node, files are damaged, or the disk fails.

@@ -33,7 +33,8 @@ struct Damage {
 }
 
 /// Whether the end of a file is an incomplete write. Its blocks arrive on the disk in any order:
-/// some are full of zeros, which no line contains, or missing at the end. Then nothing intact follows.
+/// some are full of zeros, which no line contains, or missing at the end. Then nothing intact
+/// follows.
 fn is_torn(rest: &[u8]) -> bool {
     let mut lines = rest.split_inclusive(|byte| *byte == b'\n');
     let first = lines.next().unwrap_or_default();
@@ -49,8 +50,8 @@ impl LogContent {
     /// Reads all segments.
     ///
     /// # Errors
-    /// If anything but an incomplete last write is damaged: the node may have told others that it has
-    /// the rest.
+    /// If anything but an incomplete last write is damaged: the node may have told others that it
+    /// has the rest.
     pub(crate) fn read(disk: &dyn Disk, directory: &Path) -> Result<Self, OpenError> {
         let files = disk.list(directory).map_err(OpenError::io(directory, "read"))?;
         let mut files: Vec<(u64, PathBuf)> =
@@ -143,8 +144,8 @@ impl LogContent {
         }
     }
 
-    /// Removes the entries that the first snapshot of a cluster contains: new nodes must begin with that,
-    /// for it also has data from before the cluster.
+    /// Removes the entries that the first snapshot of a cluster contains: new nodes must begin with
+    /// that, for it also has data from before the cluster.
     pub(super) fn begin_after(&mut self, snapshot: LogPosition) {
         if self.purged.is_none() && self.last() >= Some(snapshot) {
             self.entries.retain(|entry| entry.at.index > snapshot.index);

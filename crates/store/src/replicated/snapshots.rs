@@ -1,5 +1,5 @@
-//! Snapshots of a cluster node: the same files as those of a store by itself. A node that is too far
-//! behind the log gets one from the leader, in pieces, and continues after an interruption.
+//! Snapshots of a cluster node: the same files as those of a store by itself. A node that is too
+//! far behind the log gets one from the leader, in pieces, and continues after an interruption.
 
 use std::io::{self, BufReader, Read};
 use std::path::{Path, PathBuf};

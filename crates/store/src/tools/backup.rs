@@ -63,8 +63,8 @@ const TRIES: usize = 10;
 /// Time between them.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// Copies a store, even while a server uses it, into an empty or new directory. Of a cluster node, it makes a store by
-/// itself. Universes are copied as they are: `universes::check_backup` verifies that they are complete.
+/// Copies a store, even one in use, into an empty or new directory. A cluster node's copy stands
+/// alone. Universes are not checked: `universes::check_backup` verifies that they are complete.
 ///
 /// # Errors
 /// If the store is damaged, the directory is not empty, or a file cannot be read or written. Then
@@ -161,8 +161,8 @@ pub fn restore_backup(from: &Path, to: &Path) -> Result<Backup, ToolError> {
     restore_backup_until(from, to, None)
 }
 
-/// Restores a backup without what was written after a time, in milliseconds since the Unix epoch (point-in-time
-/// recovery). Returns what the restored store has, and the files of the backup.
+/// Restores a backup without what was written after a time, in milliseconds since the Unix epoch
+/// (point-in-time recovery). Returns what the restored store has, and the files of the backup.
 ///
 /// # Errors
 /// If the backup is damaged, its log begins later, or a file cannot be read or written.

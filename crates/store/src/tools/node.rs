@@ -1,4 +1,5 @@
-//! Copies the data of a cluster node as that of a store by itself: its last snapshot, and the committed log after it.
+//! Copies the data of a cluster node as that of a store by itself: its last snapshot, and the
+//! committed log after it.
 
 use std::io;
 use std::path::Path;
@@ -11,12 +12,13 @@ use super::super::{log, snapshot};
 use super::ToolError;
 use super::backup::copy;
 
-/// Copies the files of a node, which may be running. `known` is a revision up to which the log is committed: the files say
-/// so a moment later. Returns whether the directory is that of a node.
+/// Copies the files of a node, which may be running. `known` is a revision up to which the log is
+/// committed: the files say so a moment later. Returns whether the directory is that of a node.
 ///
 /// # Errors
-/// If a file cannot be read or written. The error is [`io::ErrorKind::NotFound`] if a newer snapshot has replaced files
-/// meanwhile, or if the log is not on this disk up to `known` yet: then the caller tries again.
+/// If a file cannot be read or written. The error is [`io::ErrorKind::NotFound`] if a newer
+/// snapshot has replaced files meanwhile, or if the log is not on this disk up to `known` yet: then
+/// the caller tries again.
 pub(super) fn copy_node(from: &Path, to: &Path, known: u64) -> Result<bool, ToolError> {
     let path = from.join(manifest::NAME);
     let read = ReplicaManifest::read(&RealDisk, from).map_err(ToolError::io(&path, "read"))?;

@@ -1,5 +1,5 @@
-//! Writes the whole state of a store at one moment into a new directory: a backup of a running store without its
-//! files, or its state at an earlier time.
+//! Writes the whole state of a store at one moment into a new directory: a backup of a running
+//! store without its files, or its state at an earlier time.
 
 use std::fs::File;
 use std::path::Path;
@@ -10,7 +10,8 @@ use super::super::state::{StoreState, View};
 use super::super::{log, recovery, snapshot};
 use super::ToolError;
 
-/// Writes a state as a store: a snapshot, and an empty log after it. The store begins a new history.
+/// Writes a state as a store: a snapshot, and an empty log after it. The store begins a new
+/// history.
 pub(super) fn write(view: &View, to: &Path) -> Result<(), ToolError> {
     snapshot::write(&RealDisk, to, view).map_err(ToolError::io(to, "written to"))?;
     let next = view.revision() + 1;
@@ -22,8 +23,8 @@ pub(super) fn write(view: &View, to: &Path) -> Result<(), ToolError> {
     manifest.write(&RealDisk, to).map_err(ToolError::io(to, "written to"))
 }
 
-/// Rebuilds the state that a store had at a time, in milliseconds since the Unix epoch, from its snapshot and the
-/// log after it.
+/// Rebuilds the state that a store had at a time, in milliseconds since the Unix epoch, from its
+/// snapshot and the log after it.
 pub(super) fn at(directory: &Path, manifest: &StoreManifest, until: u64) -> Result<StoreState, ToolError> {
     let time = |ms: u64| i64::try_from(ms).ok().and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok());
     let mut state = StoreState::default();

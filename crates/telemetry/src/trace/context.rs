@@ -52,7 +52,8 @@ impl TraceContext {
         self.with_span(span)
     }
 
-    /// The span with this id in the same trace. For spans whose id must be known before they are recorded.
+    /// The span with this id in the same trace. For spans whose id must be known before they are
+    /// recorded.
     pub fn with_span(self, span: u64) -> Self {
         Self { span: span | 1, ..self }
     }

@@ -1,5 +1,5 @@
-//! The exporter: a bounded queue of spans, and a thread that sends them in batches. A collector that is slow or
-//! away holds nobody up: spans that do not fit are dropped and counted.
+//! The exporter: a bounded queue of spans, and a thread that sends them in batches. A collector
+//! that is slow or away holds nobody up: spans that do not fit are dropped and counted.
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Write};
@@ -126,7 +126,8 @@ fn export(spans: &Receiver<ExporterCommand>, mut target: Target) {
                 // The end of the process may have stopped waiting.
                 let _ = done.send(());
             }
-            // If it waited for the channel, each span would wake it, which costs ten times as much as the span.
+            // If it waited for the channel, each span would wake it, which costs ten times as much
+            // as the span.
             Err(TryRecvError::Empty) => thread::park_timeout(INTERVAL),
             Err(TryRecvError::Disconnected) => return target.export(batch, 1),
         }

@@ -9,13 +9,14 @@ use base::Secret;
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct TraceOptions {
-    /// Where spans are sent: an OpenTelemetry collector (OTLP over HTTP) such as "http://127.0.0.1:4318", or a file
-    /// such as "file:traces.jsonl"; "" disables traces.
+    /// Where spans are sent: an OpenTelemetry collector (OTLP over HTTP) such as
+    /// "http://127.0.0.1:4318", or a file such as "file:traces.jsonl"; "" disables traces.
     pub endpoint: String,
     /// The encoding for the collector: "protobuf" or "json".
     pub protocol: TraceProtocol,
-    /// The sampling ratio: the share of new traces that is recorded, from 0 to 1. Requests with a `traceparent` follow
-    /// the decision of their caller, and failures of the server are always recorded.
+    /// The sampling ratio: the share of new traces that is recorded, from 0 to 1. Requests with a
+    /// `traceparent` follow the decision of their caller, and failures of the server are always
+    /// recorded.
     pub ratio: f64,
     /// A header for the collector, such as "authorization: Bearer …".
     pub header: Secret,

@@ -36,8 +36,9 @@ pub(super) fn request(service: &str, spans: Vec<SpanRecord>) -> ExportTraceServi
     }
 }
 
-/// The same request in Protocol Buffers, where messages that follow each other are merged. So each span is encoded by
-/// itself, while its memory is in the cache, and its length is computed once instead of once for each message around it.
+/// The same request in Protocol Buffers, where messages that follow each other are merged. So each
+/// span is encoded by itself, while its memory is in the cache, and its length is computed once
+/// instead of once for each message around it.
 pub(super) fn protobuf(service: &str, spans: Vec<SpanRecord>) -> Vec<u8> {
     let mut resource = request(service, Vec::new()).resource_spans.remove(0);
     let mut scope = resource.scope_spans.remove(0).encode_to_vec();

@@ -9,8 +9,8 @@ use jiff::Timestamp;
 use super::context::TraceContext;
 use super::exporter;
 
-/// The sampling threshold: a new trace is sampled if a random number is below it. [`OFF`] if spans are not
-/// recorded.
+/// The sampling threshold: a new trace is sampled if a random number is below it. [`OFF`] if spans
+/// are not recorded.
 static SAMPLING: AtomicU64 = AtomicU64::new(OFF);
 
 const OFF: u64 = u64::MAX;
@@ -97,7 +97,8 @@ impl EndedSpan {
         Self { kind, name: name.into(), took, attributes: Vec::new(), links: Vec::new() }
     }
 
-    /// Adds an attribute. Names are those of OpenTelemetry's semantic conventions where it has them.
+    /// Adds an attribute. Names are those of OpenTelemetry's semantic conventions where it has
+    /// them.
     pub fn with(mut self, name: &'static str, value: impl Into<AttributeValue>) -> Self {
         self.attributes.push((name, value.into()));
         self
@@ -135,8 +136,8 @@ impl Span {
         self.context
     }
 
-    /// Ends the span. It is recorded if its trace is sampled, or if it has failed with an `error`; only then
-    /// `describe` is called.
+    /// Ends the span. It is recorded if its trace is sampled, or if it has failed with an `error`;
+    /// only then `describe` is called.
     #[inline]
     pub fn end(self, error: Option<&str>, describe: impl FnOnce() -> EndedSpan) {
         if self.on && (self.context.is_some_and(TraceContext::is_sampled) || error.is_some()) {

@@ -113,7 +113,8 @@ impl UniverseEngine {
 
     /// Computes the merge base of two commits. Several lowest common ancestors, as after
     /// criss-cross merges, are merged first (recursive merge). Where they conflict, the base
-    /// differs from both sides, so that the conflict is reported. `left` is how many may still be merged.
+    /// differs from both sides, so that the conflict is reported. `left` is how many may still be
+    /// merged.
     fn merge_base(
         &self,
         [a, b]: [ContentId; 2],

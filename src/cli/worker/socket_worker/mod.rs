@@ -229,7 +229,8 @@ impl SocketWorker {
             Ok(_) => {}
             // The lease has expired, or another worker holds it.
             Err(ClientError::Failed(failure)) if failure.code == LEASE_LOST => err!("{id}: {failure}"),
-            // The server cannot take it now, but the next connection may be accepted: the work is done.
+            // The server cannot take it now, but the next connection may be accepted: the work is
+            // done.
             Err(ClientError::Failed(failure)) if is_temporary(&failure.code) => {
                 self.unreported.push((lease, done));
                 return Err(ClientError::Failed(failure));

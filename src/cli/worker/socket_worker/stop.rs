@@ -7,7 +7,8 @@ use crate::api::{self, JobsRestParams};
 use crate::cli::typed::TypedCalls;
 use client::{Client, ClientError};
 
-/// The delay before an outcome is reported again that the server could not take, when the worker stops.
+/// The delay before an outcome is reported again that the server could not take, when the worker
+/// stops.
 const AGAIN: Duration = Duration::from_millis(500);
 
 impl SocketWorker {

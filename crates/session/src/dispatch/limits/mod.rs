@@ -1,8 +1,8 @@
 //! Rate limits: token buckets by named policies, applied to calls of every transport.
 //!
 //! Buckets live in memory. A checkpoint regularly persists those that have changed
-//! ([`RateLimiter::changed`]), never during a call, so a crash only forgets what was taken since the
-//! last checkpoint.
+//! ([`RateLimiter::changed`]), never during a call, so a crash only forgets what was taken since
+//! the last checkpoint.
 
 mod key;
 mod options;
@@ -109,8 +109,8 @@ impl RateLimiter {
         Self(Arc::new(Inner { enabled, policies, clock, metrics }))
     }
 
-    /// Applies whether there are limits at all, and the capacity, rate and cost of the policies that exist. Everything
-    /// else needs a restart.
+    /// Applies whether there are limits at all, and the capacity, rate and cost of the policies
+    /// that exist. Everything else needs a restart.
     pub fn reconfigure(&self, options: &LimitOptions) {
         self.0.enabled.store(options.enabled, Ordering::Relaxed);
         for policy in &self.0.policies {

@@ -690,6 +690,44 @@ async fn a_token_never_gets_into_a_log_or_an_error() {
 }
 
 #[tokio::test]
+async fn an_attempt_that_was_slow_to_restore_the_session_does_not_beat_a_later_one() {
+    let (directory, restoring) = (tempfile::tempdir().unwrap(), Arc::new(tokio::sync::Barrier::new(2)));
+    let start = || {
+        let (path, restoring) = (directory.path().to_owned(), Arc::clone(&restoring));
+        let restore = move |_, _: Value| {
+            let restoring = Arc::clone(&restoring);
+            async move {
+                // The test sees it begin, and lets it end.
+                restoring.wait().await;
+                restoring.wait().await;
+                Ok(())
+            }
+        };
+        let slow = helios::session::StateProvider::new("slow", |_| async { Ok(json!(1)) }, restore);
+        TestServer::start_with(move |config| config.store.data_dir = path, move |builder| builder.state(slow))
+    };
+    let before = start();
+    let token = MockStarling::connect(before.ws_url()).await.token().to_owned();
+    drop(before);
+    let server = start();
+    let [first, second] = [1, 2].map(|attempt| {
+        let resume =
+            Resume { token: token.clone(), instance: Some("one page".into()), attempt, ..Resume::default() };
+        ClientOptions { resume: Some(resume), ..ClientOptions::default() }
+    });
+    let overtake = async {
+        restoring.wait().await;
+        let mut later = server.connect(&second).await;
+        assert_eq!(next(&mut later).await.1["recovery"]["recovered"], true);
+        restoring.wait().await;
+        later
+    };
+    let (mut earlier, mut later) = tokio::join!(server.connect(&first), overtake);
+    assert_eq!(next(&mut earlier).await.1["recovery"]["reason"], "superseded");
+    later.request("system:ping", &Value::Null).await.unwrap();
+}
+
+#[tokio::test]
 async fn an_attempt_that_was_slow_to_arrive_does_not_beat_a_later_one() {
     let server = TestServer::start();
     let mut ann = MockStarling::connect(server.ws_url()).await;

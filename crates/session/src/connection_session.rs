@@ -263,7 +263,7 @@ impl ConnectionHandler for ConnectionSession {
                     closed: false,
                 };
                 let pending = Rc::new(RefCell::new(buffered));
-                let limit = self.starlings.shared().options.get().close_timeout.get();
+                let limit = self.starlings.shared().options.get().handshake_timeout.get();
                 actix_rt::spawn(time_out(Rc::downgrade(&pending), self.starlings.clone(), limit));
                 State::Resolving(pending)
             }

@@ -46,7 +46,7 @@ impl InboundMessages {
             link.close(CloseCode::Restart, "the server restarts");
         }
         let Some(epoch) = session.attach(link, opened) else {
-            // The session ended after it was resumed. A new one cannot have ended yet.
+            // The session ended, or was taken, after it was resumed. A new one is neither.
             return Self::open(&starlings.replacement_for(opened), starlings, link);
         };
         debug!(connection = %link.id(), starling = %session.id(), "connected");

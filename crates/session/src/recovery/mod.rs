@@ -83,6 +83,8 @@ pub struct OpenedSession {
     pub(super) claims: Map<String, Value>,
     /// The principal that the peer has authenticated as.
     claimant: Principal,
+    /// The name of the client that has reserved the session, and the number of its attempt.
+    pub(super) attempt: Option<(String, u64)>,
 }
 
 impl OpenedSession {
@@ -108,6 +110,7 @@ impl Starlings {
             positions: ResumePositions::default(),
             claims: Map::new(),
             claimant,
+            attempt: None,
         }
     }
 
@@ -138,6 +141,7 @@ impl Starlings {
                     positions: ResumePositions { at: claim.topics.clone(), only: claim.only_topics },
                     claims: claims.claims,
                     claimant: principal,
+                    attempt: claim.instance.clone().map(|name| (name, claim.attempt)),
                 }
             }
             Err(ResumeRefusal::Ended) if claims.principal == principal.subject() => {
@@ -222,19 +226,16 @@ impl Starlings {
         let (resumed, restarted, exact) = (false, false, false);
         let refusal = Some(refusal);
         let recovery = ResumeOutcome { resumed, refusal, position: None, from_ms, restarted, exact };
-        let claimant = principal.clone();
-        OpenedSession {
-            session: self.create_session(dialect, principal),
-            recovery: Some(recovery),
-            positions: ResumePositions::default(),
-            claims: Map::new(),
-            claimant,
-        }
+        OpenedSession { recovery: Some(recovery), ..self.new_session(dialect, principal) }
     }
 
-    /// Creates a new session for one that has ended since it was resumed.
+    /// Creates a new session for one that has ended or was reserved again since it was resumed.
     pub(super) fn replacement_for(&self, opened: &OpenedSession) -> OpenedSession {
-        let refusal = if opened.session.is_revoked() { ResumeRefusal::Revoked } else { ResumeRefusal::Ended };
+        let refusal = match &opened.session {
+            session if session.is_revoked() => ResumeRefusal::Revoked,
+            session if session.has_ended() => ResumeRefusal::Ended,
+            _ => ResumeRefusal::Superseded,
+        };
         let from_ms = opened.recovery.map_or(0, |recovery| recovery.from_ms);
         // The principal of the ended session is void. The peer keeps its own.
         self.refused(refusal, from_ms, opened.session.dialect(), opened.claimant.clone())

@@ -41,14 +41,18 @@ impl Greeting {
 
 impl Session {
     /// Attaches the session to a connection. Missed messages are replayed before any other can be
-    /// sent, and the previous connection is closed. `None` if the session has ended meanwhile.
+    /// sent, and the previous connection is closed. `None` if the session has ended meanwhile, or
+    /// a later attempt has reserved it.
     pub(crate) fn attach(
         self: &Arc<Self>,
         link: &Arc<Link>,
         opened: &OpenedSession,
     ) -> Option<ConnectionEpoch> {
         let mut state = self.state.lock();
-        if state.lifecycle.has_ended() || self.is_revoked() {
+        let reservation = state.resume.as_ref().zip(opened.attempt.as_ref());
+        let is_overtaken =
+            reservation.is_some_and(|(resume, (name, attempt))| !resume.is_for(name, *attempt));
+        if state.lifecycle.has_ended() || self.is_revoked() || is_overtaken {
             return None;
         }
         state.drop_written(self.dialect);

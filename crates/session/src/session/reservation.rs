@@ -33,6 +33,11 @@ impl ResumeState {
         self.request_log.mark_resumed(now_ms);
     }
 
+    /// Whether this attempt of a client has made the latest reservation.
+    pub(super) fn is_for(&self, instance: &str, attempt: u64) -> bool {
+        (self.instance.as_deref(), self.attempt) == (Some(instance), attempt)
+    }
+
     /// Moves the current client to the former ones.
     fn release_client(&mut self) {
         if let Some(before) = self.instance.take() {

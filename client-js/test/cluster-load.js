@@ -19,6 +19,9 @@ chat = { subscribe = "everyone", publish = "everyone", presence = true, presence
 const ROOMS = 4;
 const PATIENCE = 180_000;
 
+/** The grace of presence, after the time in which the leader notices a silent link. */
+const PRESENCE_MS = 3_000 + 5_000;
+
 /** Errors after which a request may have run or not. Any other is a violation. */
 const UNKNOWN = ['REQUEST_INTERRUPTED', 'STORE_UNAVAILABLE'];
 
@@ -199,6 +202,7 @@ export class Load {
   async finish() {
     this.running = false;
     for (const check of await Promise.all(this.loops)) await check();
+    assert.ok(this.counts.longestPresenceMs < PRESENCE_MS, `presence was wrong for ${this.counts.longestPresenceMs} ms`);
     assert.ok(this.counts.resumes >= this.members.length, 'the faults have not reached the clients');
     assert.deepEqual(this.violations.slice(0, 10), []);
   }

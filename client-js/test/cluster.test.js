@@ -1,5 +1,5 @@
 // Clients go on while the nodes of a cluster are killed, paused, cut off and restarted.
-// HELIOS_CLUSTER_SECONDS and HELIOS_CLUSTER_SESSIONS ask for more, HELIOS_SEED for other faults.
+// HELIOS_CLUSTER_SECONDS, HELIOS_CLUSTER_SESSIONS and HELIOS_RESTART_SESSIONS ask for more, HELIOS_SEED for other faults.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
@@ -14,6 +14,8 @@ import { chance } from './seeds.js';
 
 const SECONDS = Number(process.env.HELIOS_CLUSTER_SECONDS ?? 15);
 const SESSIONS = Number(process.env.HELIOS_CLUSTER_SESSIONS ?? 100);
+// A debug build needs about as long to resume thousands as a leader that stops waits for them.
+const RESTART_SESSIONS = Number(process.env.HELIOS_RESTART_SESSIONS ?? 100);
 const SEED = Number(process.env.HELIOS_SEED ?? 1);
 
 /** What can happen to a machine for a while. */
@@ -42,10 +44,10 @@ async function startMachines(t, count) {
   return machines;
 }
 
-async function startLoad(t, urlsOf) {
+async function startLoad(t, sessions, urlsOf) {
   const load = new Load(urlsOf);
   t.after(() => load.close());
-  await load.start(SESSIONS);
+  await load.start(sessions);
   await load.settled();
   return load;
 }
@@ -58,7 +60,7 @@ for (const count of [3, 5]) {
     const random = chance(SEED * 10 + count);
     const pick = (all) => all[Math.floor(random() * all.length)];
     const machines = await startMachines(t, count);
-    const load = await startLoad(t, spread(machines));
+    const load = await startLoad(t, SESSIONS, spread(machines));
     const end = performance.now() + SECONDS * 1_000;
     for (let round = 0; performance.now() < end; round += 1) {
       const leader = await machines.whole();
@@ -99,7 +101,7 @@ async function reverseProxy(t, machines) {
 test('a transfer of leadership and a rolling restart fail no request, lose no publication and leave no client without a socket: directly, through a TCP balancer or through the proxy', { skip }, async (t) => {
   const machines = await startMachines(t, 3);
   const ways = [await tcpBalancer(t, machines), await reverseProxy(t, machines)];
-  const load = await startLoad(t, (number) => (number % 3 < 2 ? [ways[number % 3]] : spread(machines)(Math.floor(number / 3))));
+  const load = await startLoad(t, RESTART_SESSIONS, (number) => (number % 3 < 2 ? [ways[number % 3]] : spread(machines)(Math.floor(number / 3))));
   // These speak as existing clients do: no subprotocol, and the token in the address.
   const plain = ways.map((url) => new Starling(url, { extensions: false, backoffMin: 50, backoffMax: 500 }));
   for (const client of plain) {

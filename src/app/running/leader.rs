@@ -23,8 +23,9 @@ const NO_PORT: &[u8] = b"-ERR the leader of the cluster has no port for Redis cl
 /// How long all clients wait for the connections of those that cannot move to end.
 const CLOSING_WAIT: Duration = Duration::from_millis(100);
 
-/// How long a client may take to move to the next leader.
+/// How long the next client may take to move to the next leader, and all of them.
 const MOVE: Duration = Duration::from_secs(5);
+const MOVE_MAX: Duration = Duration::from_secs(15);
 
 /// How long connections may take to end if no other node takes over. The next server of this node
 /// waits for that.
@@ -118,7 +119,7 @@ impl RunningServer {
         let abandoned = CancellationToken::new();
         let moved = async {
             tokio::select! {
-                () = wait_until(self.move_window() + MOVE, || moving.count() == 0) => {}
+                _ = tokio::time::timeout(self.move_window() + MOVE_MAX, all_moved(&mut moving, self.move_window())) => {}
                 () = abandoned.cancelled() => {}
             }
             moving.close();
@@ -137,5 +138,15 @@ impl RunningServer {
         if let Ok(Err(error)) = self.server.await {
             tracing::error!(%error, "the server ended with an error");
         }
+    }
+}
+
+/// Completes when all clients have moved, or none has for a while.
+async fn all_moved(moving: &mut MovingClients, window: Duration) {
+    let (mut before, mut patience) = (usize::MAX, window + MOVE);
+    while (1..before).contains(&moving.count()) {
+        before = moving.count();
+        wait_until(patience, || moving.count() < before).await;
+        patience = MOVE;
     }
 }

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
-import { test } from 'node:test';
+import { afterEach, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { Starling } from '../src/node.js';
@@ -37,16 +37,23 @@ const FAULTS = {
   },
 };
 
-async function startMachines(t, count) {
+const cleanups = [];
+
+// In reverse, so that no client or proxy outlives the network of its machines.
+afterEach(async () => {
+  while (cleanups.length) await cleanups.pop()();
+});
+
+async function startMachines(count) {
   const machines = new Machines(count, CONFIG);
-  t.after(() => machines.remove());
+  cleanups.push(() => machines.remove());
   await machines.whole();
   return machines;
 }
 
-async function startLoad(t, sessions, urlsOf) {
+async function startLoad(sessions, urlsOf) {
   const load = new Load(urlsOf);
-  t.after(() => load.close());
+  cleanups.push(() => load.close());
   await load.start(sessions);
   await load.settled();
   return load;
@@ -56,11 +63,11 @@ async function startLoad(t, sessions, urlsOf) {
 const spread = (machines) => (number) => machines.numbers.map((node) => `ws://${machines.address(1 + ((node + number) % machines.numbers.length))}/ws`);
 
 for (const count of [3, 5]) {
-  test(`nothing is lost or doubled untold whatever happens to a minority of ${count} nodes`, { skip }, async (t) => {
+  test(`nothing is lost or doubled untold whatever happens to a minority of ${count} nodes`, { skip }, async () => {
     const random = chance(SEED * 10 + count);
     const pick = (all) => all[Math.floor(random() * all.length)];
-    const machines = await startMachines(t, count);
-    const load = await startLoad(t, SESSIONS, spread(machines));
+    const machines = await startMachines(count);
+    const load = await startLoad(SESSIONS, spread(machines));
     const end = performance.now() + SECONDS * 1_000;
     for (let round = 0; performance.now() < end; round += 1) {
       const leader = await machines.whole();
@@ -79,7 +86,7 @@ for (const count of [3, 5]) {
 }
 
 /** A balancer that knows nothing but TCP: each connection goes to the next node. */
-async function tcpBalancer(t, machines) {
+async function tcpBalancer(machines) {
   let turn = 0;
   const server = createServer({ noDelay: true }, (client) => {
     const [host, port] = machines.address(machines.numbers[(turn += 1) % machines.numbers.length]).split(':');
@@ -87,25 +94,25 @@ async function tcpBalancer(t, machines) {
     client.on('error', () => node.destroy()).pipe(node).on('error', () => client.destroy()).pipe(client);
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
-  t.after(() => server.close());
+  cleanups.push(() => server.close());
   return `ws://127.0.0.1:${server.address().port}/ws`;
 }
 
-async function reverseProxy(t, machines) {
+async function reverseProxy(machines) {
   const to = machines.numbers.map((node) => machines.address(node)).join();
   const server = await startServer(['serve'], { HELIOS__PROXY__LISTEN: '127.0.0.1:0', HELIOS__PROXY__TO: to, HELIOS__TELEMETRY__LOG_LEVEL: 'warn' });
-  t.after(() => server.stop());
+  cleanups.push(() => server.stop());
   return `${server.proxy.replace(/^http/, 'ws').replace(/\/$/, '')}/ws`;
 }
 
-test('a transfer of leadership and a rolling restart fail no request, lose no publication and leave no client without a socket: directly, through a TCP balancer or through the proxy', { skip }, async (t) => {
-  const machines = await startMachines(t, 3);
-  const ways = [await tcpBalancer(t, machines), await reverseProxy(t, machines)];
-  const load = await startLoad(t, RESTART_SESSIONS, (number) => (number % 3 < 2 ? [ways[number % 3]] : spread(machines)(Math.floor(number / 3))));
+test('a transfer of leadership and a rolling restart fail no request, lose no publication and leave no client without a socket: directly, through a TCP balancer or through the proxy', { skip }, async () => {
+  const machines = await startMachines(3);
+  const ways = [await tcpBalancer(machines), await reverseProxy(machines)];
+  const load = await startLoad(RESTART_SESSIONS, (number) => (number % 3 < 2 ? [ways[number % 3]] : spread(machines)(Math.floor(number / 3))));
   // These speak as existing clients do: no subprotocol, and the token in the address.
   const plain = ways.map((url) => new Starling(url, { extensions: false, backoffMin: 50, backoffMax: 500 }));
   for (const client of plain) {
-    t.after(() => client.disconnect());
+    cleanups.push(() => client.disconnect());
     await Promise.all([client.events.once('token'), client.connect()]);
     await client.request('starling:set', { name: 'kept', value: 7 });
   }
@@ -147,15 +154,15 @@ function countingSockets(WebSocket, counts) {
   };
 }
 
-test('a client of a follower that stops opens its next socket before the old one is closed', { skip }, async (t) => {
-  const machines = await startMachines(t, 3);
+test('a client of a follower that stops opens its next socket before the old one is closed', { skip }, async () => {
+  const machines = await startMachines(3);
   const leader = await machines.whole();
   const [stopping, staying] = machines.numbers.filter((node) => node !== leader);
   const connect = async (nodes) => {
     const [counts, losses] = [[], []];
     const urls = nodes.map((node) => `ws://${machines.address(node)}/ws`);
     const client = new Starling(urls, { WebSocket: countingSockets(new Starling(urls).options.WebSocket, counts) });
-    t.after(() => client.disconnect());
+    cleanups.push(() => client.disconnect());
     client.events.on('disconnected', ({ reason }) => losses.push(reason));
     await Promise.all([client.events.once('token'), client.connect()]);
     return { client, counts, losses };

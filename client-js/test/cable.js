@@ -1,4 +1,5 @@
 // A TCP proxy that can be cut, at any byte, and that can be slow.
+import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 
 /**
@@ -26,6 +27,15 @@ export async function cable(port, { delay = () => 0 } = {}) {
       setTimeout(() => upstream.destroy(), patience);
     }
     pairs.clear();
+  };
+  /** Cuts, and waits until the server has noticed: it writes nothing into the dead connection after that. */
+  const cutAndWait = () => {
+    const closed = [...pairs].map(({ client, upstream }) => {
+      client.destroy();
+      return once(upstream.end(), 'close').catch(() => {});
+    });
+    pairs.clear();
+    return Promise.all(closed);
   };
   let target = port;
   const server = createServer((client) => {
@@ -59,6 +69,7 @@ export async function cable(port, { delay = () => 0 } = {}) {
   return {
     url: `ws://127.0.0.1:${server.address().port}/ws`,
     cut,
+    cutAndWait,
     half,
     limits,
     lead: (to) => {

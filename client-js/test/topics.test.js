@@ -52,17 +52,31 @@ for (const options of [{}, { codec: 'msgpack' }, { session: false }, { extension
     for (let round = 0; round < 20; round += 1) {
       const back = client.events.once('connected');
       await ann.publish(topic, round * 3);
-      line.cut();
+      if (options.extensions === false) {
+        // Such a client may lose what is in transit (docs/sessions.md), so nothing is.
+        await until('it has arrived', () => seen.at(-1) === round * 3);
+        await line.cutAndWait();
+      } else line.cut();
       await ann.publish(topic, round * 3 + 1);
       await back;
-      // Without our extensions, or without a session, nobody holds what comes before it is asked for.
-      if (options.extensions === false) await until('it holds', () => subscription.state === 'subscribed');
       await ann.publish(topic, round * 3 + 2);
     }
     await until('it holds', () => seen.at(-1) === 59);
     assert.deepEqual([seen, gaps], [Array.from({ length: 60 }, (_, n) => n), []]);
   });
 }
+
+test('a client without positions loses nothing when it subscribes again, and its new filter applies', async () => {
+  const [topic, seen, numbers] = [fresh(), [], Array.from({ length: 50 }, (_, n) => n)];
+  const [ann, bob] = [await connected({ session: false }), await connected({ extensions: false })];
+  await bob.subscribe(topic, (data) => seen.push(data)).ready;
+  for (const number of numbers) await Promise.allSettled([bob.request('topic:subscribe', { topic }), ann.publish(topic, number).then(() => bob.request('topic:subscribe', { topic }))]);
+  await bob.request('topic:subscribe', { topic, filter: { kind: 'last' } });
+  await ann.publish(topic, 'unwanted');
+  await ann.publish(topic, 'last', { tags: { kind: 'last' } });
+  await until('the last one has arrived', () => seen.at(-1) === 'last');
+  assert.deepEqual(seen, [...numbers, 'last']);
+});
 
 test('a subscription made before the connection, in another session, and after a disconnect', async () => {
   const topic = fresh();

@@ -92,12 +92,7 @@ impl Presence {
             && entry.user.as_deref() == user
         {
             entry.away = None;
-            if entry.about.as_ref() == about {
-                return PresenceChanged::No;
-            }
-            entry.about = about.cloned();
-            let who = entry.user.clone().map_or(MemberIdentity::Session(session), MemberIdentity::User);
-            return self.describe(who, about);
+            return self.set_about(session, about);
         }
         let left = self.leave(session);
         let user = user.map(|user| match self.users.get_key_value(user) {
@@ -127,6 +122,17 @@ impl Presence {
                 self.record_join(MemberIdentity::Session(session), about.is_some())
             }
         }
+    }
+
+    /// Changes what a member says about itself.
+    pub(super) fn set_about(&mut self, session: StarlingId, about: Option<&Arc<Value>>) -> PresenceChanged {
+        let Some(entry) = self.sessions.get_mut(&session).filter(|entry| entry.about.as_ref() != about)
+        else {
+            return PresenceChanged::No;
+        };
+        entry.about = about.cloned();
+        let who = entry.user.clone().map_or(MemberIdentity::Session(session), MemberIdentity::User);
+        self.describe(who, about)
     }
 
     /// A member says something else about itself: it is reported as joined again.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::Hub;
+use super::filter::Filter;
 use super::position::Position;
 use super::presence::PresenceChanged;
 use super::shard::Shard;
@@ -33,6 +34,22 @@ impl Subscription {
     /// confirmation.
     pub fn release(&self) {
         self.shard.release(self.topic.id, self.slot);
+    }
+
+    /// Changes the options in place, so publications that are on their way still arrive.
+    pub fn change(&mut self, filter: Filter, presence: bool, about: Option<Arc<Value>>) {
+        let mut state = self.topic.state.lock();
+        if let Some((here, session)) = state.presence.as_mut().zip(self.session) {
+            let changed = here.set_about(session, about.as_ref());
+            self.hub.schedule_presence_diff(&self.topic, &mut state, changed);
+        }
+        self.about = about;
+        let mut topics = self.shard.topics.lock();
+        let local = topics.all.get_mut(&self.topic.id);
+        if let Some(subscriber) = local.and_then(|local| local.subscribers.get_mut(self.slot)) {
+            subscriber.filter = (!filter.is_empty()).then(|| Arc::new(filter));
+            subscriber.presence = presence;
+        }
     }
 
     /// Ends the subscription at the request of the client, which leaves the topic at once, without

@@ -27,7 +27,7 @@ pub(super) async fn subscribe(
 ) -> Result<ServerMetrics, MethodError> {
     access::check_stats(&ctx.principal(), &deps)?;
     let session = session_of(&ctx)?;
-    let subscribed = session.subscribe(TOPIC, None, &Default::default());
+    let subscribed = session.ensure_subscribed(TOPIC);
     let subscribed = subscribed.map_err(|error| errors::unsubscribed(&error))?;
     let metrics = server_metrics(&deps, ctx.starling().server(), &MetricCounters::default());
     confirm_after_answer(ctx, session, vec![(TOPIC.to_owned(), subscribed.number)]);

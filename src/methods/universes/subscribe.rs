@@ -24,7 +24,7 @@ pub(super) async fn subscribe(
     let session = session_of(&ctx)?;
     let mut all = Vec::new();
     for topic in &topics {
-        let subscribed = session.subscribe(topic, None, &Default::default());
+        let subscribed = session.ensure_subscribed(topic);
         all.push((topic.clone(), subscribed.map_err(|error| errors::unsubscribed(&error))?.number));
     }
     confirm_after_answer(ctx, session, all);

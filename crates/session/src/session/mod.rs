@@ -25,6 +25,7 @@ mod resume_state;
 mod small_map;
 mod state;
 mod state_machine;
+mod stored_subscriptions;
 mod subscribe_options;
 mod subscriptions;
 

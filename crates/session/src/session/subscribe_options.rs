@@ -83,7 +83,7 @@ pub enum SessionSubscribeError {
 /// The result of a subscription.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct SubscribeResult {
-    /// The number of the subscription, for [`super::Session::confirm`]. Each change gets a new one.
+    /// The number of the subscription, for [`super::Session::confirm`]. Each start gets a new one.
     pub number: u32,
     /// The position of the topic, before any replay.
     pub position: Position,

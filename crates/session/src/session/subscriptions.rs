@@ -15,12 +15,10 @@ use super::Session;
 use super::publication_listener::NullListener;
 use super::small_map::SmallMap;
 use super::subscribe_options::{
-    SessionSubscribeError, SessionSubscription, StoredSubscription, SubscribeOptions, SubscribeResult, boxed,
-    describe_replay,
+    SessionSubscribeError, SessionSubscription, SubscribeOptions, SubscribeResult, boxed, describe_replay,
 };
 use crate::dispatch::Peer;
 use crate::link::Link;
-use crate::recovery::SessionChange;
 use hub::{
     Listener, Position, PositionLost, StartedSubscription, SubscribeError, SubscribeRequest, Subscription,
 };
@@ -28,15 +26,15 @@ use protocol::is_topic_name;
 
 /// All subscriptions of a session, by topic or pattern. Empty, it takes two words.
 #[derive(Debug, Default)]
-pub(super) struct Subscriptions(Mutex<Option<Box<Inner>>>);
+pub(super) struct Subscriptions(pub(super) Mutex<Option<Box<SubscriptionTable>>>);
 
 #[derive(Debug, Default)]
-struct Inner {
-    all: SmallMap<SessionSubscription>,
+pub(super) struct SubscriptionTable {
+    pub(super) all: SmallMap<SessionSubscription>,
     /// The number of the last subscription that was started.
     last_number: u32,
     /// Topics whose subscriptions have changes to persist.
-    changed: BTreeSet<Box<str>>,
+    pub(super) changed: BTreeSet<Box<str>>,
 }
 
 /// The positions that a peer reports when it resumes, by topic.
@@ -50,7 +48,8 @@ pub(crate) struct ResumePositions {
 
 impl Session {
     /// Subscribes to a topic or a pattern, or changes the existing subscription. Publications are
-    /// held back until [`Session::confirm`].
+    /// held back until [`Session::confirm`]. For a peer with positions it begins anew, at `since`
+    /// or now; for others it goes on unless `since` is given.
     ///
     /// # Errors
     /// If the hub refuses the subscription, or the session has too many.
@@ -60,6 +59,12 @@ impl Session {
         since: Option<Position>,
         options: &SubscribeOptions,
     ) -> Result<SubscribeResult, SessionSubscribeError> {
+        if since.is_none()
+            && !self.dialect().extensions
+            && let Some(changed) = self.change_subscription(topic, options)
+        {
+            return Ok(changed);
+        }
         let max = self.shared.hub.options().subscriptions_max;
         loop {
             let link = self.link();
@@ -73,6 +78,34 @@ impl Session {
             }
             return Ok(subscribed);
         }
+    }
+
+    /// Subscribes without options, for methods that take no position: an existing subscription goes
+    /// on without a gap.
+    ///
+    /// # Errors
+    /// As for [`Session::subscribe`].
+    pub fn ensure_subscribed(&self, topic: &str) -> Result<SubscribeResult, SessionSubscribeError> {
+        let options = SubscribeOptions::default();
+        self.change_subscription(topic, &options).map_or_else(|| self.subscribe(topic, None, &options), Ok)
+    }
+
+    /// Changes a running subscription in place. Replacing it would lose the publications that are
+    /// on their way to it.
+    fn change_subscription(&self, topic: &str, options: &SubscribeOptions) -> Option<SubscribeResult> {
+        let mut guard = self.subscriptions.0.lock();
+        let table = guard.as_mut()?;
+        let entry = table.all.get_mut(topic)?;
+        let live = entry.live.as_mut()?;
+        live.change(options.filter.clone(), options.presence, options.about.clone());
+        let changed = SubscribeResult { number: entry.number, position: live.position(), replay: None };
+        entry.options = boxed(options);
+        if self.is_persisted() {
+            table.changed.insert(topic.into());
+        }
+        drop(guard);
+        self.schedule_write();
+        Some(changed)
     }
 
     fn subscribe_on(
@@ -107,7 +140,7 @@ impl Session {
         Ok(SubscribeResult { number, position, replay })
     }
 
-    fn begin(
+    pub(super) fn begin(
         &self,
         topic: &str,
         since: Option<Position>,
@@ -244,52 +277,6 @@ impl Session {
         let inner = self.subscriptions.0.lock().take();
         let entries = inner.iter().flat_map(|inner| inner.all.values());
         entries.filter_map(|entry| entry.live.as_ref()).for_each(Subscription::mark_away);
-    }
-
-    /// Restores a subscription of the previous process.
-    pub(crate) fn restore_subscription(&self, topic: &str, written: Value) {
-        let Ok(StoredSubscription { position, options }) = serde_json::from_value(written) else { return };
-        let Ok(position) = position.parse() else { return };
-        let principal = self.principal();
-        self.shared.hub.restore_presence(topic, self.id(), principal.name(), options.about.as_ref());
-        let live =
-            (!self.dialect().extensions).then(|| self.begin(topic, None, &options, None).ok()).flatten();
-        let live = live.map(|subscribed| {
-            subscribed.subscription.release();
-            subscribed.subscription.mark_away();
-            subscribed.subscription
-        });
-        let mut inner = self.subscriptions.0.lock();
-        // No response of that process is awaited.
-        let (number, options) = (0, boxed(&options));
-        let held = SessionSubscription { number, options, position, live, answered: true, greeted: true };
-        inner.get_or_insert_default().all.insert(topic, held);
-    }
-
-    /// Marks all subscriptions for persistence, because the session has become resumable.
-    pub(super) fn mark_subscriptions_changed(&self) {
-        if let Some(inner) = &mut *self.subscriptions.0.lock() {
-            inner.changed = inner.all.names().map(Into::into).collect();
-        }
-    }
-
-    /// Takes the changes of subscriptions since the last call.
-    pub(super) fn changed_subscriptions(&self) -> Vec<SessionChange> {
-        let mut inner = self.subscriptions.0.lock();
-        let Some(inner) = &mut *inner else { return Vec::new() };
-        let changed = std::mem::take(&mut inner.changed);
-        let change = |topic: Box<str>| {
-            let options = inner.all.get(&topic).and_then(SessionSubscription::written);
-            SessionChange::Subscription { topic: topic.into_string(), options }
-        };
-        changed.into_iter().map(change).collect()
-    }
-
-    /// Marks a subscription for another write, because its write has failed.
-    pub(super) fn subscription_changed(&self, topic: &str) {
-        if let Some(inner) = &mut *self.subscriptions.0.lock() {
-            inner.changed.insert(topic.into());
-        }
     }
 }
 

@@ -1,0 +1,56 @@
+//! The persistence of a session's subscriptions: which ones to write, and their restoration.
+
+use serde_json::Value;
+
+use super::Session;
+use super::subscribe_options::{SessionSubscription, StoredSubscription, boxed};
+use crate::dispatch::Peer;
+use crate::recovery::SessionChange;
+
+impl Session {
+    /// Restores a subscription of the previous process.
+    pub(crate) fn restore_subscription(&self, topic: &str, written: Value) {
+        let Ok(StoredSubscription { position, options }) = serde_json::from_value(written) else { return };
+        let Ok(position) = position.parse() else { return };
+        let principal = self.principal();
+        self.shared.hub.restore_presence(topic, self.id(), principal.name(), options.about.as_ref());
+        let live =
+            (!self.dialect().extensions).then(|| self.begin(topic, None, &options, None).ok()).flatten();
+        let live = live.map(|subscribed| {
+            subscribed.subscription.release();
+            subscribed.subscription.mark_away();
+            subscribed.subscription
+        });
+        let mut inner = self.subscriptions.0.lock();
+        // No response of that process is awaited.
+        let (number, options) = (0, boxed(&options));
+        let held = SessionSubscription { number, options, position, live, answered: true, greeted: true };
+        inner.get_or_insert_default().all.insert(topic, held);
+    }
+
+    /// Marks all subscriptions for persistence, because the session has become resumable.
+    pub(super) fn mark_subscriptions_changed(&self) {
+        if let Some(inner) = &mut *self.subscriptions.0.lock() {
+            inner.changed = inner.all.names().map(Into::into).collect();
+        }
+    }
+
+    /// Takes the changes of subscriptions since the last call.
+    pub(super) fn changed_subscriptions(&self) -> Vec<SessionChange> {
+        let mut inner = self.subscriptions.0.lock();
+        let Some(inner) = &mut *inner else { return Vec::new() };
+        let changed = std::mem::take(&mut inner.changed);
+        let change = |topic: Box<str>| {
+            let options = inner.all.get(&topic).and_then(SessionSubscription::written);
+            SessionChange::Subscription { topic: topic.into_string(), options }
+        };
+        changed.into_iter().map(change).collect()
+    }
+
+    /// Marks a subscription for another write, because its write has failed.
+    pub(super) fn subscription_changed(&self, topic: &str) {
+        if let Some(inner) = &mut *self.subscriptions.0.lock() {
+            inner.changed.insert(topic.into());
+        }
+    }
+}

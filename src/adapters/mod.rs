@@ -3,10 +3,10 @@
 
 mod rate_limit_checkpoints;
 mod session_archive;
-mod topic_handover;
 mod topic_histories;
+mod topic_standby;
 
 pub(crate) use rate_limit_checkpoints::RateLimitCheckpoints;
 pub(crate) use session_archive::SessionArchive;
-pub(crate) use topic_handover::TopicHandover;
 pub(crate) use topic_histories::{StoreHistories, append_command};
+pub(crate) use topic_standby::{TopicReplicator, run_topic_standby};

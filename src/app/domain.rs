@@ -6,7 +6,7 @@ use super::proxy;
 use super::remote_topics::RemoteTopics;
 use super::start::StartError;
 use super::storage::Storage;
-use crate::adapters::{RateLimitCheckpoints, StoreHistories, TopicHandover};
+use crate::adapters::{RateLimitCheckpoints, StoreHistories, TopicReplicator};
 use crate::config::Config;
 use crate::methods::{self, JobAuditTrail, ProxyRecords, TopicDeps};
 use ::proxy::ProxySockets;
@@ -25,7 +25,7 @@ pub(super) struct ServerDomain {
     pub(super) topics: TopicDeps,
     remote_topics: RemoteTopics,
     /// On a cluster: the way of volatile topics to the next leader.
-    pub(super) topic_handover: Option<TopicHandover>,
+    pub(super) topic_replicator: Option<Arc<TopicReplicator>>,
     /// The universes, if they are enabled.
     pub(super) universes: Option<Universes>,
     /// The job queue, if it is enabled.
@@ -47,7 +47,7 @@ impl ServerDomain {
     ) -> Result<Self, StartError> {
         let store = &storage.store;
         let remote_topics = RemoteTopics::connect(&config.topics, &storage.metrics).await?;
-        let (hub, topic_handover) = open_hub(config, storage, &remote_topics).await?;
+        let (hub, topic_replicator) = open_hub(config, storage, &remote_topics).await?;
         let topics = TopicDeps::new(&hub);
         if let Some(administrator) = storage.administrator.clone() {
             storage.tasks.spawn(methods::publish_cluster_events(
@@ -76,7 +76,7 @@ impl ServerDomain {
             hub,
             topics,
             remote_topics,
-            topic_handover,
+            topic_replicator,
             universes,
             queue,
             job_audit,
@@ -127,14 +127,14 @@ async fn open_hub(
     config: &Config,
     storage: &Storage,
     remote: &RemoteTopics,
-) -> Result<(Hub, Option<TopicHandover>), StartError> {
+) -> Result<(Hub, Option<Arc<TopicReplicator>>), StartError> {
     let mut topics = config.topics.clone();
     if !topics.enabled {
         topics.namespaces.clear();
     } else if config.demo.enabled {
         methods::add_demo_topics(&mut topics);
     }
-    let handover = topic_handover(config, storage, &topics);
+    let replicated = replicated_namespaces(config, &topics);
     methods::add_metrics_topics(&mut topics);
     if config.universes.enabled {
         methods::add_universe_topics(&mut topics);
@@ -163,22 +163,32 @@ async fn open_hub(
         outlet: remote.outlet(),
     };
     let hub = Hub::new(&topics, hub_deps);
-    if let Some(handover) = &handover {
-        handover.receive(&hub).await;
-    }
+    let replicator = replicate(&hub, &replicated, storage).await?;
     remote.start(&hub);
     storage.tasks.spawn(hub.clone().run_maintenance());
     if let Some(histories) = histories {
         storage.tasks.spawn(histories.follow(hub.clone()));
     }
-    Ok((hub, handover))
+    Ok((hub, replicator))
 }
 
 /// Only namespaces of the application continue on the next leader, and only if each publisher
 /// learns of a publication that has failed. Redis clients do not, nor do other servers.
-fn topic_handover(config: &Config, storage: &Storage, topics: &TopicOptions) -> Option<TopicHandover> {
-    let term = storage.administrator.as_ref()?.status().node.term;
+fn replicated_namespaces(config: &Config, topics: &TopicOptions) -> Vec<String> {
     let of_redis = |name: &str| config.atlas.topics.iter().any(|topic| topic.split(':').next() == Some(name));
     let names = topics.namespaces.keys().filter(|name| !topics.nats.import.contains(name) && !of_redis(name));
-    Some(TopicHandover::new(&storage.store, term, names.cloned().collect()))
+    names.cloned().collect()
+}
+
+/// On a cluster: continues the volatile topics of the previous leader, and replicates them.
+async fn replicate(
+    hub: &Hub,
+    namespaces: &[String],
+    storage: &Storage,
+) -> Result<Option<Arc<TopicReplicator>>, StartError> {
+    let Some(cluster) = &storage.administrator else { return Ok(None) };
+    let taken = TopicReplicator::take_over(hub.replicate(namespaces), &storage.store, cluster).await;
+    let replicator = Arc::new(taken.map_err(StartError::Topics)?);
+    storage.tasks.spawn(Arc::clone(&replicator).run());
+    Ok(Some(replicator))
 }

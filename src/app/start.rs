@@ -50,8 +50,8 @@ pub enum StartError {
     /// The accounts cannot be opened.
     #[error("cannot open the accounts")]
     Accounts(#[from] OpenAccountsError),
-    /// The durable histories of topics cannot be opened.
-    #[error("cannot open the durable histories of topics")]
+    /// The histories of topics cannot be opened.
+    #[error("cannot open the histories of topics")]
     Topics(#[source] StoreError),
     /// The namespace of a state provider is empty, reserved or used twice.
     #[error(transparent)]

@@ -124,6 +124,7 @@ pub(super) fn publish(error: &PublishError) -> MethodError {
         PublishError::NotPortable(_) => MethodError::invalid([error]),
         PublishError::Tags => MethodError::invalid([format!("/tags: {error}")]),
         PublishError::NotPersisted(_) => ErrorCode::StoreUnavailable.into(),
+        PublishError::NotReplicated => ErrorCode::RequestInterrupted.into(),
         PublishError::Stopped => ErrorCode::ServerDraining.into(),
     }
 }

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use crate::cluster_nodes::Cluster;
 
-const TOPICS: &str = "
+pub(crate) const TOPICS: &str = "
 atlas.topics = [\"channels:a\"]
 [topics.namespaces]
 chat = { subscribe = \"everyone\", publish = \"everyone\", history_size = 1000, history_bytes = \"16MiB\" }
@@ -16,7 +16,12 @@ channels = { subscribe = \"everyone\", publish = \"everyone\", history_size = 10
 
 const MOVES: &str = "helios-starling.v1, helios-starling.move";
 
-async fn publish(cluster: &Cluster, node: usize, topic: &str, all: impl IntoIterator<Item = Value>) {
+pub(crate) async fn publish(
+    cluster: &Cluster,
+    node: usize,
+    topic: &str,
+    all: impl IntoIterator<Item = Value>,
+) {
     cluster.serves(node);
     let mut publisher = MockStarling::connect(&cluster.url(node)).await;
     for data in all {
@@ -26,7 +31,7 @@ async fn publish(cluster: &Cluster, node: usize, topic: &str, all: impl IntoIter
 }
 
 /// A subscriber that has lost its connection.
-async fn absent_subscriber(cluster: &Cluster, node: usize, topics: &[&str]) -> MockStarling {
+pub(crate) async fn absent_subscriber(cluster: &Cluster, node: usize, topics: &[&str]) -> MockStarling {
     cluster.serves(node);
     let mut subscriber = MockStarling::connect(&cluster.url(node)).await;
     for topic in topics {
@@ -39,7 +44,7 @@ async fn absent_subscriber(cluster: &Cluster, node: usize, topics: &[&str]) -> M
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn volatile_topics_go_on_after_a_stop_and_report_a_gap_after_a_crash() {
+async fn volatile_topics_go_on_after_a_stop() {
     let mut cluster = Cluster::start("serve", TOPICS);
     let mut ann = absent_subscriber(&cluster, 0, &["chat:a", "channels:a"]).await;
     // She is away for two handovers.
@@ -57,13 +62,6 @@ async fn volatile_topics_go_on_after_a_stop_and_report_a_gap_after_a_crash() {
     for number in 0..3 {
         assert_eq!(ann.expect_publication("chat:a").await, number);
     }
-
-    ann.cut();
-    publish(&cluster, leader, "chat:a", [json!("lost")]).await;
-    cluster.kill(leader);
-    cluster.serves((leader + 1) % 3);
-    ann.set_url(&cluster.url((leader + 1) % 3));
-    assert_eq!(ann.resume().await.topics["chat:a"]["reason"], "other_history");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -158,7 +156,7 @@ async fn a_client_that_can_move_keeps_its_socket_until_the_next_leader_has_its_s
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_only_node_of_a_cluster_keeps_nobody_waiting_and_continues_its_topics() {
+async fn the_only_node_of_a_cluster_keeps_nobody_waiting_and_reports_a_gap() {
     let mut cluster = Cluster::planned("serve", TOPICS);
     cluster.members.truncate(1);
     cluster.run(0);
@@ -176,7 +174,7 @@ async fn the_only_node_of_a_cluster_keeps_nobody_waiting_and_continues_its_topic
     closed.await.unwrap();
     cluster.run(0);
     cluster.serves(0);
-    assert_eq!(ann.resume().await.topics["chat:a"]["replayed"], 1);
+    assert_eq!(ann.resume().await.topics["chat:a"]["reason"], "other_history");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -29,7 +29,7 @@ impl Cluster {
     }
 
     /// A metric of one node; 0 if it has none yet.
-    fn metric(&self, number: usize, name: &str) -> u64 {
+    pub(crate) fn metric(&self, number: usize, name: &str) -> u64 {
         let page = format!("http://{}/metrics", self.members[number].metrics);
         let page = agent().get(page).call().unwrap().body_mut().read_to_string().unwrap();
         page.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' ')?.parse().ok()).unwrap_or(0)

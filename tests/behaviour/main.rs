@@ -30,6 +30,7 @@ mod cluster_links;
 mod cluster_nodes;
 mod cluster_port;
 mod cluster_serve;
+mod cluster_standby;
 mod cluster_universes;
 mod config_changes;
 mod conformance;

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use openraft::{ChangeMembers, Instant};
 use serde::Serialize;
 
+use crate::admin_request::AdminRequest;
 use crate::handler::error;
 use crate::node::RaftNode;
 use crate::raft_types::Member;
@@ -13,7 +14,7 @@ use crate::reports::{
     LogIndices, NodeAdded, NodePromoted, NodeRemoved, NodeRole, SnapshotReport, SnapshotTaken,
     StatisticsReset,
 };
-use crate::wire::{AdminRequest, NodeRequest, NodeResponse};
+use crate::wire::{NodeRequest, NodeResponse};
 
 impl RaftNode {
     /// Executes a request of the operator of the cluster.

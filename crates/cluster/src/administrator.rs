@@ -10,9 +10,11 @@ use thiserror::Error;
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 
+use crate::admin_request::AdminRequest;
 use crate::node::RaftNode;
 use crate::reports::{ClusterStatus, LatencyReport, LeaderTransferred};
-use crate::wire::{AdminRequest, NodeRequest, NodeResponse};
+use crate::tcp::Dialer;
+use crate::wire::{NodeRequest, NodeResponse};
 
 /// How often a request follows the leader.
 const REDIRECTS_MAX: usize = 3;
@@ -22,6 +24,7 @@ const REDIRECTS_MAX: usize = 3;
 #[derive(Clone)]
 pub struct Administrator {
     pub(crate) node: Arc<RaftNode>,
+    pub(crate) dialer: Dialer,
     /// Its timers run there.
     pub(crate) runtime: Handle,
 }

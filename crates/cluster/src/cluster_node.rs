@@ -11,17 +11,19 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinHandle;
 use tokio_rustls::TlsAcceptor;
 
+use crate::admin_request::AdminRequest;
 use crate::administrator::Administrator;
 use crate::error::ClusterError;
 use crate::node::RaftNode;
 use crate::options::{ClusterOptions, ReadConsistency};
 use crate::raft_types::{FEATURE_LEVEL, Member};
 use crate::relay::{Relay, Uplink};
+use crate::rpc::NodeCall;
 use crate::server::{Forwarded, NodeServer, bind};
 use crate::tcp::Dialer;
 use crate::tls;
 use crate::transfer::TransferRequest;
-use crate::wire::{AdminRequest, NodeResponse};
+use crate::wire::NodeResponse;
 
 /// Stack of the threads that execute requests: long keys and large commits need it. Unused stack
 /// takes no memory.
@@ -124,6 +126,11 @@ impl ClusterNode {
         self.node.transfers.subscribe()
     }
 
+    /// Returns the calls that arrive through [`Administrator::channel`]. Call it once.
+    pub fn calls(&self) -> mpsc::Receiver<NodeCall> {
+        self.node.subscribe_to_calls()
+    }
+
     /// Stops the node at once: later requests fail, and the outcome of those in progress is
     /// unknown.
     pub async fn close(&self) {
@@ -135,7 +142,11 @@ impl ClusterNode {
 
     /// Returns what administers the cluster from this node.
     pub fn administrator(&self) -> Administrator {
-        Administrator { node: Arc::clone(&self.node), runtime: self.handle.clone() }
+        Administrator {
+            node: Arc::clone(&self.node),
+            dialer: self.dialer.clone(),
+            runtime: self.handle.clone(),
+        }
     }
 
     /// Returns what takes clients to the leader.

@@ -7,9 +7,10 @@
 //! Reading order: `options`, `raft_types`, `log_storage`, `state_machine` (what the consensus works
 //! on), `wire`, `append_stream`, `network`, `handler` (between nodes), `node`, `proposer`,
 //! `members`, `admin`, `transfer`, `statistics`; `tcp`, `server`, `relay`, `multiplex`,
-//! `departure`, `cluster_node` (sockets and threads).
+//! `departure`, `rpc`, `cluster_node` (sockets and threads).
 
 mod admin;
+mod admin_request;
 mod administrator;
 mod append_stream;
 mod certificates;
@@ -29,6 +30,7 @@ mod proposer;
 mod raft_types;
 mod relay;
 pub mod reports;
+mod rpc;
 mod server;
 #[cfg(test)]
 mod simulation;
@@ -39,6 +41,7 @@ mod tls;
 mod transfer;
 mod wire;
 
+pub use admin_request::AdminRequest;
 pub use administrator::{AdminError, Administrator};
 pub use certificates::{CertificateError, issue_certificates};
 pub use cluster_node::ClusterNode;
@@ -46,8 +49,9 @@ pub use error::ClusterError;
 pub use multiplex::ForwardingNode;
 pub use options::{ClusterOptions, ClusterTls, FollowerWrites, ReadConsistency};
 pub use relay::Relay;
+pub use rpc::{NodeCall, NodeChannel};
 pub use server::Forwarded;
 pub use tcp::{Stream, call};
 pub use tls::NODE_NAME;
 pub use transfer::TransferRequest;
-pub use wire::{AdminRequest, ClientPort, Departure, NodeRequest, NodeResponse};
+pub use wire::{ClientPort, Departure, NodeRequest, NodeResponse};

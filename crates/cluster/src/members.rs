@@ -10,11 +10,12 @@ use futures_util::future::BoxFuture;
 use openraft::errors::{ClientWriteError, RaftError};
 use openraft::{ChangeMembers, Instant};
 
+use crate::admin_request::AdminRequest;
 use crate::handler::error;
 use crate::network::{Dial, NodeLink};
 use crate::node::RaftNode;
 use crate::raft_types::{Member, RaftTypes};
-use crate::wire::{AdminRequest, Description, NodeRequest, NodeResponse};
+use crate::wire::{Description, NodeRequest, NodeResponse};
 
 /// Time between attempts to find the others.
 const RETRY: Duration = Duration::from_millis(250);

@@ -1,8 +1,8 @@
 //! A running node of a cluster: leader election and replication by Raft, the store, and the tasks
 //! between them.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use openraft::async_runtime::watch::WatchReceiver;
@@ -11,7 +11,7 @@ use openraft::raft::ReadPolicy;
 use openraft::{Config, Instant as _, Raft, SnapshotPolicy};
 use parking_lot::Mutex;
 use store::{FlushMode, Replica, ReplicaStart, ReplicatedLog, Store, StoreError};
-use tokio::sync::broadcast;
+use tokio::sync::{broadcast, mpsc};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
@@ -22,6 +22,7 @@ use crate::members::{AskAnyone, ask_anyone};
 use crate::network::{Dial, Network};
 use crate::options::{ClusterOptions, FollowerWrites, ReadConsistency};
 use crate::raft_types::{Member, RaftTypes};
+use crate::rpc::NodeCall;
 use crate::state_machine::{StateMachine, blocking};
 use crate::statistics::{RaftState, SnapshotKind, Statistics};
 use crate::transfer::Transfers;
@@ -52,6 +53,8 @@ pub(crate) struct RaftNode {
     /// The last term whose leader has said so. It closes the connections of its clients itself.
     pub(crate) ending_term: AtomicU64,
     pub(crate) transfers: Transfers,
+    /// Takes the calls to the program on this node.
+    pub(crate) program: OnceLock<mpsc::Sender<NodeCall>>,
     /// Whether a task is about to append a blank entry.
     pub(crate) resuming: AtomicBool,
     /// Addresses of nodes whose cluster this one was told to join.
@@ -122,6 +125,7 @@ impl RaftNode {
             departures: broadcast::Sender::new(16),
             ending_term: AtomicU64::new(0),
             transfers: Transfers::default(),
+            program: OnceLock::new(),
             resuming,
             invited: Mutex::default(),
             ask: ask_anyone(&dial),

@@ -53,7 +53,9 @@ impl fmt::Display for LogRecords {
 /// The features of this version of the program that all nodes must have before one may use them,
 /// such as a new kind of entry. A change that adds one increases it, and asks `Node::level` before
 /// using it.
-pub(crate) const FEATURE_LEVEL: u32 = 1;
+///
+/// 2: volatile topics have a standby, whose copy each new leader must invalidate.
+pub(crate) const FEATURE_LEVEL: u32 = 2;
 
 /// A node of the cluster, as the others know it.
 #[derive(Clone, Default, PartialEq, Eq, Debug, Serialize, Deserialize)]

@@ -121,7 +121,15 @@ impl NodeServer {
         // A connection that says nothing must not keep its place.
         let mut next = tokio::time::timeout(FIRST_REQUEST, wire::receive(&mut stream)).await??;
         while let Some((request, bytes)) = next {
+            let mut body = Vec::new();
             let response = match request {
+                NodeRequest::Call => match self.node.call_program(bytes).await {
+                    Ok(response) => {
+                        body = response;
+                        NodeResponse::Done(true.into())
+                    }
+                    Err(text) => handler::error(text),
+                },
                 NodeRequest::Client { address: client, port } => match self.forward.reserve().await {
                     Ok(place) if self.node.takes_clients() => {
                         wire::send(&mut stream, &NodeResponse::Done(true.into()), &[]).await?;
@@ -142,7 +150,7 @@ impl NodeServer {
                 }
                 request => self.node.handle(request, bytes).await,
             };
-            wire::send(&mut stream, &response, &[]).await?;
+            wire::send(&mut stream, &response, &body).await?;
             next = wire::receive(&mut stream).await?;
         }
         Ok(())

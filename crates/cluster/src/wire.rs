@@ -15,6 +15,7 @@ use serde_json::Value;
 use store::{LogPosition, SnapshotMeta, Vote};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
+use crate::admin_request::AdminRequest;
 use crate::raft_types::Member;
 
 /// The version of this protocol. A node answers those of older ones.
@@ -110,6 +111,8 @@ pub enum NodeRequest {
     },
     /// The caller stops: the clients that it forwards should move to another node.
     Leaving(Departure),
+    /// The bytes that follow are for the program on the node, and so are those of its response.
+    Call,
 }
 
 /// A node that stops. It keeps the connections of its clients until they have moved.
@@ -141,57 +144,6 @@ pub struct VoteRequest {
     pub last: Option<LogPosition>,
     /// Whether the leader has asked it to take over.
     pub transfer: bool,
-}
-
-/// A request of the operator of the cluster.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum AdminRequest {
-    /// The state of the node.
-    Status,
-    /// How fast the other nodes answer this one.
-    Latency,
-    /// How long the node has run, and in which role.
-    Uptime {
-        /// How many events to list.
-        events: usize,
-        /// How many runs to list.
-        sessions: usize,
-    },
-    /// The snapshots of the node.
-    Snapshots {
-        /// How many events to list.
-        events: usize,
-    },
-    /// Forgets what one of the three is about.
-    Reset {
-        /// "latency", "uptime" or "snapshots".
-        statistics: String,
-    },
-    /// Adds a node that runs and is new.
-    Add {
-        /// Its name, if it must be that one.
-        node: Option<String>,
-        /// Its address for other nodes.
-        address: String,
-    },
-    /// Lets a node that only follows vote.
-    Promote {
-        /// Its name or id.
-        node: String,
-    },
-    /// Removes a node.
-    Remove {
-        /// Its name or id.
-        node: String,
-    },
-    /// Makes another node the leader.
-    Transfer {
-        /// Its name or id; `None` is the one with the most entries.
-        node: Option<String>,
-    },
-    /// Takes a snapshot.
-    Snapshot,
 }
 
 /// The response to a request.

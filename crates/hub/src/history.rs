@@ -46,6 +46,16 @@ impl HistoryBuffer {
         self.entries.len()
     }
 
+    /// Returns how many of the newest publications can be replayed and take at most `bytes`.
+    pub(super) fn recoverable_within(&self, bytes: usize) -> usize {
+        let recoverable = self.entries.len().min((self.offset - self.lost) as usize);
+        if self.bytes <= bytes {
+            return recoverable;
+        }
+        let newest_first = self.entries.iter().rev().take(recoverable);
+        newest_first.scan(bytes, |room, it| room.checked_sub(it.weight()).map(|rest| *room = rest)).count()
+    }
+
     /// Advances to `offset` without storing anything: no earlier position can be recovered.
     pub(super) fn skip_to(&mut self, offset: u64) {
         self.offset = offset;
@@ -91,7 +101,7 @@ impl HistoryBuffer {
         }
     }
 
-    /// Returns all publications after a position.
+    /// Returns all publications after a position. `epoch` is the one that its offset has here.
     pub(super) fn since(
         &self,
         epoch: u32,

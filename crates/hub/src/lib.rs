@@ -4,7 +4,7 @@
 //! and `round` do the fan-out to many subscribers, and `subscriber` tracks each of them.
 //! `subscribe` and `publish` hold the public operations, `presence` knows which sessions are in a
 //! topic, `maintenance` runs the timers, `durable_history` handles histories that outlive the
-//! process, `snapshot` those that move to another server, and `outlet` publications between
+//! process, `replication` those with a copy on a standby, and `outlet` publications between
 //! servers. A topic's lock orders its publications, so that every subscriber gets them in that
 //! order.
 //!
@@ -35,9 +35,9 @@ mod presence_page;
 mod publication;
 mod publish;
 mod queries;
+mod replication;
 mod round;
 mod shard;
-mod snapshot;
 mod subscribe;
 mod subscriber;
 mod subscription;
@@ -56,7 +56,7 @@ pub use position::Position;
 pub use presence_page::{PresenceGrouping, PresenceMember, PresencePage};
 pub use publish::{PublishError, PublishReceipt, PublishRequest, Sender, StartedPublication};
 pub use queries::{HistoryEntry, TopicListEntry, TopicSummary, TopicTotals};
-pub use snapshot::TopicsSnapshot;
+pub use replication::{ReplicationSource, TopicChanges, TopicReplica};
 pub use subscribe::{PositionLost, StartedSubscription, SubscribeError, SubscribeRequest};
 pub use subscription::Subscription;
 
@@ -69,6 +69,7 @@ use tokio::sync::{Notify, Semaphore, oneshot};
 
 use self::maintenance::Tasks;
 use self::namespace::Namespaces;
+use self::replication::ChangeQueue;
 use self::shard::Shard;
 use self::topic_table::TopicTable;
 use base::{Clock, Random};
@@ -118,6 +119,7 @@ struct Inner {
     /// publication id.
     pending_publishes: Mutex<HashMap<u64, oneshot::Sender<usize>>>,
     last_publish_id: AtomicU64,
+    changes: ChangeQueue,
     closed: AtomicBool,
 }
 
@@ -138,6 +140,7 @@ impl Hub {
             history_bytes: AtomicU64::new(0),
             pending_publishes: Mutex::default(),
             last_publish_id: AtomicU64::new(0),
+            changes: ChangeQueue::default(),
             closed: AtomicBool::new(false),
             options: options.clone(),
             deps,

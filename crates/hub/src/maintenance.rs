@@ -99,6 +99,7 @@ impl Hub {
         self.0.closed.store(true, Ordering::SeqCst);
         self.0.tasks_changed.notify_one();
         self.0.in_flight.close();
+        self.0.changes.close();
         self.0.shards.read().iter().for_each(|shard| shard.close());
         self.0.pending_publishes.lock().clear();
     }
@@ -131,10 +132,11 @@ impl Hub {
         }
     }
 
-    fn expire(&self, state: &mut TopicState, topic: &Arc<Topic>) {
+    pub(super) fn expire(&self, state: &mut TopicState, topic: &Arc<Topic>) {
         let (before, now_ms) = (state.history.bytes(), self.0.deps.clock.now_ms());
         state.history.expire(now_ms, topic.namespace.options().history_age.as_ms());
         self.history_changed(before, state.history.bytes());
+        self.mark_changed(topic, state);
         self.schedule_expiry(topic, state);
         self.schedule_idle_check(topic, state);
     }
@@ -171,9 +173,9 @@ impl Hub {
         self.plan(topic, TaskKind::Idle(state.used), self.0.options.linger.as_ms());
     }
 
-    fn forget(&self, topic: &Arc<Topic>, used: u32) {
+    pub(super) fn forget(&self, topic: &Arc<Topic>, used: u32) {
         topic.state.lock().idle_planned = false;
-        if self.0.table.forget(topic, used) {
+        if self.0.table.forget(topic, used, |state| self.mark_changed(topic, state)) {
             self.0.deps.metrics.topics.set(self.0.table.count() as i64);
         } else {
             self.schedule_idle_check(topic, &mut topic.state.lock());

@@ -23,6 +23,8 @@ pub struct TopicMetrics {
     pub recoveries: IntCounterVec,
     /// Approximate size of all histories, in bytes.
     pub history_bytes: IntGauge,
+    /// 1 on the leader of a cluster while a standby has its volatile topics.
+    pub standbys: IntGauge,
     /// Time from a publication until it is queued for every subscriber (fan-out).
     pub fanout_duration: Histogram,
 }
@@ -43,6 +45,7 @@ impl MetricGroup for TopicMetrics {
             ),
             recoveries: counters(of, "helios_topic_recoveries_total", positions, &["outcome"]),
             history_bytes: gauge(of, "helios_topic_history_bytes", "Bytes of histories"),
+            standbys: gauge(of, "helios_topic_standbys", "Nodes with a current copy of the volatile topics"),
             fanout_duration: histogram(
                 of,
                 "helios_topic_fanout_seconds",
@@ -57,6 +60,7 @@ impl TopicMetrics {
     /// counted down one by one.
     pub fn server_ended(&self) {
         self.topics.set(0);
+        self.standbys.set(0);
         self.history_bytes.set(0);
     }
 }

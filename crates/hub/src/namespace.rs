@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 
 use foldhash::fast::RandomState;
 
@@ -19,6 +19,8 @@ pub struct TopicNamespace {
     /// The highest offset of any topic that was evicted. New topics start here, so that offsets
     /// never repeat.
     pub(super) floor: AtomicU64,
+    /// Whether a standby gets its topics.
+    pub(super) replicated: AtomicBool,
     /// Patterns that have subscribers.
     pub(super) patterns: Patterns,
 }
@@ -44,6 +46,10 @@ impl TopicNamespace {
         self.epoch.store(epoch, Ordering::Relaxed);
     }
 
+    pub(super) fn is_replicated(&self) -> bool {
+        self.replicated.load(Ordering::Relaxed)
+    }
+
     /// Whether topics of this namespace have a history.
     pub(super) fn has_history(&self) -> bool {
         self.options.history_size > 0 && !self.options.history_age.is_zero()
@@ -62,6 +68,7 @@ impl Namespaces {
                 options: options.clone(),
                 epoch: AtomicU32::new(if options.durable { durable_epoch } else { epoch }),
                 floor: AtomicU64::new(0),
+                replicated: AtomicBool::new(false),
                 patterns: Patterns::default(),
             };
             (name.as_str().into(), Arc::new(namespace))

@@ -116,6 +116,10 @@ pub enum PublishError {
     /// The durable history cannot be written.
     #[error(transparent)]
     NotPersisted(#[from] NotPersisted),
+    /// The leader of a cluster has ended before its standby had the publication. Some subscribers
+    /// may have it.
+    #[error("the server has stopped before the publication was replicated")]
+    NotReplicated,
     /// The server is shutting down.
     #[error("the server is shutting down")]
     Stopped,
@@ -136,17 +140,22 @@ const TAG_BYTES_MAX: usize = 256;
 
 impl Hub {
     /// Publishes a message. Returns once it is queued for every subscriber and, with a durable
-    /// history, is on disk.
+    /// history, is on disk; on a cluster, once the standby has it.
     ///
     /// # Errors
     /// If the topic is not available, the data is too long, or the history cannot be written.
     pub async fn publish(&self, request: PublishRequest) -> Result<PublishReceipt, PublishError> {
-        Ok(self.start_publication(request).await?.delivered().await)
+        let waits = !request.ephemeral && self.namespace(&request.topic).is_some_and(|it| it.is_replicated());
+        let started = self.start_publication(request).await?;
+        if waits && !self.0.changes.replicated().await {
+            return Err(PublishError::NotReplicated);
+        }
+        Ok(started.delivered().await)
     }
 
-    /// Publishes a message without waiting for its subscribers. Publications that are started one
-    /// after the other arrive in this order. While too many are on their way, this waits for them
-    /// ([`crate::TopicOptions::in_flight_max`]).
+    /// Publishes a message without waiting for its subscribers or a standby. Publications that are
+    /// started one after the other arrive in this order. While too many are on their way, this
+    /// waits for them ([`crate::TopicOptions::in_flight_max`]).
     ///
     /// # Errors
     /// As for [`Hub::publish`].
@@ -211,7 +220,6 @@ impl Hub {
             if state.gone {
                 continue;
             }
-            // Under the lock: a snapshot has every position that was given out.
             if self.is_closed() {
                 return Err(PublishError::Stopped);
             }
@@ -273,6 +281,7 @@ impl Hub {
         state.used = state.used.wrapping_add(1);
         self.append_to_history(topic, state, &publication);
         self.enqueue_on_shards(topic, state, &publication, fanout);
+        self.mark_changed(topic, state);
         self.schedule_idle_check(topic, state);
         publication
     }

@@ -106,7 +106,7 @@ impl Hub {
         let history = &state.history;
         let position = topic.position(history.offset());
         let chosen = match since {
-            Some(since) => history.since(topic.namespace.epoch(), since).map(|mut all| {
+            Some(since) => history.since(topic.position(since.offset).epoch, since).map(|mut all| {
                 all.truncate(limit);
                 all
             }),

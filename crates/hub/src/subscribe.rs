@@ -138,10 +138,13 @@ impl Hub {
         shard: &Arc<Shard>,
         request: SubscribeRequest<'_>,
     ) -> StartedSubscription {
-        let epoch = topic.namespace.epoch();
+        // The subscriber gets a position, also if nothing is ever published.
+        if state.replication.is_new() {
+            self.mark_changed(topic, state);
+        }
         let replay = request.since.map(|since| match topic.pattern {
             Some(_) => Err(PositionLost::Pattern),
-            None => state.history.since(epoch, since),
+            None => state.history.since(topic.position(since.offset).epoch, since),
         });
         let now = topic.position(state.history.offset());
         let position = request.since.filter(|_| matches!(replay, Some(Ok(_)))).unwrap_or(now);

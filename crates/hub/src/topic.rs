@@ -1,6 +1,7 @@
 //! A topic, and the lock that orders its publications.
 
-use std::sync::Arc;
+use std::ops::RangeInclusive;
+use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
 
@@ -8,6 +9,7 @@ use super::history::HistoryBuffer;
 use super::namespace::TopicNamespace;
 use super::position::Position;
 use super::presence::Presence;
+use super::replication::ReplicationCursor;
 use super::shard::Shard;
 use protocol::TopicPattern;
 
@@ -19,6 +21,9 @@ pub(super) struct Topic {
     pub(super) id: u64,
     pub(super) namespace: Arc<TopicNamespace>,
     pub(super) pattern: Option<TopicPattern>,
+    /// The last position of each earlier primary, if the topic was taken over. What one of them has
+    /// published after that is lost, and the epoch tells it from what has its offset now.
+    pub(super) former_epochs: OnceLock<Box<[Position]>>,
     pub(super) state: Mutex<TopicState>,
 }
 
@@ -29,6 +34,7 @@ pub(super) struct TopicState {
     /// The shards with subscribers of this topic, and how many each has.
     pub(super) shards: Vec<(Arc<Shard>, usize)>,
     pub(super) presence: Option<Box<Presence>>,
+    pub(super) replication: ReplicationCursor,
     /// Whether the durable history was loaded.
     pub(super) loaded: bool,
     /// The topic was evicted from the table: callers that hold it must look it up again.
@@ -49,12 +55,20 @@ impl Topic {
         offset: u64,
     ) -> Self {
         let state = TopicState { history: HistoryBuffer::after(offset), ..TopicState::default() };
-        Self { name, id, namespace, pattern, state: Mutex::new(state) }
+        Self { name, id, namespace, pattern, former_epochs: OnceLock::new(), state: Mutex::new(state) }
     }
 
     /// Returns the position of an offset.
     pub(super) fn position(&self, offset: u64) -> Position {
-        Position { epoch: self.namespace.epoch(), offset }
+        let former = self.former_epochs.get().and_then(|ends| ends.iter().find(|end| offset <= end.offset));
+        Position { epoch: former.map_or_else(|| self.namespace.epoch(), |end| end.epoch), offset }
+    }
+
+    /// Returns the last position of each epoch among these offsets.
+    pub(super) fn epoch_ends(&self, offsets: RangeInclusive<u64>) -> Vec<Position> {
+        let (first, last) = offsets.into_inner();
+        let former = self.former_epochs.get().into_iter().flatten().copied();
+        former.filter(|end| (first..last).contains(&end.offset)).chain([self.position(last)]).collect()
     }
 }
 

@@ -9,7 +9,7 @@ use foldhash::fast::RandomState;
 use parking_lot::Mutex;
 
 use super::namespace::TopicNamespace;
-use super::topic::Topic;
+use super::topic::{Topic, TopicState};
 
 /// The number of maps, each with its own lock.
 const PARTS: usize = 16;
@@ -72,14 +72,16 @@ impl TopicTable {
         Ok(topic)
     }
 
-    /// Evicts a topic that is idle and has not been used since `used`.
-    pub(super) fn forget(&self, topic: &Topic, used: u32) -> bool {
+    /// Evicts a topic that is idle and has not been used since `used`. `evicted` runs before
+    /// another topic can get its name.
+    pub(super) fn forget(&self, topic: &Topic, used: u32, evicted: impl FnOnce(&mut TopicState)) -> bool {
         let mut part = self.part(&topic.name).lock();
         let mut state = topic.state.lock();
         if state.is_in_use() || state.used != used || state.gone {
             return false;
         }
         state.gone = true;
+        evicted(&mut state);
         topic.namespace.floor.fetch_max(state.history.offset(), Ordering::Relaxed);
         part.remove(&topic.name);
         if part.capacity() > 1_024 && part.len() * 4 < part.capacity() {

@@ -1,6 +1,7 @@
 //! A server on several nodes. One of them, the leader of the store, serves all clients; the others
 //! forward theirs to it. When it fails, another one takes over with everything that the store has,
 //! as after a restart: sessions, requests in progress, jobs, accounts, universes, durable topics.
+//! Volatile topics come from a standby.
 
 mod arriving;
 mod backup_turns;
@@ -24,6 +25,7 @@ pub(crate) use self::port_relay::PortRelay;
 use self::supervisor::Supervisor;
 use super::builder::HeliosBuilder;
 use super::start::{ServerSockets, StartError};
+use crate::adapters::run_topic_standby;
 use crate::config::Config;
 use crate::gateway::{MetricsPort, StartingServer};
 use listener::ListenError;
@@ -103,6 +105,7 @@ impl ClusterServer {
         let starting = StartingServer::start(deps.metrics.group(), gateway, metrics_port.as_ref())?;
         let (node, forwarded) = ClusterNode::start(&config.cluster, &config.store, deps, &clients).await?;
         drop(starting);
+        tokio::spawn(run_topic_standby(node.calls()));
         let open = |listener| {
             MetricsPort::open(listener, &config.gateway, &node.store(), Some(node.administrator()))
         };

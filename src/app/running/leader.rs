@@ -68,7 +68,7 @@ impl RunningServer {
         }
     }
 
-    /// Finishes running requests, and leaves sessions and topics in the store for the next leader.
+    /// Finishes running requests, and leaves sessions and topics to the next leader.
     /// Clients that can move keep their sockets (make before break). The server writes nothing
     /// after this. `closing` is its listener, if that is to refuse new clients; otherwise they wait
     /// in its backlog.
@@ -94,15 +94,15 @@ impl RunningServer {
         wait_until(CLOSING_WAIT, || starlings.count() <= moving.count()).await;
         starlings.detach_all();
         let topics = async {
-            if let Some(handover) = &self.domain.topic_handover {
-                handover.send(&self.domain.hub).await;
+            // Its subscribers and their sessions refer to each other, and this process may go on.
+            self.domain.hub.close();
+            if let Some(replicator) = &self.domain.topic_replicator {
+                replicator.flush().await;
             }
         };
         tokio::join!(starlings.persist_or_end_all(), topics);
         drop((self.port.take(), self.console.take()));
         self.domain.close().await;
-        // Its subscribers and their sessions refer to each other, and this process may go on.
-        self.domain.hub.close();
         self.storage.tasks.cancel();
         info!(moving = moving.count(), took_ms = started.elapsed().as_millis() as u64, "drained");
         moving

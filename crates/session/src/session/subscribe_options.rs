@@ -114,6 +114,7 @@ pub(crate) fn publish(
                 Ok(PublishResult { position: published.position.to_string(), delivered: published.delivered })
             }
             Err(PublishError::NotPersisted(_)) => Err(ErrorCode::StoreUnavailable.into()),
+            Err(PublishError::NotReplicated) => Err(ErrorCode::RequestInterrupted.into()),
             Err(PublishError::Stopped) => Err(ErrorCode::ServerDraining.into()),
             // An error of the application, not of the caller.
             Err(error) => {

@@ -1,0 +1,82 @@
+//! Remote procedure calls between the programs on the nodes, beside the log: opaque bytes over the
+//! port and the TLS of the cluster.
+
+use std::fmt::{self, Debug};
+use std::io;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use tokio::sync::{mpsc, oneshot};
+
+use crate::administrator::Administrator;
+use crate::network::{Dial, NodeLink};
+use crate::node::RaftNode;
+use crate::tcp::TcpLink;
+use crate::wire::{NodeRequest, NodeResponse};
+
+/// A call to the program on this node.
+#[derive(Debug)]
+pub struct NodeCall {
+    /// What the caller has sent.
+    pub request: Bytes,
+    /// Takes the response, or the reason why there is none.
+    pub reply: oneshot::Sender<Result<Vec<u8>, String>>,
+}
+
+/// The way to the program on one node, which may be this one. It connects when it is used.
+pub struct NodeChannel {
+    own: Arc<RaftNode>,
+    to: u64,
+    link: TcpLink,
+}
+
+impl Administrator {
+    /// Returns a channel to the member with this id, if there is one.
+    pub fn channel(&self, to: u64) -> Option<NodeChannel> {
+        let members = self.node.server_metrics().membership_config;
+        let link = self.dialer.dial(Some(to), &members.membership().get_node(&to)?.address);
+        Some(NodeChannel { own: Arc::clone(&self.node), to, link })
+    }
+}
+
+impl NodeChannel {
+    /// Sends a request once, and waits for its response without a time limit.
+    ///
+    /// # Errors
+    /// If the node has left the cluster, cannot be reached, or refuses.
+    pub async fn call(&mut self, request: Vec<u8>) -> io::Result<Bytes> {
+        if self.to == self.own.id() {
+            return self.own.call_program(request.into()).await.map(Bytes::from).map_err(io::Error::other);
+        }
+        if self.own.server_metrics().membership_config.membership().get_node(&self.to).is_none() {
+            return Err(io::Error::other("the node has left the cluster"));
+        }
+        match self.link.call(NodeRequest::Call, request).await? {
+            (NodeResponse::Done(_), response) => Ok(response),
+            (NodeResponse::Error { text, .. }, _) => Err(io::Error::other(text)),
+            (other, _) => Err(io::Error::other(format!("an unexpected response: {other:?}"))),
+        }
+    }
+}
+
+impl Debug for NodeChannel {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("NodeChannel").field(&self.to).finish()
+    }
+}
+
+impl RaftNode {
+    /// Only the first receiver gets the calls.
+    pub(crate) fn subscribe_to_calls(&self) -> mpsc::Receiver<NodeCall> {
+        let (sender, calls) = mpsc::channel(1);
+        self.program.get_or_init(|| sender);
+        calls
+    }
+
+    pub(crate) async fn call_program(&self, request: Bytes) -> Result<Vec<u8>, String> {
+        const NOBODY: &str = "the program on this node takes no calls";
+        let (reply, response) = oneshot::channel();
+        self.program.get().ok_or(NOBODY)?.send(NodeCall { request, reply }).await.map_err(|_| NOBODY)?;
+        response.await.map_err(|_| NOBODY)?
+    }
+}

@@ -1,0 +1,186 @@
+//! Replication from hub to hub, with fail-overs at any moment.
+
+use std::pin::{Pin, pin};
+use std::task::{Context, Poll, Waker};
+
+use proptest::prelude::*;
+
+use super::*;
+use crate::fanout::FanoutCompletion;
+use crate::publish::PublishedBy;
+use crate::{
+    HubDeps, NamespaceOptions, Position, PositionLost, PublishError, PublishRequest, Sender, TopicOptions,
+};
+use base::Clock;
+use protocol::Payload;
+use telemetry::Metrics;
+
+const HISTORY: usize = 4;
+
+/// A hub that replicates `chat` and not `other`, with its standby.
+struct Primary {
+    hub: Hub,
+    source: ReplicationSource,
+    standby: TopicReplica,
+}
+
+fn over_the_wire(changes: &TopicChanges) -> TopicChanges {
+    serde_json::from_str(&serde_json::to_string(changes).unwrap()).unwrap()
+}
+
+fn request(topic: &str, number: usize) -> PublishRequest {
+    PublishRequest::new(topic, Payload::json(&number).unwrap())
+}
+
+impl Primary {
+    /// Takes over from a copy, a topic at a time.
+    fn after(mut copy: TopicReplica) -> Self {
+        let mut options = TopicOptions::default();
+        let rules = NamespaceOptions { history_size: HISTORY, ..NamespaceOptions::open() };
+        options.namespaces.extend(["chat", "other"].map(|name| (name.to_owned(), rules.clone())));
+        let (clock, metrics, frame) = (Clock::manual(1), Metrics::new().group(), |_, _: &_, _: &mut _| {});
+        let deps = HubDeps { clock, metrics, frame, burst_bytes: 1, histories: None, outlet: None };
+        let hub = Hub::new(&options, deps);
+        let source = hub.replicate(&["chat".to_owned()]);
+        let pages = std::iter::repeat_with(|| over_the_wire(&copy.take_page(1)));
+        pages.take_while(|page| page.count() > 0).for_each(|page| source.restore(page));
+        let mut primary = Self { hub, source, standby: TopicReplica::default() };
+        primary.change_standby();
+        primary
+    }
+
+    fn change_standby(&mut self) {
+        self.source.stop();
+        self.standby = TopicReplica::default();
+        self.source.start();
+        self.source.make_synchronous();
+        self.replicate();
+    }
+
+    fn replicate(&mut self) {
+        self.standby.apply(over_the_wire(&self.source.take_changes(usize::MAX)));
+        self.source.acknowledge();
+    }
+
+    fn publish(&self, request: PublishRequest) -> Position {
+        let completion = FanoutCompletion { receipt: None, _permit: None };
+        self.hub.publish_here(request, PublishedBy::Local, completion).unwrap()
+    }
+
+    /// What a subscriber at a position would be sent.
+    fn replay(&self, topic: &str, since: Position) -> Result<Vec<(Position, usize)>, PositionLost> {
+        let missed = self.hub.history(topic, Some(since), usize::MAX).unwrap().1?;
+        Ok(missed.iter().map(|entry| (entry.position, entry.data.read().unwrap())).collect())
+    }
+}
+
+#[test]
+fn the_next_hub_has_tags_and_senders_but_no_other_namespaces() {
+    let mut primary = Primary::after(TopicReplica::default());
+    let other = primary.publish(request("other:a", 1));
+    let (tags, from) =
+        ([("kind".into(), "news".into())].into(), Some(Sender { user: Some("ann".into()), session: None }));
+    primary.publish(PublishRequest { tags, from: from.clone(), ..request("chat:a", 1) });
+    primary.replicate();
+    let next = Primary::after(primary.standby);
+    assert_eq!(next.replay("other:a", other), Err(PositionLost::OtherHistory));
+    let entry = next.hub.history("chat:a", None, 1).unwrap().1.unwrap().remove(0);
+    assert_eq!((entry.from, entry.tags.unwrap().len()), (from, 1));
+}
+
+#[test]
+fn the_standby_drops_what_has_expired_and_what_was_evicted() {
+    let mut primary = Primary::after(TopicReplica::default());
+    let topics = ["chat:evicted", "chat:expired"].map(|name| {
+        primary.publish(request(name, 1));
+        primary.hub.topic(name).unwrap()
+    });
+    primary.replicate();
+    primary.hub.0.deps.clock.advance_ms(3_600_000);
+    topics.iter().for_each(|topic| primary.hub.expire(&mut topic.state.lock(), topic));
+    primary.replicate();
+    primary.hub.forget(&topics[0], 1);
+    primary.replicate();
+    let page = primary.standby.take_page(usize::MAX);
+    let left: Vec<_> = page.topics.iter().map(|it| (it.name.as_str(), it.publications.len())).collect();
+    assert_eq!(left, [("chat:expired", 0)]);
+}
+
+fn poll<T>(future: Pin<&mut impl Future<Output = T>>) -> Poll<T> {
+    future.poll(&mut Context::from_waker(Waker::noop()))
+}
+
+#[tokio::test]
+async fn a_publisher_is_answered_when_the_standby_has_its_publication_or_is_given_up() {
+    let Primary { hub, source, .. } = Primary::after(TopicReplica::default());
+    let publish = || hub.publish(request("chat:a", 1));
+    let (mut first, mut second) = (pin!(publish()), pin!(publish()));
+    assert!(poll(first.as_mut()).is_pending());
+    source.take_changes(usize::MAX);
+    assert!(poll(first.as_mut()).is_pending() && poll(second.as_mut()).is_pending());
+    source.acknowledge();
+    assert!(matches!(poll(first), Poll::Ready(Ok(_))) && poll(second.as_mut()).is_pending());
+    for request in [request("other:a", 1), PublishRequest { ephemeral: true, ..request("chat:a", 1) }] {
+        assert!(matches!(poll(pin!(hub.publish(request))), Poll::Ready(Ok(_))));
+    }
+    source.stop();
+    assert!(matches!(poll(second), Poll::Ready(Ok(_))));
+}
+
+#[tokio::test]
+async fn a_publisher_learns_that_the_hub_was_closed_before_the_standby_had_its_publication() {
+    let Primary { hub, .. } = Primary::after(TopicReplica::default());
+    let mut publishing = pin!(hub.publish(request("chat:a", 1)));
+    assert!(poll(publishing.as_mut()).is_pending());
+    hub.close();
+    assert!(matches!(poll(publishing), Poll::Ready(Err(PublishError::NotReplicated))));
+}
+
+#[derive(Clone, Debug)]
+enum Step {
+    Publish(&'static str),
+    Replicate,
+    ChangeStandby,
+    FailOver,
+}
+
+fn step() -> impl Strategy<Value = Step> {
+    prop_oneof![
+        6 => prop::sample::select(&["chat:a", "chat:b"][..]).prop_map(Step::Publish),
+        3 => Just(Step::Replicate),
+        1 => Just(Step::ChangeStandby),
+        2 => Just(Step::FailOver),
+    ]
+}
+
+proptest! {
+    #[test]
+    fn replicated_publications_keep_their_positions_and_those_of_lost_ones_are_refused(
+        steps in prop::collection::vec(step(), 0..60),
+    ) {
+        let mut primary = Primary::after(TopicReplica::default());
+        let (mut published, mut replicated, mut lost) = (Vec::new(), 0, Vec::new());
+        for (number, step) in steps.into_iter().enumerate() {
+            match step {
+                Step::Publish(topic) => {
+                    published.push((topic, (primary.publish(request(topic, number)), number)));
+                    continue;
+                }
+                Step::Replicate => primary.replicate(),
+                Step::ChangeStandby => primary.change_standby(),
+                Step::FailOver => {
+                    lost.extend(published.drain(replicated..));
+                    primary = Primary::after(primary.standby);
+                }
+            }
+            replicated = published.len();
+        }
+        for (topic, (position, _)) in lost {
+            prop_assert_eq!(primary.replay(topic, position), Err(PositionLost::OtherHistory));
+        }
+        for (index, (topic, (position, _))) in published.iter().enumerate() {
+            let later: Vec<_> = published[index + 1..].iter().filter(|it| it.0 == *topic).map(|it| it.1).collect();
+            prop_assert_eq!(primary.replay(topic, *position).ok(), (later.len() <= HISTORY).then_some(later));
+        }
+    }
+}

@@ -1,0 +1,98 @@
+//! Volatile topics survive the loss of the leader on a standby, or their subscribers learn of a
+//! gap.
+
+use helios::client::{Client, ClientOptions};
+use helios::testing::MockStarling;
+use serde_json::{Value, json};
+
+use crate::cluster_handover::{TOPICS, absent_subscriber, publish};
+use crate::cluster_nodes::{Cluster, wait_for};
+
+impl Cluster {
+    fn wait_for_standby(&self, leader: usize) {
+        self.serves(leader);
+        wait_for("there is a standby", || (self.metric(leader, "helios_topic_standbys") == 1).then_some(()));
+    }
+}
+
+/// A cluster with its leader, the standby of that, and the third node.
+async fn with_known_standby() -> (Cluster, [usize; 3]) {
+    let mut cluster = Cluster::start("serve", TOPICS);
+    let leader = cluster.leader();
+    let [standby, other] = [(leader + 1) % 3, (leader + 2) % 3];
+    cluster.kill(other);
+    // By its answer, the leader has noticed if that was its standby.
+    publish(&cluster, leader, "chat:probe", [Value::Null]).await;
+    cluster.wait_for_standby(leader);
+    cluster.run(other);
+    cluster.serves(other);
+    (cluster, [leader, standby, other])
+}
+
+async fn resume_on(cluster: &Cluster, node: usize, client: &mut MockStarling) -> Value {
+    cluster.serves(node);
+    client.set_url(&cluster.url(node));
+    json!(client.resume().await.topics)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn topics_go_on_at_the_same_positions_when_one_leader_after_the_other_is_killed() {
+    let mut cluster = Cluster::start("serve", TOPICS);
+    cluster.wait_for_standby(cluster.leader());
+    let mut ann = absent_subscriber(&cluster, 0, &["chat:a", "chat:quiet", "channels:a"]).await;
+    let mut positions = Vec::new();
+    for number in 0..3 {
+        let leader = cluster.leader();
+        cluster.wait_for_standby(leader);
+        let mut bob = MockStarling::connect(&cluster.url(leader)).await;
+        let answer = bob.request("topic:publish", json!({ "topic": "chat:a", "data": number })).await;
+        positions.push(answer.unwrap()["position"].take());
+        cluster.kill(leader);
+        cluster.serves((leader + 1) % 3);
+        cluster.run(leader);
+    }
+    let topics = resume_on(&cluster, 0, &mut ann).await;
+    assert_eq!([&topics["chat:a"]["replayed"], &topics["chat:quiet"]["replayed"]], [3, 0], "{topics}");
+    assert_eq!(topics["channels:a"]["reason"], "other_history");
+    let history = ann.request("topic:history", json!({ "topic": "chat:a" })).await.unwrap();
+    for (number, position) in positions.iter().enumerate() {
+        assert_eq!(ann.expect_publication("chat:a").await, number);
+        assert_eq!(history["publications"][number]["position"], *position);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_standby_that_hangs_is_replaced_and_its_old_copy_is_not_used() {
+    let (mut cluster, [leader, standby, other]) = with_known_standby().await;
+    let mut ann = absent_subscriber(&cluster, leader, &["chat:a"]).await;
+    cluster.signal(standby, "-STOP");
+    publish(&cluster, leader, "chat:a", [json!(1), json!(2)]).await;
+    cluster.wait_for_standby(leader);
+    cluster.kill(leader);
+    cluster.signal(standby, "-CONT");
+    assert_eq!(resume_on(&cluster, other, &mut ann).await["chat:a"]["replayed"], 2);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn without_the_leader_and_its_standby_subscribers_learn_of_a_gap() {
+    let (mut cluster, [leader, standby, other]) = with_known_standby().await;
+    let mut ann = absent_subscriber(&cluster, leader, &["chat:a"]).await;
+    publish(&cluster, leader, "chat:a", [json!("lost")]).await;
+    cluster.kill(leader);
+    cluster.kill(standby);
+    cluster.run(standby);
+    assert_eq!(resume_on(&cluster, other, &mut ann).await["chat:a"]["reason"], "other_history");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_leader_that_is_cut_off_confirms_no_publication() {
+    let mut cluster = Cluster::start("serve", TOPICS);
+    let leader = cluster.leader();
+    cluster.wait_for_standby(leader);
+    // Without a token, so that the request needs no commit.
+    let mut bob = Client::connect(&cluster.url(leader), &ClientOptions::default()).await.unwrap();
+    let params = json!({ "topic": "chat:a", "data": 1 });
+    bob.request("topic:publish", &params).await.unwrap();
+    (1..3).for_each(|distance| cluster.kill((leader + distance) % 3));
+    bob.request("topic:publish", &params).await.unwrap_err();
+}

@@ -1,11 +1,10 @@
 //! A node that stops tells the others, so that its clients keep their sockets until they have
 //! moved.
 
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use crate::node::RaftNode;
 use crate::wire::{Departure, NodeRequest};
@@ -18,9 +17,16 @@ impl RaftNode {
     pub(crate) fn note_departure(&self, departure: Departure) -> bool {
         let now = self.server_metrics();
         if now.current_leader == Some(departure.node) {
-            self.ending_term.store(now.vote.leader_id.term, Ordering::Relaxed);
+            *self.ending_term.lock() = Some((now.vote.leader_id.term, Instant::now()));
         }
         self.departures.send(departure).is_ok()
+    }
+
+    /// Whether the leader of a term is handing over, and so closes the connections of its clients
+    /// itself. Its notice expires, because the term goes on after a transfer that has failed.
+    pub(crate) fn is_handing_over(&self, term: u64) -> bool {
+        let limit = NOTICE_WAIT + self.transfer_timeout();
+        self.ending_term.lock().is_some_and(|(ending, since)| ending == term && since.elapsed() < limit)
     }
 
     /// Tells the followers that this leader stops. One that does not hear it disconnects its

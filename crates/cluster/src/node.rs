@@ -1,7 +1,7 @@
 //! A running node of a cluster: leader election and replication by Raft, the store, and the tasks
 //! between them.
 
-use std::sync::atomic::{AtomicBool, AtomicU64};
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -50,8 +50,8 @@ pub(crate) struct RaftNode {
     pub(crate) heard: Mutex<Option<Instant>>,
     /// Nodes that have said that they stop.
     pub(crate) departures: broadcast::Sender<Departure>,
-    /// The last term whose leader has said so. It closes the connections of its clients itself.
-    pub(crate) ending_term: AtomicU64,
+    /// The last term whose leader has said so, and when.
+    pub(crate) ending_term: Mutex<Option<(u64, Instant)>>,
     pub(crate) transfers: Transfers,
     /// Takes the calls to the program on this node.
     pub(crate) program: OnceLock<mpsc::Sender<NodeCall>>,
@@ -123,7 +123,7 @@ impl RaftNode {
             changing,
             heard: Mutex::default(),
             departures: broadcast::Sender::new(16),
-            ending_term: AtomicU64::new(0),
+            ending_term: Mutex::default(),
             transfers: Transfers::default(),
             program: OnceLock::new(),
             resuming,

@@ -5,7 +5,6 @@ use std::io;
 use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use openraft::async_runtime::watch::WatchReceiver;
@@ -139,7 +138,7 @@ impl Relay {
             while leadership(&changes.borrow_watched()) == before && changes.changed().await.is_ok() {}
             // A leader that has lost its power says nothing. One that stops closes them when its
             // clients have moved.
-            if node.ending_term.load(Ordering::Relaxed) == term { HANDOVER_MAX } else { Duration::ZERO }
+            if node.is_handing_over(term) { HANDOVER_MAX } else { Duration::ZERO }
         }
     }
 

@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::sync::OnceLock;
+use std::time::Duration;
 
 use tokio::sync::{Semaphore, mpsc, oneshot};
 
@@ -88,6 +89,11 @@ impl RaftNode {
         }
     }
 
+    /// How long a successor may take to lead.
+    pub(crate) fn transfer_timeout(&self) -> Duration {
+        4 * self.options.election_timeout.get()
+    }
+
     /// Hands leadership over, and waits until the successor leads.
     pub(crate) async fn transfer_to(&self, successor: ClusterPeer) -> Result<LeaderTransferred, String> {
         let ClusterPeer { id, name, .. } = successor;
@@ -95,7 +101,7 @@ impl RaftNode {
             let _turn = self.transfers.turn.acquire().await.map_err(|error| error.to_string())?;
             let _end = self.transfers.prepare().await?;
             self.raft.trigger().transfer_leader(id).await.map_err(|error| error.to_string())?;
-            let limit = 4 * self.options.election_timeout.get();
+            let limit = self.transfer_timeout();
             let took_over = self.raft.wait(Some(limit)).current_leader(id, "a transfer of leadership").await;
             took_over.map_err(|_| format!("{name} did not take over in time"))?;
         }

@@ -204,3 +204,19 @@ fn a_broken_rule_does_not_go_unnoticed() {
         assert!(found.is_some(), "nobody notices that {rule:?} is broken");
     }
 }
+
+#[test]
+fn the_notice_of_a_handover_expires_if_the_leader_stays() {
+    in_simulated_time(async {
+        let world = World::new(3, 1, None);
+        world.heal().await;
+        world.agree().await;
+        let nodes = (0..3).map(|machine| world.node(machine).unwrap());
+        let (leaders, followers): (Vec<_>, Vec<_>) = nodes.partition(|node| node.leads());
+        let term = leaders[0].metrics().current_term;
+        leaders[0].announce_handover().await;
+        assert!(followers[0].is_handing_over(term));
+        until("it has expired", || !followers[0].is_handing_over(term)).await;
+        world.stop().await;
+    });
+}

@@ -68,7 +68,8 @@ export class NodeWebSocket {
       if (head.length) this.receive(head);
     });
     this.request.on('response', (response) => {
-      response.resume();
+      // Node would keep the connection for the next attempt, which a balancer could not send elsewhere then.
+      response.destroy();
       this.finish(1006, `the server responded with status ${response.statusCode}`);
     });
     this.request.on('error', (error) => this.finish(1006, error.message));

@@ -1,9 +1,12 @@
 // The client against the real server.
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer as createHttpServer } from 'node:http';
 import { createServer } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 
 import { CancelledError, ConnectionError, RequestError, Starling, TimeoutError } from '../src/node.js';
+import { NodeWebSocket } from '../src/node-websocket.js';
 import { startServer, until } from './helper.js';
 
 let server;
@@ -274,4 +277,18 @@ test('a client that knows several nodes goes on with another one', async () => {
   client.disconnect();
   await nodes[1].stop();
   assert.throws(() => new Starling([]), TypeError);
+});
+
+test('each attempt has a new connection, so that a balancer can choose another server', async (t) => {
+  const sockets = [];
+  const refusing = createHttpServer((request, response) => {
+    sockets.push(request.socket);
+    response.writeHead(503).end();
+  });
+  await once(refusing.listen(0, '127.0.0.1'), 'listening');
+  const client = new Starling(`ws://127.0.0.1:${refusing.address().port}/ws`, { WebSocket: NodeWebSocket, backoffMin: 5, backoffMax: 20 });
+  t.after(() => (client.disconnect(), refusing.close()));
+  client.connect().catch(() => {});
+  await until('it has tried three times', () => sockets.length >= 3);
+  assert.equal(new Set(sockets).size, sockets.length);
 });

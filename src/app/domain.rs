@@ -134,20 +134,8 @@ async fn open_hub(
     } else if config.demo.enabled {
         methods::add_demo_topics(&mut topics);
     }
-    let replicated = replicated_namespaces(config, &topics);
-    methods::add_metrics_topics(&mut topics);
-    if config.universes.enabled {
-        methods::add_universe_topics(&mut topics);
-    }
-    if config.jobs.enabled {
-        methods::add_job_topics(&mut topics);
-    }
-    if config.research.enabled {
-        methods::add_research_topics(&mut topics);
-    }
-    if storage.administrator.is_some() {
-        methods::add_cluster_topics(&mut topics);
-    }
+    let replicated = replicated_namespaces(config, storage, &topics);
+    add_server_topics(config, storage, &mut topics);
     let durable = topics.namespaces.values().any(|rules| rules.durable);
     let histories = if durable {
         Some(StoreHistories::open(&storage.store).await.map_err(StartError::Topics)?)
@@ -172,12 +160,32 @@ async fn open_hub(
     Ok((hub, replicator))
 }
 
+/// Adds the namespaces in which the server publishes its events.
+fn add_server_topics(config: &Config, storage: &Storage, topics: &mut TopicOptions) {
+    methods::add_metrics_topics(topics);
+    if config.universes.enabled {
+        methods::add_universe_topics(topics);
+    }
+    if config.jobs.enabled {
+        methods::add_job_topics(topics);
+    }
+    if config.research.enabled {
+        methods::add_research_topics(topics);
+    }
+    if storage.administrator.is_some() {
+        methods::add_cluster_topics(topics);
+    }
+}
+
 /// Only namespaces of the application continue on the next leader, and only if each publisher
 /// learns of a publication that has failed. Redis clients do not, nor do other servers.
-fn replicated_namespaces(config: &Config, topics: &TopicOptions) -> Vec<String> {
+fn replicated_namespaces(config: &Config, storage: &Storage, topics: &TopicOptions) -> Vec<String> {
+    // The configuration may have rules for these, too.
+    let mut of_server = TopicOptions::default();
+    add_server_topics(config, storage, &mut of_server);
     let of_redis = |name: &str| config.atlas.topics.iter().any(|topic| topic.split(':').next() == Some(name));
     let names = topics.namespaces.keys().filter(|name| !topics.nats.import.contains(name) && !of_redis(name));
-    names.cloned().collect()
+    names.filter(|name| !of_server.namespaces.contains_key(*name)).cloned().collect()
 }
 
 /// On a cluster: continues the volatile topics of the previous leader, and replicates them.

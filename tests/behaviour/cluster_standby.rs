@@ -6,7 +6,7 @@ use helios::testing::MockStarling;
 use serde_json::{Value, json};
 
 use crate::cluster_handover::{TOPICS, absent_subscriber, publish};
-use crate::cluster_nodes::{Cluster, wait_for};
+use crate::cluster_nodes::{Cluster, ask, wait_for};
 
 impl Cluster {
     fn wait_for_standby(&self, leader: usize) {
@@ -15,9 +15,14 @@ impl Cluster {
     }
 }
 
+/// The tests need to know who leads, so a busy machine must not cause an election.
+fn start(namespaces_and_sections: &str) -> Cluster {
+    Cluster::start("serve", &format!("cluster.election_timeout = \"1s\"{TOPICS}{namespaces_and_sections}"))
+}
+
 /// A cluster with its leader, the standby of that, and the third node.
 async fn with_known_standby() -> (Cluster, [usize; 3]) {
-    let mut cluster = Cluster::start("serve", TOPICS);
+    let mut cluster = start("");
     let leader = cluster.leader();
     let [standby, other] = [(leader + 1) % 3, (leader + 2) % 3];
     cluster.kill(other);
@@ -37,9 +42,9 @@ async fn resume_on(cluster: &Cluster, node: usize, client: &mut MockStarling) ->
 
 #[tokio::test(flavor = "multi_thread")]
 async fn topics_go_on_at_the_same_positions_when_one_leader_after_the_other_is_killed() {
-    let mut cluster = Cluster::start("serve", TOPICS);
+    let mut cluster = start("universes = { subscribe = \"everyone\" }");
     cluster.wait_for_standby(cluster.leader());
-    let mut ann = absent_subscriber(&cluster, 0, &["chat:a", "chat:quiet", "channels:a"]).await;
+    let mut ann = absent_subscriber(&cluster, 0, &["chat:a", "chat:quiet", "universes:created"]).await;
     let mut positions = Vec::new();
     for number in 0..3 {
         let leader = cluster.leader();
@@ -53,7 +58,7 @@ async fn topics_go_on_at_the_same_positions_when_one_leader_after_the_other_is_k
     }
     let topics = resume_on(&cluster, 0, &mut ann).await;
     assert_eq!([&topics["chat:a"]["replayed"], &topics["chat:quiet"]["replayed"]], [3, 0], "{topics}");
-    assert_eq!(topics["channels:a"]["reason"], "other_history");
+    assert_eq!(topics["universes:created"]["reason"], "other_history", "the server does not wait");
     let history = ann.request("topic:history", json!({ "topic": "chat:a" })).await.unwrap();
     for (number, position) in positions.iter().enumerate() {
         assert_eq!(ann.expect_publication("chat:a").await, number);
@@ -86,7 +91,7 @@ async fn without_the_leader_and_its_standby_subscribers_learn_of_a_gap() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_that_is_cut_off_confirms_no_publication() {
-    let mut cluster = Cluster::start("serve", TOPICS);
+    let mut cluster = start("");
     let leader = cluster.leader();
     cluster.wait_for_standby(leader);
     // Without a token, so that the request needs no commit.
@@ -95,4 +100,21 @@ async fn a_leader_that_is_cut_off_confirms_no_publication() {
     bob.request("topic:publish", &params).await.unwrap();
     (1..3).for_each(|distance| cluster.kill((leader + distance) % 3));
     bob.request("topic:publish", &params).await.unwrap_err();
+}
+
+#[test]
+fn a_full_store_still_names_a_standby() {
+    let mut cluster = start("[store]\ndata_bytes_max = \"64KiB\"");
+    let leader = cluster.leader();
+    cluster.wait_for_standby(leader);
+    for number in 0.. {
+        let set = format!("SET key:{number} {number:01000}");
+        if ask(&cluster.members[leader].clients, &set).unwrap().starts_with('-') {
+            break;
+        }
+    }
+    // Accounts may exceed the limit, so deleting the key makes no room for the next one.
+    (0..5).for_each(|_| drop(cluster.login(leader)));
+    cluster.stop(leader);
+    cluster.wait_for_standby(cluster.leader());
 }

@@ -32,6 +32,7 @@ pub(crate) async fn run_topic_standby(mut calls: mpsc::Receiver<NodeCall>) {
 #[derive(Debug, Default)]
 struct Standby {
     copy: Option<u64>,
+    term: u64,
     topics: TopicReplica,
     /// Whether another leader has begun to take the copy.
     fenced: bool,
@@ -40,7 +41,9 @@ struct Standby {
 impl Standby {
     fn answer(&mut self, request: StandbyRequest) -> Result<Vec<u8>, String> {
         match request {
-            StandbyRequest::Begin { copy } => *self = Self { copy: Some(copy), ..Self::default() },
+            StandbyRequest::Begin { copy, term } if term >= self.term => {
+                *self = Self { copy: Some(copy), term, ..Self::default() };
+            }
             StandbyRequest::Apply { copy, changes } if self.copy == Some(copy) && !self.fenced => {
                 self.topics.apply(changes);
             }
@@ -49,7 +52,11 @@ impl Standby {
                 let page = self.topics.take_page(BATCH_BYTES);
                 return serde_json::to_vec(&page).map_err(|error| error.to_string());
             }
-            _ => return Err("the node does not have this copy of the topics any more".to_owned()),
+            _ => {
+                return Err(
+                    "the node has restarted, or its copy of the topics belongs to another leader".to_owned()
+                );
+            }
         }
         Ok(Vec::new())
     }
@@ -65,8 +72,9 @@ mod tests {
         let mut accepts = |request| standby.answer(request).is_ok();
         let apply = |copy| StandbyRequest::Apply { copy, changes: hub::TopicChanges::default() };
         assert!(!accepts(apply(1)), "as after a restart");
-        assert!(accepts(StandbyRequest::Begin { copy: 1 }) && accepts(apply(1)));
-        assert!(accepts(StandbyRequest::Begin { copy: 2 }) && !accepts(apply(1)));
+        assert!(accepts(StandbyRequest::Begin { copy: 1, term: 1 }) && accepts(apply(1)));
+        assert!(accepts(StandbyRequest::Begin { copy: 2, term: 2 }) && !accepts(apply(1)));
+        assert!(!accepts(StandbyRequest::Begin { copy: 3, term: 1 }), "of a deposed leader");
         assert!(!accepts(StandbyRequest::Take { copy: 1 }) && accepts(apply(2)));
         assert!(accepts(StandbyRequest::Take { copy: 2 }) && !accepts(apply(2)));
     }

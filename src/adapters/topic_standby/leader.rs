@@ -34,6 +34,9 @@ const HEARTBEAT: Duration = Duration::from_millis(500);
 /// Time between attempts to find a standby, or to delete the key.
 const RETRY: Duration = Duration::from_millis(50);
 
+/// The end of the exponential backoff after copies that were sent in vain.
+const BACKOFF_MAX: Duration = Duration::from_secs(10);
+
 /// A follower that was silent for so long is not asked.
 const SILENCE_MAX_MS: u64 = 1_000;
 
@@ -50,6 +53,8 @@ pub(crate) struct TopicReplicator {
     source: ReplicationSource,
     store: Store,
     cluster: Administrator,
+    /// The term of Raft in which this node leads.
+    term: u64,
     metrics: Arc<TopicMetrics>,
     flush_requested: Notify,
     /// A standby that the key names has acknowledged everything.
@@ -68,8 +73,16 @@ impl TopicReplicator {
         cluster: &Administrator,
     ) -> Result<Self, StoreError> {
         let (store, cluster, metrics) = (store.clone(), cluster.clone(), store.metrics().group());
-        let replicator =
-            Self { source, store, cluster, metrics, flush_requested: Notify::new(), flushed: Notify::new() };
+        let term = cluster.status().node.term;
+        let replicator = Self {
+            source,
+            store,
+            cluster,
+            term,
+            metrics,
+            flush_requested: Notify::new(),
+            flushed: Notify::new(),
+        };
         let Some(record) = replicator.record() else { return Ok(replicator) };
         replicator.delete_record().await?;
         match timeout(TAKEOVER_MAX, replicator.fetch(record)).await.unwrap_or_else(|late| Err(late.into())) {
@@ -97,12 +110,12 @@ impl TopicReplicator {
 
     /// Keeps one follower current, and the next one if that fails.
     pub(crate) async fn run(self: Arc<Self>) {
-        let mut last = None;
+        let (mut last, mut backoff) = (None, Duration::ZERO);
         loop {
             let candidates = self.candidates();
             if let Some(peer) = candidates.iter().find(|peer| Some(peer.id) > last).or(candidates.first()) {
                 last = Some(peer.id);
-                let Err(error) = self.replicate_to(peer).await;
+                let Err(error) = self.replicate_to(peer, &mut backoff).await;
                 debug!(%error, node = peer.name, "a node is no standby of the volatile topics");
             }
             sleep(RETRY).await;
@@ -126,18 +139,21 @@ impl TopicReplicator {
         status.peers.into_iter().filter(is_fit).collect()
     }
 
-    async fn replicate_to(&self, peer: &ClusterPeer) -> io::Result<Infallible> {
+    async fn replicate_to(&self, peer: &ClusterPeer, backoff: &mut Duration) -> io::Result<Infallible> {
         let (mut standby, copy) = (self.channel(peer.id)?, Random::from_system().next_u64());
-        StandbyRequest::Begin { copy }.send(&mut standby).await?;
+        StandbyRequest::Begin { copy, term: self.term }.send(&mut standby).await?;
         self.source.start();
         let Err(error) = self.keep_current(&mut standby, peer, copy).await;
         info!(%error, node = peer.name, "the standby of the volatile topics is given up");
+        let was_current = self.metrics.standbys.get() > 0;
+        *backoff = if was_current { Duration::ZERO } else { (2 * *backoff).clamp(RETRY, BACKOFF_MAX) };
         self.metrics.standbys.set(0);
         // Without a majority this never succeeds, and the server ends.
         while self.delete_record().await.is_err() {
             sleep(RETRY).await;
         }
         self.source.stop();
+        sleep(*backoff).await;
         Err(error)
     }
 

@@ -30,8 +30,8 @@ const BYTE_TIMEOUT: Duration = Duration::from_micros(1);
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum StandbyRequest {
-    /// Begins an empty copy in place of any other.
-    Begin { copy: u64 },
+    /// Begins an empty copy in place of any other, unless that is of a later term of Raft.
+    Begin { copy: u64, term: u64 },
     /// Applies changes. Without any, it is a heartbeat.
     Apply { copy: u64, changes: TopicChanges },
     /// Takes the next page, and fences off the former leader. The last page is empty.

@@ -32,8 +32,7 @@ impl TopicChanges {
         while room > 0
             && let Some(record) = next()
         {
-            let publications: usize = record.publications.iter().map(|line| line.get().len()).sum();
-            room = room.saturating_sub(RECORD_BYTES + record.name.len() + publications);
+            room = room.saturating_sub(record.bytes());
             topics.push(record);
         }
         Self { topics }
@@ -58,6 +57,11 @@ pub(super) struct TopicRecord {
 }
 
 impl TopicRecord {
+    /// Roughly its size as JSON.
+    pub(super) fn bytes(&self) -> usize {
+        RECORD_BYTES + self.name.len() + self.publications.iter().map(|line| line.get().len()).sum::<usize>()
+    }
+
     /// Describes what has changed since the last record of a topic.
     pub(super) fn take(topic: &Topic) -> Self {
         let (name, mut state) = (topic.name.to_string(), topic.state.lock());

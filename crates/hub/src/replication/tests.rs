@@ -106,6 +106,16 @@ fn the_standby_drops_what_has_expired_and_what_was_evicted() {
     assert_eq!(left, [("chat:expired", 0)]);
 }
 
+#[test]
+fn small_topics_are_taken_over_first() {
+    let mut primary = Primary::after(TopicReplica::default());
+    for topic in ["chat:a", "chat:a", "chat:b", "chat:c", "chat:c"] {
+        primary.publish(request(topic, 1));
+    }
+    primary.replicate();
+    assert_eq!(primary.standby.take_page(1).topics[0].name, "chat:b");
+}
+
 fn poll<T>(future: Pin<&mut impl Future<Output = T>>) -> Poll<T> {
     future.poll(&mut Context::from_waker(Waker::noop()))
 }

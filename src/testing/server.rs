@@ -53,6 +53,7 @@ impl TestServer {
     }
 
     /// Starts a server with its own options and methods. `build` runs on the thread of the server.
+    /// The rate limit of REST is 100 requests a second for each caller.
     ///
     /// # Panics
     /// If the server does not start.
@@ -70,6 +71,8 @@ impl TestServer {
         config.universes.everyone = true;
         config.jobs.everyone = true;
         config.research.everyone = true;
+        // A test polls for its conditions, and would soon use up a caller's one request a second.
+        config.limits.policies.entry("api".to_owned()).and_modify(|policy| policy.refill = 100);
         let directory = unused_directory();
         config.store.data_dir.clone_from(&directory);
         configure(&mut config);

@@ -182,7 +182,7 @@ async fn what_the_server_is_told_is_recorded_when_it_changes() {
 #[tokio::test]
 async fn what_was_taken_is_written_down_after_the_interval() {
     let server = server_with(|config| {
-        config.limits.enabled = true;
+        config.limits = Default::default();
         config.limits.checkpoint_interval = DurationOption::millis(50);
     });
     let token = text(&logged_in(&server, "ann").await["accessToken"]);

@@ -28,7 +28,7 @@ pub(crate) async fn found<T>(what: &str, mut ask: impl AsyncFnMut() -> Option<T>
             return answer;
         }
         assert!(begin.elapsed() < PATIENCE, "waited in vain until {what}");
-        // As often as the limit for an address allows for ever.
+        // As often as the rate limits of a `TestServer` allow for ever.
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
 }

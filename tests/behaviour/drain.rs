@@ -75,3 +75,11 @@ async fn a_drain_has_an_end() {
     assert!(matches!(drained.unwrap(), DrainOutcome::Partly { requests: 1, peers: 0 }), "{drained:?}");
     assert!(begin.elapsed() < Duration::from_secs(5));
 }
+
+#[tokio::test]
+async fn a_client_that_is_connected_in_the_last_moment_is_told_to_come_back() {
+    let server = TestServer::start();
+    let mut peer = server.peer().await;
+    server.starlings().abandon_all();
+    assert!(matches!(peer.receive().await.unwrap_err(), ClientError::Closed(Some(1012))));
+}

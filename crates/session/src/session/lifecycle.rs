@@ -13,7 +13,7 @@ use super::outbound::opcode_of;
 use super::state::SessionState;
 use super::state_machine::{Effect, LifecycleEvent};
 use crate::link::{Link, WatchedFrame};
-use crate::recovery::{OpenedSession, ResumeOutcome, ResumeRefusal, SessionEvent};
+use crate::recovery::{OpenedSession, ResumeOutcome, ResumeRefusal, SessionEndReason, SessionEvent};
 use protocol::{CloseCode, Codec, Outgoing, Payload, TOPIC_HELLO, TOPIC_RECOVERED};
 
 /// The result of a resume, as `hello` reports it to the peer.
@@ -265,7 +265,7 @@ impl Session {
                 }
                 Effect::StopWaiting => waiting.dec(),
                 Effect::Release(_) => (state.replay_buffer, state.resume) = (None, None),
-                Effect::CloseReplaced(_) | Effect::CloseLast(_) => {}
+                Effect::CloseReplaced(_) | Effect::CloseLast(..) => {}
             }
         }
         state.count_waiting(&self.shared);
@@ -279,7 +279,11 @@ impl Session {
                 Effect::CloseReplaced(link) => {
                     link.close(CloseCode::TakenOver, "another connection has resumed the session");
                 }
-                Effect::CloseLast(link) => link.close(CloseCode::Normal, "the session is over"),
+                // After code 1000 a client does not reconnect.
+                Effect::CloseLast(link, SessionEndReason::Moved | SessionEndReason::Stopped) => {
+                    link.close(CloseCode::Restart, "the server restarts");
+                }
+                Effect::CloseLast(link, _) => link.close(CloseCode::Normal, "the session is over"),
                 Effect::Release(reason) => self.release(reason),
                 Effect::ReportPresence(_) | Effect::StartWaiting { .. } | Effect::StopWaiting => {}
             }

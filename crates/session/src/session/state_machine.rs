@@ -59,8 +59,8 @@ pub(super) enum Effect<L> {
     StopWaiting,
     /// Close the previous connection: another one has taken the session over.
     CloseReplaced(L),
-    /// Close the connection: the session is over.
-    CloseLast(L),
+    /// Close the connection: the session is over, at least on this server.
+    CloseLast(L, SessionEndReason),
     /// Release what the session holds, and report its end.
     Release(SessionEndReason),
 }
@@ -139,7 +139,7 @@ impl<L> Lifecycle<L> {
     fn end(&mut self, reason: SessionEndReason) -> Vec<Effect<L>> {
         let mut effects = Vec::new();
         match std::mem::replace(&mut self.phase, SessionPhase::Ended) {
-            SessionPhase::Attached(link) => effects.push(Effect::CloseLast(link)),
+            SessionPhase::Attached(link) => effects.push(Effect::CloseLast(link, reason)),
             SessionPhase::Waiting => effects.push(Effect::StopWaiting),
             SessionPhase::Idle | SessionPhase::Ended => {}
         }

@@ -1,11 +1,13 @@
-//! What the crates of the wire side keep in the store: each adapter implements a trait of such a
-//! crate, or reads and writes its state.
+//! What the crates of the wire side need of the store and the cluster: each adapter implements a
+//! trait of such a crate, or reads and writes its state.
 
+mod leader_tenure;
 mod rate_limit_checkpoints;
 mod session_archive;
 mod topic_histories;
 mod topic_standby;
 
+pub(crate) use leader_tenure::LeaderTenure;
 pub(crate) use rate_limit_checkpoints::RateLimitCheckpoints;
 pub(crate) use session_archive::SessionArchive;
 pub(crate) use topic_histories::{StoreHistories, append_command};

@@ -31,7 +31,9 @@ use jobs::JobType;
 use listener::ListenError;
 use redis::{AtlasPort, AtlasSocket};
 use session::dispatch::{Registry, RegistryError};
-use session::{Hooks, InvalidNamespace, ServerState, SessionDeps, SessionStorage, Starlings, StateProvider};
+use session::{
+    Hooks, InvalidNamespace, Leadership, ServerState, SessionDeps, SessionStorage, Starlings, StateProvider,
+};
 use store::{Keyspace, OpenError, Store, StoreError};
 use universes::OpenUniversesError;
 
@@ -122,6 +124,7 @@ pub(super) struct ClusterPlace {
     pub(super) store: Store,
     pub(super) relay: PortRelay,
     pub(super) administrator: Administrator,
+    pub(super) leadership: Arc<dyn Leadership>,
 }
 
 pub(super) async fn start(builder: HeliosBuilder) -> Result<RunningServer, StartError> {
@@ -134,9 +137,10 @@ pub(super) async fn start_in_cluster(
     builder: HeliosBuilder,
     place: ClusterPlace,
 ) -> Result<RunningServer, StartError> {
-    let ClusterPlace { sockets, config, store, relay, administrator } = place;
+    let ClusterPlace { sockets, config, store, relay, administrator, leadership } = place;
     let departures = relay.departures();
-    let mut server = start_on(builder.config(config), sockets, Some((store, relay, administrator))).await?;
+    let cluster = (store, relay, administrator, leadership);
+    let mut server = start_on(builder.config(config), sockets, Some(cluster)).await?;
     server.accept_forwarded(departures);
     Ok(server)
 }
@@ -144,7 +148,7 @@ pub(super) async fn start_in_cluster(
 async fn start_on(
     builder: HeliosBuilder,
     sockets: ServerSockets,
-    cluster: Option<(Store, PortRelay, Administrator)>,
+    cluster: Option<(Store, PortRelay, Administrator, Arc<dyn Leadership>)>,
 ) -> Result<RunningServer, StartError> {
     let HeliosBuilder { config, sources, clock, hooks, methods: additions, providers, jobs, plugins } =
         builder;
@@ -153,12 +157,13 @@ async fn start_on(
     let ServerSockets { gateway: listener, atlas } = sockets;
     let atlas = atlas.map(|socket| AtlasSocket::new(socket, &config.atlas)).transpose()?;
     let atlas = match &cluster {
-        Some((_, relay, _)) => atlas.map(|socket| socket.in_cluster(Arc::new(relay.clone()))),
+        Some((_, relay, ..)) => atlas.map(|socket| socket.in_cluster(Arc::new(relay.clone()))),
         None => atlas,
     };
     let proxy = config.proxy.enabled().then(|| ProxySockets::bind(&config.proxy)).transpose()?;
 
-    let cluster = cluster.map(|(store, _, administrator)| (store, administrator));
+    let (cluster, leadership) =
+        cluster.map(|(store, _, administrator, leadership)| ((store, administrator), leadership)).unzip();
     let storage = Storage::open(&config, clock, cluster, &listener, plugins).await?;
     let domain = ServerDomain::open(&config, &storage, proxy).await?;
     let live = LiveOptions::new(&config, &domain.limits, &storage.store);
@@ -171,7 +176,8 @@ async fn start_on(
         RunningConfig::new(&config, sources, kept_in, move |config| putting.put_into_effect(config));
     running.record_start().await;
     let (registry, hooks) = registry::build((&config, &running), &storage, &domain, additions, hooks)?;
-    let shared = Arc::new(server_state((&config, &live), &storage, &domain, (registry, hooks, providers)));
+    let application = (registry, hooks, providers);
+    let shared = Arc::new(server_state((&config, &live), &storage, &domain, application, leadership));
     storage.tasks.spawn(methods::publish_metrics(domain.topics.clone(), Arc::downgrade(&shared)));
 
     let gateway = gateway_state((&config, &live), &storage, &domain, shared);
@@ -212,6 +218,7 @@ fn server_state(
     storage: &Storage,
     domain: &ServerDomain,
     (registry, hooks, providers): (Registry, Hooks, Vec<StateProvider>),
+    leadership: Option<Arc<dyn Leadership>>,
 ) -> ServerState {
     let sessions = config.sessions.durable.then(|| SessionArchive::new(&storage.store));
     ServerState::new(SessionDeps {
@@ -226,6 +233,7 @@ fn server_state(
         providers,
         storage: sessions.map(|archive| Arc::new(archive) as Arc<dyn SessionStorage>),
         accounts: storage.accounts.clone().map(|accounts| Arc::new(accounts) as Arc<dyn Authenticator>),
+        leadership,
     })
 }
 

@@ -26,6 +26,7 @@ mod cluster;
 mod cluster_events;
 mod cluster_faults;
 mod cluster_handover;
+mod cluster_lease;
 mod cluster_links;
 mod cluster_nodes;
 mod cluster_port;

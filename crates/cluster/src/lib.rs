@@ -5,7 +5,7 @@
 //! client is told are ours.
 //!
 //! Reading order: `options`, `raft_types`, `log_storage`, `state_machine` (what the consensus works
-//! on), `wire`, `append_stream`, `network`, `handler` (between nodes), `node`, `proposer`,
+//! on), `wire`, `append_stream`, `network`, `handler` (between nodes), `node`, `lease`, `proposer`,
 //! `members`, `admin`, `transfer`, `statistics`; `tcp`, `server`, `relay`, `multiplex`,
 //! `departure`, `rpc`, `cluster_node` (sockets and threads).
 
@@ -18,6 +18,7 @@ mod cluster_node;
 mod departure;
 mod error;
 mod handler;
+mod lease;
 mod log_compaction;
 mod log_storage;
 mod members;
@@ -46,6 +47,7 @@ pub use administrator::{AdminError, Administrator};
 pub use certificates::{CertificateError, issue_certificates};
 pub use cluster_node::ClusterNode;
 pub use error::ClusterError;
+pub use lease::LeaderLease;
 pub use multiplex::ForwardingNode;
 pub use options::{ClusterOptions, ClusterTls, FollowerWrites, ReadConsistency};
 pub use relay::Relay;

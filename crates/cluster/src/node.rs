@@ -8,7 +8,7 @@ use std::time::Duration;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::metrics::{RaftMetrics, RaftServerMetrics};
 use openraft::raft::ReadPolicy;
-use openraft::{Config, Instant as _, Raft, SnapshotPolicy};
+use openraft::{Config, Raft, SnapshotPolicy};
 use parking_lot::Mutex;
 use store::{FlushMode, Replica, ReplicaStart, ReplicatedLog, Store, StoreError};
 use tokio::sync::{broadcast, mpsc};
@@ -281,23 +281,6 @@ impl RaftNode {
                 return;
             }
         }
-    }
-
-    /// Whether this node leads, and no other one can.
-    pub(crate) fn leads(&self) -> bool {
-        self.replica.leads() && self.has_majority()
-    }
-
-    /// Whether a majority has answered this node so recently that no other one can lead. If another
-    /// one leads: whether it was heard recently.
-    pub(crate) fn has_majority(&self) -> bool {
-        let now = self.metrics();
-        let alone = now.membership_config.voter_ids().count() < 2;
-        let limit = 2 * self.options.election_timeout.get();
-        if !now.state.is_leader() {
-            return self.heard.lock().is_some_and(|last| last.elapsed() < limit);
-        }
-        alone || now.last_quorum_acked.is_some_and(|last| last.elapsed() < limit)
     }
 
     fn count_time(&self) {

@@ -15,6 +15,7 @@ use tokio::sync::{Mutex, Semaphore, broadcast};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_util::sync::CancellationToken;
 
+use crate::lease::LeaderLease;
 use crate::multiplex::{LinkDriver, MultiplexedLink, carry_to_leader};
 use crate::node::RaftNode;
 use crate::options::FollowerWrites;
@@ -94,6 +95,11 @@ impl Relay {
     /// The tenure in which this node leads: it changes whenever another one may have led meanwhile.
     pub fn tenure(&self) -> Option<Tenure> {
         self.node.replica.tenure().filter(|_| self.node.has_majority())
+    }
+
+    /// Begins a lease, which is valid while this node goes on leading with a majority.
+    pub fn lease(&self) -> LeaderLease {
+        LeaderLease::new(Arc::clone(&self.node))
     }
 
     /// Before this node stops: makes the leader ask the clients that it forwards to move to another

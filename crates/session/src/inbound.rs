@@ -39,10 +39,9 @@ impl InboundMessages {
     /// Binds a connection to its session.
     pub(super) fn open(opened: &OpenedSession, starlings: &Starlings, link: &Arc<Link>) -> Self {
         let session = Arc::clone(&opened.session);
-        // The sessions may have left the table already. A client that is told so gives up one that
-        // the next server has.
-        let is_refused = opened.recovery.is_some_and(|recovery| !recovery.resumed);
-        if is_refused && session.shared.drain_phase() == DrainPhase::Refusing {
+        // What this server knows of the session may be outdated, or have left the table already. A
+        // client that is told so gives up what the next server has.
+        if session.shared.drain_phase() == DrainPhase::Refusing {
             link.close(CloseCode::Restart, "the server restarts");
         }
         let Some(epoch) = session.attach(link, opened) else {

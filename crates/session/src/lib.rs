@@ -80,6 +80,6 @@ pub use session::{
     Session, SessionLoad, SessionOptions, SessionSubscribeError, SubscribeOptions, SubscribeResult,
 };
 pub use session_caller::SessionCaller;
-pub use shared::{DrainPhase, ServerState, SessionDeps};
+pub use shared::{DrainPhase, Leadership, ServerState, SessionDeps};
 pub use unread::{Backlog, Unread};
 pub use virtual_connection::{VirtualConnection, VirtualEvent};

@@ -13,8 +13,8 @@ use super::responses::{InFlightRequest, too_many_requests};
 use super::shared::DrainPhase;
 use crate::dispatch::{Call, MethodError, Peer, TopicEvent};
 use protocol::{
-    Decoded, ErrorCode, Foreign, Incoming, InvalidMessage, Notification, Outgoing, Request, Response,
-    Severity, TOPIC_ACK,
+    CloseCode, Decoded, ErrorCode, Foreign, Incoming, InvalidMessage, Notification, Outgoing, Request,
+    Response, Severity, TOPIC_ACK,
 };
 
 impl InboundMessages {
@@ -117,6 +117,10 @@ impl InboundMessages {
                 self.session.acknowledge(number);
             }
             return;
+        }
+        // Any later response would confirm it to the client.
+        if self.session.shared.is_deposed() {
+            return self.link.close(CloseCode::Restart, "the server restarts");
         }
         if self.session.pending.notify(notification) || proxy::forward_progress(&self.session, notification) {
             return;

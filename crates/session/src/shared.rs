@@ -1,5 +1,6 @@
 //! The state that all sessions of a server share, and the drain phase of the server.
 
+use std::fmt::Debug;
 use std::ops::Deref;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, AtomicU64, Ordering};
@@ -83,6 +84,15 @@ pub struct SessionDeps {
     pub storage: Option<Arc<dyn SessionStorage>>,
     /// Authenticates callers, if accounts are enabled.
     pub accounts: Option<Arc<dyn Authenticator>>,
+    /// On a cluster: the right of this node to serve clients.
+    pub leadership: Option<Arc<dyn Leadership>>,
+}
+
+/// The right of one node of a cluster to serve clients. Without it, the server refuses them as in a
+/// shutdown (fencing), and must end soon.
+pub trait Leadership: Debug + Send + Sync {
+    /// Whether another node may serve them by now. Once it is `true`, it stays so.
+    fn is_lost(&self) -> bool;
 }
 
 impl Deref for ServerState {
@@ -130,11 +140,19 @@ impl ServerState {
 
     /// The current drain phase.
     pub fn drain_phase(&self) -> DrainPhase {
+        if self.is_deposed() {
+            return DrainPhase::Refusing;
+        }
         match self.drain.load(Ordering::SeqCst) {
             0 => DrainPhase::Running,
             1 => DrainPhase::Draining,
             _ => DrainPhase::Refusing,
         }
+    }
+
+    /// Whether another node of the cluster may serve the clients by now.
+    pub(super) fn is_deposed(&self) -> bool {
+        matches!(&self.deps.leadership, Some(leadership) if leadership.is_lost())
     }
 
     /// Enters a drain phase. The phase never goes back.

@@ -1,13 +1,14 @@
 //! The graceful shutdown of a node and the leadership transfer: its clients move to the others.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use ::cluster::{ClusterNode, Relay};
-use store::Tenure;
 use tokio::time::sleep;
 
 use super::client_ports::Clients;
 use super::leading::{HandoverCause, LOOK, Leading};
+use crate::adapters::LeaderTenure;
 use crate::gateway::GatewayOptions;
 
 /// How long clients of a lost leader that stops have to read their last answers.
@@ -16,7 +17,7 @@ const LAST_WORDS: Duration = Duration::from_secs(1);
 /// How a node serves its clients when it is asked to stop.
 pub(super) enum Serving {
     Follower(Clients),
-    Leader(Leading, Tenure),
+    Leader(Leading, Arc<LeaderTenure>),
 }
 
 impl Serving {
@@ -25,7 +26,7 @@ impl Serving {
         match self {
             Self::Follower(clients) => clients.drain(options).await,
             Self::Leader(mut server, tenure) => {
-                if step_down(&node.relay(), (&server, tenure), HandoverCause::Stop, node.hand_over()).await {
+                if step_down(&node.relay(), (&server, &tenure), HandoverCause::Stop, node.hand_over()).await {
                     server.ended().await;
                 }
             }
@@ -37,13 +38,13 @@ impl Serving {
 /// there, and then ends. Returns `false` if it has lost its tenure before.
 pub(super) async fn step_down(
     relay: &Relay,
-    (server, tenure): (&Leading, Tenure),
+    (server, tenure): (&Leading, &LeaderTenure),
     cause: HandoverCause,
     transfer: impl Future<Output = ()>,
 ) -> bool {
     tokio::select! {
         () = server.hand_over(cause) => {}
-        () = lost(relay, tenure) => {
+        () = lost(tenure) => {
             tracing::warn!("the leader has lost its majority while it handed over: unfinished requests are lost");
             server.abandon();
             return false;
@@ -60,9 +61,14 @@ pub(super) async fn step_down(
 }
 
 /// Completes a moment after this node has lost a tenure: nothing can be written then.
-async fn lost(relay: &Relay, tenure: Tenure) {
-    while relay.tenure() == Some(tenure) {
+async fn lost(tenure: &LeaderTenure) {
+    end_of(tenure).await;
+    sleep(LAST_WORDS).await;
+}
+
+/// Completes when a tenure is over.
+pub(super) async fn end_of(tenure: &LeaderTenure) {
+    while !tenure.is_over() {
         sleep(LOOK).await;
     }
-    sleep(LAST_WORDS).await;
 }

@@ -1,9 +1,10 @@
 //! Failover: follows the leader election of the cluster, and runs the server where the leader is.
 
+use std::pin::pin;
 use std::sync::Arc;
+use std::time::Duration;
 
 use ::cluster::{ClientPort, ClusterNode, Forwarded, TransferRequest};
-use store::Tenure;
 use tokio::sync::{Semaphore, mpsc, watch};
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tokio_util::task::TaskTracker;
@@ -12,14 +13,18 @@ use tracing::{info, warn};
 use super::arriving::Arriving;
 use super::client_ports::{ClientPortListener, Clients, acceptor};
 use super::leading::{HandoverCause, LOOK, Leading};
-use super::serving::{Serving, step_down};
+use super::serving::{Serving, end_of, step_down};
 use super::{ClusterServerError, MakeBuilder, PortRelay};
+use crate::adapters::LeaderTenure;
 use crate::app::live_options::reload_telemetry;
 use crate::app::start::{ClusterPlace, ServerSockets};
 use crate::config::Config;
 
 /// Attempts to start the server. The first ones can fail because the leader has changed meanwhile.
 const STARTS_MAX: u32 = 5;
+
+/// A server ends within milliseconds, unless a handler blocks one of its threads.
+const SLOW_END: Duration = Duration::from_secs(5);
 
 pub(super) struct Supervisor {
     pub(super) node: ClusterNode,
@@ -124,24 +129,28 @@ impl Supervisor {
         // Two servers on one node would share its store.
         if let Some(mut server) = former.take() {
             server.abandon();
-            server.ended().await;
+            while tokio::time::timeout(SLOW_END, server.ended()).await.is_err() {
+                warn!("nobody is served: this node leads again, and its former server has not ended yet");
+            }
         }
         let relay = self.node.relay();
         // What the server reads at its start is new as long as nobody else has led since.
-        let Some(tenure) = relay.tenure() else { return Ok(Next::Follow) };
-        let Some(mut server) = self.start_server(tenure).await? else { return Ok(Next::Follow) };
+        let Some(tenure) = LeaderTenure::begin(relay.clone()).map(Arc::new) else { return Ok(Next::Follow) };
+        let Some(mut server) = self.start_server(&tenure).await? else { return Ok(Next::Follow) };
         info!("this node leads the cluster and serves all clients");
         first.into_iter().for_each(|client| server.serve(client));
+        // Outside the loop, or a steady stream of clients would keep it from looking.
+        let mut over = pin!(end_of(&tenure));
         let store = self.node.store();
         loop {
             tokio::select! {
-                () = tokio::time::sleep(LOOK) => if relay.tenure() != Some(tenure) {
+                () = &mut over => {
                     server.abandon();
                     break;
-                },
+                }
                 Some(request) = transfers.recv() => {
                     arriving.waiting().for_each(|client| server.serve(client));
-                    step_down(&relay, (&server, tenure), HandoverCause::Transfer, request.proceed()).await;
+                    step_down(&relay, (&server, &tenure), HandoverCause::Transfer, request.proceed()).await;
                     break;
                 }
                 client = arriving.next() => server.serve(client),
@@ -151,7 +160,7 @@ impl Supervisor {
                 () = self.stop.cancelled() => {
                     // Other nodes keep new clients until there is another leader.
                     arriving.close().for_each(|client| server.serve(client));
-                    return Ok(Next::Stop(Serving::Leader(server, tenure)));
+                    return Ok(Next::Stop(Serving::Leader(server, Arc::clone(&tenure))));
                 }
             }
         }
@@ -162,15 +171,15 @@ impl Supervisor {
     }
 
     /// Starts the server. Returns `None` if another node leads by now.
-    async fn start_server(&self, tenure: Tenure) -> Result<Option<Leading>, ClusterServerError> {
+    async fn start_server(&self, tenure: &Arc<LeaderTenure>) -> Result<Option<Leading>, ClusterServerError> {
         let mut attempt = 1;
         loop {
-            if self.node.relay().tenure() != Some(tenure) {
+            if tenure.is_over() {
                 return Ok(None);
             }
             match Leading::start(Arc::clone(&self.make), self.place(tenure)?).await {
                 Ok(server) => return Ok(Some(server)),
-                Err(_) if self.node.relay().tenure() != Some(tenure) => return Ok(None),
+                Err(_) if tenure.is_over() => return Ok(None),
                 Err(error) if attempt == STARTS_MAX => return Err(error.into()),
                 Err(error) => {
                     warn!(%error, attempt, "the server did not start on the leader: it is tried again");
@@ -195,14 +204,15 @@ impl Supervisor {
     }
 
     /// What the server needs while this node leads.
-    fn place(&self, tenure: Tenure) -> Result<ClusterPlace, ClusterServerError> {
-        let store = self.node.store_of(tenure);
+    fn place(&self, tenure: &Arc<LeaderTenure>) -> Result<ClusterPlace, ClusterServerError> {
+        let store = self.node.store_of(tenure.tenure);
         Ok(ClusterPlace {
             sockets: self.sockets.try_clone()?,
             config: self.config.as_changed_since(self.configured_ms, &store),
             store,
             relay: PortRelay::new(&self.node),
             administrator: self.node.administrator(),
+            leadership: Arc::clone(tenure) as _,
         })
     }
 

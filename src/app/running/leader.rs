@@ -15,7 +15,7 @@ use crate::app::shutdown::{closing_time, finish_requests, reconnect_window, wait
 use crate::gateway::ForwardedConnections;
 use ::cluster::{ClientPort, Departure, Forwarded};
 use protocol::CloseCode;
-use session::MovingClients;
+use session::{DrainPhase, MovingClients};
 
 /// The answer to Redis clients of other nodes if the leader has no port for them.
 const NO_PORT: &[u8] = b"-ERR the leader of the cluster has no port for Redis clients\r\n";
@@ -56,6 +56,7 @@ impl RunningServer {
     /// Ends all connections at once, without writing anything: another node serves the clients now.
     pub(in crate::app) async fn abandon(self) {
         // First, so that nobody reads what is old by now.
+        self.gateway.shared.drain(DrainPhase::Refusing);
         drop((self.forwarded, self.port, self.console));
         self.gateway.starlings.close_all(CloseCode::Restart, "another node serves all clients now");
         self.gateway.shared.hub.close();

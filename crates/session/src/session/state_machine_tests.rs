@@ -82,7 +82,11 @@ fn a_session_ends_once_and_in_any_phase() {
     let release = Effect::Release(SessionEndReason::Stopped);
     let expected = vec![
         ("idle", SessionPhase::Ended, vec![release.clone()]),
-        ("attached", SessionPhase::Ended, vec![Effect::CloseLast(1, SessionEndReason::Stopped), release.clone()]),
+        (
+            "attached",
+            SessionPhase::Ended,
+            vec![Effect::CloseLast(1, SessionEndReason::Stopped), release.clone()],
+        ),
         ("waiting", SessionPhase::Ended, vec![Effect::StopWaiting, release]),
         ("ended", SessionPhase::Ended, vec![]),
     ];

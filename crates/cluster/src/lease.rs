@@ -1,0 +1,90 @@
+//! The leader lease: for a while after a majority has answered the leader, no other node can be
+//! elected.
+
+use std::fmt::{self, Debug};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use openraft::Instant as _;
+use openraft::async_runtime::watch::WatchReceiver;
+use tokio::time::Instant;
+
+use crate::node::RaftNode;
+
+/// The end of a lease that has expired.
+const EXPIRED: u64 = 0;
+
+/// Tells a leader whether its state is still the newest. It is cheap enough for each request, which
+/// must ask: after a pause of the process, requests run before any task has noticed the new leader.
+pub struct LeaderLease {
+    node: Arc<RaftNode>,
+    term: u64,
+    began: Instant,
+    /// When it must be renewed, in microseconds since it began.
+    ends_us: AtomicU64,
+}
+
+impl LeaderLease {
+    /// Begins a lease in the current term. It has expired unless the node leads.
+    pub(crate) fn new(node: Arc<RaftNode>) -> Self {
+        let term = node.server_metrics().vote.leader_id.term;
+        Self { node, term, began: Instant::now(), ends_us: AtomicU64::new(EXPIRED + 1) }
+    }
+
+    /// Whether no other node can lead yet. Once it is `false`, it stays so.
+    pub fn is_valid(&self) -> bool {
+        let now = self.began.elapsed();
+        if (now.as_micros() as u64) < self.ends_us.load(Ordering::Relaxed) {
+            return true;
+        }
+        let ends_us = self.node.lease_left(self.term).map_or(EXPIRED, |left| (now + left).as_micros() as u64);
+        let renew = |before| (before != EXPIRED).then_some(ends_us);
+        self.ends_us.fetch_update(Ordering::Relaxed, Ordering::Relaxed, renew).is_ok() && ends_us != EXPIRED
+    }
+}
+
+impl Debug for LeaderLease {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("LeaderLease").field("term", &self.term).finish_non_exhaustive()
+    }
+}
+
+impl RaftNode {
+    /// Whether this node leads, and no other one can.
+    pub(crate) fn leads(&self) -> bool {
+        self.replica.leads() && self.has_majority()
+    }
+
+    /// Whether a majority has answered this node so recently that no other one can lead. If another
+    /// one leads: whether it was heard recently.
+    pub(crate) fn has_majority(&self) -> bool {
+        match self.leading_term() {
+            Some(term) => self.lease_left(term).is_some(),
+            None => self.heard.lock().is_some_and(|last| last.elapsed() < self.lease_duration()),
+        }
+    }
+
+    fn leading_term(&self) -> Option<u64> {
+        let metrics = self.raft.metrics();
+        let now = metrics.borrow_watched();
+        now.state.is_leader().then_some(now.current_term)
+    }
+
+    /// For how long no other node can be elected, if this one leads in `term`.
+    fn lease_left(&self, term: u64) -> Option<Duration> {
+        let metrics = self.raft.metrics();
+        let now = metrics.borrow_watched();
+        if !now.state.is_leader() || now.current_term != term {
+            return None;
+        }
+        let is_alone = now.membership_config.voter_ids().count() < 2;
+        let silence = if is_alone { Duration::ZERO } else { now.last_quorum_acked.as_ref()?.elapsed() };
+        self.lease_duration().checked_sub(silence)
+    }
+
+    /// A follower votes for nobody for so long after it has heard its leader.
+    fn lease_duration(&self) -> Duration {
+        2 * self.options.election_timeout.get()
+    }
+}

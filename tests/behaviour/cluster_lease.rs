@@ -1,0 +1,64 @@
+//! A leader that was paused serves nobody before it has noticed that another node leads.
+
+use std::io::{Read, Write};
+use std::net::TcpStream;
+
+use helios::client::{Client, ClientError, ClientOptions};
+use serde_json::json;
+
+use crate::cluster_nodes::{Cluster, wait_for};
+use crate::cluster_serve::OPEN;
+use crate::wait::PATIENCE;
+
+/// Clients of each kind. Each of them races with the end of the old server.
+const CLIENTS: usize = 20;
+
+/// Sends a request to a node that may be paused.
+fn send(address: &str, path: &str) -> TcpStream {
+    let mut stream = TcpStream::connect(address).unwrap();
+    stream.set_read_timeout(Some(PATIENCE)).unwrap();
+    write!(stream, "GET {path} HTTP/1.1\r\nhost: {address}\r\nconnection: close\r\n\r\n").unwrap();
+    stream
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_leader_that_wakes_from_a_pause_answers_nobody_from_its_old_state() {
+    let cluster = Cluster::start("serve", &format!("cluster.election_timeout = \"1s\"{OPEN}"));
+    let leader = cluster.leader();
+    let set = |node, value: &str| {
+        cluster.serves(node);
+        let put = || cluster.http(node, "PUT /api/v1/kv/a", "", &json!({ "value": value }));
+        wait_for("the key is set", || put().filter(|(status, _)| *status == 200));
+    };
+    set(leader, "stale");
+    let mut sockets = Vec::new();
+    for _ in 0..CLIENTS {
+        sockets.push(Client::connect(&cluster.url(leader), &ClientOptions::default()).await.unwrap());
+    }
+    cluster.signal(leader, "-STOP");
+    set((leader + 1) % 3, "new");
+
+    let mut requests = Vec::new();
+    for (number, socket) in sockets.iter_mut().enumerate() {
+        if number % 2 == 1 {
+            socket.notify("chat:typing", &json!(true)).await.unwrap();
+        }
+        requests.push(socket.send_request("kv:get", Some(&json!({ "key": "a" }))).await.unwrap());
+    }
+    let address = &cluster.members[leader].web;
+    let streams = [(); CLIENTS].map(|()| send(address, "/api/v1/kv/a"));
+    cluster.signal(leader, "-CONT");
+
+    for (number, (socket, request)) in sockets.iter_mut().zip(requests).enumerate() {
+        let error = socket.answer(&request).await.unwrap_err();
+        let is_answer = matches!(error, ClientError::Failed { .. });
+        assert!(number % 2 == 0 || !is_answer, "a notification was confirmed: {error}");
+    }
+    for mut stream in streams {
+        let mut answer = String::new();
+        // The connection may be reset, or be forwarded to the new leader.
+        let _ = stream.read_to_string(&mut answer);
+        assert!(!answer.contains("stale"), "{answer}");
+    }
+    cluster.serves(leader);
+}

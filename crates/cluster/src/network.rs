@@ -31,11 +31,14 @@ const PIECE_BYTES: usize = 1 << 20;
 /// How long the other node may take for a piece.
 const PIECE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How long the other node may take to flush entries, and the network for each of their bytes (8
-/// Mbit/s). Openraft suggests less than a heartbeat for any size, in which a large entry would
-/// never arrive.
+/// How long the other node may take to flush entries. Openraft suggests less than a heartbeat for
+/// any size, in which a large entry would never arrive.
 const FLUSH_TIMEOUT: Duration = Duration::from_millis(500);
-const BYTE_TIMEOUT: Duration = Duration::from_micros(1);
+
+/// How long the network may take for so many bytes: a microsecond each (8 Mbit/s).
+pub(crate) fn transmission_time(bytes: usize) -> Duration {
+    Duration::from_micros(bytes as u64)
+}
 
 /// Reaches other nodes.
 pub(crate) trait Dial: Send + Sync + 'static {
@@ -90,9 +93,9 @@ impl<L: NodeLink> RaftPeer<L> {
         bytes: Vec<u8>,
         option: &RPCOption,
     ) -> Result<NodeResponse, RPCError<RaftTypes>> {
-        let for_entries = match u32::try_from(bytes.len()).unwrap_or(u32::MAX) {
+        let for_entries = match bytes.len() {
             0 => Duration::ZERO,
-            length => FLUSH_TIMEOUT + BYTE_TIMEOUT * length,
+            length => FLUSH_TIMEOUT + transmission_time(length),
         };
         let (timeout, began) = (option.soft_ttl() + for_entries, Instant::now());
         let answered = tokio::time::timeout(timeout, self.link.call(request, bytes)).await;

@@ -4,12 +4,13 @@
 use std::fmt::{self, Debug};
 use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use tokio::sync::{mpsc, oneshot};
 
 use crate::administrator::Administrator;
-use crate::network::{Dial, NodeLink};
+use crate::network::{Dial, NodeLink, transmission_time};
 use crate::node::RaftNode;
 use crate::tcp::TcpLink;
 use crate::wire::{NodeRequest, NodeResponse};
@@ -40,11 +41,16 @@ impl Administrator {
 }
 
 impl NodeChannel {
-    /// Sends a request once, and waits for its response without a time limit.
+    /// Sends a request once, and waits for its response: for `timeout` beside the time that the
+    /// bytes of the request need.
     ///
     /// # Errors
-    /// If the node has left the cluster, cannot be reached, or refuses.
-    pub async fn call(&mut self, request: Vec<u8>) -> io::Result<Bytes> {
+    /// If the node has left the cluster, cannot be reached, refuses, or is late.
+    pub async fn call(&mut self, request: Vec<u8>, timeout: Duration) -> io::Result<Bytes> {
+        tokio::time::timeout(timeout + transmission_time(request.len()), self.exchange(request)).await?
+    }
+
+    async fn exchange(&mut self, request: Vec<u8>) -> io::Result<Bytes> {
         if self.to == self.own.id() {
             return self.own.call_program(request.into()).await.map(Bytes::from).map_err(io::Error::other);
         }

@@ -72,6 +72,7 @@ pub struct PublishReceipt {
 #[derive(Debug)]
 pub struct StartedPublication {
     position: Position,
+    goes_to_standby: bool,
     delivered: oneshot::Receiver<usize>,
     _pending: Option<PendingPublish>,
     /// Its place among the publications on their way, if the fan-out does not have it.
@@ -145,9 +146,8 @@ impl Hub {
     /// # Errors
     /// If the topic is not available, the data is too long, or the history cannot be written.
     pub async fn publish(&self, request: PublishRequest) -> Result<PublishReceipt, PublishError> {
-        let waits = !request.ephemeral && self.namespace(&request.topic).is_some_and(|it| it.is_replicated());
         let started = self.start_publication(request).await?;
-        if waits && !self.0.changes.replicated().await {
+        if started.goes_to_standby && !self.0.changes.replicated().await {
             return Err(PublishError::NotReplicated);
         }
         Ok(started.delivered().await)
@@ -164,8 +164,9 @@ impl Hub {
         request: PublishRequest,
     ) -> Result<StartedPublication, PublishError> {
         let permit = self.admit(&request).await?;
-        let durable = !request.ephemeral
-            && self.namespace(&request.topic).is_some_and(|namespace| namespace.options().durable);
+        let kept_in = self.namespace(&request.topic).filter(|_| !request.ephemeral);
+        let (durable, goes_to_standby) =
+            kept_in.map_or((false, false), |it| (it.options().durable, it.is_replicated()));
         if request.ephemeral {
             // Its position is that of the last one that is kept.
             self.preload(std::slice::from_ref(&request.topic)).await;
@@ -175,6 +176,7 @@ impl Hub {
             let (position, pending) = self.append(request, receipt).await?;
             return Ok(StartedPublication {
                 position,
+                goes_to_standby,
                 delivered,
                 _pending: Some(pending),
                 _permit: Some(permit),
@@ -182,7 +184,7 @@ impl Hub {
         }
         let completion = FanoutCompletion { receipt: Some(receipt), _permit: Some(permit) };
         let position = self.publish_here(request, PublishedBy::Local, completion)?;
-        Ok(StartedPublication { position, delivered, _pending: None, _permit: None })
+        Ok(StartedPublication { position, goes_to_standby, delivered, _pending: None, _permit: None })
     }
 
     /// Validates a request, and waits for a place among the publications on their way.

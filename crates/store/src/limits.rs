@@ -31,8 +31,9 @@ const DATA_BYTES_UNKNOWN: usize = 4 << 30;
 const NUMBER_DIGITS: usize = 20;
 
 /// Accounts, roles and the audit log may exceed the limit of the whole store by an eighth: a client
-/// that fills it must not lock out those who can stop it.
-const ADMINISTRATION: [&str; 3] = ["auth:", "rbac:", "audit:"];
+/// that fills it must not lock out those who can stop it. Nor may it cost a cluster the standby of
+/// its topics.
+const ADMINISTRATION: [&str; 4] = ["auth:", "rbac:", "audit:", "topic:standby"];
 
 impl StoreLimits {
     /// Checks the size of a commit, which becomes one log record and one piece of memory.
@@ -99,11 +100,11 @@ impl StoreLimits {
 
     /// By how much the write of a key may exceed the limit of the whole store. Objects get some
     /// too: they must leave the log before garbage collection can make room. So do jobs that exist:
-    /// they grow before they are deleted. And a cluster must still name the standby of its topics.
+    /// they grow before they are deleted.
     fn headroom(&self, key: &[u8], exists: bool) -> usize {
         let is_in = |families: &[&str]| families.iter().any(|family| key.starts_with(family.as_bytes()));
         let moves_job = is_in(&["queue:"]) || (exists && is_in(&["job:"]));
-        match (is_in(&ADMINISTRATION) || key == b"topic:standby", is_in(&OBJECT_PREFIXES) || moves_job) {
+        match (is_in(&ADMINISTRATION), is_in(&OBJECT_PREFIXES) || moves_job) {
             (true, _) => self.data_bytes / 8,
             (_, true) => self.data_bytes / 16,
             _ => 0,

@@ -22,9 +22,8 @@ pub(crate) use self::leader::TopicReplicator;
 /// The size of a batch of changes, and of a page of the copy.
 const BATCH_BYTES: usize = 256 << 10;
 
-/// How long the standby may take to answer, and the network for each byte (8 Mbit/s).
+/// How long the standby may take to answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
-const BYTE_TIMEOUT: Duration = Duration::from_micros(1);
 
 /// What a leader asks of the standby. Each attempt at a copy has a random id.
 #[derive(Debug, Serialize, Deserialize)]
@@ -40,8 +39,6 @@ enum StandbyRequest {
 
 impl StandbyRequest {
     async fn send(&self, standby: &mut NodeChannel) -> io::Result<Bytes> {
-        let request = serde_json::to_vec(self)?;
-        let limit = ANSWER_TIMEOUT + BYTE_TIMEOUT * request.len() as u32;
-        tokio::time::timeout(limit, standby.call(request)).await?
+        standby.call(serde_json::to_vec(self)?, ANSWER_TIMEOUT).await
     }
 }

@@ -102,6 +102,20 @@ async fn a_leader_that_is_cut_off_confirms_no_publication() {
     bob.request("topic:publish", &params).await.unwrap_err();
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_namespace_without_a_standby_has_a_gap_and_the_others_have_none() {
+    let mut cluster = start("ticks = { subscribe = \"everyone\", publish = \"everyone\", standby = false }");
+    let leader = cluster.leader();
+    cluster.wait_for_standby(leader);
+    let mut ann = absent_subscriber(&cluster, leader, &["ticks:a", "chat:a"]).await;
+    publish(&cluster, leader, "ticks:a", [json!(1)]).await;
+    publish(&cluster, leader, "chat:a", [json!(1)]).await;
+    cluster.kill(leader);
+    let topics = resume_on(&cluster, (leader + 1) % 3, &mut ann).await;
+    assert_eq!(topics["ticks:a"]["reason"], "other_history", "{topics}");
+    assert_eq!(topics["chat:a"]["replayed"], 1, "{topics}");
+}
+
 #[test]
 fn a_full_store_still_names_a_standby() {
     let mut cluster = start("[store]\ndata_bytes_max = \"64KiB\"");

@@ -70,6 +70,9 @@ pub struct NamespaceOptions {
     /// Whether publications are written to disk before subscribers get them, so that the history
     /// survives a restart.
     pub durable: bool,
+    /// Whether, on a cluster, a follower has a copy of topics that are not durable, so that they go
+    /// on without a gap when the leader changes. Publishers wait for that copy.
+    pub standby: bool,
     /// Whether clients may query presence: the sessions and users in a topic.
     pub presence: bool,
     /// Whether subscribers may receive join and leave notifications.
@@ -213,6 +216,7 @@ impl Default for NamespaceOptions {
             history_age: DurationOption::secs(300),
             history_bytes: ByteSize::mib(1),
             durable: false,
+            standby: true,
             presence: false,
             join_leave: false,
             presence_grace: DurationOption::secs(10),

@@ -26,11 +26,12 @@ use super::topic::{Topic, TopicState};
 pub struct ReplicationSource(Hub);
 
 impl Hub {
-    /// Makes these namespaces replicated, except for durable ones. The hub must not have been used
-    /// yet.
+    /// Makes these namespaces replicated, unless they are durable or want no standby. The hub must
+    /// not have been used yet.
     pub fn replicate(&self, namespaces: &[String]) -> ReplicationSource {
         for namespace in namespaces.iter().filter_map(|name| self.namespace(name)) {
-            namespace.replicated.store(!namespace.options().durable, Ordering::Relaxed);
+            let options = namespace.options();
+            namespace.replicated.store(options.standby && !options.durable, Ordering::Relaxed);
         }
         ReplicationSource(self.clone())
     }

@@ -24,6 +24,17 @@ pub enum ClusterError {
     /// A certificate cannot be used.
     #[error(transparent)]
     Tls(#[from] listener::TlsError),
+    /// All members have had a newer version, whose features the cluster may use.
+    #[error(
+        "the cluster needs feature level {needed}, and this version has {own}: start the newer version \
+         again, or restore a backup into a new cluster"
+    )]
+    Downgrade {
+        /// The feature level of the cluster.
+        needed: u32,
+        /// That of this program.
+        own: u32,
+    },
     /// The consensus cannot start with what is on the disk.
     #[error("the consensus cannot start: {0}")]
     Raft(String),

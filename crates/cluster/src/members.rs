@@ -8,9 +8,10 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use openraft::errors::{ClientWriteError, RaftError};
-use openraft::{ChangeMembers, Instant};
+use openraft::{ChangeMembers, Instant, Membership};
 
 use crate::admin_request::AdminRequest;
+use crate::error::ClusterError;
 use crate::handler::error;
 use crate::network::{Dial, NodeLink};
 use crate::node::RaftNode;
@@ -160,9 +161,20 @@ impl RaftNode {
 
     /// The features that all nodes of the cluster have.
     pub(crate) fn level(&self) -> u32 {
-        let now = self.server_metrics();
-        let levels = now.committed_membership_config.membership().nodes().map(|(_, member)| member.level);
-        levels.min().unwrap_or(self.member.level)
+        self.level_of(self.server_metrics().committed_membership_config.membership())
+    }
+
+    fn level_of(&self, members: &Membership<u64, Member>) -> u32 {
+        members.nodes().map(|(_, member)| member.level).min().unwrap_or(self.member.level)
+    }
+
+    /// Refuses a downgrade: such a node could be elected, and would break what newer ones rely on.
+    pub(crate) async fn check_level(&self) -> Result<(), ClusterError> {
+        // After a crash, the node may not know that the newest members in its log are committed.
+        let newest = self.raft.with_raft_state(|state| state.membership_state.effective().clone()).await;
+        let newest = newest.map_err(|error| ClusterError::Raft(error.to_string()))?;
+        let (needed, own) = (self.level_of(newest.membership()), self.member.level);
+        if own < needed { Err(ClusterError::Downgrade { needed, own }) } else { Ok(()) }
     }
 
     /// Whether this node has the data of a cluster.

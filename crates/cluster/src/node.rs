@@ -133,6 +133,10 @@ impl RaftNode {
             closing,
             mode,
         });
+        if let Err(error) = node.check_level().await {
+            node.stop().await;
+            return Err(error);
+        }
         node.spawn(Arc::clone(&node).follow_leader());
         node.spawn(Arc::clone(&node).propose());
         node.spawn(Arc::clone(&node).confirm_reads());

@@ -177,6 +177,27 @@ fn new_features_wait_until_the_last_node_is_upgraded() {
     });
 }
 
+#[test]
+fn a_member_can_be_downgraded_only_until_the_last_one_is_upgraded() {
+    in_simulated_time(async {
+        let (world, new) = (World::new(3, 1, None), FEATURE_LEVEL + 1);
+        world.heal().await;
+        for (machine, level) in [(0, new), (0, FEATURE_LEVEL), (0, new), (1, new), (2, new)] {
+            world.agree().await;
+            world.install(machine, level).await;
+        }
+        until("the node knows", || world.node(2).unwrap().level() == new).await;
+        world.agree().await;
+        world.power_off(2);
+        world.machines.lock()[2].level = FEATURE_LEVEL;
+        let refused = world.try_power_on(2).await.unwrap_err().to_string();
+        assert!(refused.starts_with(&format!("the cluster needs feature level {new}")), "{refused}");
+        world.install(2, new).await;
+        world.agree().await;
+        world.stop().await;
+    });
+}
+
 /// HELIOS_CLUSTERS seeds from HELIOS_SEED on. What the consensus draws by itself is not determined
 /// by them, so a seed that fails may need several runs.
 #[test]

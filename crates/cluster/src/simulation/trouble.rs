@@ -11,6 +11,7 @@ use tokio::time::sleep;
 
 use super::wire::Wire;
 use super::world::{Rule, World, options};
+use crate::error::ClusterError;
 use crate::node::RaftNode;
 use crate::raft_types::Member;
 
@@ -19,6 +20,10 @@ const LONELY: Duration = Duration::from_secs(2);
 
 impl World {
     pub(super) async fn power_on(self: &Arc<Self>, number: usize) {
+        self.try_power_on(number).await.unwrap();
+    }
+
+    pub(super) async fn try_power_on(self: &Arc<Self>, number: usize) -> Result<(), ClusterError> {
         if self.machines.lock()[number].disk_fails {
             // Its operator has seen to it.
             self.power_off(number);
@@ -27,7 +32,7 @@ impl World {
             let machines = self.machines.lock();
             let machine = &machines[number];
             if machine.node.is_some() {
-                return;
+                return Ok(());
             }
             (machine.disk.clone(), machine.clock.clone(), machine.level, machines.len())
         };
@@ -41,8 +46,9 @@ impl World {
             level,
         };
         let wire = Arc::new(Wire { world: Arc::clone(self), from: number });
-        let node = RaftNode::start(started, member, options, wire, FlushMode::Caller).await.unwrap();
+        let node = RaftNode::start(started, member, options, wire, FlushMode::Caller).await?;
         self.machines.lock()[number].node = Some(node);
+        Ok(())
     }
 
     /// Cuts the power of a machine: what was not flushed may be lost.

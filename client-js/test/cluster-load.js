@@ -65,7 +65,8 @@ export class Load {
     const client = new Starling(this.urlsOf(this.clients.length), { timeout: 0, heartbeat: 3_000, backoffMin: 100, backoffMax: 2_000 });
     this.clients.push(client);
     let lostAt = null;
-    client.events.on('disconnected', ({ reason }) => {
+    client.events.on('disconnected', ({ code, reason, retryInMs }) => {
+      if (retryInMs === null && this.clients.includes(client)) this.violations.push(`a client was closed for good: ${code} ${reason}`);
       lostAt ??= performance.now();
       this.counts[reason === 'moved' ? 'moves' : 'withoutSocket'] += 1;
     });
@@ -186,8 +187,10 @@ export class Load {
   /** Waits until all are connected, requests are answered, and presence has exactly those who are there. */
   async settled() {
     const before = this.counts.requests;
-    const isBack = () => this.clients.every((client) => client.state === 'connected') && this.counts.requests > before + 20;
-    await until('all are back', isBack, PATIENCE);
+    const isBack = () => this.clients.every((client) => client.state === 'connected');
+    await until('all clients are connected', () => isBack() || this.violations.length, PATIENCE);
+    assert.deepEqual(this.violations.slice(0, 10), []);
+    await until('requests are answered', () => isBack() && this.counts.requests > before + 20, PATIENCE);
     const backAt = performance.now();
     for (let room = 0; room < ROOMS; room += 1) {
       const expected = this.members.filter((member) => member.room === room).length;

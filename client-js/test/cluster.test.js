@@ -1,5 +1,6 @@
-// Clients go on while the nodes of a cluster are killed, paused, cut off and restarted.
-// HELIOS_CLUSTER_SECONDS, HELIOS_CLUSTER_SESSIONS and HELIOS_RESTART_SESSIONS ask for more, HELIOS_SEED for other faults.
+// Clients go on while the nodes of a cluster are killed, paused, cut off, partitioned and restarted.
+// HELIOS_CLUSTER_SECONDS, HELIOS_CLUSTER_SESSIONS and HELIOS_RESTART_SESSIONS ask for more, HELIOS_SEED for other faults,
+// and HELIOS_FAULTS=paused,killed for these only.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
@@ -35,18 +36,31 @@ const FAULTS = {
     await sleep(ms);
     machines.plug(node, 'up');
   },
+  async partitioned(machines, node, ms) {
+    machines.partition(node, 'add');
+    await sleep(ms);
+    machines.partition(node, 'del');
+  },
+  async stopped(machines, node, ms) {
+    assert.equal(await machines.end(node, 'SIGTERM'), 0);
+    await sleep(ms);
+    machines.powerOn(node);
+  },
 };
+
+const CHOSEN_FAULTS = process.env.HELIOS_FAULTS?.split(',') ?? Object.keys(FAULTS);
 
 const cleanups = [];
 
 // In reverse, so that no client or proxy outlives the network of its machines.
-afterEach(async () => {
-  while (cleanups.length) await cleanups.pop()();
+afterEach(async (context) => {
+  while (cleanups.length) await cleanups.pop()(context);
 });
 
 async function startMachines(count) {
   const machines = new Machines(count, CONFIG);
   cleanups.push(() => machines.remove());
+  cleanups.push(({ passed }) => passed === false && machines.lastLogLines().forEach((line) => console.log(`# ${line}`)));
   await machines.whole();
   return machines;
 }
@@ -73,7 +87,7 @@ for (const count of [3, 5]) {
       const leader = await machines.whole();
       const victims = new Set([round % 3 < 2 ? leader : pick(machines.numbers), ...(count > 3 ? [pick(machines.numbers)] : [])]);
       // A short pause may go unnoticed, so the first leader is killed.
-      const faults = [...victims].map((node) => [node, pick(round ? Object.keys(FAULTS) : ['killed']), Math.round(random() * 5_000)]);
+      const faults = [...victims].map((node) => [node, pick(round ? CHOSEN_FAULTS : ['killed']), Math.round(random() * 5_000)]);
       console.log(`# HELIOS_SEED=${SEED}, node ${leader} leads: ${faults.map(([node, fault, ms]) => `node ${node} is ${fault} for ${ms} ms`).join(', ')}`);
       const lasting = faults.map(([node, fault, ms]) => FAULTS[fault](machines, node, ms));
       load.vanish();

@@ -1,7 +1,7 @@
 // Nodes of a cluster on machines of their own, as far as they can tell: network namespaces, with a cable each to one switch.
 import { execFile, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, openSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -87,6 +87,14 @@ export class Machines {
     ip(`link set jc${ID}-${node} ${state}`);
   }
 
+  /**
+   * Drops the packets between a node and the others. Clients still reach all of them.
+   * @param {number} node @param {'add' | 'del'} change
+   */
+  partition(node, change) {
+    for (const other of this.numbers.filter((other) => other !== node)) ip(`-n j${ID}-${node} route ${change} blackhole ${NET}.${other}`);
+  }
+
   /** Waits until all nodes vote and follow one leader, and returns it. */
   async whole() {
     const status = async (node) => (await (await fetch(`http://${NET}.${node}:9100/health`, { signal: AbortSignal.timeout(2_000) })).json()).cluster;
@@ -97,6 +105,12 @@ export class Machines {
       return leaders.every((name) => name && name === leaders[0]) || new Promise((resolve) => setTimeout(resolve, 100));
     }, 120_000);
     return Number(leaders[0].slice('node-'.length));
+  }
+
+  /** The end of the log of each node. */
+  lastLogLines() {
+    const linesOf = (node) => readFileSync(join(this.home, `${node}.log`), 'utf8').trimEnd().split('\n').slice(-30);
+    return this.numbers.flatMap((node) => linesOf(node).map((line) => `node ${node}: ${line}`));
   }
 
   /** HELIOS_KEEP=1 keeps the logs and the data. */

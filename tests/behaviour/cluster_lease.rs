@@ -4,11 +4,13 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 
 use helios::client::{Client, ClientError, ClientOptions};
+use helios::testing::MockStarling;
 use serde_json::json;
 
 use crate::cluster_nodes::{Cluster, wait_for};
 use crate::cluster_serve::OPEN;
-use crate::wait::PATIENCE;
+use crate::http_hooks::application;
+use crate::wait::{PATIENCE, until};
 
 /// Clients of each kind. Each of them races with the end of the old server.
 const CLIENTS: usize = 20;
@@ -61,4 +63,27 @@ async fn a_leader_that_wakes_from_a_pause_answers_nobody_from_its_old_state() {
         assert!(!answer.contains("stale"), "{answer}");
     }
     cluster.serves(leader);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_end_of_a_session_is_reported_once_although_it_expires_on_a_paused_leader_too() {
+    let (address, seen) = application(|_| (200, json!({})));
+    let hooks = format!("hooks = {{ url = \"http://{address}\", closed = true }}");
+    let config = format!("cluster.election_timeout = \"1s\"\nsessions.disconnection_ttl = \"3s\"\n{hooks}");
+    let cluster = Cluster::start("serve", &config);
+    let leader = cluster.leader();
+    cluster.serves(leader);
+    let mut ann = MockStarling::connect(&cluster.url(leader)).await;
+    ann.cut();
+    wait_for("it waits", || (cluster.metric(leader, "helios_sessions_disconnected") == 1).then_some(()));
+    cluster.signal(leader, "-STOP");
+    let ends = |id: &str| seen.lock().iter().filter(|(_, event)| event["caller"]["session"] == id).count();
+    until("the next leader reports the end", || ends(ann.session()) == 1).await;
+    cluster.signal(leader, "-CONT");
+    cluster.serves(leader);
+    // By the end of a later session, the former leader has had its chance.
+    let mut bob = MockStarling::connect(&cluster.url(leader)).await;
+    bob.cut();
+    until("a later session ends", || ends(bob.session()) == 1).await;
+    assert_eq!(ends(ann.session()), 1);
 }

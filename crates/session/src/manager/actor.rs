@@ -59,6 +59,10 @@ impl StarlingsManager {
 
     /// Ends the sessions whose peers have not reconnected in time.
     fn end_expired_sessions(&self) {
+        // The next leader may have resumed them, or reported their end.
+        if self.shared.is_deposed() {
+            return;
+        }
         for (id, disconnect) in self.shared.resume_timeouts.expired() {
             let session = self.shared.table.read().get(id);
             if let Some(session) = session {

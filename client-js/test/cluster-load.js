@@ -59,6 +59,7 @@ export class Load {
     for (let number = 0; number < 2; number += 1) await this.work(await this.connect(), `worker-${number}`);
     this.loops.push(this.enqueue(await this.connect()), this.update(await this.connect()));
     this.inspector = await this.connect();
+    this.loops.push(await this.schedule(this.inspector));
   }
 
   async connect() {
@@ -174,6 +175,20 @@ export class Load {
         assert.ok((await effects(number)) <= 1, `job ${number} has run twice`);
       }
       this.counts.jobs = answered.size;
+    };
+  }
+
+  /** A schedule has one job for each minute. */
+  async schedule(client) {
+    const { nextAt: firstAt } = await client.request('jobs:schedule', { name: 'tick', cron: '* * * * *', type: 'tick', missed: 'all' });
+    const read = async () => (await client.request('jobs:schedules', {})).schedules[0];
+    return async () => {
+      const now = Date.now();
+      await until('the schedule is not behind', async () => (await read()).nextAt > now, PATIENCE);
+      const { nextAt } = await read();
+      const { jobs } = await client.request('jobs:list', { type: 'tick' });
+      this.counts.scheduled = jobs.filter((job) => job.createdAt < nextAt).length;
+      assert.equal(this.counts.scheduled, (nextAt - firstAt) / 60_000, 'jobs of a schedule are lost or doubled');
     };
   }
 

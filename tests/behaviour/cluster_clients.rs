@@ -1,0 +1,101 @@
+//! Clients of different nodes see one server: sessions, accounts and rate limits.
+
+use std::time::{Duration, Instant};
+
+use helios::client::{Client, ClientOptions, Credential, Received, Resume};
+use helios::testing::MockStarling;
+use serde_json::{Value, json};
+
+use crate::accounts::{PASSWORD, text};
+use crate::accounts_sockets::closed;
+use crate::cluster_nodes::Cluster;
+
+/// A cluster whose nodes all serve, and a token of its administrator. A busy machine must not cause
+/// an election.
+fn start(config: &str) -> (Cluster, String) {
+    let cluster = Cluster::start("serve", &format!("cluster.election_timeout = \"2s\"\n{config}"));
+    let token = cluster.login(cluster.leader());
+    (0..3).for_each(|node| cluster.serves(node));
+    (cluster, token)
+}
+
+async fn connect(cluster: &Cluster, node: usize, token: &str) -> Client {
+    let options = ClientOptions { credential: Some(Credential(token.to_owned())), ..Default::default() };
+    Client::connect(&cluster.url(node), &options).await.unwrap()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn sessions_are_listed_notified_called_and_disconnected_on_any_node() {
+    let (cluster, token) = start("demo.enabled = true");
+    let mut admin = connect(&cluster, (cluster.leader() + 1) % 3, &token).await;
+    let mut clients = Vec::new();
+    for node in 0..3 {
+        clients.push(MockStarling::connect(&cluster.url(node)).await);
+    }
+    let listed = admin.request("sessions:list", &json!({ "connected": true })).await.unwrap();
+    for mut client in clients {
+        let session = json!(client.session());
+        assert!(listed["sessions"].as_array().unwrap().iter().any(|it| it["id"] == session), "{listed}");
+        let notice = json!({ "session": session, "topic": "news:flash", "data": session });
+        admin.request("sessions:notify", &notice).await.unwrap();
+        assert_eq!(client.expect_notification("news:flash").await, session);
+
+        let peer = client.peer();
+        let asked = peer.send_request("demo:callme", Some(&json!({ "method": "client:name" }))).await;
+        let call = peer.expect(|it| matches!(it, Received::Request { .. })).await.unwrap();
+        let Received::Request { id, .. } = call else { panic!("{call:?}") };
+        peer.respond(&id, &session).await.unwrap();
+        assert_eq!(peer.answer(&asked.unwrap()).await.unwrap(), session);
+
+        admin.request("sessions:disconnect", &json!({ "session": session, "end": true })).await.unwrap();
+        assert_eq!(closed(peer).await, 1008);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_takeover_on_another_node_closes_the_old_socket_with_4011() {
+    let (cluster, _) = start("");
+    let mut old = Client::connect(&cluster.url(2), &ClientOptions::default()).await.unwrap();
+    old.request("starling:set", &json!({ "name": "kept", "value": 7 })).await.unwrap();
+    let token = text(&old.request("starling:state", &Value::Null).await.unwrap()["token"]);
+    let options = ClientOptions { resume: Some(Resume { token, ..Resume::default() }), ..Default::default() };
+    for node in 0..3 {
+        let mut new = Client::connect(&cluster.url(node), &options).await.unwrap();
+        assert_eq!(closed(&mut old).await, 4011);
+        assert_eq!(new.request("starling:get", &json!({ "name": "kept" })).await.unwrap()["value"], 7);
+        old = new;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_revocation_is_felt_on_all_nodes_within_a_second() {
+    let (cluster, token) = start("");
+    let mut admin = connect(&cluster, (cluster.leader() + 1) % 3, &token).await;
+    let ann = json!({ "username": "ann", "password": PASSWORD });
+    admin.request("users:create", &ann).await.unwrap();
+    let token = text(&cluster.http(0, "POST /api/v1/auth/login", "", &ann).unwrap().1["token"]);
+    let mut sockets = Vec::new();
+    for node in 0..3 {
+        let mut socket = connect(&cluster, node, &token).await;
+        assert_eq!(socket.request("auth:me", &Value::Null).await.unwrap()["username"], "ann");
+        sockets.push(socket);
+    }
+    admin.request("users:disable", &json!({ "user": "ann" })).await.unwrap();
+    let began = Instant::now();
+    for socket in &mut sockets {
+        assert_eq!(closed(socket).await, 4013);
+    }
+    assert!(began.elapsed() < Duration::from_secs(1), "it took {:?}", began.elapsed());
+    for node in 0..3 {
+        assert_eq!(cluster.http(node, "GET /api/v1/auth/me", &token, &Value::Null).unwrap().0, 401);
+    }
+}
+
+#[test]
+fn all_nodes_share_a_rate_limit() {
+    let policy = "{ methods = [\"demo:echo\"], capacity = 10, per = \"1h\" }";
+    let (cluster, token) = start(&format!("demo.enabled = true\nlimits.policies.echo = {policy}"));
+    let echo = |turn: usize| cluster.http(turn % 3, "POST /api/v1/rpc/demo:echo", &token, &json!({}));
+    let statuses: Vec<_> = (0..13).map(|turn| echo(turn).unwrap().0).collect();
+    assert_eq!(statuses, [&[200; 10][..], &[429; 3]].concat());
+}

@@ -149,6 +149,10 @@ impl RaftNode {
     pub(crate) fn peers(&self) -> Vec<ClusterPeer> {
         let now = self.metrics();
         let membership = now.membership_config.membership();
+        // Until the change is committed, the cluster needs a majority of the former voters too.
+        let committed = self.server_metrics().committed_membership_config;
+        let voter_sets =
+            || committed.membership().get_joint_config().iter().chain(membership.get_joint_config());
         let peer = |(id, member): (&u64, &Member)| {
             let matched = now.replication.as_ref().and_then(|all| all.get(id)).copied().flatten();
             let contact = now.heartbeat.as_ref().and_then(|all| all.get(id)).copied().flatten();
@@ -157,7 +161,7 @@ impl RaftNode {
                 name: member.name.clone(),
                 address: member.address.clone(),
                 clients: member.clients.clone(),
-                votes: membership.voter_ids().any(|voter| voter == *id),
+                votes: voter_sets().all(|voters| voters.contains(id)),
                 leads: now.current_leader == Some(*id),
                 match_index: matched.map(|at| at.index),
                 contact_ms: contact.map(|last| last.elapsed().as_millis() as u64),

@@ -155,6 +155,27 @@ async fn until(what: &str, holds: impl Fn() -> bool) {
 }
 
 #[test]
+fn any_node_may_fail_as_soon_as_the_status_shows_three_voters() {
+    for (seed, victim) in (0..3).flat_map(|victim| [(1, victim), (2, victim)]) {
+        in_simulated_time(async {
+            let world = World::new(3, seed, None);
+            world.heal().await;
+            while world.node(0).unwrap().peers().iter().filter(|peer| peer.votes).count() < 3 {
+                sleep(Duration::from_millis(1)).await;
+            }
+            world.power_off(victim);
+            // Longer than any lease.
+            sleep(Duration::from_secs(10)).await;
+            until("the other two have a leader", || {
+                (0..3).filter_map(|machine| world.node(machine)).any(|node| node.leads())
+            })
+            .await;
+            world.stop().await;
+        });
+    }
+}
+
+#[test]
 fn new_features_wait_until_the_last_node_is_upgraded() {
     in_simulated_time(async {
         let (world, new) = (World::new(3, 1, None), FEATURE_LEVEL + 1);

@@ -11,6 +11,7 @@ mod console_options;
 mod cors;
 mod demo_api;
 mod expect;
+mod follower;
 mod forwarded;
 mod graphql;
 mod graphql_schema;

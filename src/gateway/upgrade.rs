@@ -2,11 +2,13 @@
 //! leaves HTTP and becomes a connection actor.
 
 use std::io;
+use std::sync::Arc;
 
 use actix_codec::Framed;
 use actix_http::Request;
 use actix_http::h1::Codec;
 
+use super::follower::Follower;
 use super::handshake::{AcceptedHandshake, leave_http, negotiate};
 use super::handshake_rejection::refuse;
 use super::http_connections::HttpStream;
@@ -14,7 +16,7 @@ use super::state::GatewayState;
 use super::{cluster_socket, graphql, observe, other_protocol, research_socket, socket_io};
 use ::socket_io::SUBPROTOCOL_EVENTS;
 use protocol::SUBPROTOCOL_MOVE;
-use session::{Connection, Forwarder, SocketStream};
+use session::{Connection, SocketStream};
 
 /// Handles a request for an upgrade to a WebSocket.
 pub(super) async fn upgrade<T: SocketStream>(
@@ -76,7 +78,10 @@ async fn open<T: SocketStream>(
                 &shared.connection_metrics,
             );
             if let Some(node) = via {
-                link.set_forwarder(Box::new(Follower(node)));
+                link.set_forwarder(Box::new(Follower {
+                    node,
+                    metrics: Arc::clone(&shared.connection_metrics),
+                }));
             }
             if other_protocol::offers(head, SUBPROTOCOL_MOVE) {
                 link.set_can_move();
@@ -87,19 +92,5 @@ async fn open<T: SocketStream>(
             session.abandon();
             Err(error)
         }
-    }
-}
-
-/// A node that forwards a client, as its connection sees it.
-#[derive(Debug)]
-struct Follower(cluster::ForwardingNode);
-
-impl Forwarder for Follower {
-    fn node(&self) -> u64 {
-        self.0.id
-    }
-
-    fn try_write_shared(&self, frames: &bytes::Bytes) -> bool {
-        self.0.try_write_shared(frames)
     }
 }

@@ -1,6 +1,8 @@
 //! The connections between nodes: the link that carries all web clients of a follower, and those of
 //! Raft.
 
+use helios::client::{Client, ClientOptions, Received};
+use helios::protocol::TOPIC_PRESENCE;
 use helios::testing::{MockStarling, TestProxy};
 use serde_json::json;
 
@@ -8,7 +10,9 @@ use crate::cluster_nodes::{Cluster, ask, wait_for};
 use crate::http::agent;
 use crate::wait::PATIENCE;
 
+/// With one thread, eight subscribers are enough for a multicast group.
 const NEWS: &str = "
+gateway.workers = 1
 [connections]
 outbox_bytes_max = \"256KiB\"
 [topics.namespaces.news]
@@ -36,10 +40,14 @@ impl Cluster {
     }
 }
 
-async fn subscriber(url: &str) -> MockStarling {
-    let mut subscriber = MockStarling::connect(url).await;
-    subscriber.subscribe("news:today").await;
-    subscriber
+async fn subscribers(url: &str, count: usize) -> Vec<MockStarling> {
+    let mut subscribers = Vec::new();
+    for _ in 0..count {
+        let mut subscriber = MockStarling::connect(url).await;
+        subscriber.subscribe("news:today").await;
+        subscribers.push(subscriber);
+    }
+    subscribers
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -48,10 +56,7 @@ async fn a_publication_crosses_the_link_once_for_all_subscribers_of_a_follower()
     let leader = cluster.leader();
     let follower = (leader + 1) % 3;
     cluster.serves(follower);
-    let mut subscribers = Vec::new();
-    for _ in 0..40 {
-        subscribers.push(subscriber(&cluster.url(follower)).await);
-    }
+    let mut subscribers = subscribers(&cluster.url(follower), 40).await;
     let mut publisher = MockStarling::connect(&cluster.url(leader)).await;
     let before = cluster.metric(follower, "helios_link_received_bytes_total");
     let data = json!("x".repeat(10_000));
@@ -71,18 +76,80 @@ async fn a_publication_crosses_the_link_once_for_all_subscribers_of_a_follower()
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_bytes_on_the_link_do_not_grow_with_the_subscribers_with_or_without_extensions() {
+    let cluster = Cluster::start("serve", NEWS);
+    let leader = cluster.leader();
+    let follower = (leader + 1) % 3;
+    cluster.serves(follower);
+    let mut subscribers = Vec::new();
+    for plain in [true, false].repeat(100) {
+        let options = ClientOptions { plain, ..ClientOptions::default() };
+        let mut client = Client::connect(&cluster.url(follower), &options).await.unwrap();
+        client.request("topic:subscribe", &json!({ "topic": "news:today" })).await.unwrap();
+        subscribers.push(client);
+    }
+    let mut publisher = MockStarling::connect(&cluster.url(leader)).await;
+    let mut crossed = Vec::new();
+    for data in 0..5 {
+        let before = cluster.metric(follower, "helios_link_received_bytes_total");
+        let answer = publisher.request("topic:publish", json!({ "topic": "news:today", "data": data })).await;
+        assert_eq!(answer.unwrap()["delivered"], 200);
+        for client in &mut subscribers {
+            let got = client
+                .expect(|it| matches!(it, Received::Notification { topic, .. } if topic == "news:today"));
+            assert!(matches!(got.await, Ok(Received::Notification { data: got, .. }) if got == data));
+        }
+        crossed.push(cluster.metric(follower, "helios_link_received_bytes_total") - before);
+    }
+    // They join their groups with the first one. A reference for each would be 1,800 bytes.
+    assert!(crossed[2..].iter().all(|bytes| *bytes < 600), "{crossed:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn members_of_a_group_still_choose_what_they_get() {
+    let cluster = Cluster::start("serve", &format!("{NEWS}presence = true\njoin_leave = true"));
+    let url = cluster.url((cluster.leader() + 1) % 3);
+    cluster.serves((cluster.leader() + 1) % 3);
+    let mut all = subscribers(&url, 12).await;
+    let (topic, everybody) = ("news:today", all.len());
+    all[1].request("topic:subscribe", json!({ "topic": topic, "presence": true })).await.unwrap();
+    let publish = async |by: &mut MockStarling, data: u64, echo: bool| {
+        let params = json!({ "topic": topic, "data": data, "echo": echo, "tags": { "n": data.to_string() } });
+        by.request("topic:publish", params).await.unwrap()["delivered"].clone()
+    };
+    assert_eq!(publish(&mut all[0], 1, true).await, everybody);
+    assert_eq!(publish(&mut all[0], 2, false).await, everybody - 1);
+    all[2].request("topic:subscribe", json!({ "topic": topic, "filter": { "n": "4" } })).await.unwrap();
+    all[3].request("topic:unsubscribe", json!({ "topic": topic })).await.unwrap();
+    assert_eq!(publish(&mut all[0], 3, true).await, everybody - 2);
+    let late = subscribers(&url, 1).await;
+    while !all[1].expect_notification(TOPIC_PRESENCE).await.to_string().contains(late[0].session()) {}
+    assert_eq!(publish(&mut all[0], 4, true).await, everybody);
+    let expected: [&[u64]; 5] = [&[1, 3, 4], &[1, 2, 3, 4], &[1, 2, 4], &[1, 2], &[1, 2, 3, 4]];
+    for (subscriber, numbers) in all.iter_mut().zip(expected) {
+        for number in numbers {
+            assert_eq!(subscriber.expect_publication(topic).await, *number);
+        }
+        subscriber.refute_notification(topic).await;
+    }
+    all[4].refute_notification(TOPIC_PRESENCE).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_slow_reader_on_a_follower_is_closed_and_the_others_on_its_link_miss_nothing() {
     let cluster = Cluster::start("serve", NEWS);
     let leader = cluster.leader();
     let url = cluster.url((leader + 1) % 3);
     cluster.serves((leader + 1) % 3);
-    let (_deaf, mut reader) = (subscriber(&url).await, subscriber(&url).await);
+    let (_deaf, mut readers) = (subscribers(&url, 1).await, subscribers(&url, 7).await);
     let mut publisher = MockStarling::connect(&url).await;
     // The kernel's buffers take some megabytes first.
     for number in 0..2_000 {
         let data = json!(format!("{number:050000}"));
         publisher.request("topic:publish", json!({ "topic": "news:today", "data": data })).await.unwrap();
-        assert!(reader.expect_publication("news:today").await == data, "publication {number}");
+        for reader in &mut readers {
+            assert!(reader.expect_publication("news:today").await == data, "publication {number}");
+        }
         if number % 10 == 0 && cluster.metric(leader, "helios_slow_consumers_total") == 1 {
             return;
         }
@@ -127,8 +194,7 @@ async fn cut_links(can_reconnect: bool) {
     let leader = cluster.leader();
     let follower = (leader + 1) % 3;
     cluster.serves(follower);
-    let mut subscribers =
-        [subscriber(&cluster.url(follower)).await, subscriber(&cluster.url(follower)).await];
+    let mut subscribers = subscribers(&cluster.url(follower), 8).await;
     let mut publisher = MockStarling::connect(&cluster.url(leader)).await;
     let cuts: u64 = std::env::var("HELIOS_LINK_CUTS").map_or(50, |cuts| cuts.parse().unwrap());
     let repair = || cables[leader].forward_to(&cluster.members[leader].address);

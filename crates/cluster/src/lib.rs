@@ -48,7 +48,7 @@ pub use certificates::{CertificateError, issue_certificates};
 pub use cluster_node::ClusterNode;
 pub use error::ClusterError;
 pub use lease::LeaderLease;
-pub use multiplex::ForwardingNode;
+pub use multiplex::{ForwardingNode, LinkGroup};
 pub use options::{ClusterOptions, ClusterTls, FollowerWrites, ReadConsistency};
 pub use relay::Relay;
 pub use rpc::{NodeCall, NodeChannel};

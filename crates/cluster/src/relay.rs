@@ -227,7 +227,8 @@ impl Relay {
             _ => {}
         }
         let mut connection = self.dialer.connect(&member.address, Some(leader)).await?;
-        let asked = exchange(&mut connection, &NodeRequest::Link { via: self.node.id() }, &[]).await;
+        let request = NodeRequest::Link { via: self.node.id(), groups: true };
+        let asked = exchange(&mut connection, &request, &[]).await;
         let Ok((NodeResponse::Done(id), _)) = asked else {
             *known = Some((term, LinkAttempt::Refused(Instant::now())));
             return Ok(None);

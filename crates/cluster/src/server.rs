@@ -140,7 +140,9 @@ impl NodeServer {
                     // The other node keeps the client until there is a leader.
                     _ => handler::error("this node does not serve clients now"),
                 },
-                NodeRequest::Link { via } => return self.serve_link(stream.into_inner(), via).await,
+                NodeRequest::Link { via, groups } => {
+                    return self.serve_link(stream.into_inner(), via, groups).await;
+                }
                 NodeRequest::ResumeLink { link, received } => {
                     self.links.resume(link, (stream.into_inner(), received));
                     return Ok(());
@@ -157,7 +159,7 @@ impl NodeServer {
     }
 
     /// Passes on the clients that another node forwards over a link, until that ends.
-    async fn serve_link(&self, connection: Box<dyn Stream>, via: u64) -> io::Result<()> {
+    async fn serve_link(&self, connection: Box<dyn Stream>, via: u64, groups: bool) -> io::Result<()> {
         let (opened, mut arriving) = mpsc::channel(OPENING_MAX);
         // A stream that is dropped is refused: the other node keeps its client, and tries again.
         let opened = move |stream, client| drop(opened.try_send((stream, client)));
@@ -168,7 +170,7 @@ impl NodeServer {
                     && self.node.takes_clients()
                 {
                     stream.accept();
-                    let via = Some(stream.forwarding_node(via));
+                    let via = Some(stream.forwarding_node(via).with_groups(groups));
                     place.send(Forwarded { stream: Box::new(stream), client, port: ClientPort::Web, via });
                 }
             }

@@ -100,6 +100,9 @@ pub enum NodeRequest {
     Link {
         /// The id of the caller.
         via: u64,
+        /// Whether its version knows multicast groups.
+        #[serde(default)]
+        groups: bool,
     },
     /// From here on it continues a link whose connection was cut. The answer is the bytes that the
     /// node has received.

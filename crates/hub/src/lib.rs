@@ -1,12 +1,12 @@
 //! Topics: publish/subscribe with per-topic history and presence.
 //!
 //! `topic` describes a topic, `publication` a message, and `history` its replay buffer. `shard`
-//! and `round` do the fan-out to many subscribers, and `subscriber` tracks each of them.
-//! `subscribe` and `publish` hold the public operations, `presence` knows which sessions are in a
-//! topic, `maintenance` runs the timers, `durable_history` handles histories that outlive the
-//! process, `replication` those with a copy on a standby, and `outlet` publications between
-//! servers. A topic's lock orders its publications, so that every subscriber gets them in that
-//! order.
+//! and `round` do the fan-out to many subscribers, `multicast` leaves it to other nodes, and
+//! `subscriber` tracks each of them. `subscribe` and `publish` hold the public operations,
+//! `presence` knows which sessions are in a topic, `maintenance` runs the timers, `durable_history`
+//! handles histories that outlive the process, `replication` those with a copy on a standby, and
+//! `outlet` publications between servers. A topic's lock orders its publications, so that every
+//! subscriber gets them in that order.
 //!
 //! Not here on purpose: sockets and sessions (a subscriber is anything that implements
 //! [`Listener`]), keys and values, and authorization, which callers check first.
@@ -23,6 +23,7 @@ mod listener;
 mod loading;
 mod maintenance;
 mod metrics;
+mod multicast;
 mod namespace;
 mod nats_options;
 mod notices;
@@ -48,6 +49,7 @@ pub use durable_history::{AppendFuture, HistoryStore, NotPersisted, StoredHistor
 pub use filter::{Filter, Tags};
 pub use listener::{DeliveryError, Frame, FrameBatch, Listener};
 pub use metrics::TopicMetrics;
+pub use multicast::{MulticastGroup, RemoteSocket};
 pub use namespace::TopicNamespace;
 pub use nats_options::NatsOptions;
 pub use options::{Access, InvalidAccess, NamespaceOptions, SenderOption, SlowPolicy, TopicOptions};

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use thiserror::Error;
 
+use super::multicast::RemoteSocket;
 use super::publication::Publication;
 use protocol::Dialect;
 
@@ -88,4 +89,10 @@ pub trait Listener: Send + Sync + 'static {
 
     /// Closes the connection because it reads too slowly.
     fn close_slow(&self);
+
+    /// Calls `join` with its socket, if that is on another node and nothing waits for it. Returns
+    /// `false` if it will never be called.
+    fn with_remote_socket(&self, _join: &mut dyn FnMut(&dyn RemoteSocket)) -> bool {
+        false
+    }
 }

@@ -63,6 +63,16 @@ pub(super) enum PublicationKind {
 }
 
 impl PublicationKind {
+    /// Whether subscribers of a dialect get it, with or without presence diffs.
+    pub(super) fn is_for(self, dialect: Dialect, presence: bool) -> bool {
+        match self {
+            Self::Message => true,
+            Self::Presence => presence,
+            // Existing clients do not know gap notifications.
+            Self::Gap => dialect.extensions,
+        }
+    }
+
     fn topic(self, topic: &str) -> &str {
         match self {
             Self::Message => topic,

@@ -102,6 +102,16 @@ impl Round {
         });
     }
 
+    /// The number of its publications.
+    pub(super) fn len(&self) -> usize {
+        self.publications.len()
+    }
+
+    /// Returns its publications but the first `count`.
+    pub(super) fn after(&mut self, count: usize) -> (&[Arc<Publication>], &mut [RoundProgress]) {
+        (&self.publications[count..], &mut self.progress[count..])
+    }
+
     /// Returns the slots whose turn it is, and the publications that they have not had.
     pub(super) fn slice(&mut self) -> (Range<usize>, PublicationBatch<'_>, &mut [RoundProgress]) {
         let batch = PublicationBatch::new(&self.publications, &self.joined);
@@ -128,4 +138,4 @@ impl Round {
 
 #[cfg(test)]
 #[path = "round_tests.rs"]
-mod tests;
+pub(crate) mod tests;

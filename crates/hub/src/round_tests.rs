@@ -42,7 +42,7 @@ impl Listener for Received {
     fn close_slow(&self) {}
 }
 
-fn hub() -> Hub {
+pub(crate) fn hub() -> Hub {
     let mut options = TopicOptions::default();
     options.namespaces.insert("open".to_owned(), NamespaceOptions::open());
     let frame = |_, payload: &[u8], to: &mut Vec<u8>| to.extend_from_slice(payload);

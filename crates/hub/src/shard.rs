@@ -17,10 +17,11 @@ use slab::Slab;
 use tokio::sync::Notify;
 
 use super::fanout::Fanout;
+use super::multicast::{SUBSCRIBERS_MIN, TopicGroups};
 use super::namespace::TopicNamespace;
 use super::publication::Publication;
 use super::round::{QueuedPublication, Round, SLICE};
-use super::subscriber::{OfferOutcome, Subscriber};
+use super::subscriber::{Membership, OfferOutcome, Subscriber};
 use super::topic::Topic;
 use super::{Hub, HubDeps};
 
@@ -46,6 +47,22 @@ pub(super) struct ShardTopics {
 pub(super) struct LocalTopic {
     namespace: Arc<TopicNamespace>,
     pub(super) subscribers: Slab<Subscriber>,
+    groups: Option<Box<TopicGroups>>,
+}
+
+impl LocalTopic {
+    /// Returns a subscriber, which is in no multicast group then.
+    pub(super) fn outside_groups(&mut self, slot: usize) -> Option<&mut Subscriber> {
+        let sub = self.subscribers.get_mut(slot)?;
+        self.groups.iter_mut().for_each(|groups| groups.leave(sub));
+        Some(sub)
+    }
+
+    /// The slots that a round visits: none if all subscribers are in groups.
+    fn slots(&self) -> usize {
+        let members = self.groups.as_ref().map_or(0, |groups| groups.len());
+        if members == self.subscribers.len() { 0 } else { self.subscribers.capacity() }
+    }
 }
 
 /// Bytes for all subscribers together after which the task yields, so that the connections of the
@@ -102,6 +119,7 @@ impl Shard {
         let local = topics.all.entry(topic.id).or_insert_with(|| LocalTopic {
             namespace: Arc::clone(&topic.namespace),
             subscribers: Slab::with_capacity(1),
+            groups: None,
         });
         local.subscribers.insert(sub)
     }
@@ -110,6 +128,7 @@ impl Shard {
     pub(super) fn remove(&self, topic: u64, slot: usize) {
         let mut topics = self.topics.lock();
         let Some(local) = topics.all.get_mut(&topic) else { return };
+        local.outside_groups(slot);
         let gone = local.subscribers.try_remove(slot);
         if local.subscribers.is_empty() {
             topics.all.remove(&topic);
@@ -172,9 +191,7 @@ impl Shard {
         let (mut subscribers, mut queued, mut burst, mut lapped) = (0, 0, 0, false);
         // Ends before a burst can fill an outbox.
         while queued < BYTES_PER_YIELD && burst < self.deps.burst_bytes {
-            while let Some(next) = waiting.pop_front_if(|next| round.admits(next, self.deps.burst_bytes)) {
-                round.join(next);
-            }
+            self.admit(waiting, round);
             // While more is waiting, the same writes are to carry that, too.
             if round.is_empty() || (waiting.is_empty() && subscribers >= SLICE) {
                 break;
@@ -188,6 +205,20 @@ impl Shard {
         lapped
     }
 
+    /// Lets waiting publications join a round. Multicast groups get them at once.
+    fn admit(&self, waiting: &mut VecDeque<QueuedPublication>, round: &mut Round) {
+        let before = round.len();
+        while let Some(next) = waiting.pop_front_if(|next| round.admits(next, self.deps.burst_bytes)) {
+            round.join(next);
+        }
+        if round.len() > before
+            && let Some(local) = self.topics.lock().all.get_mut(&round.topic())
+            && let Some(groups) = &mut local.groups
+        {
+            groups.send(round.after(before), &mut local.subscribers, &self.deps);
+        }
+    }
+
     /// Offers a round to the subscribers whose turn it is. Returns their number, and that of all
     /// slots.
     fn offer_slice(&self, round: &mut Round) -> (usize, usize) {
@@ -196,10 +227,12 @@ impl Shard {
         let Some(local) = all.get_mut(&topic) else { return (0, 0) };
         let (slice, batch, progress) = round.slice();
         let (publications, rules) = (batch.publications(), local.namespace.options());
-        let (slots, mut lost) = (local.subscribers.capacity(), DropCounts::default());
+        let (slots, mut lost) = (local.slots(), DropCounts::default());
+        let last = publications.last().filter(|_| local.subscribers.len() >= SUBSCRIBERS_MIN);
         let (mut offered, mut whole, mut single) = (0, 0, 0);
         for slot in slice.take_while(|slot| *slot < slots) {
-            let Some(sub) = local.subscribers.get_mut(slot) else { continue };
+            let sub = local.subscribers.get_mut(slot).filter(|sub| sub.membership != Membership::Member);
+            let Some(sub) = sub else { continue };
             offered += 1;
             match sub.offer_all(&batch, rules, &self.deps) {
                 Some(OfferOutcome::Dropped(reason)) => lost.add(reason, publications.len()),
@@ -217,6 +250,9 @@ impl Shard {
                     }
                     track_backlog(lagging, sub, (topic, slot));
                 }
+            }
+            if let (Membership::Candidate, Some(last)) = (sub.membership, last) {
+                TopicGroups::admit(&mut local.groups, sub, slot, last.sequence);
             }
         }
         progress.iter_mut().for_each(|progress| progress.delivered += whole);

@@ -12,7 +12,7 @@ use super::listener::Listener;
 use super::position::Position;
 use super::presence::Presence;
 use super::shard::Shard;
-use super::subscriber::Subscriber;
+use super::subscriber::{Membership, Subscriber};
 use super::subscription::Subscription;
 use super::topic::{Topic, TopicState};
 use base::StarlingId;
@@ -156,6 +156,8 @@ impl Hub {
             after: self.0.sequence.load(Ordering::SeqCst),
             filter: request.filter.filter(|filter| !filter.is_empty()).map(Arc::new),
             backlog: None,
+            // Groups rely on sequence numbers that grow, and those of several topics may not.
+            membership: if topic.pattern.is_some() { Membership::Never } else { Membership::Candidate },
         };
         let replay = replay.map(|replay| replay.map(|missed| sub.hold(missed)));
         if !matches!(replay, Some(Ok(_))) {

@@ -21,10 +21,22 @@ pub(super) struct Subscriber {
     pub(super) dialect: Dialect,
     /// Whether it gets presence diffs.
     pub(super) presence: bool,
-    /// Publications up to this sequence number precede the subscription.
+    /// Publications up to this sequence number precede the subscription, or came through a group.
     pub(super) after: u64,
     pub(super) filter: Option<Arc<Filter>>,
     pub(super) backlog: Option<Box<SubscriberBacklog>>,
+    pub(super) membership: Membership,
+}
+
+/// Whether a subscriber gets its publications through a multicast group.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Membership {
+    /// It cannot, for example because its socket is on this node.
+    Never,
+    /// It may join one at its next turn.
+    Candidate,
+    /// It does.
+    Member,
 }
 
 /// The minimum limit of a backlog that is not the subscriber's fault.
@@ -74,19 +86,12 @@ impl Subscriber {
     }
 
     fn wants(&self, publication: &Publication) -> bool {
-        match publication.kind {
-            PublicationKind::Presence => self.presence,
-            // Existing clients do not know gap notifications.
-            PublicationKind::Gap => self.dialect.extensions,
-            PublicationKind::Message
-                if publication.about.except.is_some_and(|it| self.session == Some(it)) =>
-            {
-                false
-            }
-            PublicationKind::Message => {
-                self.filter.as_ref().is_none_or(|filter| filter.admits(publication.about.tags.as_deref()))
-            }
+        if publication.kind != PublicationKind::Message {
+            return publication.kind.is_for(self.dialect, self.presence);
         }
+        let About { except, tags, .. } = &publication.about;
+        except.is_none_or(|it| self.session != Some(it))
+            && self.filter.as_ref().is_none_or(|filter| filter.admits(tags.as_deref()))
     }
 
     /// Offers a publication: sends it, queues it or drops it.

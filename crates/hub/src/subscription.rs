@@ -46,7 +46,7 @@ impl Subscription {
         self.about = about;
         let mut topics = self.shard.topics.lock();
         let local = topics.all.get_mut(&self.topic.id);
-        if let Some(subscriber) = local.and_then(|local| local.subscribers.get_mut(self.slot)) {
+        if let Some(subscriber) = local.and_then(|local| local.outside_groups(self.slot)) {
             subscriber.filter = (!filter.is_empty()).then(|| Arc::new(filter));
             subscriber.presence = presence;
         }

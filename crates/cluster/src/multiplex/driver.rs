@@ -155,6 +155,7 @@ fn receive_frames(
             new.push((id, client));
         }
     }
+    link.fan_out();
     input.advance(input.len() - rest.len());
     Ok(())
 }

@@ -15,6 +15,12 @@ const HEAD_BYTES: usize = 9;
 /// The number of a stream within its link.
 pub(super) type StreamId = u32;
 
+/// The number of a multicast group. `Data` and `Repeat` address it like a stream.
+pub(super) type GroupId = u32;
+
+/// Groups have the numbers from here on, streams those below.
+pub(super) const FIRST_GROUP: GroupId = 1 << 31;
+
 /// What a frame says about its stream.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum LinkFrame<'a> {
@@ -34,6 +40,14 @@ pub(super) enum LinkFrame<'a> {
     Close,
     /// The sender is alive. It is of no stream.
     Ping,
+    /// From here on, the stream also gets the chunks of this group.
+    Join(GroupId),
+    /// It does not any more.
+    Leave(GroupId),
+    /// The reader is a window behind its groups.
+    Congested,
+    /// It has caught up.
+    Drained,
 }
 
 impl<'a> LinkFrame<'a> {
@@ -52,6 +66,10 @@ impl<'a> LinkFrame<'a> {
             Self::Finish => (5, 0, &[]),
             Self::Close => (6, 0, &[]),
             Self::Ping => (7, 0, &[]),
+            Self::Join(group) => (8, group, &[]),
+            Self::Leave(group) => (9, group, &[]),
+            Self::Congested => (10, 0, &[]),
+            Self::Drained => (11, 0, &[]),
         };
         to.push(kind);
         to.extend_from_slice(&stream.to_le_bytes());
@@ -79,6 +97,10 @@ impl<'a> LinkFrame<'a> {
             5 => Self::Finish,
             6 => Self::Close,
             7 => Self::Ping,
+            8 => Self::Join(number),
+            9 => Self::Leave(number),
+            10 => Self::Congested,
+            11 => Self::Drained,
             _ => return Err(violation(format!("a frame of kind {kind} has {length} bytes"))),
         };
         *input = rest;

@@ -1,14 +1,20 @@
 //! Multiplexing: the HTTP and WebSocket clients of a follower share one connection to the leader.
 //!
 //! Each client is a stream with flow control of its own. A chunk that was sent a moment ago is
-//! only referred to (deduplication), so a publication crosses the link once, and the follower does
-//! the fan-out to its sockets. A link survives a cut of its connection by retransmission. One that
-//! cannot be resumed ends all its streams, and their clients resume their sessions.
+//! only referred to (deduplication), and the subscribers of a topic are a multicast group. So a
+//! publication crosses the link once, and the follower does the fan-out to its sockets. A link
+//! survives a cut of its connection by retransmission. One that cannot be resumed ends all its
+//! streams, and their clients resume their sessions.
 
 mod driver;
 mod frame;
+mod group_inbox;
+mod group_table;
 mod metrics;
+mod multicast;
 mod multiplexer;
+mod receiving;
+mod recent_chunks;
 mod resumption;
 mod ring;
 #[cfg(test)]
@@ -27,6 +33,7 @@ use parking_lot::Mutex;
 
 pub(crate) use self::driver::LinkDriver;
 pub(crate) use self::metrics::LinkMetrics;
+pub use self::multicast::LinkGroup;
 use self::multiplexer::Multiplexer;
 pub(crate) use self::resumption::{ServedLinks, carry_to_leader};
 pub use self::stream::ForwardingNode;

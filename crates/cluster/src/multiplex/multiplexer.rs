@@ -8,48 +8,43 @@ use std::task::{Poll, Waker};
 
 use bytes::Bytes;
 use foldhash::fast::RandomState;
-use tokio::io::ReadBuf;
 
-use super::frame::{CHUNK_BYTES_MAX, LinkFrame, StreamId, violation};
+use super::frame::{CHUNK_BYTES_MAX, FIRST_GROUP, LinkFrame, StreamId};
+use super::group_inbox::GroupInbox;
+use super::group_table::GroupTable;
 use super::metrics::LinkMetrics;
+use super::recent_chunks::RecentChunks;
 use super::stream_state::{PeerPhase, StreamState};
-
-/// The chunks that both ends remember.
-const RECENT_CHUNKS: usize = 16;
 
 /// Backpressure: while so many bytes wait for the link, no stream can write.
 pub(super) const OUTPUT_BYTES_MAX: usize = 1 << 20;
 
-/// The readers that are woken together.
-pub(super) const SLICE: usize = 8;
-
-/// During a fan-out, the credits of so many slices share one write to the link.
-const CREDIT_SLICES: usize = 32;
-
 /// The state of one end of a link.
 #[derive(Debug)]
 pub(super) struct Multiplexer {
-    streams: HashMap<StreamId, StreamState, RandomState>,
+    pub(super) streams: HashMap<StreamId, StreamState, RandomState>,
     last_id: StreamId,
+    /// The multicast groups that this end sends to, and those that it receives for.
+    pub(super) groups: GroupTable,
+    pub(super) inbox: GroupInbox,
     /// Frames that wait for the link, and the task that writes them.
     output: Vec<u8>,
     sender: Option<Waker>,
-    /// The last chunks in each direction, the newest first.
-    sent: VecDeque<Bytes>,
-    received: VecDeque<Bytes>,
-    phase: LinkPhase,
+    pub(super) sent: RecentChunks,
+    pub(super) received: RecentChunks,
+    pub(super) phase: LinkPhase,
     /// The readers of streams with new bytes, in the order of their turns.
-    readable: VecDeque<Waker>,
+    pub(super) readable: VecDeque<Waker>,
     /// The number of their slices so far, and the credits that wait for a later one.
-    slices: usize,
-    credits: Vec<(StreamId, usize)>,
+    pub(super) slices: usize,
+    pub(super) credits: Vec<(StreamId, usize)>,
     /// The tasks to wake once the lock is free.
     pub(super) wakers: Vec<Waker>,
-    metrics: Arc<LinkMetrics>,
+    pub(super) metrics: Arc<LinkMetrics>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum LinkPhase {
+pub(super) enum LinkPhase {
     Connected,
     /// It waits for a new connection. No stream can write: a session takes what was written for
     /// delivered, unless its client sends acknowledgements.
@@ -59,11 +54,13 @@ enum LinkPhase {
 
 impl Multiplexer {
     pub(super) fn new(metrics: Arc<LinkMetrics>) -> Self {
-        let (sent, received, readable) = Default::default();
+        let (sent, received, readable, groups, inbox) = Default::default();
         let (streams, output, wakers) = Default::default();
         Self {
             streams,
             last_id: 0,
+            groups,
+            inbox,
             output,
             sender: None,
             sent,
@@ -79,16 +76,16 @@ impl Multiplexer {
 
     /// Begins a stream. Only one end of a link does.
     pub(super) fn open(&mut self, client: SocketAddr) -> StreamId {
-        while self.streams.contains_key(&self.last_id.wrapping_add(1)) {
-            self.last_id = self.last_id.wrapping_add(1);
+        self.last_id = (self.last_id + 1) % FIRST_GROUP;
+        while self.streams.contains_key(&self.last_id) {
+            self.last_id = (self.last_id + 1) % FIRST_GROUP;
         }
-        self.last_id = self.last_id.wrapping_add(1);
         self.add(self.last_id, PeerPhase::Deciding);
         self.send(self.last_id, LinkFrame::Open(client));
         self.last_id
     }
 
-    fn add(&mut self, id: StreamId, peer: PeerPhase) {
+    pub(super) fn add(&mut self, id: StreamId, peer: PeerPhase) {
         self.streams.insert(id, StreamState::new(peer));
         self.metrics.clients.inc();
         self.metrics.forwarded.inc();
@@ -98,6 +95,7 @@ impl Multiplexer {
     pub(super) fn close(&mut self, id: StreamId) {
         if self.streams.remove(&id).is_some() {
             self.metrics.clients.dec();
+            self.leave_groups(id);
             self.send(id, LinkFrame::Close);
         }
     }
@@ -144,7 +142,7 @@ impl Multiplexer {
         if !has_room || !stream.reserve(chunk.len()) {
             return wait(&mut stream.writer, waker);
         }
-        self.send_chunk(id, chunk, || Bytes::copy_from_slice(chunk));
+        self.send_chunk(id, (chunk, self.sent.age_of(chunk)), || Bytes::copy_from_slice(chunk));
         Poll::Ready(Ok(chunk.len()))
     }
 
@@ -154,108 +152,33 @@ impl Multiplexer {
             |stream: &mut StreamState| stream.peer != PeerPhase::Closed && stream.reserve(bytes.len());
         let fits = self.has_room() && self.streams.get_mut(&id).is_some_and(reserve);
         if fits {
-            bytes
-                .chunks(CHUNK_BYTES_MAX)
-                .for_each(|chunk| self.send_chunk(id, chunk, || bytes.slice_ref(chunk)));
+            for chunk in bytes.chunks(CHUNK_BYTES_MAX) {
+                self.send_chunk(id, (chunk, self.sent.age_of(chunk)), || bytes.slice_ref(chunk));
+            }
         }
         fits
     }
 
-    fn has_room(&self) -> bool {
+    pub(super) fn has_room(&self) -> bool {
         self.phase == LinkPhase::Connected && self.output.len() < OUTPUT_BYTES_MAX
     }
 
-    fn send_chunk(&mut self, id: StreamId, chunk: &[u8], to_owned: impl FnOnce() -> Bytes) {
-        // Shared bytes are known by their address.
-        match self.sent.iter().position(|recent| std::ptr::eq(&**recent, chunk) || recent == chunk) {
-            Some(age) => {
-                self.metrics.deduplicated_bytes.inc_by(chunk.len() as u64);
-                self.send(id, LinkFrame::Repeat(age as u32));
-            }
-            None => {
-                remember(&mut self.sent, to_owned());
-                self.send(id, LinkFrame::Data(chunk));
-            }
-        }
-    }
-
-    /// Reads what has arrived; nothing at the end of the stream.
-    pub(super) fn poll_read(
+    /// Sends a chunk, or only its age if it is a recent one.
+    pub(super) fn send_chunk(
         &mut self,
         id: StreamId,
-        to: &mut ReadBuf<'_>,
-        waker: &Waker,
-    ) -> Poll<io::Result<()>> {
-        let stream = self.streams.get_mut(&id).ok_or_else(lost)?;
-        if stream.unread.is_empty() && stream.peer < PeerPhase::Finished {
-            return match self.phase {
-                LinkPhase::Broken => Poll::Ready(Err(lost())),
-                _ => wait(&mut stream.reader, waker),
-            };
-        }
-        if let Some(credit) = stream.read(to) {
-            self.credits.push((id, credit));
-            if self.readable.is_empty() {
-                self.send_credits();
+        (chunk, age): (&[u8], Option<u32>),
+        to_owned: impl FnOnce() -> Bytes,
+    ) {
+        match age {
+            Some(age) => {
+                self.metrics.deduplicated_bytes.inc_by(chunk.len() as u64);
+                self.send(id, LinkFrame::Repeat(age));
             }
-        }
-        Poll::Ready(Ok(()))
-    }
-
-    /// Handles a frame of the other end. Frames of a stream that was closed here may still arrive.
-    pub(super) fn receive(&mut self, id: StreamId, frame: LinkFrame<'_>) -> io::Result<()> {
-        match frame {
-            LinkFrame::Open(_) if self.streams.contains_key(&id) => {
-                return Err(violation("a stream is opened twice"));
+            None => {
+                self.sent.remember(to_owned());
+                self.send(id, LinkFrame::Data(chunk));
             }
-            LinkFrame::Open(_) => self.add(id, PeerPhase::Open),
-            LinkFrame::Data(chunk) => {
-                remember(&mut self.received, Bytes::copy_from_slice(chunk));
-                self.deliver(id, 0)?;
-            }
-            LinkFrame::Repeat(age) => self.deliver(id, age as usize)?,
-            LinkFrame::Credit(bytes) => {
-                if let Some(stream) = self.streams.get_mut(&id) {
-                    stream.credit(bytes as usize);
-                    self.wakers.extend(stream.writer.take());
-                }
-            }
-            LinkFrame::Accept => self.advance(id, PeerPhase::Open),
-            LinkFrame::Finish => self.advance(id, PeerPhase::Finished),
-            LinkFrame::Close => self.advance(id, PeerPhase::Closed),
-            LinkFrame::Ping => {}
-        }
-        Ok(())
-    }
-
-    fn deliver(&mut self, id: StreamId, age: usize) -> io::Result<()> {
-        let chunk = self.received.get(age).ok_or_else(|| violation("an unknown chunk is repeated"))?;
-        let Some(stream) = self.streams.get_mut(&id) else { return Ok(()) };
-        stream.receive(chunk)?;
-        self.readable.extend(stream.reader.take());
-        Ok(())
-    }
-
-    /// Wakes the readers whose turn it is. Returns whether more of them wait.
-    pub(super) fn wake_readers(&mut self) -> bool {
-        self.wakers.extend(self.readable.drain(..self.readable.len().min(SLICE)));
-        self.slices = self.slices.wrapping_add(1);
-        if self.readable.is_empty() || self.slices.is_multiple_of(CREDIT_SLICES) {
-            self.send_credits();
-        }
-        !self.readable.is_empty()
-    }
-
-    fn send_credits(&mut self) {
-        while let Some((id, bytes)) = self.credits.pop() {
-            self.send(id, LinkFrame::Credit(bytes as u32));
-        }
-    }
-
-    fn advance(&mut self, id: StreamId, phase: PeerPhase) {
-        if let Some(stream) = self.streams.get_mut(&id) {
-            stream.peer = stream.peer.max(phase);
-            self.wakers.extend(stream.reader.take().into_iter().chain(stream.writer.take()));
         }
     }
 
@@ -302,16 +225,11 @@ impl Multiplexer {
     }
 }
 
-fn remember(recent: &mut VecDeque<Bytes>, chunk: Bytes) {
-    recent.truncate(RECENT_CHUNKS - 1);
-    recent.push_front(chunk);
-}
-
-fn wait<T>(slot: &mut Option<Waker>, waker: &Waker) -> Poll<T> {
+pub(super) fn wait<T>(slot: &mut Option<Waker>, waker: &Waker) -> Poll<T> {
     *slot = Some(waker.clone());
     Poll::Pending
 }
 
-fn lost() -> io::Error {
+pub(super) fn lost() -> io::Error {
     io::Error::new(io::ErrorKind::ConnectionReset, "the link to the other node is lost")
 }

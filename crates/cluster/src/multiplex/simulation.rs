@@ -1,12 +1,14 @@
 //! A leader with 99 followers, whose links are cut in the middle of frames or fall silent.
 
+use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use base::Random;
+use bytes::Bytes;
 use futures_util::future::join_all;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, copy, duplex, split};
-use tokio::sync::watch;
+use tokio::sync::{oneshot, watch};
 use tokio::time::{sleep, timeout};
 
 use super::*;
@@ -34,6 +36,36 @@ enum Fault {
     HalfOpen,
     /// Neither does.
     Silence,
+}
+
+/// The subscribers of one link that have caught up.
+#[derive(Default)]
+struct Audience {
+    group: Option<LinkGroup>,
+    /// The number of the next publication for the group.
+    next: u64,
+    /// Each member learns that number when it drops out.
+    members: HashMap<usize, oneshot::Sender<u64>>,
+}
+
+impl Audience {
+    fn join(&mut self, stream: &LinkStream, position: u64) -> Option<oneshot::Receiver<u64>> {
+        let (node, member, (tell, dropped)) =
+            (stream.forwarding_node(0), stream.id as usize, oneshot::channel());
+        let group = self.group.get_or_insert_with(|| node.open_group());
+        (position == self.next && node.join(group.id(), member)).then(|| {
+            self.members.insert(member, tell);
+            dropped
+        })
+    }
+
+    fn send_next(&mut self) {
+        let bytes = Bytes::from(publication(self.next));
+        for member in self.group.iter().flat_map(|group| group.send(&[&bytes]).1) {
+            self.members.remove(&member).unwrap().send(self.next).unwrap();
+        }
+        self.next += 1;
+    }
 }
 
 struct Leader {
@@ -65,8 +97,10 @@ impl Leader {
             self.links.resume(link, (connection, received));
             return Ok(());
         }
-        let published = self.published.clone();
-        let opened = move |stream, _| drop(tokio::spawn(serve(stream, published.clone())));
+        let (published, audience) = (self.published.clone(), Arc::<Mutex<Audience>>::default());
+        tokio::spawn(multicast(Arc::clone(&audience), published.clone()));
+        let opened =
+            move |stream, _| drop(tokio::spawn(serve(stream, Arc::clone(&audience), published.clone())));
         self.links.serve(LinkDriver::new(Arc::clone(&self.metrics), opened), connection).await
     }
 
@@ -75,7 +109,7 @@ impl Leader {
         let (random, mut positions) = (Arc::new(Mutex::new(Random::seeded(seed))), [0; CLIENTS]);
         loop {
             let mut connection = self.connect(&mut random.lock());
-            let answer = exchange(&mut connection, &NodeRequest::Link { via: seed }, &[]).await;
+            let answer = exchange(&mut connection, &NodeRequest::Link { via: seed, groups: true }, &[]).await;
             let Ok((NodeResponse::Done(id), _)) = answer else { panic!("seed {seed}: {answer:?}") };
             let driver = LinkDriver::new(Metrics::new().group(), |_, _| ());
             let (link, leader, random) = (driver.link(), Arc::clone(self), Arc::clone(&random));
@@ -111,12 +145,31 @@ async fn cable(
     std::future::pending().await
 }
 
-/// Sends a client the publications after the position that it names.
-async fn serve(mut stream: LinkStream, mut published: watch::Receiver<u64>) -> io::Result<()> {
+/// Sends the group of a link each publication.
+async fn multicast(audience: Arc<Mutex<Audience>>, mut published: watch::Receiver<u64>) {
+    for number in 0..PUBLICATIONS {
+        drop(published.wait_for(|count| *count > number).await);
+        audience.lock().send_next();
+    }
+    audience.lock().members.clear();
+}
+
+/// Sends a client the publications after the position that it names: through the group if it can.
+async fn serve(
+    mut stream: LinkStream,
+    audience: Arc<Mutex<Audience>>,
+    mut published: watch::Receiver<u64>,
+) -> io::Result<()> {
     stream.accept();
-    for number in stream.read_u64().await?..PUBLICATIONS {
+    let mut number = stream.read_u64().await?;
+    while number < PUBLICATIONS {
+        let dropped = audience.lock().join(&stream, number);
+        if let Some(dropped) = dropped {
+            number = dropped.await.map_err(io::Error::other)?;
+        }
         published.wait_for(|count| *count > number).await.map_err(io::Error::other)?;
         stream.write_all(&publication(number)).await?;
+        number += 1;
     }
     Ok(())
 }
@@ -159,8 +212,8 @@ async fn simulate(faults: &'static [Fault]) -> (u64, u64, u64) {
 #[tokio::test(start_paused = true)]
 async fn a_publication_crosses_each_of_99_links_once() {
     let (_, failures, bytes) = simulate(&[]).await;
-    // A reference has 9 bytes.
-    let expected = FOLLOWERS * PUBLICATIONS * (PUBLICATION_BYTES + 9 * CLIENTS) as u64;
+    // The head of a frame has 9 bytes.
+    let expected = FOLLOWERS * PUBLICATIONS * (PUBLICATION_BYTES + 9) as u64;
     assert!(
         failures == 0 && (expected..expected + expected / 50).contains(&bytes),
         "{failures}, {bytes} bytes"

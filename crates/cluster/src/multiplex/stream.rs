@@ -3,13 +3,14 @@
 use std::future::poll_fn;
 use std::io;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use bytes::Bytes;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-use super::MultiplexedLink;
 use super::frame::{LinkFrame, StreamId};
+use super::{LinkGroup, MultiplexedLink};
 
 /// A stream of a link. It behaves like a TCP connection, and ends when it is dropped.
 #[derive(Debug)]
@@ -23,23 +24,51 @@ pub(crate) struct LinkStream {
 pub struct ForwardingNode {
     /// The id of the node.
     pub id: u64,
+    /// Whether its version knows multicast groups. Otherwise they would break its link.
+    pub has_groups: bool,
     link: MultiplexedLink,
     stream: StreamId,
 }
 
 impl ForwardingNode {
+    pub(crate) fn with_groups(self, has_groups: bool) -> Self {
+        Self { has_groups, ..self }
+    }
+
     /// Writes bytes that many clients get, after all that were written to the connection of this
     /// one. Returns `false`, with nothing written, if it would have to wait or the connection has
     /// ended.
     pub fn try_write_shared(&self, bytes: &Bytes) -> bool {
         self.link.with(|link| link.try_write_shared(self.stream, bytes))
     }
+
+    /// Identifies the link of this client, as long as anything of that link exists.
+    pub fn link_id(&self) -> usize {
+        Arc::as_ptr(&self.link.0).addr()
+    }
+
+    /// Opens an empty multicast group on the link of this client.
+    pub fn open_group(&self) -> LinkGroup {
+        LinkGroup { link: self.link.clone(), id: self.link.with(|link| link.groups.open()) }
+    }
+
+    /// Adds this client to a group of its link, under the number `member`. Returns `false` if it or
+    /// the link is behind.
+    pub fn join(&self, group: u32, member: usize) -> bool {
+        self.link.with(|link| link.join(self.stream, group, member))
+    }
+
+    /// Makes this client drop out of all groups. Call it before bytes wait for its connection,
+    /// which those of a group would overtake.
+    pub fn leave_groups(&self) {
+        self.link.with(|link| link.leave_groups(self.stream));
+    }
 }
 
 impl LinkStream {
     /// The other end of this stream, which is the node with this id.
     pub(crate) fn forwarding_node(&self, id: u64) -> ForwardingNode {
-        ForwardingNode { id, link: self.link.clone(), stream: self.id }
+        ForwardingNode { id, has_groups: false, link: self.link.clone(), stream: self.id }
     }
 
     /// Tells the other node that this one serves the client. To refuse it, drop the stream.

@@ -24,6 +24,12 @@ pub(super) struct StreamState {
     received_bytes: usize,
     /// The part of `received_bytes` that was read, and not yet credited.
     read_bytes: usize,
+    /// The unread bytes of its groups, which are outside the window.
+    multicast_bytes: usize,
+    /// Whether they have exceeded a window, and were not all read since.
+    congested: bool,
+    /// The same, as the other end has reported it.
+    pub(super) peer_congested: bool,
     pub(super) peer: PeerPhase,
     pub(super) reader: Option<Waker>,
     pub(super) writer: Option<Waker>,
@@ -69,18 +75,35 @@ impl StreamState {
         Ok(())
     }
 
+    /// Keeps a chunk of a group for the reader. Returns whether the stream has become congested.
+    pub(super) fn receive_multicast(&mut self, chunk: &Bytes) -> bool {
+        self.multicast_bytes += CHUNK_COST + chunk.len();
+        self.unread.push_back(chunk.clone());
+        self.multicast_bytes > WINDOW_BYTES && !std::mem::replace(&mut self.congested, true)
+    }
+
+    /// Ends the congestion if the reader has caught up. Returns whether it did.
+    pub(super) fn end_congestion(&mut self) -> bool {
+        self.multicast_bytes == 0 && std::mem::take(&mut self.congested)
+    }
+
     /// Reads what has arrived. Returns a credit for the other end, once that is worth a frame.
     pub(super) fn read(&mut self, to: &mut ReadBuf<'_>) -> Option<usize> {
+        let mut read = 0;
         while let Some(chunk) = self.unread.front_mut().filter(|_| to.remaining() > 0) {
             let length = chunk.len().min(to.remaining());
             to.put_slice(&chunk[..length]);
             chunk.advance(length);
-            self.read_bytes += length;
+            read += length;
             if chunk.is_empty() {
-                self.read_bytes += CHUNK_COST;
+                read += CHUNK_COST;
                 self.unread.pop_front();
             }
         }
+        // Whichever chunks these were, the sums are right once all are read.
+        let of_groups = read.min(self.multicast_bytes);
+        self.multicast_bytes -= of_groups;
+        self.read_bytes += read - of_groups;
         // An idle stream keeps no room for a burst.
         if self.unread.is_empty() {
             self.unread.shrink_to(4);

@@ -12,24 +12,25 @@ use tokio::time::{sleep, timeout};
 
 use super::driver::SILENCE_MAX;
 use super::frame::LinkFrame;
-use super::multiplexer::{OUTPUT_BYTES_MAX, SLICE};
+use super::multiplexer::OUTPUT_BYTES_MAX;
+use super::receiving::SLICE;
 use super::stream_state::WINDOW_BYTES;
 use super::*;
 use telemetry::Metrics;
 
-const CLIENT: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(std::net::Ipv4Addr::LOCALHOST), 7);
+pub(super) const CLIENT: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(std::net::Ipv4Addr::LOCALHOST), 7);
 
 /// Time stands still in these tests, so this passes only if all tasks wait for something else.
-const STUCK: Duration = Duration::from_millis(100);
+pub(super) const STUCK: Duration = Duration::from_millis(100);
 
-struct LinkEnd {
-    link: MultiplexedLink,
-    metrics: Arc<LinkMetrics>,
-    arriving: mpsc::UnboundedReceiver<LinkStream>,
+pub(super) struct LinkEnd {
+    pub(super) link: MultiplexedLink,
+    pub(super) metrics: Arc<LinkMetrics>,
+    pub(super) arriving: mpsc::UnboundedReceiver<LinkStream>,
     task: JoinHandle<io::Result<()>>,
 }
 
-fn end(connection: DuplexStream) -> LinkEnd {
+pub(super) fn end(connection: DuplexStream) -> LinkEnd {
     let ((opened, arriving), metrics) = (mpsc::unbounded_channel(), Metrics::new().group::<LinkMetrics>());
     let opened = move |stream, client| {
         assert_eq!(client, CLIENT);
@@ -41,12 +42,16 @@ fn end(connection: DuplexStream) -> LinkEnd {
 }
 
 /// A follower and a leader, with a connection that splits frames.
-fn ends() -> (LinkEnd, LinkEnd) {
+pub(super) fn ends() -> (LinkEnd, LinkEnd) {
     let (one, other) = duplex(1_001);
     (end(one), end(other))
 }
 
-async fn streams(follower: &LinkEnd, leader: &mut LinkEnd, count: usize) -> Vec<(LinkStream, LinkStream)> {
+pub(super) async fn streams(
+    follower: &LinkEnd,
+    leader: &mut LinkEnd,
+    count: usize,
+) -> Vec<(LinkStream, LinkStream)> {
     let mut streams = Vec::new();
     for _ in 0..count {
         let accept = async { leader.arriving.recv().await.inspect(LinkStream::accept).unwrap() };
@@ -236,7 +241,7 @@ async fn silence_and_invalid_frames_end_the_link() {
     let (open, big, again) = (LinkFrame::Open(CLIENT), LinkFrame::Data(&[0; 16_384]), LinkFrame::Repeat(0));
     for (bytes, expected) in [
         (Vec::new(), "timed out"),
-        (vec![9; 9], "kind 9"),
+        (vec![99; 9], "kind 99"),
         (vec![1; 9], "16843009 bytes"),
         (frames(&[LinkFrame::Data(&[])]), "has 0 bytes"),
         (frames(&[again]), "unknown chunk"),

@@ -1,5 +1,5 @@
-//! The methods of a link that only a cluster uses: which node forwards it, and how its client moves
-//! to another one.
+//! The methods of a link that only a cluster uses: which node forwards it, its multicast groups,
+//! and how its client moves to another node.
 
 use std::fmt::Debug;
 use std::sync::atomic::Ordering;
@@ -7,6 +7,11 @@ use std::sync::atomic::Ordering;
 use bytes::Bytes;
 
 use super::{CloseState, Link, QueuedPayload, State};
+use crate::websocket::{Opcode, write_frame};
+use hub::RemoteSocket;
+
+/// A longer message to a member of groups goes through the outbox, which writes it in parts.
+const WRITE_THROUGH_BYTES_MAX: usize = 32 * 1024;
 
 /// The node of a cluster that has the socket of a connection.
 pub trait Forwarder: Debug + Send {
@@ -16,6 +21,21 @@ pub trait Forwarder: Debug + Send {
     /// Writes frames that many connections get to the stream of this one: all of them without
     /// waiting, or nothing.
     fn try_write_shared(&self, frames: &Bytes) -> bool;
+
+    /// The socket as a member of multicast groups, if the version of the node has them.
+    fn remote_socket(&self) -> Option<&dyn RemoteSocket>;
+
+    /// Makes the socket drop out of all multicast groups.
+    fn leave_groups(&self);
+}
+
+impl State {
+    /// Precedes whatever a multicast must neither overtake nor bypass.
+    pub(super) fn leave_groups(&mut self) {
+        if std::mem::take(&mut self.in_groups) {
+            self.forwarder.iter().for_each(|forwarder| forwarder.leave_groups());
+        }
+    }
 }
 
 impl Link {
@@ -29,18 +49,46 @@ impl Link {
         self.state.lock().forwarder.as_deref().map(Forwarder::node)
     }
 
+    /// As [`hub::Listener::with_remote_socket`].
+    pub(crate) fn with_forwarder(&self, join: &mut dyn FnMut(&dyn RemoteSocket)) -> bool {
+        let state = &mut *self.state.lock();
+        let socket = state.forwarder.as_deref().and_then(Forwarder::remote_socket);
+        let (Some(socket), CloseState::Open) = (socket, &state.closing) else { return false };
+        if state.outbox.waiting() == 0 && state.watcher.is_none() {
+            state.in_groups = true;
+            join(socket);
+        }
+        true
+    }
+
     /// Passes a shared frame to the forwarder if nothing waits before it. That takes no system
-    /// call, so waking the actor would be most of its cost.
+    /// call, so waking the actor would be most of its cost. A member of groups passes any message
+    /// this way, to stay in them.
     pub(super) fn write_through(&self, state: &mut State, payload: &QueuedPayload<'_>) -> bool {
-        let (QueuedPayload::Frame(frame), Some(forwarder)) = (payload, &state.forwarder) else {
-            return false;
+        let is_idle = state.outbox.waiting() == 0 && state.watcher.is_none();
+        let Some(forwarder) = state.forwarder.as_deref().filter(|_| is_idle) else { return false };
+        let write = |frame: &Bytes, is_message: bool| {
+            let written = forwarder.try_write_shared(frame);
+            if written {
+                self.metrics.messages_sent.inc_by(is_message.into());
+                self.metrics.sent_bytes.inc_by(frame.len() as u64);
+            }
+            written
         };
-        let written =
-            state.outbox.waiting() == 0 && state.watcher.is_none() && forwarder.try_write_shared(frame);
-        if written {
-            state.outbox.mark_bypassed();
-            self.metrics.messages_sent.inc();
-            self.metrics.sent_bytes.inc_by(frame.len() as u64);
+        let written = match *payload {
+            QueuedPayload::Frame(frame) => write(frame, true),
+            QueuedPayload::Message(opcode, bytes)
+                if state.in_groups && bytes.len() <= WRITE_THROUGH_BYTES_MAX =>
+            {
+                let mut frame = Vec::new();
+                write_frame(opcode, bytes, &mut frame);
+                write(&frame.into(), matches!(opcode, Opcode::Text | Opcode::Binary))
+            }
+            QueuedPayload::Message(..) => false,
+        };
+        match written {
+            true => state.outbox.mark_bypassed(),
+            false => state.leave_groups(),
         }
         written
     }
@@ -60,6 +108,7 @@ impl Link {
     pub(crate) fn defer_close(&self) {
         let mut state = self.state.lock();
         if state.closing == CloseState::Open {
+            state.leave_groups();
             state.closing = CloseState::Deferred;
         }
     }
@@ -86,41 +135,5 @@ impl Link {
 }
 
 #[cfg(test)]
-mod tests {
-    use std::sync::Arc;
-    use std::sync::mpsc::{SyncSender, sync_channel};
-
-    use super::*;
-    use crate::heartbeat::Liveness;
-    use crate::link::NextWrite;
-
-    impl Forwarder for SyncSender<Bytes> {
-        fn node(&self) -> u64 {
-            1
-        }
-
-        fn try_write_shared(&self, frames: &Bytes) -> bool {
-            self.try_send(frames.clone()).is_ok()
-        }
-    }
-
-    #[test]
-    fn a_frame_that_is_written_through_overtakes_none_and_counts_as_written() {
-        let link = Link::new(None, 1_000, Arc::default(), Liveness::starting(0));
-        let (forwarder, forwarded) = sync_channel(1);
-        link.set_forwarder(Box::new(forwarder));
-        link.mark_from_now();
-        let send = |frame: &'static str| link.send_shared(&frame.into()).unwrap();
-        send("a");
-        send("b");
-        assert_eq!((forwarded.try_recv(), link.marked_written()), (Ok("a".into()), 1));
-        assert_eq!(link.next(0), NextWrite::Bytes("b".into()));
-        // The forwarder has room again, but the actor is still writing.
-        send("c");
-        assert_eq!([link.next(1), link.next(1)], [NextWrite::Bytes("c".into()), NextWrite::Nothing]);
-        send("d");
-        assert_eq!((forwarded.try_recv(), link.marked_written()), (Ok("d".into()), 4));
-        link.defer_close();
-        assert!(link.send_shared(&"e".into()).is_err() && forwarded.try_recv().is_err());
-    }
-}
+#[path = "cluster_tests.rs"]
+mod tests;

@@ -70,7 +70,9 @@ impl Link {
     /// Shows all frames from now on. There is one who watches: an earlier one sees the end.
     pub(crate) fn watch_frames(&self) -> mpsc::Receiver<WatchedFrame> {
         let (watcher, frames) = FrameWatcher::new();
-        self.state.lock().watcher = Some(Box::new(watcher));
+        let mut state = self.state.lock();
+        state.leave_groups();
+        state.watcher = Some(Box::new(watcher));
         self.is_watched.store(true, Ordering::Relaxed);
         frames
     }

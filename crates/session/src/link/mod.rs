@@ -60,6 +60,8 @@ struct State {
     reported: usize,
     watcher: Option<Box<FrameWatcher>>,
     forwarder: Option<Box<dyn Forwarder>>,
+    /// The socket may be in multicast groups, so nothing may wait in the outbox.
+    in_groups: bool,
 }
 
 /// The progress of a close.
@@ -163,7 +165,7 @@ impl Link {
         queued: impl FnOnce(&[u8]),
     ) -> bool {
         let mut state = self.state.lock();
-        if state.closing != CloseState::Open || state.watcher.is_some() {
+        if state.closing != CloseState::Open || state.watcher.is_some() || state.in_groups {
             return false;
         }
         let Some(payload) = state.outbox.push_in_place(opcode, self.outbox_bytes_max, encode) else {
@@ -201,7 +203,9 @@ impl Link {
 
     /// Starts to count the messages that the socket has taken.
     pub(crate) fn mark_from_now(&self) {
-        self.state.lock().outbox.mark_from_now();
+        let mut state = self.state.lock();
+        state.leave_groups();
+        state.outbox.mark_from_now();
     }
 
     /// How many counted messages the socket has taken.
@@ -232,6 +236,7 @@ impl Link {
     pub fn close_with(&self, code: u16, reason: Cow<'static, str>) {
         let mut state = self.state.lock();
         if matches!(state.closing, CloseState::Open | CloseState::Deferred) {
+            state.leave_groups();
             state.closing = CloseState::Requested { code, reason };
             wake(state);
         }

@@ -141,7 +141,7 @@ impl SessionState {
         frames: &Bytes,
         count: usize,
     ) -> Option<Result<(), DeliveryError>> {
-        if self.replay_buffer.is_some() || self.dormant.is_some() {
+        if self.is_buffering() {
             return None;
         }
         let sent = self.lifecycle.link().map_or(Err(DeliveryError::Closed), |link| link.send_shared(frames));

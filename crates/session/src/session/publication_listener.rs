@@ -2,7 +2,7 @@
 
 use super::Session;
 use crate::link::Link;
-use hub::{DeliveryError, Frame, FrameBatch, Listener};
+use hub::{DeliveryError, Frame, FrameBatch, Listener, RemoteSocket};
 use protocol::CloseCode;
 
 /// The listener of a disconnected session: the history keeps the publications.
@@ -36,6 +36,10 @@ impl Listener for Link {
     fn close_slow(&self) {
         self.close(CloseCode::SlowConsumer, "slow consumer");
     }
+
+    fn with_remote_socket(&self, join: &mut dyn FnMut(&dyn RemoteSocket)) -> bool {
+        self.with_forwarder(join)
+    }
 }
 
 impl Listener for Session {
@@ -57,5 +61,10 @@ impl Listener for Session {
 
     fn close_slow(&self) {
         self.close_link(CloseCode::SlowConsumer, "slow consumer");
+    }
+
+    fn with_remote_socket(&self, join: &mut dyn FnMut(&dyn RemoteSocket)) -> bool {
+        let state = self.state.lock();
+        !state.is_buffering() && state.lifecycle.link().is_some_and(|link| link.with_forwarder(join))
     }
 }

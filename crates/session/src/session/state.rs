@@ -34,6 +34,7 @@ pub(super) struct SessionState {
     pub(super) page_token: Option<CancellationToken>,
 
     /// The number of messages for the application so far, as long as there is no replay buffer.
+    /// Without those of multicast groups, whose members count no publications.
     pub(super) sent: u64,
     /// The replay buffer, once the session can be resumed.
     pub(super) replay_buffer: Option<Box<ReplayBuffer>>,
@@ -55,5 +56,10 @@ impl SessionState {
     /// Whether there is a connection that is not closing.
     pub(super) fn is_connected(&self) -> bool {
         self.lifecycle.link().is_some_and(|link| link.is_open())
+    }
+
+    /// Whether each message is kept for a replay.
+    pub(super) fn is_buffering(&self) -> bool {
+        self.replay_buffer.is_some() || self.dormant.is_some()
     }
 }

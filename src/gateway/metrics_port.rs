@@ -139,7 +139,10 @@ impl Observed {
         match self.store.health() {
             Health::Full(_) => Some("disk full"),
             Health::Broken(_) => Some("disk failed"),
-            Health::Writable => self.cluster().as_ref().and_then(cluster_problem),
+            Health::Writable => {
+                let node = self.administrator.as_ref()?;
+                cluster_problem(&node.status()).or(node.lacks_link().then_some("no link to the leader"))
+            }
         }
     }
 }

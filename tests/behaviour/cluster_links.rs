@@ -229,6 +229,29 @@ async fn no_publication_is_lost_or_doubled_if_the_link_cannot_be_resumed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_follower_that_hears_the_leader_but_cannot_reach_it_is_not_ready() {
+    let mut cluster = Cluster::planned("serve", "");
+    let cables = cluster.add_cables().await;
+    (0..3).for_each(|number| cluster.run(number));
+    let leader = cluster.leader();
+    let becomes = |node: usize, expected: (u16, &str)| {
+        wait_for(expected.1, || {
+            let mut answer =
+                agent().get(format!("http://{}/ready", cluster.members[node].metrics)).call().ok()?;
+            let body = answer.body_mut().read_to_string().ok()?;
+            (answer.status() == expected.0 && body.contains(expected.1)).then_some(())
+        });
+    };
+    cables[leader].forward_to("127.0.0.1:1");
+    cables[leader].cut();
+    becomes((leader + 1) % 3, (503, "no link to the leader"));
+    becomes(leader, (200, "ready"));
+    // A balancer sends it no client now, so none can open the link.
+    cables[leader].forward_to(&cluster.members[leader].address);
+    becomes((leader + 1) % 3, (200, "ready"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_write_is_replicated_although_connecting_and_sending_it_take_longer_than_a_heartbeat() {
     let mut cluster = Cluster::planned("atlas", "");
     let cables = cluster.add_cables().await;

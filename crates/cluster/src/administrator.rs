@@ -3,6 +3,7 @@
 use std::fmt::{self, Debug};
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -58,6 +59,12 @@ impl Administrator {
     /// Returns this node and what it knows of the others.
     pub fn status(&self) -> ClusterStatus {
         self.node.status()
+    }
+
+    /// Whether this node follows a leader to which it cannot forward web clients
+    /// ([`Relay::keep_link`](crate::Relay::keep_link)).
+    pub fn lacks_link(&self) -> bool {
+        self.node.lacks_link.load(Ordering::Relaxed) && !self.node.leads()
     }
 
     /// Returns how fast the other nodes answer this one.

@@ -48,6 +48,8 @@ pub(crate) struct RaftNode {
     pub(crate) changing: tokio::sync::Mutex<()>,
     /// When the leader was last heard.
     pub(crate) heard: Mutex<Option<Instant>>,
+    /// Whether attempts to open a link to the current leader have failed for a while.
+    pub(crate) lacks_link: AtomicBool,
     /// Nodes that have said that they stop.
     pub(crate) departures: broadcast::Sender<Departure>,
     /// The last term whose leader has said so, and when.
@@ -122,6 +124,7 @@ impl RaftNode {
             arriving,
             changing,
             heard: Mutex::default(),
+            lacks_link: AtomicBool::new(false),
             departures: broadcast::Sender::new(16),
             ending_term: Mutex::default(),
             transfers: Transfers::default(),

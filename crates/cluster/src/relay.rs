@@ -1,10 +1,12 @@
 //! Clients go to the leader, whichever node they connect to.
 
+use std::convert::Infallible;
 use std::fmt::{self, Debug};
 use std::io;
 use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use openraft::async_runtime::watch::WatchReceiver;
@@ -38,6 +40,12 @@ const NOTICE_WAIT: Duration = Duration::from_secs(1);
 /// each leader.
 const RETRY_MIN: Duration = Duration::from_millis(4);
 const RETRY_MAX: Duration = Duration::from_millis(50);
+
+/// From this feature level on, each leader has links.
+const LINKS_LEVEL: u32 = 2;
+
+/// How often a follower makes sure that it has a link.
+const LINK_CHECK: Duration = Duration::from_millis(250);
 
 /// How long the connections to a leader that has handed over are kept at most.
 const HANDOVER_MAX: Duration = Duration::from_secs(15);
@@ -114,6 +122,35 @@ impl Relay {
     /// The nodes that announce their departure to this one, from now on.
     pub fn departures(&self) -> broadcast::Receiver<Departure> {
         self.node.departures.subscribe()
+    }
+
+    /// Keeps a link to the leader open, and notes for [`Administrator::lacks_link`] when it cannot.
+    /// The leader opens the connections of Raft, so they say nothing about this direction.
+    ///
+    /// [`Administrator::lacks_link`]: crate::Administrator::lacks_link
+    pub async fn keep_link(&self) -> Infallible {
+        loop {
+            let leader_changed = self.leader_changed();
+            let check = async {
+                let mut linked_at = Instant::now();
+                loop {
+                    if matches!(timeout(LEADER_WAIT, self.link()).await, Ok(Ok(_))) {
+                        linked_at = Instant::now();
+                    }
+                    // A leader that has died is replaced by then.
+                    let is_lost = linked_at.elapsed() > 4 * self.node.options.election_timeout.get();
+                    self.node.lacks_link.store(is_lost, Ordering::Relaxed);
+                    sleep(LINK_CHECK).await;
+                }
+            };
+            self.node.lacks_link.store(false, Ordering::Relaxed);
+            tokio::select! {
+                _ = leader_changed => {}
+                () = check => {}
+            }
+            // The wait ends at once if the consensus has.
+            sleep(RETRY_MIN).await;
+        }
     }
 
     /// Waits until the leader was silent for so long that there would be another one, if there were
@@ -230,6 +267,9 @@ impl Relay {
         let request = NodeRequest::Link { via: self.node.id(), groups: true };
         let asked = exchange(&mut connection, &request, &[]).await;
         let Ok((NodeResponse::Done(id), _)) = asked else {
+            if self.node.level() >= LINKS_LEVEL {
+                return Err(io::Error::other("the leader did not open a link"));
+            }
             *known = Some((term, LinkAttempt::Refused(Instant::now())));
             return Ok(None);
         };

@@ -96,8 +96,10 @@ impl Supervisor {
         let BetweenRoles { arriving, transfers, .. } = state;
         let (relay, store, mut reloads) = (self.node.relay(), self.node.store(), self.reloads());
         let (clients, _open) = self.forward_clients(arriving)?;
+        let mut link = pin!(relay.keep_link());
         loop {
             tokio::select! {
+                never = &mut link => match never {},
                 () = tokio::time::sleep(LOOK) => match relay.leads() {
                     true => return Ok(Next::Lead(None)),
                     // One that was meant for an earlier time as leader is refused.

@@ -2,6 +2,7 @@
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
+use std::time::{Duration, Instant};
 
 use helios::client::{Client, ClientError, ClientOptions};
 use helios::testing::MockStarling;
@@ -86,4 +87,16 @@ async fn the_end_of_a_session_is_reported_once_although_it_expires_on_a_paused_l
     bob.cut();
     until("a later session ends", || ends(bob.session()) == 1).await;
     assert_eq!(ends(ann.session()), 1);
+}
+
+#[test]
+fn a_restarted_follower_takes_no_part_while_a_lease_that_it_has_granted_may_last() {
+    let mut cluster = Cluster::start("serve", "cluster.election_timeout = \"1s\"");
+    let follower = (cluster.leader() + 1) % 3;
+    cluster.serves(follower);
+    cluster.kill(follower);
+    let killed = Instant::now();
+    cluster.run(follower);
+    wait_for("it answers other nodes", || cluster.admin(follower, &["status"]));
+    assert!(killed.elapsed() >= Duration::from_secs(2), "{:?}", killed.elapsed());
 }

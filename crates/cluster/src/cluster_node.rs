@@ -9,6 +9,7 @@ use store::{FlushMode, ReplicaStart, Store, StoreDeps, StoreOptions, Tenure, ope
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinHandle;
+use tokio::time::{Instant, sleep_until};
 use tokio_rustls::TlsAcceptor;
 
 use crate::admin_request::AdminRequest;
@@ -53,6 +54,30 @@ impl ClusterNode {
         deps: StoreDeps,
         clients: &str,
     ) -> Result<(Self, mpsc::Receiver<Forwarded>), ClusterError> {
+        Self::open(options, (store, deps), clients, options.reads == ReadConsistency::Lease).await
+    }
+
+    /// As [`ClusterNode::start`], for a cluster whose leader reads under its lease
+    /// ([`Relay::lease`]) whatever the options say. A node that has run before takes part only
+    /// after two election timeouts: it may have promised a leader not to vote for another one.
+    ///
+    /// # Errors
+    /// As [`ClusterNode::start`].
+    pub async fn start_with_leases(
+        options: &ClusterOptions,
+        store: &StoreOptions,
+        deps: StoreDeps,
+        clients: &str,
+    ) -> Result<(Self, mpsc::Receiver<Forwarded>), ClusterError> {
+        Self::open(options, (store, deps), clients, true).await
+    }
+
+    async fn open(
+        options: &ClusterOptions,
+        (store, deps): (&StoreOptions, StoreDeps),
+        clients: &str,
+        uses_leases: bool,
+    ) -> Result<(Self, mpsc::Receiver<Forwarded>), ClusterError> {
         if let Some((key, text)) = options.problems().into_iter().next() {
             return Err(ClusterError::Options { key, text });
         }
@@ -61,6 +86,8 @@ impl ClusterNode {
         let acceptor = acceptor.map(|config| TlsAcceptor::from(Arc::new(config)));
         let listener = bind(&options.listen)?;
         let address = listener.local_addr().map_err(ListenError::Start)?;
+        // The port was free, so an earlier process of this node has ended by now.
+        let promises_end = Instant::now() + 2 * options.election_timeout.get();
         let start = open_replica(store, deps, FlushMode::Thread)?;
         let runtime = Builder::new_multi_thread()
             .worker_threads(2)
@@ -69,9 +96,8 @@ impl ClusterNode {
             .enable_all()
             .build()
             .map_err(ClusterError::Threads)?;
-        if options.reads == ReadConsistency::Lease && start.log.state().last.is_some() {
-            // This node may have promised not to vote for another leader for so long.
-            tokio::time::sleep(2 * options.election_timeout.get()).await;
+        if uses_leases && start.log.state().last.is_some() {
+            sleep_until(promises_end).await;
         }
         let member = Member {
             name: options.node.clone(),

@@ -103,7 +103,8 @@ impl ClusterServer {
         let metrics_port = MetricsPort::bind(&config.telemetry)?;
         let gateway = Some((&sockets.gateway, &config.gateway.tls));
         let starting = StartingServer::start(deps.metrics.group(), gateway, metrics_port.as_ref())?;
-        let (node, forwarded) = ClusterNode::start(&config.cluster, &config.store, deps, &clients).await?;
+        let (node, forwarded) =
+            ClusterNode::start_with_leases(&config.cluster, &config.store, deps, &clients).await?;
         drop(starting);
         tokio::spawn(run_topic_standby(node.calls()));
         let open = |listener| {

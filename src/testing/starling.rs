@@ -166,12 +166,19 @@ impl MockStarling {
     /// If none arrives in time.
     pub async fn expect_notification(&mut self, wanted: &str) -> Value {
         let fits = |it: &Received| matches!(it, Received::Notification { topic, .. } if topic == wanted);
-        let received = self.peer().expect(fits).await;
-        self.update_position();
+        let received = self.expect(fits).await;
         match received {
             Ok(Received::Notification { data, .. }) => data,
             other => panic!("no notification on {wanted}: {other:?}"),
         }
+    }
+
+    /// The timeout of the client alone would begin anew with each ping of the server.
+    async fn expect(&mut self, fits: impl Fn(&Received) -> bool) -> Result<Received, ClientError> {
+        let limit = self.options.timeout;
+        let received = tokio::time::timeout(limit, self.peer().expect(fits)).await;
+        self.update_position();
+        received.unwrap_or(Err(ClientError::Timeout(limit)))
     }
 
     /// Asserts that no notification on a topic has arrived or arrives within 100 milliseconds.
@@ -203,8 +210,7 @@ impl MockStarling {
     /// If none arrives in time.
     pub async fn expect_publication(&mut self, wanted: &str) -> Value {
         let fits = |it: &Received| matches!(it, Received::Notification { topic, published: Some(_), .. } if topic == wanted);
-        let received = self.peer().expect(fits).await;
-        self.update_position();
+        let received = self.expect(fits).await;
         match received {
             Ok(Received::Notification { data, published: Some(place), .. }) => {
                 self.topics.insert(wanted.to_owned(), place.position);

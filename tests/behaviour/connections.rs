@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use helios::base::{ByteSize, DurationOption};
 use helios::client::{Client, ClientError, ClientOptions, ConnectError};
-use helios::testing::TestServer;
+use helios::testing::{MockStarling, TestServer};
 use serde_json::json;
 
 use crate::raw::{Frame, RawSocket, frame};
@@ -162,4 +162,14 @@ async fn a_burst_whose_answers_are_larger_than_the_outbox_is_answered_in_full() 
         peer.answer(id).await.unwrap();
     }
     assert_eq!(server.connection_metrics().slow_consumers.get(), 0);
+}
+
+#[tokio::test]
+#[should_panic(expected = "no notification on never")]
+async fn a_mock_starling_gives_up_waiting_although_the_server_pings_it() {
+    let pings =
+        |config: &mut helios::config::Config| config.connections.ping_interval = DurationOption::millis(200);
+    let server = TestServer::start_with(pings, |builder| builder);
+    let options = ClientOptions { timeout: Duration::from_secs(2), ..ClientOptions::default() };
+    MockStarling::connect_with(server.ws_url(), options).await.expect_notification("never").await;
 }

@@ -181,7 +181,7 @@ impl TopicReplicator {
                 () = sleep(HEARTBEAT) => {}
             }
         }
-        Err(io::Error::other("the store was cleared"))
+        Err(io::Error::other("its key was deleted, by another leader or with the whole store"))
     }
 
     /// Sends at least the topics that are pending now, or else a heartbeat.

@@ -35,13 +35,14 @@ def followers() -> Iterator[Row]:
         pids = [word for node in others for word in ("--pid", node.process.pid)]
 
         def compared(*load: object) -> list[list[dict]]:
-            load = ("fanout", "-S", 1_000, "--warmup", 1, "--seconds", 2, *STARLING, *load)
+            load = ("fanout", "-S", 1_000, "--warmup", 1, *STARLING, *load)
             return in_turn(lambda: loadgen(alone, *load), lambda: loadgen(follower, *load, *pids))
 
         for in_flight in (4, 64):
-            one, three = (field("server_us_per_op", runs) for runs in compared("--inflight", in_flight))
+            one, three = (field("server_us_per_op", runs) for runs in compared("--inflight", in_flight, "--seconds", 2))
             what = f"fan-out to 1,000 on a follower, {in_flight} in flight: deliveries per CPU second of all nodes, to one server"
             yield Row("P19", what, [Figure(ratios(one, three), "≥ 0.8 ×")], f"{median(three)} and {median(one)} µs each")
-        one, three = ([us / 1_000 for us in field("delivery_p99_us", runs)] for runs in compared("--rate", 20))
+        # 200 publications: of fewer than 100, the p99 is the slowest one.
+        one, three = ([us / 1_000 for us in field("delivery_p99_us", runs)] for runs in compared("--rate", 20, "--seconds", 10))
         later = Figure([ours - theirs for ours, theirs in zip(three, one)], "≤ 2 ms")
         yield Row("P19", "the same at 20 publications a second: p99 above that of one server", [later], f"{median(three)} and {median(one)} ms")

@@ -23,7 +23,7 @@ use super::publication::Publication;
 use super::round::{QueuedPublication, Round, SLICE};
 use super::subscriber::{Membership, OfferOutcome, Subscriber};
 use super::topic::Topic;
-use super::{Hub, HubDeps};
+use super::{Hub, HubDeps, Inner};
 
 /// The subscribers of one thread.
 #[derive(Debug)]
@@ -98,6 +98,13 @@ impl Hub {
             actix_rt::spawn(Arc::clone(&shard).run());
             shard
         })
+    }
+}
+
+impl Drop for Inner {
+    /// Threads find their shard by the address of the hub, which the next hub may get.
+    fn drop(&mut self) {
+        self.shards.get_mut().iter().for_each(|shard| shard.close());
     }
 }
 

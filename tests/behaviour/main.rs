@@ -23,6 +23,7 @@ mod cli_store;
 mod cli_universe;
 mod client_cases;
 mod cluster;
+mod cluster_audit;
 mod cluster_clients;
 mod cluster_events;
 mod cluster_faults;

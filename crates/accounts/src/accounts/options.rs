@@ -48,7 +48,8 @@ pub struct AccountOptions {
     /// Number of audit records in the store; older ones move to files beside it. Each record takes
     /// about half a KiB on disk and in memory.
     pub audit_max: u64,
-    /// How long the files of the audit log are kept; "0s" means forever.
+    /// How long the files of the audit log are kept; "0s" means forever. On a cluster and with
+    /// store.in_memory they are in memory, compressed.
     pub audit_keep: DurationOption,
 }
 

@@ -15,6 +15,10 @@ impl AuditLog {
     /// Seals the records that exceed what the store keeps, and deletes expired segments. Returns
     /// when the store closes.
     pub async fn run_maintenance(self) {
+        let ((head, _), segments) = (AuditHead::of(&self.view()), self.segments());
+        if let Err(error) = blocking(move || segments.replicate(&head)).await {
+            tracing::error!(%error, "old segments of the audit log are on this node only: keep its disk");
+        }
         loop {
             match self.seal_or_delete().await {
                 Ok(true) => continue,
@@ -37,7 +41,11 @@ impl AuditLog {
     pub async fn seal_or_delete(&self) -> io::Result<bool> {
         let (head, _) = AuditHead::of(&self.view());
         if head.number + 1 >= head.first + self.keep() + self.segment() {
-            return self.seal().await;
+            return match self.seal().await {
+                // Sealing needs room, which only a deletion can make.
+                Err(_) if self.delete_expired().await? => Ok(true),
+                sealed => sealed,
+            };
         }
         self.delete_expired().await
     }

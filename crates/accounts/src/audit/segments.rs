@@ -61,6 +61,12 @@ impl Segments {
         self.0.write(KIND, &segment.name(), &bytes)
     }
 
+    /// On a cluster: gives all nodes the segments that only this one has.
+    pub(super) fn replicate(&self, head: &AuditHead) -> io::Result<()> {
+        let segments = self.between(head.oldest(), head.first)?;
+        segments.iter().try_for_each(|segment| self.0.replicate(KIND, &segment.name()))
+    }
+
     pub(super) fn remove(&self, segment: AuditSegment) -> io::Result<()> {
         self.0.remove(KIND, &segment.name())
     }

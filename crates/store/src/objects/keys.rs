@@ -208,7 +208,7 @@ struct BoundedCommits<'a> {
 impl BoundedCommits<'_> {
     /// The key of the object comes last: once it exists, so do all parts.
     fn set_object(&mut self, id: ContentId, packed: Vec<u8>) -> Result<(), ObjectStoreError> {
-        let part_bytes = PART_BYTES.min(self.store.options().value_bytes_max.0).max(1);
+        let part_bytes = part_bytes(self.store);
         if packed.len() <= part_bytes {
             return self.push(Command::set(object_key(id), Value::bytes(packed)));
         }
@@ -240,8 +240,13 @@ impl BoundedCommits<'_> {
     }
 }
 
+/// The size of the parts that large data is split into.
+pub(crate) fn part_bytes(store: &Store) -> usize {
+    PART_BYTES.min(store.options().value_bytes_max.0).max(1)
+}
+
 /// Executes commands atomically. Blocks.
-pub(super) fn commit(store: &Store, commands: Vec<Command>) -> Result<(), ObjectStoreError> {
+pub(crate) fn commit(store: &Store, commands: Vec<Command>) -> Result<(), ObjectStoreError> {
     match store
         .run_all_blocking(vec![StoreWork::Commit(AtomicCommit { commands, ..AtomicCommit::default() })])?
         .pop()

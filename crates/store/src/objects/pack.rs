@@ -15,7 +15,7 @@ const LZ4: u8 = 1;
 const OBJECT_BYTES_MAX: usize = 1 << 30;
 
 /// Packs an object.
-pub(super) fn pack(object: &[u8]) -> Vec<u8> {
+pub(crate) fn pack(object: &[u8]) -> Vec<u8> {
     if object.len() >= COMPRESSED_FROM {
         let packed = lz4_flex::compress_prepend_size(object);
         if packed.len() < object.len() {
@@ -26,7 +26,7 @@ pub(super) fn pack(object: &[u8]) -> Vec<u8> {
 }
 
 /// Unpacks an object; `None` if the bytes are invalid.
-pub(super) fn unpack(packed: &[u8]) -> Option<Arc<[u8]>> {
+pub(crate) fn unpack(packed: &[u8]) -> Option<Arc<[u8]>> {
     match packed.split_first()? {
         (&PLAIN, object) => Some(object.into()),
         (&LZ4, packed) => {

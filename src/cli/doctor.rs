@@ -65,7 +65,9 @@ pub(super) fn run(args: &DoctorArgs) -> anyhow::Result<ExitCode> {
         findings.push(ok("configuration", text));
     }
     findings.extend([files(&config), memory(), clock()]);
-    findings.extend(disk(&config.store.data_dir));
+    if !config.store.in_memory {
+        findings.extend(disk(&config.store.data_dir));
+    }
     let url = args.url.as_deref().map_or_else(|| own_url(&config), http_url);
     findings.push(server(&url, args.url.is_none()));
     if args.json {

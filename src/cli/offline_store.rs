@@ -10,6 +10,7 @@ use store::{OpenError, Store, StoreDeps};
 pub(super) fn open(file: Option<PathBuf>, data_dir: Option<String>) -> anyhow::Result<(Config, Store)> {
     let args = ServeArgs::with_file(file).and_data_dir(data_dir);
     let config = args.sources(ServeProfile::Production).load()?;
+    anyhow::ensure!(!config.store.in_memory, "store.in_memory is set, so there is no data directory to open");
     let directory = config.store.data_dir.display().to_string();
     anyhow::ensure!(config.store.data_dir.exists(), "there is no data directory {directory}");
     let store = Store::open(&config.store, StoreDeps::default()).map_err(|error| match error {

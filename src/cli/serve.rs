@@ -29,6 +29,9 @@ pub(super) struct ServeArgs {
     /// Directory for all persistent data.
     #[arg(long, value_name = "DIR")]
     data_dir: Option<String>,
+    /// Keeps all data in memory only, as on an edge server: each start begins empty.
+    #[arg(long, conflicts_with = "data_dir")]
+    in_memory: bool,
     /// Directory with the static files of your application, served at /.
     #[arg(long, value_name = "DIR")]
     public: Option<String>,
@@ -106,6 +109,7 @@ impl ServeArgs {
         };
         flag("--listen", "gateway.listen", self.listen.map(Value::String));
         flag("--data-dir", "store.data_dir", self.data_dir.map(Value::String));
+        flag("--in-memory", "store.in_memory", self.in_memory.then_some(Value::Boolean(true)));
         flag("--public", "gateway.public_dir", self.public.map(Value::String));
         flag("--demo", "demo.enabled", self.demo.then_some(Value::Boolean(true)));
         if !self.allow_origin.is_empty() {
@@ -194,6 +198,9 @@ fn announce(server: &RunningServer, pages: Pages, (console, demo): (bool, bool))
         if let Some(code) = server.accounts().and_then(Accounts::setup_code) {
             err!("  First admin {console}#/setup/{code}  (this link works once)");
         }
+    }
+    if server.store().options().in_memory {
+        err!("  Data        in memory only: it is lost when the server stops");
     }
     err!("  HTTP API    {http}/docs");
     err!("  WebSocket   {}", server.ws_url());

@@ -193,14 +193,25 @@ impl Config {
             let text = "and max_size together must fit into connections.outbox_bytes_max, beyond which a slow connection is closed";
             (format!("topics.namespaces.{name}.slow_bytes"), text.to_owned())
         });
-        let (public, data) = (&self.gateway.public_dir, &self.store.data_dir);
-        let open = self.gateway.serves_files() && lies_in(data, public);
-        let open = open.then(|| {
-            let text = format!("lies in gateway.public_dir ({}), which everybody can read", public.display());
-            ("store.data_dir".to_owned(), text)
-        });
         let rooms = rooms.into_iter().flat_map(named);
-        rooms.chain(topics).chain(limits).chain(jobs).chain(tight).chain(open).collect()
+        let storage = named(("store", self.storage_problems()));
+        rooms.chain(topics).chain(limits).chain(jobs).chain(tight).chain(storage).collect()
+    }
+
+    /// Returns the options of the store that contradict those of other sections.
+    fn storage_problems(&self) -> Vec<(&'static str, String)> {
+        if self.store.in_memory {
+            let needs_disk =
+                [("cluster.raft", self.cluster.raft), ("backup.every", !self.backup.every.is_zero())];
+            let set = needs_disk.into_iter().filter(|(_, is_set)| *is_set);
+            return set
+                .map(|(key, _)| ("in_memory", format!("does not work with {key}, which needs a disk")))
+                .collect();
+        }
+        let public = &self.gateway.public_dir;
+        let is_open = self.gateway.serves_files() && lies_in(&self.store.data_dir, public);
+        let text = || format!("lies in gateway.public_dir ({}), which everybody can read", public.display());
+        Vec::from_iter(is_open.then(|| ("data_dir", text())))
     }
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use accounts::{Accounts, AuditEntry};
 use backup::{BackupError, BackupOptions, BackupSource, Backups, made_at};
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, OwnedMutexGuard};
 
 use super::accounts::audit;
 use super::namespace::MethodNamespace;
@@ -30,6 +30,19 @@ struct BackupDeps {
     accounts: Option<Accounts>,
     /// One at a time: each copies the whole store.
     busy: Arc<Mutex<()>>,
+}
+
+impl BackupDeps {
+    /// Takes the right to stage a backup in the data directory.
+    fn take_turn(&self) -> Result<OwnedMutexGuard<()>, MethodError> {
+        let conflict = |text| MethodError::of(ErrorCode::Conflict, text);
+        if self.store.options().in_memory {
+            return Err(conflict("Backups need a data directory, and store.in_memory is set"));
+        }
+        Arc::clone(&self.busy)
+            .try_lock_owned()
+            .map_err(|_| conflict("Another backup is being made or verified"))
+    }
 }
 
 pub(super) fn add(
@@ -88,8 +101,7 @@ async fn list(_: Context, deps: BackupDeps, params: Option<PageParams>) -> Resul
 }
 
 async fn create(ctx: Context, deps: BackupDeps, _: Option<EmptyParams>) -> Result<BackupMade, MethodError> {
-    let busy = || MethodError::of(ErrorCode::Conflict, "Another backup is being made or verified");
-    let turn = Arc::clone(&deps.busy).try_lock_owned().map_err(|_| busy())?;
+    let turn = deps.take_turn()?;
     audit(deps.accounts.as_ref(), &ctx, AuditEntry::done("backup.create", "backups")).await?;
     let made = blocking(move || {
         let _turn = turn;
@@ -110,8 +122,7 @@ async fn verify(
         // A name of ours leads to no other directory.
         return Err(MethodError::invalid(["/name: is not the name of a backup"]));
     }
-    let busy = || MethodError::of(ErrorCode::Conflict, "Another backup is being made or verified");
-    let turn = Arc::clone(&deps.busy).try_lock_owned().map_err(|_| busy())?;
+    let turn = deps.take_turn()?;
     let verified = blocking(move || {
         let _turn = turn;
         let staging = deps.store.options().data_dir.join("backup-by-hand");

@@ -24,7 +24,7 @@ fn large_text() -> String {
 
 /// Creates a universe with two commits; the first has a large state. Returns its id and that
 /// commit.
-async fn with_history(peer: &mut Client) -> (Value, Value) {
+pub(crate) async fn with_history(peer: &mut Client) -> (Value, Value) {
     let made = ask(peer, "universe:create", json!({ "state": { "text": large_text(), "n": 0 } })).await;
     let universe = made["universes"][0]["id"].clone();
     let first = ask(peer, "universe:commit", json!({ "universe": universe, "message": "first" })).await;
@@ -37,12 +37,12 @@ async fn state(peer: &mut Client, universe: &Value) -> Value {
     ask(peer, "universe:get", json!({ "universe": universe })).await["state"].clone()
 }
 
-async fn goes_back(peer: &mut Client, (universe, first): &(Value, Value)) {
+pub(crate) async fn goes_back(peer: &mut Client, (universe, first): &(Value, Value)) {
     ask(peer, "universe:restore", json!({ "universe": universe, "to": first })).await;
     assert!(state(peer, universe).await == json!({ "text": large_text(), "n": 0 }));
 }
 
-async fn checkpoint(peer: &mut Client) {
+pub(crate) async fn checkpoint(peer: &mut Client) {
     found("the journal is empty", async || {
         (ask(peer, "universe:stats", json!({})).await["overlayBytes"] == 0).then_some(())
     })

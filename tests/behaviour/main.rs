@@ -49,6 +49,7 @@ mod http_crowd;
 mod http_edges;
 mod http_hooks;
 mod http_memory;
+mod in_memory;
 mod jobs;
 mod jobs_owners;
 mod jobs_rest;

@@ -63,7 +63,7 @@ fn sections(context: &ReadContext<'_>) -> Vec<(&'static str, Vec<String>)> {
             "Persistence",
             vec![
                 line("loading", &0),
-                line("aof_enabled", &1),
+                line("aof_enabled", &u8::from(!store.options().in_memory)),
                 line("aof_sync_mode", &store.options().sync_mode.as_str()),
                 line("aof_current_size", &atlas.aof_size_bytes.get()),
                 line("aof_last_write_status", &status(writable)),

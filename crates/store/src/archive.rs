@@ -36,6 +36,12 @@ impl Store {
         ArchiveFiles(self.clone())
     }
 
+    /// Whether archive files and objects are keys: because each node of a cluster needs them, or
+    /// because there is no disk.
+    pub(super) fn keeps_files_in_keys(&self) -> bool {
+        self.is_replicated() || self.options().in_memory
+    }
+
     /// Prevents backups from starting until the guard is dropped: garbage collection must not
     /// delete objects of a backup in progress.
     ///
@@ -83,7 +89,7 @@ impl ArchiveFiles {
     /// # Errors
     /// If the disk or the store is full, or the write fails.
     pub fn write(&self, kind: &str, name: &str, bytes: &[u8]) -> io::Result<()> {
-        match self.0.is_replicated() {
+        match self.0.keeps_files_in_keys() {
             true => self.replace_parts(kind, name, &pack(bytes)),
             false => disk::replace(self.disk(), &self.path(kind, name), bytes),
         }

@@ -86,7 +86,7 @@ pub use transaction::{ReadOp, Transaction};
 pub use value::{Key, StoreEntry, Value, ValueKind};
 pub use watch::{Watch, WatchError, WatchEvent};
 
-use self::disk::Disk;
+use self::disk::{Disk, NullDisk};
 use self::engine::CommandEngine;
 use self::limits::StoreLimits;
 use self::log_writer::LogWriter;
@@ -123,6 +123,7 @@ impl Store {
     /// If another process holds the lock, files are damaged, or the disk fails.
     pub fn open(options: &StoreOptions, deps: StoreDeps) -> Result<Self, OpenError> {
         let StoreDeps { disk, clock, metrics } = deps;
+        let disk = if options.in_memory { Arc::new(NullDisk) } else { disk };
         let atlas = metrics.group::<AtlasMetrics>();
         let (began, directory) = (Instant::now(), &options.data_dir);
         if let Some((key, text)) = options.problems().into_iter().next() {
@@ -134,6 +135,8 @@ impl Store {
         let lock = lock(&*disk, options)?;
         events::restricted_to_owner(directory, disk.restrict_to_owner(directory));
         let mut recovered = recovery::recover(&*disk, options, &atlas)?;
+        // Clients may know versions of keys from before a restart.
+        recovered.manifest.anew |= options.in_memory;
         recovered.mark_open(options.sync_mode, disk.boot(), clock.now_ms(), &mut Random::from_system());
         let log_writer = LogWriter::open(Arc::clone(&disk), directory.clone(), &recovered)?;
         events::recovered(&atlas, &recovered, began.elapsed());
@@ -228,6 +231,9 @@ impl Store {
     /// # Errors
     /// If it cannot be written, or the store is closed.
     pub async fn snapshot(&self) -> Result<u64, StoreError> {
+        if self.0.options.in_memory {
+            return Err(StoreError::Snapshot("the store has no files (store.in_memory)".to_owned()));
+        }
         let (answer, answered) = oneshot::channel();
         self.0.shared.queue.push(WriterMessage::Snapshot { answer })?;
         answered.await.unwrap_or(Err(StoreError::Closed))

@@ -41,7 +41,8 @@ impl StoreWriter {
     /// Whether the last segment of the log is full.
     pub(super) fn rotation_is_due(&self) -> bool {
         let long = self.log_writer.segment_bytes() >= self.options.segment_bytes.0 as u64;
-        long && self.rotation_failed.is_none_or(|at| at.elapsed() >= MAINTENANCE_INTERVAL)
+        long && !self.options.in_memory
+            && self.rotation_failed.is_none_or(|at| at.elapsed() >= MAINTENANCE_INTERVAL)
     }
 
     fn rotate(&mut self) {
@@ -58,7 +59,9 @@ impl StoreWriter {
     /// Updates the gauges of the metrics.
     pub(super) fn measure(&self) {
         self.shared.measure(&self.options.data_dir);
-        self.shared.atlas.aof_size_bytes.set(self.log_writer.log_bytes() as i64);
+        if !self.options.in_memory {
+            self.shared.atlas.aof_size_bytes.set(self.log_writer.log_bytes() as i64);
+        }
     }
 
     /// Checks whether a full disk has space again: reopens the log, writes a probe record and

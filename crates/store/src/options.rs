@@ -13,6 +13,9 @@ use base::{ByteSize, DurationOption};
 pub struct StoreOptions {
     /// The directory of all durable data. It is created if it is missing.
     pub data_dir: PathBuf,
+    /// Keeps all data in memory only, for edge servers and tests: data_dir is not used, and each
+    /// start begins without keys, sessions, accounts and jobs.
+    pub in_memory: bool,
     /// When writes are flushed to disk: "every" before each reply, "interval" at least every
     /// sync_interval, "none" when the operating system decides.
     pub sync_mode: SyncMode,
@@ -78,6 +81,7 @@ impl Default for StoreOptions {
     fn default() -> Self {
         Self {
             data_dir: "data".into(),
+            in_memory: false,
             sync_mode: SyncMode::Every,
             sync_interval: DurationOption::secs(1),
             snapshot_interval_time: DurationOption::secs(300),

@@ -110,7 +110,7 @@ impl StoreWriter {
     /// Whether the schedule asks for a snapshot, and none is running.
     pub(super) fn snapshot_is_due(&self) -> bool {
         let (options, snapshots) = (&self.options, &self.snapshots);
-        if snapshots.running.is_some() {
+        if snapshots.running.is_some() || options.in_memory {
             return false;
         }
         let since = snapshots.began.elapsed();

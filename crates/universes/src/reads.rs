@@ -251,9 +251,10 @@ impl Universes {
         )))
     }
 
-    /// Returns the data directory of the store.
-    pub fn data_dir(&self) -> &Path {
-        &self.shared().store.options().data_dir
+    /// Returns the data directory of the store; `None` if that is in memory only.
+    pub fn data_dir(&self) -> Option<&Path> {
+        let options = self.shared().store.options();
+        (!options.in_memory).then_some(&options.data_dir)
     }
 
     /// Returns the current time of the store, in milliseconds since the Unix epoch.

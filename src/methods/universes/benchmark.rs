@@ -75,7 +75,13 @@ pub(super) async fn benchmark(
     }
     let ended = RunGuard(deps.benchmarks.clone());
     let now_ms = deps.universes.now_ms();
-    let directory = deps.universes.data_dir().to_owned();
+    let no_disk = || {
+        MethodError::of(
+            ErrorCode::Conflict,
+            "The benchmark needs a data directory, and store.in_memory is set",
+        )
+    };
+    let directory = deps.universes.data_dir().ok_or_else(no_disk)?.to_owned();
     // Runs on a blocking thread because it keeps the CPU busy, and continues if the caller is gone.
     let measured = actix_rt::task::spawn_blocking(move || {
         all(now_ms, &directory).map(|result| ended.record_run(result))

@@ -29,7 +29,7 @@ fn options(port: &PortState) -> Vec<(&'static str, String)> {
     };
     vec![
         ("save", String::new()),
-        ("appendonly", "yes".to_owned()),
+        ("appendonly", if port.store.options().in_memory { "no" } else { "yes" }.to_owned()),
         ("appendfsync", flush.to_owned()),
         ("databases", "1".to_owned()),
         ("maxclients", port.options.connections_max.to_string()),

@@ -1,6 +1,7 @@
 //! The abstraction of the file system, so that tests can cut the power, fill the disk and fail a
 //! flush at any moment.
 
+mod null;
 pub(super) mod private;
 mod real;
 
@@ -8,6 +9,7 @@ use std::fmt::Debug;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
+pub(super) use null::NullDisk;
 pub use real::RealDisk;
 
 /// A file system.

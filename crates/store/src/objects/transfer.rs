@@ -23,7 +23,7 @@ impl Store {
     /// # Errors
     /// If its file is damaged, the disk fails, or the cluster takes no writes.
     pub fn objects(&self, cache_bytes: usize) -> Result<ObjectStore, ObjectStoreError> {
-        if self.is_replicated() { self.objects_in_keys() } else { self.objects_in_file(cache_bytes) }
+        if self.keeps_files_in_keys() { self.objects_in_keys() } else { self.objects_in_file(cache_bytes) }
     }
 
     fn object_file(&self, cache_bytes: usize) -> Result<ObjectFile, ObjectStoreError> {

@@ -52,6 +52,12 @@ pub fn open_replica(
     let StoreDeps { disk, clock, metrics } = deps;
     let atlas = metrics.group::<AtlasMetrics>();
     let (directory, began) = (&options.data_dir, Instant::now());
+    if options.in_memory {
+        return Err(OpenError::Options {
+            key: "in_memory",
+            text: "a node of a cluster needs its disk".to_owned(),
+        });
+    }
     if let Some((key, text)) = options.problems().into_iter().next() {
         return Err(OpenError::Options { key, text });
     }

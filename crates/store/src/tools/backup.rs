@@ -7,17 +7,18 @@
 
 use std::fs::{self, File};
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::thread;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::super::disk::{self, RealDisk, private};
+use super::super::disk::{self, RealDisk};
 use super::super::error::OpenError;
 use super::super::manifest::{self, ManifestError, StoreManifest};
 use super::super::state::View;
 use super::super::{Store, archive, log, snapshot};
+use super::files::{clear, copy, files_of, hash, length, make_empty};
 use super::node::copy_node;
 use super::objects::{copy_objects, hold};
 use super::{ToolError, check, name, recover, state};
@@ -76,8 +77,11 @@ pub fn create_backup(from: &Path, to: &Path, clock: &Clock) -> Result<Backup, To
 /// Copies a store that this process uses, with everything that [`Store::view`] has.
 ///
 /// # Errors
-/// Like [`create_backup`].
+/// Like [`create_backup`], and if the store is in memory only.
 pub fn create_backup_of(store: &Store, to: &Path) -> Result<Backup, ToolError> {
+    if store.options().in_memory {
+        return Err(ToolError::InMemory);
+    }
     create(&store.options().data_dir, to, store.view().revision(), store.clock())
 }
 
@@ -273,48 +277,4 @@ pub(super) fn read_list(directory: &Path) -> Result<Backup, ToolError> {
         }
         _ => Err(ToolError::invalid(&path, format!("it is not the list of a backup of version {VERSION}"))),
     }
-}
-
-/// Creates a directory, or accepts an empty one.
-fn make_empty(directory: &Path) -> Result<(), ToolError> {
-    private::make_dir(directory).map_err(ToolError::io(directory, "created"))?;
-    let mut entries = fs::read_dir(directory).map_err(ToolError::io(directory, "read"))?;
-    match entries.next() {
-        None => Ok(()),
-        Some(_) => Err(ToolError::invalid(directory, "the directory is not empty")),
-    }
-}
-
-/// Deletes the files of a failed attempt.
-fn clear(directory: &Path) -> Result<(), ToolError> {
-    files_of(directory)?
-        .iter()
-        .try_for_each(|path| fs::remove_file(path).map_err(ToolError::io(path, "removed")))
-}
-
-fn files_of(directory: &Path) -> Result<Vec<PathBuf>, ToolError> {
-    let entries = fs::read_dir(directory).and_then(|all| all.map(|one| one.map(|it| it.path())).collect());
-    let mut paths: Vec<PathBuf> = entries.map_err(ToolError::io(directory, "read"))?;
-    paths.sort();
-    Ok(paths)
-}
-
-/// Copies the first `bytes` of a file and flushes the copy to disk.
-pub(super) fn copy(from: &Path, to: &Path, bytes: u64) -> Result<(), ToolError> {
-    let source = File::open(from).map_err(ToolError::io(from, "opened"))?;
-    let mut target =
-        private::options().write(true).create_new(true).open(to).map_err(ToolError::io(to, "created"))?;
-    let mut limited = io::Read::take(source, bytes);
-    io::copy(&mut limited, &mut target).and_then(|_| target.sync_all()).map_err(ToolError::io(to, "written"))
-}
-
-fn length(path: &Path) -> Result<u64, ToolError> {
-    fs::metadata(path).map(|about| about.len()).map_err(ToolError::io(path, "read"))
-}
-
-fn hash(path: &Path) -> Result<String, ToolError> {
-    let mut hasher = blake3::Hasher::new();
-    let mut file = File::open(path).map_err(ToolError::io(path, "opened"))?;
-    hasher.update_reader(&mut file).map_err(ToolError::io(path, "read"))?;
-    Ok(hasher.finalize().to_hex().to_string())
 }

@@ -2,6 +2,7 @@
 
 mod backup;
 mod check;
+mod files;
 mod listing;
 mod node;
 mod objects;
@@ -33,6 +34,9 @@ use telemetry::Metrics;
 /// Why a tool failed.
 #[derive(Debug, Error)]
 pub enum ToolError {
+    /// The store is in memory only.
+    #[error("the store has no files to back up (store.in_memory)")]
+    InMemory,
     /// A file or directory cannot be accessed.
     #[error("{} cannot be {what}", path.display())]
     Io {

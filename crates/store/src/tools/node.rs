@@ -10,7 +10,7 @@ use super::super::manifest::{self, StoreManifest};
 use super::super::replicated::{LogContent, LogPayload, ReplicaManifest};
 use super::super::{log, snapshot};
 use super::ToolError;
-use super::backup::copy;
+use super::files::copy;
 
 /// Copies the files of a node, which may be running. `known` is a revision up to which the log is
 /// committed: the files say so a moment later. Returns whether the directory is that of a node.

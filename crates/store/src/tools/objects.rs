@@ -10,7 +10,7 @@ use super::super::archive::OBJECTS_LOCK;
 use super::super::disk::{Disk, RealDisk};
 use super::super::objects::{self, ObjectStore};
 use super::ToolError;
-use super::backup::copy;
+use super::files::copy;
 
 /// Time between checks whether a garbage collection has ended.
 const PAUSE: Duration = Duration::from_millis(20);

@@ -1,0 +1,52 @@
+//! Operations on files whose errors name the file.
+
+use std::fs::{self, File};
+use std::io;
+use std::path::{Path, PathBuf};
+
+use super::super::disk::private;
+use super::ToolError;
+
+/// Creates a directory, or accepts an empty one.
+pub(super) fn make_empty(directory: &Path) -> Result<(), ToolError> {
+    private::make_dir(directory).map_err(ToolError::io(directory, "created"))?;
+    let mut entries = fs::read_dir(directory).map_err(ToolError::io(directory, "read"))?;
+    match entries.next() {
+        None => Ok(()),
+        Some(_) => Err(ToolError::invalid(directory, "the directory is not empty")),
+    }
+}
+
+/// Deletes the files of a failed attempt.
+pub(super) fn clear(directory: &Path) -> Result<(), ToolError> {
+    files_of(directory)?
+        .iter()
+        .try_for_each(|path| fs::remove_file(path).map_err(ToolError::io(path, "removed")))
+}
+
+pub(super) fn files_of(directory: &Path) -> Result<Vec<PathBuf>, ToolError> {
+    let entries = fs::read_dir(directory).and_then(|all| all.map(|one| one.map(|it| it.path())).collect());
+    let mut paths: Vec<PathBuf> = entries.map_err(ToolError::io(directory, "read"))?;
+    paths.sort();
+    Ok(paths)
+}
+
+/// Copies the first `bytes` of a file and flushes the copy to disk.
+pub(super) fn copy(from: &Path, to: &Path, bytes: u64) -> Result<(), ToolError> {
+    let source = File::open(from).map_err(ToolError::io(from, "opened"))?;
+    let mut target =
+        private::options().write(true).create_new(true).open(to).map_err(ToolError::io(to, "created"))?;
+    let mut limited = io::Read::take(source, bytes);
+    io::copy(&mut limited, &mut target).and_then(|_| target.sync_all()).map_err(ToolError::io(to, "written"))
+}
+
+pub(super) fn length(path: &Path) -> Result<u64, ToolError> {
+    fs::metadata(path).map(|about| about.len()).map_err(ToolError::io(path, "read"))
+}
+
+pub(super) fn hash(path: &Path) -> Result<String, ToolError> {
+    let mut hasher = blake3::Hasher::new();
+    let mut file = File::open(path).map_err(ToolError::io(path, "opened"))?;
+    hasher.update_reader(&mut file).map_err(ToolError::io(path, "read"))?;
+    Ok(hasher.finalize().to_hex().to_string())
+}

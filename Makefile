@@ -122,7 +122,8 @@ soak: $(NPM)
 	HELIOS_CLUSTERS=10000 cargo test --release -p helios-cluster --lib -- whatever --nocapture
 	$(BUILD)
 	ulimit -n 65536 2>/dev/null || ulimit -n "$$(ulimit -H -n)"; cargo build --release && cd client-js && HELIOS_BIN=../target/release/helios \
-	  HELIOS_CLUSTER_SECONDS=600 HELIOS_CLUSTER_SESSIONS=2000 HELIOS_RESTART_SESSIONS=2000 node --test test/cluster.test.js
+	  HELIOS_CLUSTER_SECONDS=600 HELIOS_CLUSTER_SESSIONS=2000 HELIOS_RESTART_SESSIONS=2000 \
+	  HELIOS_EDGE_KILLS=50 HELIOS_EDGE_SESSIONS=2000 node --test --test-concurrency=1 test/cluster*.test.js
 	cd client-js && HELIOS_RUNS=10000 node --test --test-timeout=3600000 test/*simulation.test.js
 
 # Ten thousand sessions cut off at once and resumed, with and without topics (goal P6). Needs as many file descriptors.

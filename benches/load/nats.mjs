@@ -1,7 +1,7 @@
 // What NATS adds to a publication: the delay to a subscriber on the origin and to one on an edge, in the same run, and the
 // processor time of both servers when publications come as fast as they can. Needs nats-server and Linux.
 //
-//   cargo build --release && node benches/load/nats.mjs
+//   cargo build --release && node benches/load/nats.mjs [import]
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -34,7 +34,7 @@ topics.nats = { servers = ["127.0.0.1:9310"], ${direction} = ["fan"] }`);
   return { url, delays };
 }
 
-const [origin, edge] = [await server('origin', 9311, 'export'), await server('edge', 9312, 'import')];
+const [origin, edge] = [await server('origin', 9311, 'export'), await server('edge', 9312, process.argv[2] ?? 'mirror')];
 const publisher = new Starling(origin.url, { session: false });
 await publisher.connect();
 let published = 0;

@@ -184,7 +184,8 @@ fn replicated_namespaces(config: &Config, storage: &Storage, topics: &TopicOptio
     let mut of_server = TopicOptions::default();
     add_server_topics(config, storage, &mut of_server);
     let of_redis = |name: &str| config.atlas.topics.iter().any(|topic| topic.split(':').next() == Some(name));
-    let names = topics.namespaces.keys().filter(|name| !topics.nats.import.contains(name) && !of_redis(name));
+    let of_nats = |name: &String| topics.nats.import.contains(name) || topics.nats.mirror.contains(name);
+    let names = topics.namespaces.keys().filter(|name| !of_nats(name) && !of_redis(name));
     names.filter(|name| !of_server.namespaces.contains_key(*name)).cloned().collect()
 }
 

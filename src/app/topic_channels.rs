@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use hub::{
-    DeliveryError, Frame, Hub, Listener, PublishRequest, SubscribeError, SubscribeRequest, Subscription,
+    DeliveryError, Frame, Hub, Listener, PublishError, PublishRequest, SubscribeError, SubscribeRequest,
+    Subscription,
 };
 use protocol::{Decoded, Dialect, Incoming, Payload, TopicPattern};
 use redis::{ChannelTopics, Channels};
@@ -72,6 +73,9 @@ impl ChannelTopics for TopicChannels {
         let topic = std::str::from_utf8(channel).ok()?;
         if !self.patterns.iter().any(|pattern| pattern.matches(topic)) {
             return None;
+        }
+        if self.hub.namespace(topic).is_some_and(|namespace| namespace.is_mirror()) {
+            return Some(Err(PublishError::Mirror(topic.to_owned()).to_string()));
         }
         let longest = self.hub.namespace(topic).map_or(0, |namespace| namespace.options().max_size.0);
         if data.len() > longest {

@@ -117,7 +117,7 @@ pub(super) fn custom_metric(error: &CustomMetricError) -> MethodError {
 pub(super) fn publish(error: &PublishError) -> MethodError {
     match error {
         PublishError::Topic(error) => topic(error),
-        PublishError::Name(_) => MethodError::invalid([format!("/topic: {error}")]),
+        PublishError::Name(_) | PublishError::Mirror(_) => MethodError::invalid([format!("/topic: {error}")]),
         PublishError::TooLarge { .. } | PublishError::Data(_) => {
             MethodError::invalid([format!("/data: {error}")])
         }

@@ -64,6 +64,8 @@ mod methods;
 mod metrics;
 #[cfg(feature = "nats")]
 mod nats;
+#[cfg(feature = "nats")]
+mod nats_mirrors;
 mod numbers;
 mod operations;
 mod outside;

@@ -16,23 +16,23 @@ use crate::cluster_nodes::{Cluster, addresses};
 use crate::outside::{Killed, is_there};
 use crate::wait::{PATIENCE, found, until};
 
-const TOPIC: &str = "chat:lobby";
+pub(crate) const TOPIC: &str = "chat:lobby";
 
-struct Nats {
-    address: String,
-    process: Option<Killed>,
+pub(crate) struct Nats {
+    pub(crate) address: String,
+    pub(crate) process: Option<Killed>,
 }
 
 impl Nats {
     /// `None` if it is not installed.
-    async fn start() -> Option<Self> {
+    pub(crate) async fn start() -> Option<Self> {
         let [address] = addresses();
         let mut nats = is_there("nats-server", &["-v"]).then_some(Self { address, process: None })?;
         nats.run().await;
         Some(nats)
     }
 
-    async fn run(&mut self) {
+    pub(crate) async fn run(&mut self) {
         let (host, port) = self.address.split_once(':').unwrap();
         let mut command = Command::new("nats-server");
         command.args(["-a", host, "-p", port, "--user", "helios", "--pass", "secret"]);
@@ -42,7 +42,7 @@ impl Nats {
 }
 
 /// A server that exports and imports `chat`.
-fn server(nats: &str, configure: impl FnOnce(&mut Config)) -> TestServer {
+pub(crate) fn server(nats: &str, configure: impl FnOnce(&mut Config)) -> TestServer {
     let configure = |config: &mut Config| {
         for name in ["chat", "own"] {
             let rules = NamespaceOptions { history_size: 10_000, ..NamespaceOptions::open() };
@@ -58,21 +58,21 @@ fn server(nats: &str, configure: impl FnOnce(&mut Config)) -> TestServer {
 }
 
 /// Gaps are reported after half a second.
-fn hasty(config: &mut Config) {
+pub(crate) fn hasty(config: &mut Config) {
     config.topics.nats.heartbeat = DurationOption::millis(100);
 }
 
-async fn subscriber(server: &TestServer) -> MockStarling {
+pub(crate) async fn subscriber(server: &TestServer) -> MockStarling {
     let mut starling = MockStarling::connect(server.ws_url()).await;
     starling.subscribe(TOPIC).await;
     starling
 }
 
-async fn publish(server: &TestServer, data: impl Into<Value>) {
+pub(crate) async fn publish(server: &TestServer, data: impl Into<Value>) {
     server.hub().publish(PublishRequest::new(TOPIC, Payload::json(&data.into()).unwrap())).await.unwrap();
 }
 
-fn metric(server: &TestServer, name: &str) -> u64 {
+pub(crate) fn metric(server: &TestServer, name: &str) -> u64 {
     let page = server.metrics().page("").1;
     page.lines().find_map(|line| line.strip_prefix(&format!("helios_nats_{name} "))).unwrap().parse().unwrap()
 }
@@ -280,6 +280,10 @@ fn wrong_options_are_named() {
     topics.nats.servers = vec!["nats://ann:secret@localhost".into()];
     (topics.nats.export, topics.nats.import, topics.nats.prefix) =
         (vec!["chat".into()], vec!["kept".into()], "a.>".into());
+    topics.nats.mirror = vec!["kept".into()];
     let keys: Vec<_> = topics.problems().into_iter().map(|(key, _)| key).collect();
-    assert_eq!(keys, ["nats.servers", "nats.prefix", "nats.export", "nats.import"]);
+    assert_eq!(
+        keys,
+        ["nats.servers", "nats.prefix", "nats.export", "nats.import", "nats.mirror", "nats.mirror"]
+    );
 }

@@ -16,9 +16,11 @@ use super::Hub;
 use super::filter::Tags;
 use super::history::HistoryBuffer;
 use super::notices::LAGGED;
+use super::outlet::PublicationStamp;
 use super::position::Position;
 use super::publication::{About, Publication, PublicationKind};
-use super::publish::{PublishError, PublishRequest, Sender};
+use super::publish::{PublishRequest, Sender};
+use super::publish_error::PublishError;
 use super::topic::Topic;
 use base::StarlingId;
 use protocol::{Codec, Payload};
@@ -94,6 +96,11 @@ impl PublicationRecord {
         // Sequence 0: older than everything that is published from now on.
         let at = (topic.position(offset), 0);
         Arc::new(Publication::new(PublicationKind::Message, &topic.name, at, self.at_ms, self.data, about))
+    }
+
+    /// Makes it a publication for another server.
+    pub(super) fn into_request(self, topic: &str) -> PublishRequest {
+        PublishRequest { tags: self.tags, from: self.from, ..PublishRequest::new(topic, self.data) }
     }
 
     pub(super) fn write(&self) -> Result<Vec<u8>, PublishError> {
@@ -173,10 +180,12 @@ impl Hub {
         // A pattern has no history: its subscribers get the publication even if the topic has seen
         // it already.
         let Some(namespace) = self.namespace(name) else { return };
-        let at = (Position { epoch: namespace.epoch(), offset }, self.next_sequence());
-        if self.0.deps.outlet.is_some() {
-            let PublicationRecord { data, tags, from, .. } = entry.clone();
-            self.forward(namespace, &PublishRequest { tags, from, ..PublishRequest::new(name, data) });
+        let position = Position { epoch: namespace.epoch(), offset };
+        let at = (position, self.next_sequence());
+        if let Some(outlet) = &self.0.deps.outlet {
+            let after = Position { offset: offset.saturating_sub(1), ..position };
+            let stamp = PublicationStamp { after, position, at_ms: entry.at_ms };
+            outlet.forward(namespace.name(), &entry.clone().into_request(name), stamp);
         }
         let about = About { except: entry.except, ..About::new(entry.tags, entry.from) };
         let publication =

@@ -25,9 +25,8 @@ impl Hub {
         let publication =
             Arc::new(Publication::new(PublicationKind::Message, &topic.name, at, now_ms, data, about));
         self.0.deps.metrics.publications.inc();
-        state.used = state.used.wrapping_add(1);
         self.enqueue_on_shards(topic, state, &publication, fanout);
-        self.schedule_idle_check(topic, state);
+        self.postpone_eviction(topic, state);
         publication
     }
 }

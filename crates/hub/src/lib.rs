@@ -4,9 +4,9 @@
 //! and `round` do the fan-out to many subscribers, `multicast` leaves it to other nodes, and
 //! `subscriber` tracks each of them. `subscribe` and `publish` hold the public operations,
 //! `presence` knows which sessions are in a topic, `maintenance` runs the timers, `durable_history`
-//! handles histories that outlive the process, `replication` those with a copy on a standby, and
-//! `outlet` publications between servers. A topic's lock orders its publications, so that every
-//! subscriber gets them in that order.
+//! handles histories that outlive the process, `replication` those with a copy on a standby,
+//! `outlet` publications between servers, and `mirror` topics that another server owns. A topic's
+//! lock orders its publications, so that every subscriber gets them in that order.
 //!
 //! Not here on purpose: sockets and sessions (a subscriber is anything that implements
 //! [`Listener`]), keys and values, and authorization, which callers check first.
@@ -23,6 +23,7 @@ mod listener;
 mod loading;
 mod maintenance;
 mod metrics;
+mod mirror;
 mod multicast;
 mod namespace;
 mod nats_options;
@@ -35,6 +36,7 @@ mod presence;
 mod presence_page;
 mod publication;
 mod publish;
+mod publish_error;
 mod queries;
 mod replication;
 mod round;
@@ -49,14 +51,16 @@ pub use durable_history::{AppendFuture, HistoryStore, NotPersisted, StoredHistor
 pub use filter::{Filter, Tags};
 pub use listener::{DeliveryError, Frame, FrameBatch, Listener};
 pub use metrics::TopicMetrics;
+pub use mirror::{HistoryQuery, HistoryTail, SequencedPublication, TopicMirror};
 pub use multicast::{MulticastGroup, RemoteSocket};
 pub use namespace::TopicNamespace;
 pub use nats_options::NatsOptions;
 pub use options::{Access, InvalidAccess, NamespaceOptions, SenderOption, SlowPolicy, TopicOptions};
-pub use outlet::Outlet;
+pub use outlet::{Outlet, PublicationStamp};
 pub use position::Position;
 pub use presence_page::{PresenceGrouping, PresenceMember, PresencePage};
-pub use publish::{PublishError, PublishReceipt, PublishRequest, Sender, StartedPublication};
+pub use publish::{PublishReceipt, PublishRequest, Sender, StartedPublication};
+pub use publish_error::PublishError;
 pub use queries::{HistoryEntry, TopicListEntry, TopicSummary, TopicTotals};
 pub use replication::{ReplicationSource, TopicChanges, TopicReplica};
 pub use subscribe::{PositionLost, StartedSubscription, SubscribeError, SubscribeRequest};

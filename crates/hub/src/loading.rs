@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use super::Hub;
 use super::durable_history::PublicationRecord;
+use super::position::Position;
 use super::publication::Publication;
 use super::topic::{Topic, TopicState};
 
@@ -20,9 +21,17 @@ struct LoadedHistory {
 }
 
 impl Hub {
-    /// Loads the histories of durable topics that are not in memory yet, on the blocking thread
-    /// pool. Ignores invalid topic names: the operation that follows reports them.
+    /// Loads the histories that are not in memory yet: durable ones on the blocking thread pool,
+    /// and those of mirrors from their owner, for 5 seconds at most. Ignores invalid topic names:
+    /// the operation that follows reports them.
     pub async fn preload(&self, names: &[String]) {
+        self.preload_since(names, None).await;
+    }
+
+    /// Like [`Hub::preload`], for a client with a position. It may come from a server that is ahead
+    /// of a mirror here, which then catches up.
+    pub async fn preload_since(&self, names: &[String], since: Option<Position>) {
+        self.sync_mirrors(names, since).await;
         for name in names {
             if !self.needs_loading(name) {
                 continue;
@@ -52,10 +61,16 @@ impl Hub {
         }
     }
 
-    /// Loads the history of a topic unless it is in memory. The caller holds the topic's lock.
+    /// Loads the history of a topic unless it is in memory; that of a mirror only begins to load.
+    /// The caller holds the topic's lock.
     pub(super) fn load(&self, topic: &Arc<Topic>, state: &mut TopicState) {
         if !state.loaded && topic.namespace.options().durable {
             self.install(topic, state, None);
+        } else if let Some(mirror) = topic.namespace.mirror.get()
+            && !state.loaded
+            && topic.pattern.is_none()
+        {
+            drop(mirror.request(topic));
         }
     }
 

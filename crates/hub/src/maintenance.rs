@@ -173,6 +173,12 @@ impl Hub {
         self.plan(topic, TaskKind::Idle(state.used), self.0.options.linger.as_ms());
     }
 
+    /// Counts a use of a topic, which keeps it for `linger` at least.
+    pub(super) fn postpone_eviction(&self, topic: &Arc<Topic>, state: &mut TopicState) {
+        state.used = state.used.wrapping_add(1);
+        self.schedule_idle_check(topic, state);
+    }
+
     pub(super) fn forget(&self, topic: &Arc<Topic>, used: u32) {
         topic.state.lock().idle_planned = false;
         if self.0.table.forget(topic, used, |state| self.mark_changed(topic, state)) {

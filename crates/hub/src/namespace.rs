@@ -1,11 +1,12 @@
 //! The rules of a namespace, resolved once for each topic.
 
 use std::collections::HashMap;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use foldhash::fast::RandomState;
 
+use super::mirror::SyncRequests;
 use super::options::{NamespaceOptions, TopicOptions};
 use super::patterns::Patterns;
 
@@ -21,6 +22,8 @@ pub struct TopicNamespace {
     pub(super) floor: AtomicU64,
     /// Whether a standby gets its topics.
     pub(super) replicated: AtomicBool,
+    /// Set if another server owns its topics.
+    pub(super) mirror: OnceLock<SyncRequests>,
     /// Patterns that have subscribers.
     pub(super) patterns: Patterns,
 }
@@ -34,6 +37,11 @@ impl TopicNamespace {
     /// Returns the rules.
     pub fn options(&self) -> &NamespaceOptions {
         &self.options
+    }
+
+    /// Whether it is a read-only mirror of the namespace on another server.
+    pub fn is_mirror(&self) -> bool {
+        self.mirror.get().is_some()
     }
 
     /// Returns the epoch of its histories.
@@ -69,6 +77,7 @@ impl Namespaces {
                 epoch: AtomicU32::new(if options.durable { durable_epoch } else { epoch }),
                 floor: AtomicU64::new(0),
                 replicated: AtomicBool::new(false),
+                mirror: OnceLock::new(),
                 patterns: Patterns::default(),
             };
             (name.as_str().into(), Arc::new(namespace))

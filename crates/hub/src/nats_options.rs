@@ -20,6 +20,9 @@ pub struct NatsOptions {
     pub export: Vec<String>,
     /// The namespaces in which its subscribers also get the publications of the others.
     pub import: Vec<String>,
+    /// The namespaces that are read-only copies of those of the one server or cluster that exports
+    /// them, with its positions and histories: clients move between such servers without a gap.
+    pub mirror: Vec<String>,
     /// What all subjects begin with. Servers share topics if they have the same.
     pub prefix: String,
     /// The user name for NATS.
@@ -42,6 +45,7 @@ impl Default for NatsOptions {
             servers: Vec::new(),
             export: Vec::new(),
             import: Vec::new(),
+            mirror: Vec::new(),
             prefix: "helios".to_owned(),
             user: String::new(),
             password: Secret::default(),
@@ -63,8 +67,8 @@ impl NatsOptions {
         let mut problems = Vec::new();
         let mut check =
             |key, fine: bool, text: &str| problems.extend((!fine).then(|| (key, text.to_owned())));
-        let shares = !self.export.is_empty() || !self.import.is_empty();
-        check("servers", shares || !self.enabled(), "needs namespaces in export or import");
+        let shares = !self.export.is_empty() || !self.import.is_empty() || !self.mirror.is_empty();
+        check("servers", shares || !self.enabled(), "needs namespaces in export, import or mirror");
         let plain = !self.servers.iter().any(|server| server.contains('@'));
         check("servers", plain, "must have no name and password: they belong in user and password");
         let word = |word: &str| {
@@ -77,7 +81,7 @@ impl NatsOptions {
         );
         let beats = DurationOption::millis(10)..=DurationOption::secs(60);
         check("heartbeat", beats.contains(&self.heartbeat), "must be from 10ms to 1m");
-        for (key, names) in [("export", &self.export), ("import", &self.import)] {
+        for (key, names) in [("export", &self.export), ("import", &self.import), ("mirror", &self.mirror)] {
             for (at, name) in names.iter().enumerate() {
                 check(key, namespaces.contains_key(name), &format!("\"{name}\" is not in topics.namespaces"));
                 check(key, !names[..at].contains(name), &format!("\"{name}\" is given twice"));
@@ -88,6 +92,16 @@ impl NatsOptions {
                 "\"{name}\" is durable: its history would lack what is published while this server is down"
             );
             check("import", false, &text);
+        }
+        for name in &self.mirror {
+            let is_alone = !self.export.contains(name) && !self.import.contains(name);
+            check("mirror", is_alone, &format!("\"{name}\" cannot also be in export or import"));
+            let is_volatile = namespaces.get(name).is_none_or(|it| !it.durable);
+            check(
+                "mirror",
+                is_volatile,
+                &format!("\"{name}\" is durable: set that on the server that exports it"),
+            );
         }
         problems
     }

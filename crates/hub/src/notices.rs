@@ -11,6 +11,9 @@ use protocol::Payload;
 /// The reason of a gap if the hub has fallen behind a durable history.
 pub(super) const LAGGED: &str = "lagged";
 
+/// The reason of a gap if publications of another server may be missing.
+pub(super) const UNREACHABLE: &str = "unreachable";
+
 impl Hub {
     /// Notifies the subscribers of a topic that publications are missing; `missed` is 0 if their
     /// number is unknown.

@@ -4,19 +4,36 @@ use std::fmt::Debug;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use serde::{Deserialize, Serialize};
+
 use super::Hub;
 use super::fanout::FanoutCompletion;
 use super::namespace::TopicNamespace;
-use super::publish::{PublishError, PublishRequest, PublishedBy};
+use super::notices::UNREACHABLE;
+use super::position::Position;
+use super::publish::{PublishRequest, PublishedBy};
+use super::publish_error::PublishError;
 use super::topic::Topic;
 
 /// Takes the publications of this server to others.
 pub trait Outlet: Send + Sync + Debug + 'static {
     /// Takes a publication. It is called in the order of each topic and under its lock, so it must
     /// not wait.
-    fn forward(&self, namespace: &str, publication: &PublishRequest);
+    fn forward(&self, namespace: &str, publication: &PublishRequest, stamp: PublicationStamp);
     /// Notes that publications of a namespace were not forwarded.
     fn forward_gap(&self, namespace: &str);
+}
+
+/// The place that the owner of a topic has given a publication.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct PublicationStamp {
+    /// The position of the topic before it. Its epoch differs after a fail-over.
+    pub after: Position,
+    /// Its own position; the same as `after` if it is ephemeral.
+    pub position: Position,
+    /// The time of publication, in milliseconds since the Unix epoch.
+    #[serde(rename = "at")]
+    pub at_ms: u64,
 }
 
 impl Hub {
@@ -79,13 +96,4 @@ impl Hub {
         let durable = self.0.namespaces.all().filter(|namespace| namespace.options().durable);
         durable.for_each(|namespace| outlet.forward_gap(namespace.name()));
     }
-
-    pub(super) fn forward(&self, namespace: &TopicNamespace, publication: &PublishRequest) {
-        if let Some(outlet) = &self.0.deps.outlet {
-            outlet.forward(namespace.name(), publication);
-        }
-    }
 }
-
-/// The reason of such a gap, for clients.
-const UNREACHABLE: &str = "unreachable";

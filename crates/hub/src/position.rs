@@ -7,7 +7,7 @@ use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// A position in the history of a topic. Clients treat it as opaque text, such as `9f86d081-2a`.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Position {
     /// Identifies the history: a server that starts without its previous state begins a new epoch.
     pub(super) epoch: u32,

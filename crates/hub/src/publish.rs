@@ -6,20 +6,21 @@ use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use thiserror::Error;
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use super::Hub;
-use super::durable_history::{NotPersisted, PendingPublish, PublicationRecord};
+use super::durable_history::{PendingPublish, PublicationRecord};
 use super::fanout::{Fanout, FanoutCompletion};
 use super::filter::Tags;
+use super::namespace::TopicNamespace;
 use super::notices::LAGGED;
+use super::outlet::PublicationStamp;
 use super::position::Position;
 use super::publication::{About, Publication, PublicationKind};
-use super::subscribe::SubscribeError;
+use super::publish_error::{PublishError, TAG_BYTES_MAX, TAGS_MAX};
 use super::topic::{Topic, TopicState};
 use base::StarlingId;
-use protocol::{Payload, PayloadError, TOPIC_NAME_RULE, is_topic_name};
+use protocol::{Payload, is_topic_name};
 
 /// A message to publish.
 #[derive(Clone, Debug)]
@@ -88,44 +89,6 @@ impl StartedPublication {
     }
 }
 
-/// Why a message was not published.
-#[derive(Debug, Error)]
-pub enum PublishError {
-    /// The topic is not available.
-    #[error(transparent)]
-    Topic(#[from] SubscribeError),
-    /// The name is invalid or a pattern: patterns are only for subscriptions.
-    #[error("\"{0}\" is not a topic name: {TOPIC_NAME_RULE}")]
-    Name(String),
-    /// The data is too long.
-    #[error("the data of a publication may have at most {limit} bytes here, not {bytes}")]
-    TooLarge {
-        /// Its length.
-        bytes: usize,
-        /// The limit.
-        limit: usize,
-    },
-    /// There are too many tags, or one is too long.
-    #[error("a publication may have at most {TAGS_MAX} tags of {TAG_BYTES_MAX} bytes each")]
-    Tags,
-    /// The data cannot be converted to JSON, the format of durable histories.
-    #[error("the data cannot be converted to JSON")]
-    Data(#[source] PayloadError),
-    /// The data cannot be represented for every subscriber.
-    #[error("/data: lone surrogates, numbers beyond a double and more than 128 levels are not allowed: {0}")]
-    NotPortable(#[source] PayloadError),
-    /// The durable history cannot be written.
-    #[error(transparent)]
-    NotPersisted(#[from] NotPersisted),
-    /// The leader of a cluster has ended before its standby had the publication. Some subscribers
-    /// may have it.
-    #[error("the server has stopped before the publication was replicated")]
-    NotReplicated,
-    /// The server is shutting down.
-    #[error("the server is shutting down")]
-    Stopped,
-}
-
 /// Whether a publication was made on this server.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum PublishedBy {
@@ -135,9 +98,6 @@ pub(super) enum PublishedBy {
 
 /// How long a publisher waits for the number of deliveries.
 const DELIVERED_WAIT: Duration = Duration::from_secs(10);
-
-const TAGS_MAX: usize = 16;
-const TAG_BYTES_MAX: usize = 256;
 
 impl Hub {
     /// Publishes a message. Returns once it is queued for every subscriber and, with a durable
@@ -195,6 +155,14 @@ impl Hub {
 
     /// Validates a request.
     pub(super) fn check(&self, request: &PublishRequest) -> Result<(), PublishError> {
+        match self.check_content(request)?.is_mirror() {
+            true => Err(PublishError::Mirror(request.topic.clone())),
+            false => Ok(()),
+        }
+    }
+
+    /// Validates the name, the tags and the data of a request. Returns its namespace.
+    pub(super) fn check_content(&self, request: &PublishRequest) -> Result<&TopicNamespace, PublishError> {
         if !is_topic_name(&request.topic) {
             return Err(PublishError::Name(request.topic.clone()));
         }
@@ -205,7 +173,7 @@ impl Hub {
         }
         request.data.as_raw().check_portable().map_err(PublishError::NotPortable)?;
         let (bytes, limit) = (request.data.len(), namespace.options().max_size.0);
-        if bytes > limit { Err(PublishError::TooLarge { bytes, limit }) } else { Ok(()) }
+        if bytes > limit { Err(PublishError::TooLarge { bytes, limit }) } else { Ok(namespace) }
     }
 
     /// Publishes without writing to the store.
@@ -225,11 +193,13 @@ impl Hub {
             if self.is_closed() {
                 return Err(PublishError::Stopped);
             }
-            if origin == PublishedBy::Local {
-                self.forward(&topic.namespace, &request);
+            let (offset, now_ms) = (state.history.offset(), self.0.deps.clock.now_ms());
+            if let (Some(outlet), PublishedBy::Local) = (&self.0.deps.outlet, origin) {
+                let position = topic.position(offset + u64::from(!request.ephemeral));
+                let stamp = PublicationStamp { after: topic.position(offset), position, at_ms: now_ms };
+                outlet.forward(topic.namespace.name(), &request, stamp);
             }
             let about = About { except: request.except, ..About::new(request.tags, request.from) };
-            let (offset, now_ms) = (state.history.offset(), self.0.deps.clock.now_ms());
             let publication = if request.ephemeral {
                 self.publish_ephemeral(&topic, &mut state, now_ms, request.data, about, &fanout)
             } else {
@@ -267,7 +237,7 @@ impl Hub {
         self.publish_locked(topic, &mut state, (offset, entry.at_ms), entry.data, about, fanout);
     }
 
-    fn publish_locked(
+    pub(super) fn publish_locked(
         &self,
         topic: &Arc<Topic>,
         state: &mut TopicState,
@@ -280,11 +250,10 @@ impl Hub {
         let publication =
             Arc::new(Publication::new(PublicationKind::Message, &topic.name, at, at_ms, data, about));
         self.0.deps.metrics.publications.inc();
-        state.used = state.used.wrapping_add(1);
         self.append_to_history(topic, state, &publication);
         self.enqueue_on_shards(topic, state, &publication, fanout);
         self.mark_changed(topic, state);
-        self.schedule_idle_check(topic, state);
+        self.postpone_eviction(topic, state);
         publication
     }
 

@@ -1,9 +1,9 @@
 //! A topic, and the lock that orders its publications.
 
 use std::ops::RangeInclusive;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
-use parking_lot::Mutex;
+use parking_lot::{Mutex, RwLock};
 
 use super::history::HistoryBuffer;
 use super::namespace::TopicNamespace;
@@ -22,8 +22,9 @@ pub(super) struct Topic {
     pub(super) namespace: Arc<TopicNamespace>,
     pub(super) pattern: Option<TopicPattern>,
     /// The last position of each earlier primary, if the topic was taken over. What one of them has
-    /// published after that is lost, and the epoch tells it from what has its offset now.
-    pub(super) former_epochs: OnceLock<Box<[Position]>>,
+    /// published after that is lost, and the epoch tells it from what has its offset now. On a
+    /// mirror these are the epochs of the owner, and the last one has no end.
+    pub(super) foreign_epochs: RwLock<Box<[Position]>>,
     pub(super) state: Mutex<TopicState>,
 }
 
@@ -35,7 +36,7 @@ pub(super) struct TopicState {
     pub(super) shards: Vec<(Arc<Shard>, usize)>,
     pub(super) presence: Option<Box<Presence>>,
     pub(super) replication: ReplicationCursor,
-    /// Whether the durable history was loaded.
+    /// Whether the history was loaded: from the store, or on a mirror from the owner.
     pub(super) loaded: bool,
     /// The topic was evicted from the table: callers that hold it must look it up again.
     pub(super) gone: bool,
@@ -55,20 +56,25 @@ impl Topic {
         offset: u64,
     ) -> Self {
         let state = TopicState { history: HistoryBuffer::after(offset), ..TopicState::default() };
-        Self { name, id, namespace, pattern, former_epochs: OnceLock::new(), state: Mutex::new(state) }
+        Self { name, id, namespace, pattern, foreign_epochs: RwLock::default(), state: Mutex::new(state) }
     }
 
     /// Returns the position of an offset.
     pub(super) fn position(&self, offset: u64) -> Position {
-        let former = self.former_epochs.get().and_then(|ends| ends.iter().find(|end| offset <= end.offset));
-        Position { epoch: former.map_or_else(|| self.namespace.epoch(), |end| end.epoch), offset }
+        let foreign = self.foreign_epochs.read().iter().find(|end| offset <= end.offset).copied();
+        Position { epoch: foreign.map_or_else(|| self.namespace.epoch(), |end| end.epoch), offset }
+    }
+
+    /// Whether the topic is at a position, or has passed through it.
+    pub(super) fn has_reached(&self, state: &TopicState, position: Position) -> bool {
+        position.offset <= state.history.offset() && self.position(position.offset) == position
     }
 
     /// Returns the last position of each epoch among these offsets.
     pub(super) fn epoch_ends(&self, offsets: RangeInclusive<u64>) -> Vec<Position> {
         let (first, last) = offsets.into_inner();
-        let former = self.former_epochs.get().into_iter().flatten().copied();
-        former.filter(|end| (first..last).contains(&end.offset)).chain([self.position(last)]).collect()
+        let (newest, foreign) = (self.position(last), self.foreign_epochs.read());
+        foreign.iter().copied().filter(|end| (first..last).contains(&end.offset)).chain([newest]).collect()
     }
 }
 

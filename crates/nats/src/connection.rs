@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use async_nats::connection::State;
 use async_nats::{Client, ConnectError, ConnectOptions, Event, Subscriber};
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 use thiserror::Error;
 
 use crate::metrics::NatsMetrics;
@@ -16,10 +17,13 @@ use hub::NatsOptions;
 
 /// Messages that wait for NATS, and for each task here. What is dropped beyond them is fetched
 /// later.
-const QUEUE_MAX: usize = 256;
+pub(crate) const QUEUE_MAX: usize = 256;
 
 /// The time between pings. After three without an answer, the connection is opened again.
 const PING: Duration = Duration::from_secs(5);
+
+/// How long the answer to a request may take.
+const ANSWER_WAIT: Duration = Duration::from_secs(2);
 
 /// What a message needs beside its publications.
 const ENVELOPE_BYTES: usize = 256;
@@ -94,6 +98,11 @@ impl NatsConnection {
         format!("{}.{namespace}.fetch.{origin}", self.prefix)
     }
 
+    /// The subject on which the owner of a namespace takes the queries of mirrors.
+    pub(crate) fn history_subject(&self, namespace: &str) -> String {
+        format!("{}.{namespace}.history", self.prefix)
+    }
+
     /// A new subject for answers.
     pub(crate) fn inbox(&self) -> String {
         self.client.new_inbox()
@@ -115,6 +124,17 @@ impl NatsConnection {
         if let Err(error) = sent {
             tracing::debug!(%error, "a message was not sent to NATS");
         }
+    }
+
+    /// Sends a request. `None` if no valid answer comes in time.
+    pub(crate) async fn request<T: DeserializeOwned>(
+        &self,
+        subject: String,
+        message: &impl Serialize,
+    ) -> Option<T> {
+        let bytes = serde_json::to_vec(message).ok().filter(|_| self.is_connected())?;
+        let answer = tokio::time::timeout(ANSWER_WAIT, self.client.request(subject, bytes.into())).await;
+        serde_json::from_slice(&answer.ok()?.ok()?.payload).ok()
     }
 
     /// Writes all messages to the socket, if there is one, and ends the client.

@@ -1,5 +1,7 @@
-//! Sends the publications of one namespace to other servers, and answers their fetches.
+//! Sends the publications of one namespace to other servers, and answers their fetches and the
+//! queries of mirrors.
 
+use std::pin::pin;
 use std::sync::Arc;
 
 use futures_util::StreamExt;
@@ -9,9 +11,10 @@ use tokio::time::{MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
 
 use crate::connection::NatsConnection;
+use crate::history_reader::read_histories;
 use crate::send_buffer::SendBuffer;
-use crate::wire::{Encoded, Fetch, OriginMessage};
-use hub::NatsOptions;
+use crate::wire::{Encoded, Fetch, HistoryAnswer, OriginMessage};
+use hub::{HistoryQuery, Hub, NatsOptions};
 
 #[derive(Debug)]
 pub(crate) struct Exporter {
@@ -40,9 +43,12 @@ impl Exporter {
         self.pushed.notify_one();
     }
 
-    pub(crate) async fn run(self: Arc<Self>, closing: CancellationToken) {
+    pub(crate) async fn run(self: Arc<Self>, hub: Hub, closing: CancellationToken) {
         let subject = self.connection.fetch_subject(&self.namespace, &self.connection.origin);
         let Some(mut fetches) = self.connection.subscribe(subject).await else { return };
+        let subject = self.connection.history_subject(&self.namespace);
+        let Some(queries) = self.connection.subscribe(subject).await else { return };
+        let mut histories = pin!(queries.filter_map(|request| self.read_histories(&hub, request)));
         let mut heartbeats = interval(self.connection.heartbeat);
         heartbeats.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut next = 0;
@@ -51,13 +57,37 @@ impl Exporter {
                 () = self.pushed.notified() => self.broadcast(&mut next, false).await,
                 _ = heartbeats.tick() => self.broadcast(&mut next, false).await,
                 Some(request) = fetches.next() => self.answer(request).await,
+                Some((inbox, answer)) = histories.next() => {
+                    // Otherwise the mirror would fetch the publications that come before it.
+                    self.flush(&mut next).await;
+                    self.connection.send(inbox, None, &answer).await;
+                }
                 () = closing.cancelled() => break,
             }
         }
-        while self.connection.is_connected() && next < self.buffer.lock().end() {
-            self.broadcast(&mut next, false).await;
-        }
+        self.flush(&mut next).await;
         self.broadcast(&mut next, true).await;
+    }
+
+    /// Sends everything that has been published so far.
+    async fn flush(&self, next: &mut u64) {
+        let end = self.buffer.lock().end();
+        while self.connection.is_connected() && *next < end {
+            self.broadcast(next, false).await;
+        }
+    }
+
+    /// Returns the inbox of a mirror and its answer. A closed hub has none: another node may lead.
+    async fn read_histories(
+        &self,
+        hub: &Hub,
+        request: async_nats::Message,
+    ) -> Option<(String, HistoryAnswer)> {
+        let queries: Vec<HistoryQuery> = serde_json::from_slice(&request.payload).ok()?;
+        let inbox = request.reply.filter(|_| !hub.is_closed())?.into_string();
+        let tails = read_histories(hub, &self.namespace, &queries, self.connection.segment_bytes_max()).await;
+        let heartbeat = self.read(Fetch::From(u64::MAX), false);
+        Some((inbox, HistoryAnswer { tails, linger_ms: hub.options().linger.as_ms(), heartbeat }))
     }
 
     /// Sends one message from the number `next` on. What has gathered during the last one goes

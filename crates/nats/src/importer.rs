@@ -1,16 +1,21 @@
-//! Publishes what other servers have published in one namespace.
+//! Publishes what other servers have published in one namespace: at new positions, or in a mirror
+//! at those of the owner.
 
 use std::collections::HashMap;
 use std::time::Duration;
 
-use futures_util::StreamExt;
+use async_nats::Subscriber;
+use futures_util::future::OptionFuture;
+use futures_util::{FutureExt, StreamExt};
 use serde_json::value::RawValue;
-use tokio::time::{MissedTickBehavior, interval, timeout};
+use tokio::task::coop::unconstrained;
+use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until, timeout};
 
-use crate::connection::NatsConnection;
+use crate::connection::{NatsConnection, QUEUE_MAX};
+use crate::mirror::NatsMirror;
 use crate::receive_window::{Arrival, PATIENCE_HEARTBEATS, ReceiveWindow};
-use crate::wire::{OriginMessage, decode_publication};
-use hub::{Hub, PublishError, PublishRequest};
+use crate::wire::{HistoryAnswer, OriginMessage, decode_publication, is_in};
+use hub::{Hub, PublishError, SequencedPublication};
 
 /// The origins that are remembered. Each start of a server is a new one.
 const ORIGINS_MAX: usize = 100_000;
@@ -19,10 +24,16 @@ const ORIGINS_MAX: usize = 100_000;
 /// go on.
 const SEND_WAIT: Duration = Duration::from_millis(50);
 
+/// How long an answer for a mirror waits for the publications before it.
+const DEFER_MAX: Duration = Duration::from_secs(2);
+
 pub(crate) struct Importer {
     connection: NatsConnection,
     namespace: String,
     hub: Hub,
+    mirror: Option<NatsMirror>,
+    /// An answer for the mirror that waits, and until when.
+    deferred: Option<(HistoryAnswer, Instant)>,
     /// The subject for the answers to fetches.
     inbox: String,
     origins: HashMap<String, ReceiveWindow>,
@@ -37,13 +48,20 @@ pub(crate) struct Importer {
 }
 
 impl Importer {
-    pub(crate) fn new(connection: &NatsConnection, namespace: &str, hub: &Hub) -> Self {
+    pub(crate) fn new(
+        connection: &NatsConnection,
+        namespace: &str,
+        hub: &Hub,
+        mirror: Option<NatsMirror>,
+    ) -> Self {
         let (connection, namespace, hub) = (connection.clone(), namespace.to_owned(), hub.clone());
         Self {
             inbox: connection.inbox(),
             connection,
             namespace,
             hub,
+            mirror,
+            deferred: None,
             origins: HashMap::new(),
             disconnected: 0,
             reported: false,
@@ -59,26 +77,60 @@ impl Importer {
         let mut ticks = interval(self.connection.heartbeat);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
+            self.apply_deferred();
+            let deadline = self.deferred.as_ref().map(|(_, deadline)| sleep_until(*deadline));
+            let answered = self.mirror.as_mut().filter(|_| deadline.is_none()).map(NatsMirror::answered);
             tokio::select! {
                 // An answer comes before the broadcasts that follow it, or they would leave the
                 // next hole.
                 biased;
                 _ = ticks.tick() => self.tick(),
                 Some(answer) = answers.next() => self.receive(&answer.payload, Arrival::Fetched).await,
+                Some(answer) = OptionFuture::from(answered) => self.defer(answer, &mut live).await,
+                Some(()) = OptionFuture::from(deadline) => {}
                 Some(message) = live.next() => self.receive(&message.payload, Arrival::Broadcast).await,
             }
         }
     }
 
+    /// Holds an answer of the owner back until the publications before it have arrived: in a topic
+    /// without a history, overtaking them would be a gap.
+    async fn defer(&mut self, answer: HistoryAnswer, live: &mut Subscriber) {
+        for _ in 0..QUEUE_MAX {
+            let Some(Some(message)) = unconstrained(live.next()).now_or_never() else { break };
+            self.receive(&message.payload, Arrival::Broadcast).await;
+        }
+        if self.admits(&answer.heartbeat) {
+            self.accept(answer.heartbeat.clone(), Arrival::Broadcast).await;
+        }
+        self.deferred = Some((answer, Instant::now() + DEFER_MAX));
+    }
+
+    fn apply_deferred(&mut self) {
+        let due = self.deferred.take_if(|(HistoryAnswer { heartbeat, .. }, deadline)| {
+            let next = self.origins.get(&heartbeat.origin).and_then(ReceiveWindow::next);
+            next >= Some(heartbeat.segment.end()) || Instant::now() >= *deadline
+        });
+        if let Some((mirror, (answer, _))) = self.mirror.as_mut().zip(due) {
+            mirror.apply(answer);
+        }
+    }
+
     async fn receive(&mut self, bytes: &[u8], arrival: Arrival) {
         // NATS itself answers with an empty message if the origin is not there.
-        let message = serde_json::from_slice(bytes).ok().filter(|message| self.admits(message));
-        let Some(message): Option<OriginMessage> = message else {
-            return tracing::debug!(namespace = self.namespace, "a message from NATS is ignored");
-        };
+        match serde_json::from_slice(bytes).ok().filter(|message| self.admits(message)) {
+            Some(message) => self.accept(message, arrival).await,
+            None => tracing::debug!(namespace = self.namespace, "a message from NATS is ignored"),
+        }
+    }
+
+    async fn accept(&mut self, message: OriginMessage, arrival: Arrival) {
         let (origin, now_ms) = (message.origin.clone(), self.connection.now_ms());
         let window = self.origins.entry(origin.clone()).or_insert_with(|| ReceiveWindow::new(now_ms));
-        let accepted = window.receive(message, arrival, now_ms);
+        let (before, accepted) = (window.next(), window.receive(message, arrival, now_ms));
+        if before.is_none() && window.next().is_some() {
+            self.mirror.iter_mut().for_each(NatsMirror::note_new_origin);
+        }
         self.fetch(&origin).await;
         if accepted.gap {
             self.report_gap("the origin no longer has the missed publications");
@@ -95,11 +147,18 @@ impl Importer {
     }
 
     async fn publish(&mut self, encoded: &RawValue) {
-        let is_ours = |request: &PublishRequest| request.topic.split(':').next() == Some(&self.namespace);
-        let Some(request) = decode_publication(encoded).ok().filter(is_ours) else {
-            return self.report_gap("a publication is invalid, or of another namespace than its subject");
+        let decoded =
+            decode_publication(encoded).filter(|(request, _)| is_in(&request.topic, &self.namespace));
+        let published = match (decoded, &mut self.mirror) {
+            (Some((request, _)), None) => self.hub.publish_remote(request).await,
+            (Some((request, Some(stamp))), Some(mirror)) => {
+                mirror.topics.receive(SequencedPublication { request, stamp }).await
+            }
+            _ => {
+                return self.report_gap("a publication is invalid, or of another namespace than its subject");
+            }
         };
-        match self.hub.publish_remote(request).await {
+        match published {
             Ok(()) => self.connection.metrics.imported.inc(),
             Err(PublishError::Stopped) => {}
             Err(error) => {
@@ -123,6 +182,7 @@ impl Importer {
         if let Some(error) = self.refused.take() {
             tracing::warn!(namespace = self.namespace, error, "publications of another server are refused");
         }
+        self.mirror.iter_mut().for_each(NatsMirror::renew_if_due);
         self.reported = false;
         let (outage, silence) = (self.check_connection(), self.check_origins());
         if let Some(reason) = self.unreported.take().or(outage).or(silence) {
@@ -158,6 +218,9 @@ impl Importer {
             return;
         }
         tracing::warn!(namespace = self.namespace, reason, "publications of other servers may be missing");
+        if let Some(mirror) = &mut self.mirror {
+            return mirror.note_loss();
+        }
         self.connection.metrics.gaps.inc();
         self.hub.report_remote_gap(&self.namespace);
     }

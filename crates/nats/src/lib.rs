@@ -3,15 +3,19 @@
 //! NATS delivers a message at most once. So each server numbers the publications that it exports,
 //! keeps the last ones in a retransmission buffer, and sends heartbeats. A server that imports them
 //! finds holes by the numbers and fetches them from their origin. What it cannot get, it reports to
-//! its subscribers as a gap.
+//! its subscribers as a gap. A mirror also keeps the positions that publications have on their
+//! origin, and asks that for the histories of its topics.
 //!
 //! Reading order: `wire`, `send_buffer`, `receive_window` (the protocol: pure, and independent of
-//! NATS); `exporter`, `importer` (a task for each namespace); `connection`.
+//! NATS); `exporter`, `importer` (a task for each namespace); `mirror`, `history_reader` (the two
+//! ends of those requests); `connection`.
 
 mod connection;
 mod exporter;
+mod history_reader;
 mod importer;
 mod metrics;
+mod mirror;
 mod receive_window;
 mod send_buffer;
 #[cfg(test)]
@@ -30,7 +34,8 @@ pub use connection::NatsError;
 use self::connection::NatsConnection;
 use self::exporter::Exporter;
 use self::importer::Importer;
-use hub::{Hub, NatsOptions, Outlet, PublishRequest};
+use self::mirror::NatsMirror;
+use hub::{Hub, NatsOptions, Outlet, PublicationStamp, PublishRequest};
 use telemetry::Metrics;
 
 /// How long a server that stops waits for its last publications to reach NATS.
@@ -42,6 +47,7 @@ pub struct NatsBridge {
     connection: NatsConnection,
     exporters: HashMap<String, Arc<Exporter>>,
     imports: Vec<String>,
+    mirrors: Vec<String>,
     tasks: TaskTracker,
     closing: CancellationToken,
 }
@@ -57,16 +63,17 @@ impl NatsBridge {
         let exporters = options.export.iter().map(exporter).collect();
         let (imports, tasks, closing) =
             (options.import.clone(), TaskTracker::new(), CancellationToken::new());
-        Ok(Self { connection, exporters, imports, tasks, closing })
+        Ok(Self { connection, exporters, imports, mirrors: options.mirror.clone(), tasks, closing })
     }
 
     /// Starts the tasks that export publications, and import those of other servers into `hub`.
     pub fn start(&self, hub: &Hub) {
         for exporter in self.exporters.values() {
-            self.tasks.spawn(Arc::clone(exporter).run(self.closing.clone()));
+            self.tasks.spawn(Arc::clone(exporter).run(hub.clone(), self.closing.clone()));
         }
-        for namespace in &self.imports {
-            let importer = Importer::new(&self.connection, namespace, hub);
+        let mirrors = self.mirrors.iter().map(|name| (name, NatsMirror::new(&self.connection, name, hub)));
+        for (namespace, mirror) in self.imports.iter().map(|name| (name, None)).chain(mirrors) {
+            let importer = Importer::new(&self.connection, namespace, hub, mirror);
             self.tasks.spawn(self.closing.clone().run_until_cancelled_owned(importer.run()));
         }
     }
@@ -86,9 +93,9 @@ impl NatsBridge {
 }
 
 impl Outlet for NatsBridge {
-    fn forward(&self, namespace: &str, publication: &PublishRequest) {
+    fn forward(&self, namespace: &str, publication: &PublishRequest, stamp: PublicationStamp) {
         if let Some(exporter) = self.exporters.get(namespace) {
-            exporter.push(wire::encode_publication(publication));
+            exporter.push(wire::encode_publication(publication, stamp));
         }
     }
 

@@ -23,7 +23,7 @@ impl MetricGroup for NatsMetrics {
             fetches: counter(
                 of,
                 "helios_nats_fetches_total",
-                "Requests to other servers for missed publications",
+                "Requests to other servers for missed publications and histories",
             ),
             gaps: counter(
                 of,

@@ -112,6 +112,11 @@ impl ReceiveWindow {
         Accepted { gap: sent_from > next, publications: segment.publications.split_off(duplicates as usize) }
     }
 
+    /// The number of the next publication; `None` until the first fetch is answered.
+    pub(crate) fn next(&self) -> Option<u64> {
+        self.next
+    }
+
     fn is_complete(&self) -> bool {
         self.known.as_ref().is_some_and(|known| self.next == Some(known.end))
     }

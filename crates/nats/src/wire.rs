@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
-use hub::{PublishRequest, Sender, Tags};
+use hub::{HistoryTail, PublicationStamp, PublishRequest, Sender, Tags};
 use protocol::{Codec, Raw};
 
 /// A publication, encoded once for all messages that carry it.
@@ -53,6 +53,18 @@ pub(crate) enum Fetch {
     WithinMs(u64),
 }
 
+/// The answer of an owner to a mirror, which has sent a list of [`hub::HistoryQuery`].
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct HistoryAnswer {
+    /// For as many of the first queries as fit; `None` for a topic that is not available.
+    pub(crate) tails: Vec<Option<HistoryTail<Encoded>>>,
+    /// How long the owner keeps these topics, unless it is asked again.
+    pub(crate) linger_ms: u64,
+    /// Says which publications come before this answer.
+    pub(crate) heartbeat: OriginMessage,
+}
+
 #[derive(Serialize, Deserialize)]
 struct WirePublication<'a> {
     topic: Cow<'a, str>,
@@ -64,20 +76,30 @@ struct WirePublication<'a> {
     from: Option<Cow<'a, Sender>>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     ephemeral: bool,
+    /// Versions without mirrors send none.
+    stamp: Option<PublicationStamp>,
 }
 
 /// Encodes a publication; `None` if its data has no form in JSON.
-pub(crate) fn encode_publication(request: &PublishRequest) -> Option<Encoded> {
+pub(crate) fn encode_publication(request: &PublishRequest, stamp: PublicationStamp) -> Option<Encoded> {
     let PublishRequest { topic, data, tags, from, ephemeral, except: _ } = request;
     let json = data.as_raw().translate(Codec::Json).ok()?;
     let data = serde_json::from_slice(json.as_ref()).ok()?;
     let (topic, tags, from) = (topic.into(), Cow::Borrowed(tags), from.as_ref().map(Cow::Borrowed));
-    let publication = WirePublication { topic, data, tags, from, ephemeral: *ephemeral };
+    let publication = WirePublication { topic, data, tags, from, ephemeral: *ephemeral, stamp: Some(stamp) };
     serde_json::value::to_raw_value(&publication).ok().map(Arc::from)
 }
 
-pub(crate) fn decode_publication(encoded: &RawValue) -> Result<PublishRequest, serde_json::Error> {
-    let WirePublication { topic, data, tags, from, ephemeral } = serde_json::from_str(encoded.get())?;
+/// Decodes a publication; `None` if it is invalid.
+pub(crate) fn decode_publication(encoded: &RawValue) -> Option<(PublishRequest, Option<PublicationStamp>)> {
+    let WirePublication { topic, data, tags, from, ephemeral, stamp } =
+        serde_json::from_str(encoded.get()).ok()?;
     let (topic, tags, from) = (topic.into_owned(), tags.into_owned(), from.map(Cow::into_owned));
-    Ok(PublishRequest { topic, data: Raw::json(data.get()).to_owned(), tags, from, ephemeral, except: None })
+    let data = Raw::json(data.get()).to_owned();
+    Some((PublishRequest { topic, data, tags, from, ephemeral, except: None }, stamp))
+}
+
+/// Whether a topic belongs to a namespace. The subjects of one give no access to the others.
+pub(crate) fn is_in(topic: &str, namespace: &str) -> bool {
+    topic.split(':').next() == Some(namespace)
 }

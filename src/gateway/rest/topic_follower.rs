@@ -103,6 +103,7 @@ impl TopicFollower {
         let now = rest.call(api::TOPIC_HISTORY.with(&newest)).await?.position.parse().ok();
         let position = since.or(now).ok_or_else(|| RestError::of(&ErrorCode::InternalError.into(), false))?;
         let long_poll = rest.begin_long_poll()?;
+        rest.gateway.shared.hub.preload_since(std::slice::from_ref(&topic), since).await;
         let published = Arc::new(Published(Notify::new()));
         let request = SubscribeRequest {
             topic: &topic,

@@ -63,7 +63,7 @@ pub(super) async fn subscribe(
     for name in &names {
         access::check(ctx.starling(), &deps, name, Action::Subscribe).await?;
     }
-    deps.hub.preload(&names).await;
+    deps.hub.preload_since(&names, since).await;
     if !registered.is_latest(&names) {
         let text = "Replaced by a later request of this session for the same topic";
         return Err(MethodError::of(ErrorCode::Conflict, text));

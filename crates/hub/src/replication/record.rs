@@ -85,9 +85,10 @@ impl TopicRecord {
         let is_wanted = hub.namespace(&self.name).is_some_and(|namespace| namespace.is_replicated());
         let Some(&Position { offset, .. }) = self.epochs.last().filter(|_| is_wanted) else { return };
         let Ok(topic) = hub.topic(&self.name) else { return };
-        if topic.former_epochs.set(self.epochs.into()).is_err() {
+        if !topic.foreign_epochs.read().is_empty() {
             return;
         }
+        *topic.foreign_epochs.write() = self.epochs.into();
         let decode = |(offset, line): (u64, Box<RawValue>)| {
             Some(PublicationRecord::read(line.get().as_bytes())?.into_publication(&topic, offset))
         };

@@ -1,0 +1,65 @@
+//! Callers of the hub that wait until a mirror has a topic.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::{mpsc, oneshot};
+use tokio::time::{Instant, timeout_at};
+
+use crate::Hub;
+use crate::position::Position;
+use crate::topic::Topic;
+
+/// How long a caller waits for the owner: longer than the fail-over of a cluster. It then gets a
+/// position of this server, and a gap when the owner answers.
+const OWNER_WAIT: Duration = Duration::from_secs(5);
+
+/// The way to the [`super::TopicMirror`] of a namespace.
+#[derive(Debug)]
+pub(crate) struct SyncRequests(mpsc::Sender<SyncRequest>);
+
+/// Requests that the mirror has not queued yet. Callers beyond them do not wait.
+const REQUESTS_MAX: usize = 1 << 20;
+
+#[derive(Debug)]
+pub(super) struct SyncRequest {
+    pub(super) topic: Arc<Topic>,
+    /// Dropped when the wait is over.
+    pub(super) done: oneshot::Sender<()>,
+}
+
+impl SyncRequests {
+    pub(super) fn new() -> (Self, mpsc::Receiver<SyncRequest>) {
+        let (sender, receiver) = mpsc::channel(REQUESTS_MAX);
+        (Self(sender), receiver)
+    }
+
+    /// Asks for a topic. The receiver ends once it is synchronized, or cannot be.
+    pub(crate) fn request(&self, topic: &Arc<Topic>) -> oneshot::Receiver<()> {
+        let (done, ended) = oneshot::channel();
+        // Without this request, the next publication synchronizes the topic.
+        let _ = self.0.try_send(SyncRequest { topic: Arc::clone(topic), done });
+        ended
+    }
+}
+
+impl Hub {
+    /// Waits for the mirrors among these topics that are new here, or have not reached `since`.
+    pub(crate) async fn sync_mirrors(&self, names: &[String], since: Option<Position>) {
+        let requests: Vec<_> = names.iter().filter_map(|name| self.request_sync(name, since)).collect();
+        let deadline = Instant::now() + OWNER_WAIT;
+        for request in requests {
+            // Boxed, or each caller would have room for a timer.
+            let _ = Box::pin(timeout_at(deadline, request)).await;
+        }
+    }
+
+    fn request_sync(&self, name: &str, since: Option<Position>) -> Option<oneshot::Receiver<()>> {
+        let mirror = self.namespace(name)?.mirror.get()?;
+        let topic = self.topic(name).ok()?;
+        let mut state = topic.state.lock();
+        self.postpone_eviction(&topic, &mut state);
+        let is_current = state.loaded && since.is_none_or(|since| topic.has_reached(&state, since));
+        (!is_current).then(|| mirror.request(&topic))
+    }
+}

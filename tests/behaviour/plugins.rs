@@ -273,3 +273,30 @@ async fn the_example_in_webassembly_does_what_it_says() {
     assert_eq!(http.post("/api/v1/runs", ask).await.0, 202);
     found("it has learned of the runs", async || (calls().await > before).then_some(())).await;
 }
+
+#[tokio::test]
+async fn an_enabled_plugin_that_is_missing_fails_closed_until_it_is_disabled() {
+    for fail_open in [false, true] {
+        let home = tempfile::tempdir().unwrap();
+        let configure = |config: &mut Config| {
+            (config.store.data_dir, config.auth.anonymous) =
+                (home.path().to_owned(), vec!["admin:plugins".into()]);
+        };
+        let plugin = House(Manifest { fail_open, ..House::new().0 });
+        let installed = TestServer::start_with(configure, |builder| builder.plugin(plugin));
+        let switch = |enabled: bool| json!({ "name": "house", "enabled": enabled });
+        installed.peer().await.request("plugins:set", &switch(true)).await.unwrap();
+        drop(installed);
+
+        let server = TestServer::start_with(configure, |builder| builder);
+        let (mut peer, write) = (server.peer().await, json!({ "key": "a", "value": 1 }));
+        assert_eq!(peer.request("kv:set", &write).await.is_ok(), fail_open);
+        let status = with(&server, "").get("/api/v1/plugins/house").await.1["data"].take();
+        assert!(
+            status["state"] == "failed" && text(&status["problem"]).contains("not installed"),
+            "{status}"
+        );
+        peer.request("plugins:set", &switch(false)).await.unwrap();
+        peer.request("kv:set", &write).await.unwrap();
+    }
+}

@@ -8,6 +8,7 @@ use thiserror::Error;
 
 use crate::folder;
 use crate::manifest::Permission;
+use crate::missing::MissingPlugin;
 use crate::plugin::COMMAND_EXECUTED;
 use crate::records::{self, PluginRecord};
 use crate::registry::Plugins;
@@ -34,6 +35,7 @@ impl Plugins {
     pub(crate) fn read_folder(&self) {
         let read = folder::read(&self.0.options)
             .unwrap_or_else(|problem| vec![("plugins.dir".to_owned(), Err(problem))]);
+        let _applying = self.0.applying.lock();
         let before = self.0.slots.load_full();
         let mut slots: Vec<_> =
             before.iter().filter(|slot| slot.origin != PluginOrigin::Folder).cloned().collect();
@@ -54,27 +56,45 @@ impl Plugins {
                 }
             }
         }
+        self.add_missing(&mut slots, &mut broken);
         slots.sort_by(|one, other| {
             let priority = other.manifest().priority.cmp(&one.manifest().priority);
             priority.then_with(|| one.name().cmp(other.name()))
         });
         *self.0.broken.lock() = broken;
+        // First, or commands would pass while the new slots are still disabled.
+        self.configure(&slots);
         self.0.slots.store(Arc::new(slots));
-        // Those that were replaced get no more events.
-        let replaced = before.iter().filter(|slot| slot.origin == PluginOrigin::Folder);
-        replaced.for_each(|slot| slot.set(false, Json::Null, Ok(())));
+        before.iter().filter(|slot| slot.origin == PluginOrigin::Folder).for_each(|slot| slot.retire());
+    }
+
+    /// Adds a stand-in for each enabled plugin that was not loaded.
+    fn add_missing(&self, slots: &mut Vec<Arc<PluginSlot>>, broken: &mut Vec<(String, String)>) {
+        for (name, record) in PluginRecord::all_enabled(&self.0.store.view()) {
+            if slots.iter().all(|slot| slot.name() != name) {
+                tracing::error!(plugin = name, "an enabled plugin is missing: install or disable it");
+                let problem =
+                    broken.extract_if(.., |(folder, _)| folder == name).next().map(|(_, problem)| problem);
+                let plugin = Arc::new(MissingPlugin::new(name, record, problem));
+                slots.push(PluginSlot::new(plugin, PluginOrigin::Folder, &self.0.metrics));
+            }
+        }
     }
 
     /// Brings all plugins to the state that the store has for them.
     pub(crate) fn apply(&self) {
         let _applying = self.0.applying.lock();
-        let slots = self.0.slots.load_full();
-        for slot in slots.iter() {
+        self.configure(&self.slots());
+    }
+
+    fn configure(&self, slots: &[Arc<PluginSlot>]) {
+        for slot in slots {
             let record = self.record(slot);
             slot.set(record.enabled, Json::Object(record.settings.clone()), granted(slot, &record));
         }
         let sees = |slot: &Arc<PluginSlot>| {
             slot.does(Permission::Commands)
+                || slot.blocks_commands()
                 || slot.does(Permission::Events) && slot.manifest().wants(COMMAND_EXECUTED)
         };
         self.0.sees_commands.store(slots.iter().any(sees), Ordering::Release);
@@ -165,7 +185,7 @@ impl Plugins {
         let mut record = self.record(&slot);
         records::merge(&mut record.settings, settings);
         if let Some(enabled) = enabled {
-            record.enabled = enabled;
+            (record.enabled, record.fail_open) = (enabled, slot.manifest().fail_open);
             record.permissions.clone_from(&slot.manifest().permissions);
         }
         record.write(&self.0.store, name).await?;
@@ -185,7 +205,6 @@ impl Plugins {
         if let Err(error) = reading.await {
             tracing::error!(%error, "the plugins could not be read again");
         }
-        self.apply();
         self.list()
     }
 }

@@ -7,7 +7,7 @@
 //!
 //! In reading order: `plugin` and `manifest` (what a plugin is), `command` (what it decides about),
 //! `slot` and `breaker` (how it is called), `registry` (all plugins), `administration`, `records`
-//! and `folder` (where they are kept), `wasm` (modules), `builtin`.
+//! and `folder` (where they are kept), `wasm` (modules), `builtin`, `missing`.
 
 mod administration;
 mod breaker;
@@ -16,6 +16,7 @@ mod command;
 mod folder;
 mod manifest;
 mod metrics;
+mod missing;
 mod options;
 mod plugin;
 mod records;

@@ -18,6 +18,9 @@ pub(crate) struct PluginRecord {
     pub(crate) settings: Map<String, Json>,
     /// What it was allowed to do: a newer version that wants more has to be enabled again.
     pub(crate) permissions: BTreeSet<Permission>,
+    /// That of its manifest, for a server that does not have the plugin.
+    #[serde(default)]
+    pub(crate) fail_open: bool,
 }
 
 impl PluginRecord {
@@ -29,6 +32,13 @@ impl PluginRecord {
             tracing::error!(plugin = name, %error, "the record of a plugin cannot be read, so it stays disabled");
             Self::default()
         }))
+    }
+
+    /// Reads the records of all enabled plugins, with their names.
+    pub(crate) fn all_enabled(view: &View) -> impl Iterator<Item = (&str, Self)> {
+        let names =
+            view.prefix(PREFIX.as_bytes()).filter_map(|(key, _)| str::from_utf8(&key[PREFIX.len()..]).ok());
+        names.filter_map(|name| Some((name, Self::read(view, name).filter(|record| record.enabled)?)))
     }
 
     pub(crate) async fn write(&self, store: &Store, name: &str) -> Result<(), StoreError> {

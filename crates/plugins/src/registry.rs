@@ -74,7 +74,6 @@ impl Plugins {
             gets_events: AtomicBool::new(false),
         }));
         plugins.read_folder();
-        plugins.apply();
         plugins
     }
 
@@ -97,7 +96,13 @@ impl Plugins {
         if command.is_internal() {
             return Ok(replaced);
         }
-        for slot in self.slots().iter().filter(|slot| slot.does(Permission::Commands)) {
+        let slots = self.slots();
+        if let Some(slot) = slots.iter().find(|slot| slot.blocks_commands()) {
+            slot.refused();
+            let reason = "it is enabled but cannot start: `helios plugins` shows why".to_owned();
+            return Err(PluginRefusal { plugin: slot.name().to_owned(), reason });
+        }
+        for slot in slots.iter().filter(|slot| slot.does(Permission::Commands)) {
             let (asked, manifest) = (command.clone(), slot.manifest());
             let refuse = |reason: String| PluginRefusal { plugin: manifest.name.clone(), reason };
             match slot.call(manifest.decision_timeout_ms, move |plugin| plugin.before_command(&asked)).await {

@@ -91,6 +91,17 @@ impl PluginSlot {
         state.enabled && state.problem.is_none() && self.manifest().may(permission)
     }
 
+    /// Whether all commands are refused (fail closed), because it should decide and cannot start.
+    pub(crate) fn blocks_commands(&self) -> bool {
+        let manifest = self.manifest();
+        manifest.may(Permission::Commands) && !manifest.fail_open && self.state.lock().problem.is_some()
+    }
+
+    /// Ends its events. It still decides about commands that have begun.
+    pub(crate) fn retire(&self) {
+        self.state.lock().events = None;
+    }
+
     /// Whether it is notified of events of this kind now: a disabled plugin costs no data.
     pub(crate) fn gets(&self, kind: &str) -> bool {
         self.manifest().wants(kind) && self.state.lock().events.is_some()

@@ -1,7 +1,7 @@
 //! Starts a server in four stages: storage, domain, methods, listeners. Each one gets what the
 //! stages before it have built.
 
-use std::net::{SocketAddr, TcpListener};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -28,7 +28,7 @@ use accounts::{KeyRingError, OpenAccountsError};
 use hub::{Hub, SubscribeError};
 use identity::{Authenticator, StateTokens};
 use jobs::JobType;
-use listener::ListenError;
+use listener::{ListenError, ListeningSocket};
 use redis::{AtlasPort, AtlasSocket};
 use session::dispatch::{Registry, RegistryError};
 use session::{
@@ -88,31 +88,30 @@ pub enum StartError {
 /// address must not get that far.
 #[derive(Debug)]
 pub(super) struct ServerSockets {
-    pub(super) gateway: TcpListener,
-    pub(super) atlas: Option<TcpListener>,
+    pub(super) gateway: ListeningSocket,
+    pub(super) atlas: Option<ListeningSocket>,
+    pub(super) console: Option<ListeningSocket>,
 }
 
 impl ServerSockets {
     pub(super) fn bind(config: &Config) -> Result<Self, ListenError> {
-        let gateway = gateway::bind(&config.gateway)?;
-        let bind =
-            |address| listener::bind(address, 1_024).map_err(|source| ListenError::Bind { address, source });
-        let sockets = Self { gateway, atlas: config.atlas.address().map(bind).transpose()? };
-        let all = [Some(&sockets.gateway), sockets.atlas.as_ref()];
-        let waits = |socket: &TcpListener| socket.set_nonblocking(true).map_err(ListenError::Start);
-        all.into_iter().flatten().try_for_each(waits)?;
-        Ok(sockets)
+        let web = |address| ListeningSocket::bind(address, config.gateway.backlog, &config.gateway.tls);
+        let (gateway, atlas) = (web(config.gateway.listen)?, config.atlas.bind()?);
+        Ok(Self { gateway, atlas, console: config.console.address().map(web).transpose()? })
     }
 
     pub(super) fn try_clone(&self) -> Result<Self, ListenError> {
-        let clone = |socket: &TcpListener| socket.try_clone().map_err(ListenError::Start);
-        Ok(Self { gateway: clone(&self.gateway)?, atlas: self.atlas.as_ref().map(clone).transpose()? })
+        let clone = |socket: &Option<_>| socket.as_ref().map(ListeningSocket::try_clone).transpose();
+        Ok(Self {
+            gateway: self.gateway.try_clone()?,
+            atlas: clone(&self.atlas)?,
+            console: clone(&self.console)?,
+        })
     }
 
     /// The addresses for HTTP, and for clients of the store.
     pub(super) fn addresses(&self) -> Result<(SocketAddr, Option<SocketAddr>), ListenError> {
-        let of = |socket: &TcpListener| socket.local_addr().map_err(ListenError::Start);
-        Ok((of(&self.gateway)?, self.atlas.as_ref().map(of).transpose()?))
+        Ok((self.gateway.address()?, self.atlas.as_ref().map(ListeningSocket::address).transpose()?))
     }
 }
 
@@ -154,8 +153,8 @@ async fn start_on(
         builder;
     session::check_namespaces(&providers)?;
     check_jobs(&config, &jobs)?;
-    let ServerSockets { gateway: listener, atlas } = sockets;
-    let atlas = atlas.map(|socket| AtlasSocket::new(socket, &config.atlas)).transpose()?;
+    let ServerSockets { gateway: listener, atlas, console } = sockets;
+    let atlas = atlas.map(AtlasSocket::new);
     let atlas = match &cluster {
         Some((_, relay, ..)) => atlas.map(|socket| socket.in_cluster(Arc::new(relay.clone()))),
         None => atlas,
@@ -164,7 +163,7 @@ async fn start_on(
 
     let (cluster, leadership) =
         cluster.map(|(store, _, administrator, leadership)| ((store, administrator), leadership)).unzip();
-    let storage = Storage::open(&config, clock, cluster, &listener, plugins).await?;
+    let storage = Storage::open(&config, clock, cluster, &listener.tcp, plugins).await?;
     let domain = ServerDomain::open(&config, &storage, proxy).await?;
     let live = LiveOptions::new(&config, &domain.limits, &storage.store);
     // The log has begun with the configuration of this process; a leader before may have had
@@ -195,7 +194,7 @@ async fn start_on(
     }
     let listening = gateway::listen(&gateway, listener)?;
     info!(address = %listening.address, tls = gateway.options.get().tls.enabled(), "listening");
-    let console = ConsolePort::open(&config.console, &gateway)?;
+    let console = console.map(|socket| ConsolePort::open(socket, &gateway)).transpose()?;
     let jobs = jobs.into_iter().chain(workers::research_handlers(&config, domain.research.as_ref()));
     let workers = JobWorkers::start(domain.queue.as_ref(), jobs.collect());
     if storage.administrator.is_none() {

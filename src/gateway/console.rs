@@ -4,10 +4,9 @@ use std::net::SocketAddr;
 
 use actix_server::ServerHandle;
 
-use super::console_options::ConsoleOptions;
 use super::listen::listen;
 use super::state::GatewayState;
-use listener::ListenError;
+use listener::{ListenError, ListeningSocket};
 
 /// The port of the console. It closes when this is dropped.
 #[derive(Debug)]
@@ -17,17 +16,14 @@ pub struct ConsolePort {
 }
 
 impl ConsolePort {
-    /// Opens the port, if the console has one of its own.
+    /// Opens the port on a bound socket.
     ///
     /// # Errors
-    /// If the address is in use, or TLS cannot be set up.
-    pub fn open(options: &ConsoleOptions, gateway: &GatewayState) -> Result<Option<Self>, ListenError> {
-        let Some(address) = options.address() else { return Ok(None) };
-        let socket = listener::bind(address, 64).map_err(|source| ListenError::Bind { address, source })?;
-        socket.set_nonblocking(true).map_err(ListenError::Start)?;
+    /// If its threads cannot be started.
+    pub fn open(socket: ListeningSocket, gateway: &GatewayState) -> Result<Self, ListenError> {
         let server = listen(&GatewayState { console: true, ..gateway.clone() }, socket)?;
         actix_rt::spawn(server.server);
-        Ok(Some(Self { address: server.address, handle: server.handle }))
+        Ok(Self { address: server.address, handle: server.handle })
     }
 
     /// The address on which it listens.

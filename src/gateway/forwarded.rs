@@ -24,13 +24,22 @@ impl ForwardedConnections {
     /// Starts the threads. The clients of nodes in `departures` are asked to move.
     pub fn start(gateway: &GatewayState, departures: broadcast::Receiver<Departure>) -> Self {
         actix_rt::spawn(move_clients(gateway.starlings.clone(), departures));
+        Self::on_threads(gateway, gateway.options.get().worker_threads())
+    }
+
+    /// Starts a thread for clients of the console's own port.
+    pub fn start_console(gateway: &GatewayState) -> Self {
+        Self::on_threads(&GatewayState { console: true, ..gateway.clone() }, 1)
+    }
+
+    fn on_threads(gateway: &GatewayState, count: usize) -> Self {
         let thread = |_| {
             let (sender, arriving) = mpsc::unbounded_channel();
             let (arbiter, gateway) = (Arbiter::new(), gateway.clone());
             arbiter.spawn_fn(move || drop(actix_rt::spawn(serve_connections(gateway, arriving))));
             (arbiter, sender)
         };
-        let threads = (0..gateway.options.get().worker_threads()).map(thread).collect();
+        let threads = (0..count).map(thread).collect();
         Self { threads, turn: AtomicUsize::new(0) }
     }
 

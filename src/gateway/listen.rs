@@ -1,7 +1,7 @@
 //! Listens for HTTP connections and serves them on worker threads.
 
 use std::io;
-use std::net::{SocketAddr, TcpListener};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,11 +17,10 @@ use actix_web::dev::AppConfig;
 use tokio::sync::mpsc;
 
 use super::http_connections::{HttpConnections, HttpStream, turn_away};
-use super::options::GatewayOptions;
 use super::routes::app;
 use super::state::GatewayState;
 use super::{expect, upgrade};
-use listener::ListenError;
+use listener::{ListenError, ListeningSocket};
 use store::deliver_replies;
 
 /// A listening HTTP server.
@@ -85,35 +84,20 @@ async fn accepted(tcp: TcpStream) -> Result<TcpStream, DispatchError> {
     Ok(tcp)
 }
 
-/// Binds the address. This comes first at startup, so that a server that cannot listen changes
-/// nothing.
+/// Starts the worker threads on a bound socket.
 ///
 /// # Errors
-/// If the address is in use or not a local one, or TLS cannot be set up.
-pub fn bind(options: &GatewayOptions) -> Result<TcpListener, ListenError> {
-    if options.tls.enabled() {
-        options.tls.certified_key()?;
-    }
-    let wrong = |source| ListenError::Bind { address: options.listen, source };
-    listener::bind(options.listen, options.backlog).map_err(wrong)
-}
-
-/// Starts the worker threads on a bound listener.
-///
-/// # Errors
-/// If TLS cannot be set up.
-pub fn listen(gateway: &GatewayState, listener: TcpListener) -> Result<GatewayServer, ListenError> {
+/// If they cannot be started.
+pub fn listen(gateway: &GatewayState, socket: ListeningSocket) -> Result<GatewayServer, ListenError> {
     let options = gateway.options.get();
-    let bind = |source| ListenError::Bind { address: options.listen, source };
-    let address = listener.local_addr().map_err(bind)?;
+    let (address, tls, listener) = (socket.address()?, socket.tls(&["h2", "http/1.1"]), socket.tcp);
     let workers = options.worker_threads();
     let builder = Server::build().disable_signals().workers(workers);
     let builder =
         builder.max_concurrent_connections(HttpConnections::accepted_max(&options).div_ceil(workers));
     let gateway = gateway.clone();
     actix_rt::spawn(gateway.http.clone().enforce_write_timeouts());
-    let builder = if options.tls.enabled() {
-        let config = options.tls.server_config(&["h2", "http/1.1"])?;
+    let builder = if let Some(config) = tls {
         let handshake = gateway.shared.options.get().handshake_timeout.get();
         builder.listen("https", listener, move || {
             let mut acceptor = Acceptor::new(config.clone());

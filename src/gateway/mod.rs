@@ -50,7 +50,7 @@ mod validators;
 pub use console::ConsolePort;
 pub use console_options::ConsoleOptions;
 pub use forwarded::ForwardedConnections;
-pub use listen::{GatewayServer, bind, listen};
+pub use listen::{GatewayServer, listen};
 pub use metrics_port::MetricsPort;
 pub use mounted::MountedRoutes;
 pub use options::GatewayOptions;

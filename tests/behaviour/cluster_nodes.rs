@@ -28,6 +28,8 @@ pub(crate) struct Member {
     /// Where other nodes reach that port: at the same address, or through a proxy.
     pub(crate) advertised: String,
     pub(crate) directory: PathBuf,
+    /// Variables of its environment, for options that only this node has.
+    pub(crate) environment: Vec<(&'static str, String)>,
     child: Option<Child>,
 }
 
@@ -103,12 +105,13 @@ impl Cluster {
             address,
             advertised,
             directory,
+            environment: Vec::new(),
             child: None,
         });
     }
 
     /// Whether a member has the address: while it does not run, the system may give it to another.
-    fn uses(&self, address: &str) -> bool {
+    pub(crate) fn uses(&self, address: &str) -> bool {
         let has = |it: &Member| {
             [&it.clients, &it.web, &it.metrics, &it.address].into_iter().any(|own| own == address)
         };
@@ -147,6 +150,7 @@ impl Cluster {
             .env("HELIOS__TELEMETRY__LISTEN", &member.metrics)
             .env("HELIOS_ADMIN_USER", "admin")
             .env("HELIOS_ADMIN_PASSWORD", ADMIN_PASSWORD)
+            .envs(member.environment.clone())
             .stdout(Stdio::null())
             .stderr(Stdio::piped());
         if member.advertised != member.address {

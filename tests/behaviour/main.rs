@@ -32,6 +32,7 @@ mod cluster_lease;
 mod cluster_links;
 mod cluster_nodes;
 mod cluster_port;
+mod cluster_roles;
 mod cluster_serve;
 mod cluster_standby;
 mod cluster_universes;

@@ -136,6 +136,8 @@ pub enum ClientPort {
     Store,
     /// HTTP and WebSocket, with TLS or without.
     Web,
+    /// The same with the console, if that has a port of its own.
+    Console,
 }
 
 /// A request for a vote.

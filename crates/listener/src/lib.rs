@@ -3,6 +3,7 @@
 
 mod certificates;
 mod descriptors;
+mod socket;
 mod tls;
 
 use std::io;
@@ -13,6 +14,7 @@ use thiserror::Error;
 
 pub use certificates::CertificateStore;
 pub use descriptors::{client_descriptors, leaves_descriptors, leaves_descriptors_to_files};
+pub use socket::ListeningSocket;
 pub use tls::{TlsError, TlsOptions};
 
 /// Why the server could not start to listen.

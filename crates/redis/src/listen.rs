@@ -19,7 +19,7 @@ use super::options::AtlasOptions;
 use super::port::PortState;
 use super::relay::{ClientRelay, ClientStream};
 use accounts::Accounts;
-use listener::ListenError;
+use listener::{ListenError, ListeningSocket};
 use plugins::Plugins;
 use store::{Keyspace, Store};
 
@@ -55,23 +55,20 @@ impl AtlasSocket {
     /// # Errors
     /// If the address is in use or TLS cannot be set up.
     pub fn bind(options: &AtlasOptions) -> Result<Option<Self>, ListenError> {
-        let Some(address) = options.address() else { return Ok(None) };
-        let listener =
-            listener::bind(address, 1_024).map_err(|source| ListenError::Bind { address, source })?;
-        Self::new(listener, options).map(Some)
+        Ok(options.bind()?.map(Self::new))
     }
 
     /// Uses a socket that is bound already.
-    ///
-    /// # Errors
-    /// If TLS cannot be set up.
-    pub fn new(listener: StdListener, options: &AtlasOptions) -> Result<Self, ListenError> {
-        let tls = match options.tls.enabled() {
-            true => Some(TlsAcceptor::from(Arc::new(options.tls.server_config(&[])?))),
-            false => None,
-        };
-        listener.set_nonblocking(true).map_err(ListenError::Start)?;
-        Ok(Self { listener, tls, relay: None, channels: Default::default(), shutdown: None, plugins: None })
+    pub fn new(socket: ListeningSocket) -> Self {
+        let tls = socket.tls(&[]).map(|config| TlsAcceptor::from(Arc::new(config)));
+        Self {
+            listener: socket.tcp,
+            tls,
+            relay: None,
+            channels: Default::default(),
+            shutdown: None,
+            plugins: None,
+        }
     }
 
     /// Forwards clients to the leader of a cluster whenever that is another node.

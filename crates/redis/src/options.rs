@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::notifications::KeyspaceEvents;
 use base::{DurationOption, Secret};
-use listener::TlsOptions;
+use listener::{ListenError, ListeningSocket, TlsOptions};
 
 /// The TCP port of the store, for Redis clients and JSON lines.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
@@ -67,6 +67,14 @@ impl AtlasOptions {
     /// Whether clients must authenticate.
     pub(super) fn requires_auth(&self) -> bool {
         self.accounts || !self.password.is_empty()
+    }
+
+    /// Binds the address, if there is one.
+    ///
+    /// # Errors
+    /// If the address is in use or TLS cannot be set up.
+    pub fn bind(&self) -> Result<Option<ListeningSocket>, ListenError> {
+        self.address().map(|address| ListeningSocket::bind(address, 1_024, &self.tls)).transpose()
     }
 
     /// Validates the options. Returns each problem with the key of its option.

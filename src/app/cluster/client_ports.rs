@@ -1,19 +1,20 @@
 //! The ports of a node that does not lead: clients are forwarded to the leader.
 
 use std::io;
-use std::net::{SocketAddr, TcpListener as StdListener};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use ::cluster::{ClientPort, Forwarded, Relay, Stream};
-use listener::TlsOptions;
+use listener::ListeningSocket;
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::{Semaphore, mpsc};
+use tokio::sync::mpsc;
 use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+use super::connection_limit::ConnectionLimit;
 use super::port_relay::refusal;
 use crate::app::shutdown::reconnect_window;
 use crate::gateway::GatewayOptions;
@@ -31,25 +32,17 @@ const PAUSE: Duration = Duration::from_millis(50);
 
 /// A port for clients.
 pub(super) struct ClientPortListener {
-    pub(super) listener: StdListener,
-    pub(super) tls: Option<TlsAcceptor>,
+    pub(super) socket: ListeningSocket,
     pub(super) port: ClientPort,
-    /// Free places for clients.
-    pub(super) places: Arc<Semaphore>,
-}
-
-/// TLS ends here. The leader gets HTTP/1.1, or the protocol of the store.
-pub(super) fn acceptor(tls: &TlsOptions) -> Result<Option<TlsAcceptor>, listener::TlsError> {
-    if !tls.enabled() {
-        return Ok(None);
-    }
-    Ok(Some(TlsAcceptor::from(Arc::new(tls.server_config(&["http/1.1"])?))))
+    pub(super) limit: ConnectionLimit,
 }
 
 impl ClientPortListener {
     /// Forwards clients until it is closed.
-    pub(super) async fn open(self, clients: Clients, closed: CancellationToken) {
-        let listener = match TcpListener::from_std(self.listener) {
+    pub(super) async fn open(mut self, clients: Clients, closed: CancellationToken) {
+        // TLS ends here. The leader gets HTTP/1.1, or the protocol of the store.
+        let tls = self.socket.tls(&["http/1.1"]).map(|config| TlsAcceptor::from(Arc::new(config)));
+        let listener = match TcpListener::from_std(self.socket.tcp) {
             Ok(listener) => listener,
             Err(error) => return tracing::error!(%error, "this node cannot listen for clients"),
         };
@@ -67,9 +60,10 @@ impl ClientPortListener {
                     continue;
                 }
             };
-            let place = Arc::clone(&self.places).try_acquire_owned();
-            let Some(place) = place.ok().filter(|_| listener::leaves_descriptors(&stream)) else { continue };
-            let (port, tls, to) = (self.port, self.tls.clone(), clients.clone());
+            let Some(place) = self.limit.admit().filter(|_| listener::leaves_descriptors(&stream)) else {
+                continue;
+            };
+            let (port, tls, to) = (self.port, tls.clone(), clients.clone());
             clients.running.spawn(async move {
                 let _place = place;
                 if let Err(error) = to.forward(stream, address, port, tls).await {

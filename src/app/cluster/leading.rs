@@ -50,7 +50,7 @@ impl Leading {
         let (started, starting) = oneshot::channel();
         let (end, ended) = oneshot::channel();
         let metrics = Arc::clone(place.store.metrics());
-        let listener = place.sockets.try_clone()?.gateway;
+        let listener = place.sockets.gateway.try_clone()?.tcp;
         let run = move || {
             actix_rt::System::new().block_on(async move {
                 match start::start_in_cluster(make(), place).await {

@@ -6,6 +6,7 @@
 mod arriving;
 mod backup_turns;
 mod client_ports;
+mod connection_limit;
 mod leading;
 mod port_relay;
 mod serving;
@@ -48,9 +49,6 @@ pub enum ClusterServerError {
     /// An address cannot be listened on, or TLS cannot be configured.
     #[error(transparent)]
     Listen(#[from] ListenError),
-    /// A certificate cannot be used.
-    #[error(transparent)]
-    Tls(#[from] listener::TlsError),
     /// The node cannot start.
     #[error(transparent)]
     Cluster(#[from] ClusterError),
@@ -101,7 +99,7 @@ impl ClusterServer {
         let clients = config.atlas.address().map_or_else(String::new, |address| address.to_string());
         let deps = StoreDeps::default();
         let metrics_port = MetricsPort::bind(&config.telemetry)?;
-        let gateway = Some((&sockets.gateway, &config.gateway.tls));
+        let gateway = Some((&sockets.gateway.tcp, &config.gateway.tls));
         let starting = StartingServer::start(deps.metrics.group(), gateway, metrics_port.as_ref())?;
         let (node, forwarded) =
             ClusterNode::start_with_leases(&config.cluster, &config.store, deps, &clients).await?;

@@ -68,7 +68,7 @@ impl ClientRelay for PortRelay {
 pub(super) fn refusal(port: ClientPort, error: &io::Error) -> String {
     match port {
         ClientPort::Store => format!("-CLUSTERDOWN {error}; try again\r\n"),
-        ClientPort::Web => format!(
+        ClientPort::Web | ClientPort::Console => format!(
             "HTTP/1.1 503 Service Unavailable\r\ncontent-type: text/plain\r\nretry-after: 1\r\n\
              connection: close\r\ncontent-length: {}\r\n\r\n{error}\n",
             error.to_string().len() + 1

@@ -5,13 +5,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ::cluster::{ClientPort, ClusterNode, Forwarded, TransferRequest};
-use tokio::sync::{Semaphore, mpsc, watch};
+use tokio::sync::{mpsc, watch};
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tokio_util::task::TaskTracker;
 use tracing::{info, warn};
 
 use super::arriving::Arriving;
-use super::client_ports::{ClientPortListener, Clients, acceptor};
+use super::client_ports::{ClientPortListener, Clients};
+use super::connection_limit::ConnectionLimit;
 use super::leading::{HandoverCause, LOOK, Leading};
 use super::serving::{Serving, end_of, step_down};
 use super::{ClusterServerError, MakeBuilder, PortRelay};
@@ -231,19 +232,25 @@ impl Supervisor {
 
     /// The ports that forward their clients.
     fn client_ports(&self) -> Result<Vec<ClientPortListener>, ClusterServerError> {
-        let ServerSockets { gateway, atlas, .. } = self.sockets.try_clone()?;
-        let (web, store) = (&self.config.gateway, &self.config.atlas);
-        let listen = |listener, tls, port, places| ClientPortListener {
-            listener,
-            tls,
-            port,
-            places: Arc::new(Semaphore::new(places)),
+        let ServerSockets { gateway, atlas, console } = self.sockets.try_clone()?;
+        let ports =
+            [(Some(gateway), ClientPort::Web), (atlas, ClientPort::Store), (console, ClientPort::Console)];
+        let listen = |(socket, port): (Option<_>, _)| {
+            Some(ClientPortListener { socket: socket?, port, limit: self.limit_of(port) })
         };
-        let web_max = self.config.connections.max + web.http_connections_max;
-        let mut listeners = vec![listen(gateway, acceptor(&web.tls)?, ClientPort::Web, web_max)];
-        if let Some(listener) = atlas {
-            listeners.push(listen(listener, acceptor(&store.tls)?, ClientPort::Store, store.connections_max));
-        }
-        Ok(listeners)
+        Ok(ports.into_iter().filter_map(listen).collect())
+    }
+
+    fn limit_of(&self, port: ClientPort) -> ConnectionLimit {
+        let (config, read_ms, store) = (self.config.clone(), self.configured_ms, self.node.store());
+        ConnectionLimit::new(move || {
+            let config = config.as_changed_since(read_ms, &store);
+            match port {
+                ClientPort::Store => config.atlas.connections_max,
+                ClientPort::Web | ClientPort::Console => {
+                    config.connections.max.saturating_add(config.gateway.http_connections_max)
+                }
+            }
+        })
     }
 }

@@ -17,8 +17,10 @@ use ::cluster::{ClientPort, Departure, Forwarded};
 use protocol::CloseCode;
 use session::{DrainPhase, MovingClients};
 
-/// The answer to Redis clients of other nodes if the leader has no port for them.
+/// The answers to clients of other nodes if the leader has no port for them.
 const NO_PORT: &[u8] = b"-ERR the leader of the cluster has no port for Redis clients\r\n";
+const NO_CONSOLE: &[u8] =
+    b"HTTP/1.1 502 Bad Gateway\r\nconnection: close\r\n\r\nthe leader has no console.listen\n";
 
 /// How long all clients wait for the connections of those that cannot move to end.
 const CLOSING_WAIT: Duration = Duration::from_millis(100);
@@ -35,29 +37,29 @@ impl RunningServer {
     /// Starts the threads that serve clients of other nodes.
     pub(in crate::app) fn accept_forwarded(&mut self, departures: broadcast::Receiver<Departure>) {
         self.forwarded = Some(ForwardedConnections::start(&self.gateway, departures));
+        self.forwarded_console =
+            self.console.as_ref().map(|_| ForwardedConnections::start_console(&self.gateway));
     }
 
     /// Serves a client that another node has forwarded.
     pub(in crate::app) fn serve_forwarded(&self, Forwarded { mut stream, client, port, via }: Forwarded) {
-        match (port, &self.forwarded, &self.port) {
-            (ClientPort::Web, Some(forwarded), _) => forwarded.serve((stream, client, via)),
-            (ClientPort::Store, _, Some(port)) => port.serve(Box::new(stream), client),
-            // The nodes have different options.
-            _ => {
-                tracing::warn!(
-                    ?port,
-                    "a forwarded client was refused: set atlas.listen on all nodes, or on none"
-                );
-                actix_rt::spawn(async move { stream.write_all(NO_PORT).await });
+        let (key, refusal) = match (port, &self.forwarded, &self.forwarded_console, &self.port) {
+            (ClientPort::Web, Some(web), _, _) | (ClientPort::Console, _, Some(web), _) => {
+                return web.serve((stream, client, via));
             }
-        }
+            (ClientPort::Store, _, _, Some(port)) => return port.serve(Box::new(stream), client),
+            (ClientPort::Store, ..) => ("atlas.listen", NO_PORT),
+            _ => ("console.listen", NO_CONSOLE),
+        };
+        warn!(key, "a forwarded client was refused: set this option on all nodes, or on none");
+        actix_rt::spawn(async move { stream.write_all(refusal).await });
     }
 
     /// Ends all connections at once, without writing anything: another node serves the clients now.
     pub(in crate::app) async fn abandon(self) {
         // First, so that nobody reads what is old by now.
         self.gateway.shared.drain(DrainPhase::Refusing);
-        drop((self.forwarded, self.port, self.console));
+        drop((self.forwarded, self.forwarded_console, self.port, self.console));
         self.gateway.starlings.close_all(CloseCode::Restart, "another node serves all clients now");
         self.gateway.shared.hub.close();
         self.handle.stop(false).await;

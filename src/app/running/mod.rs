@@ -45,6 +45,7 @@ pub struct RunningServer {
     workers: JobWorkers,
     /// On the leader of a cluster: clients of the other nodes.
     forwarded: Option<ForwardedConnections>,
+    forwarded_console: Option<ForwardedConnections>,
 }
 
 impl RunningServer {
@@ -70,6 +71,7 @@ impl RunningServer {
             domain,
             workers,
             forwarded: None,
+            forwarded_console: None,
         }
     }
 

@@ -1,0 +1,79 @@
+//! Ports and options of a node hold whether it leads or follows.
+
+use helios::client::{Client, ClientOptions};
+use serde_json::{Value, json};
+
+use crate::cluster_nodes::{Cluster, addresses};
+use crate::http::agent;
+use crate::wait::found;
+
+const ADMINISTRATED: &str = "auth.anonymous = [\"admin:config\", \"admin:audit\"]\n";
+
+fn call(cluster: &Cluster, number: usize, method: &str, payload: &Value) -> Value {
+    cluster.serves(number);
+    let (status, mut answer) =
+        cluster.http(number, &format!("POST /api/v1/rpc/{method}"), "", payload).unwrap();
+    assert_eq!(status, 200, "{answer}");
+    answer["data"].take()
+}
+
+#[test]
+fn the_console_is_on_its_own_port_of_each_node_and_only_there() {
+    let mut cluster = Cluster::planned("serve", "");
+    let unused = |new: &[String; 3]| !new.iter().any(|address| cluster.uses(address));
+    let consoles = std::iter::repeat_with(addresses).find(unused).unwrap();
+    for (number, address) in consoles.iter().enumerate() {
+        cluster.members[number].environment.push(("HELIOS__CONSOLE__LISTEN", address.clone()));
+        cluster.run(number);
+    }
+    let status =
+        |address: &str| agent().get(format!("http://{address}/console")).call().unwrap().status().as_u16();
+    for _ in 0..2 {
+        let leader = cluster.leader();
+        for (number, address) in consoles.iter().enumerate() {
+            cluster.serves(number);
+            assert_eq!((status(address), status(&cluster.members[number].web)), (200, 404));
+        }
+        cluster.admin(leader, &["transfer"]).unwrap();
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn nodes_keep_their_certificate_through_a_change_of_the_leader_while_its_files_are_broken() {
+    let (mut cluster, home) = (Cluster::planned("serve", ""), tempfile::tempdir().unwrap());
+    let (host, _) = cluster.members[0].web.split_once(':').unwrap();
+    let made = rcgen::generate_simple_self_signed([host.to_owned()]).unwrap();
+    let (cert, key) = (home.path().join("cert.pem"), home.path().join("key.pem"));
+    std::fs::write(&cert, made.cert.pem()).unwrap();
+    std::fs::write(&key, made.signing_key.serialize_pem()).unwrap();
+    let files = format!("{{ cert = {cert:?}, key = {key:?} }}");
+    cluster.configure(&format!("gateway.tls = {files}\natlas.tls = {files}"));
+    (0..3).for_each(|number| cluster.run(number));
+    let leader = cluster.leader();
+    std::fs::remove_file(key).unwrap();
+    cluster.admin(leader, &["transfer"]).unwrap();
+    let options = ClientOptions { ca: Some(cert), ..ClientOptions::default() };
+    for member in &cluster.members {
+        found("each node serves", async || {
+            Client::connect(&format!("wss://{}/ws", member.web), &options).await.ok()
+        })
+        .await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_follower_takes_more_clients_when_the_limit_is_raised() {
+    let cluster = Cluster::start(
+        "serve",
+        &format!("{ADMINISTRATED}connections.max = 2\ngateway.http_connections_max = 16"),
+    );
+    let leader = cluster.leader();
+    call(&cluster, leader, "config:apply", &json!({ "values": { "connections.max": 100 } }));
+    let (url, mut clients) = (cluster.url((leader + 1) % 3), Vec::new());
+    while clients.len() < 30 {
+        clients.push(
+            found("it is admitted", async || Client::connect(&url, &ClientOptions::default()).await.ok())
+                .await,
+        );
+    }
+}

@@ -111,7 +111,7 @@ async fn open_accounts(
     }
     let accounts = Accounts::open(store, ring, &config.auth).await?;
     tasks.spawn(accounts.audit().clone().run_maintenance());
-    if let Err(error) = accounts.audit().record_config_change(config.redacted()).await {
+    if let Err(error) = accounts.audit().record_config_change(config.audited()).await {
         tracing::error!(%error, "the configuration was not recorded in the audit log");
     }
     if !config.auth.admin_user.is_empty() {

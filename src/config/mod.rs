@@ -123,6 +123,24 @@ const SECRETS: [&str; 11] = [
     "/topics/nats/password",
 ];
 
+/// The names, addresses and files of one node of a cluster, as JSON pointers.
+const OF_ONE_NODE: [&str; 14] = [
+    "/atlas/listen",
+    "/atlas/tls",
+    "/cluster/advertise",
+    "/cluster/join",
+    "/cluster/listen",
+    "/cluster/node",
+    "/cluster/peers",
+    "/cluster/tls/cert",
+    "/cluster/tls/key",
+    "/console/listen",
+    "/gateway/listen",
+    "/gateway/tls",
+    "/store/data_dir",
+    "/telemetry/listen",
+];
+
 impl Config {
     /// Returns the configuration as JSON, with secrets replaced by "***".
     pub fn redacted(&self) -> serde_json::Value {
@@ -131,6 +149,16 @@ impl Config {
             if let Some(secret) = shown.pointer_mut(place).filter(|secret| *secret != "") {
                 *secret = "***".into();
             }
+        }
+        shown
+    }
+
+    /// Returns what the audit log compares at a start. On a cluster that leaves out the options in
+    /// which nodes differ, or each new leader would look like a change.
+    pub(crate) fn audited(&self) -> serde_json::Value {
+        let mut shown = self.redacted();
+        for place in OF_ONE_NODE.iter().filter(|_| self.cluster.raft) {
+            shown.pointer_mut(place).map(serde_json::Value::take);
         }
         shown
     }

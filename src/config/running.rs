@@ -234,9 +234,9 @@ fn versions_in(store: &Store) -> Vec<ConfigVersion> {
 
 impl Config {
     /// The configuration of a node that begins to lead: its own, with what was changed on the
-    /// leader before it since this node has read its file.
+    /// leaders before it since this node has read its file.
     pub(crate) fn as_changed_since(&self, read_ms: u64, store: &Store) -> Self {
-        let changed = versions_in(store).pop().filter(|last| last.source != "start" && last.at >= read_ms);
+        let changed = versions_in(store).into_iter().rfind(|it| it.source != "start" && it.at >= read_ms);
         let Some(last) = changed else { return self.clone() };
         self.with_values(last.values).unwrap_or_else(|error| {
             tracing::error!(%error, "the configuration of the leader before does not fit: that of this node counts");

@@ -3,7 +3,7 @@
 use helios::client::{Client, ClientOptions};
 use serde_json::{Value, json};
 
-use crate::cluster_nodes::{Cluster, addresses};
+use crate::cluster_nodes::{Cluster, addresses, wait_for};
 use crate::http::agent;
 use crate::wait::found;
 
@@ -76,4 +76,32 @@ async fn a_follower_takes_more_clients_when_the_limit_is_raised() {
                 .await,
         );
     }
+}
+
+fn transfer(cluster: &Cluster, to: usize) {
+    let name = &cluster.members[to].name;
+    wait_for("it leads", || {
+        cluster.admin(to, &["transfer", name]);
+        (cluster.leader() == to).then_some(())
+    });
+    cluster.serves(to);
+}
+
+#[test]
+fn a_new_leader_neither_looks_like_a_change_of_the_configuration_nor_undoes_one() {
+    let mut cluster = Cluster::start("serve", ADMINISTRATED);
+    let first = cluster.leader();
+    let (second, third) = ((first + 1) % 3, (first + 2) % 3);
+    cluster.serves(first);
+    transfer(&cluster, second);
+    let audited = call(&cluster, second, "audit:list", &json!({ "action": "config.change" }));
+    assert_eq!(audited["records"].as_array().unwrap().len(), 1, "{audited}");
+
+    call(&cluster, second, "config:apply", &json!({ "values": { "connections.max": 77 } }));
+    cluster.configure(&format!("{ADMINISTRATED}connections.max = 77\ngateway.access_log = true"));
+    cluster.stop(third);
+    cluster.run(third);
+    transfer(&cluster, third);
+    transfer(&cluster, first);
+    assert_eq!(call(&cluster, first, "config:get", &json!({}))["connections"]["max"], 77);
 }

@@ -1,7 +1,10 @@
 //! Ports and options of a node hold whether it leads or follows.
 
 use helios::client::{Client, ClientOptions};
+use helios::redis::{AtlasOptions, AtlasPort, AtlasSocket};
+use helios::store::{Keyspace, Store, StoreDeps, StoreOptions};
 use serde_json::{Value, json};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::cluster_nodes::{Cluster, addresses, wait_for};
 use crate::http::agent;
@@ -104,4 +107,21 @@ fn a_new_leader_neither_looks_like_a_change_of_the_configuration_nor_undoes_one(
     transfer(&cluster, third);
     transfer(&cluster, first);
     assert_eq!(call(&cluster, first, "config:get", &json!({}))["connections"]["max"], 77);
+}
+
+#[tokio::test]
+async fn a_leader_without_a_password_refuses_forwarded_redis_clients_of_other_machines() {
+    let store =
+        Store::open(&StoreOptions { in_memory: true, ..StoreOptions::default() }, StoreDeps::default())
+            .unwrap();
+    let options = AtlasOptions { listen: "127.0.0.1:0".into(), ..AtlasOptions::default() };
+    let socket = AtlasSocket::bind(&options).unwrap().unwrap();
+    let port = AtlasPort::open(socket, &store, &options, None, Keyspace::Application).unwrap();
+    for (address, expected) in [("127.0.0.1:1", "+PONG"), ("192.0.2.1:1", "-DENIED")] {
+        let ((mut client, forwarded), mut answer) = (tokio::io::duplex(1_024), String::new());
+        client.write_all(b"PING\r\nQUIT\r\n").await.unwrap();
+        port.serve(Box::new(forwarded), address.parse().unwrap());
+        client.read_to_string(&mut answer).await.unwrap();
+        assert!(answer.starts_with(expected), "{answer}");
+    }
 }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread::{self, JoinHandle};
 
+use tokio::io::AsyncWriteExt;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Builder;
 use tokio::sync::mpsc;
@@ -22,6 +23,9 @@ use accounts::Accounts;
 use listener::{ListenError, ListeningSocket};
 use plugins::Plugins;
 use store::{Keyspace, Store};
+
+const UNPROTECTED: &[u8] =
+    b"-DENIED the leader of the cluster has no password: give all nodes the same atlas.password\r\n";
 
 /// The open port. Dropping it closes the port, once each connection has its responses.
 #[derive(Debug)]
@@ -195,10 +199,7 @@ impl Worker {
             let accepted = tokio::select! {
                 accepted = listener.accept() => accepted,
                 Some((stream, address)) = arriving.recv() => {
-                    if let Some(client) = self.admit() {
-                        let serving = self.connection(stream, address);
-                        Self::spawn(client, address, serving);
-                    }
+                    self.serve_forwarded(stream, address);
                     continue;
                 }
                 () = self.closing.cancelled() => return,
@@ -216,6 +217,18 @@ impl Worker {
                     tokio::time::sleep(std::time::Duration::from_millis(50)).await;
                 }
             }
+        }
+    }
+
+    /// The node that forwards a client may have a password that this one lacks.
+    fn serve_forwarded(&self, mut stream: Box<dyn ClientStream>, address: SocketAddr) {
+        let Some(client) = self.admit() else { return };
+        match self.port.options.is_safe_for(address) {
+            true => Self::spawn(client, address, self.connection(stream, address)),
+            false => Self::spawn(client, address, async move {
+                stream.write_all(UNPROTECTED).await?;
+                stream.shutdown().await
+            }),
         }
     }
 

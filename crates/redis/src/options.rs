@@ -77,6 +77,11 @@ impl AtlasOptions {
         self.address().map(|address| ListeningSocket::bind(address, 1_024, &self.tls)).transpose()
     }
 
+    /// Protected mode: a port on loopback without a password or accounts is for this machine alone.
+    pub(crate) fn is_safe_for(&self, client: SocketAddr) -> bool {
+        self.requires_auth() || is_loopback(client) || !self.address().is_some_and(is_loopback)
+    }
+
     /// Validates the options. Returns each problem with the key of its option.
     pub fn problems(&self) -> Vec<(&'static str, String)> {
         let mut problems = Vec::new();
@@ -88,7 +93,7 @@ impl AtlasOptions {
                     format!("\"{}\" is not an address and a port, such as 127.0.0.1:6379", self.listen);
                 problems.push(("listen", text));
             }
-            (false, Some(address)) if !guarded && !address.ip().to_canonical().is_loopback() => {
+            (false, Some(address)) if !guarded && !is_loopback(address) => {
                 let text = format!("{address} can be reached by others: set a password, accounts or TLS");
                 problems.push(("listen", text));
             }
@@ -104,4 +109,8 @@ impl AtlasOptions {
         problems.extend(self.tls.problem().map(|text| ("tls", text)));
         problems
     }
+}
+
+fn is_loopback(address: SocketAddr) -> bool {
+    address.ip().to_canonical().is_loopback()
 }

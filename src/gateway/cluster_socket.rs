@@ -18,6 +18,7 @@ use super::other_protocol::{self, send_json};
 use super::state::GatewayState;
 use crate::api;
 use base::Clock;
+use cluster::ForwardingNode;
 use session::{Caller, ConnectionHandler, Feed, FeedItem, Link, MethodFailure, SocketMessages};
 
 /// What a client can subscribe to, and whether it begins with it.
@@ -49,6 +50,7 @@ pub(super) fn serves(request: &RequestHead) -> bool {
 pub(super) async fn negotiate(
     gateway: &GatewayState,
     request: &RequestHead,
+    via: Option<ForwardingNode>,
 ) -> Result<(Response<()>, impl ConnectionHandler + use<>, Option<IpAddr>), HandshakeRejection> {
     let clock = gateway.shared.clock.clone();
     let talk = async move |caller, link, messages| {
@@ -58,7 +60,7 @@ pub(super) async fn negotiate(
             client.link.close_with(POLICY_VIOLATION, failure.code.into());
         }
     };
-    other_protocol::accept_messages(gateway, request, talk).await
+    other_protocol::accept_messages(gateway, request, via, talk).await
 }
 
 /// A message of a client.

@@ -14,6 +14,11 @@ pub(super) struct Follower {
     pub(super) metrics: Arc<ConnectionMetrics>,
 }
 
+/// The follower of a client with another protocol: what its session sends is translated first, so
+/// nothing is written through.
+#[derive(Debug)]
+pub(super) struct IndirectFollower(pub(super) ForwardingNode);
+
 /// A multicast group that counts what its members get.
 #[derive(Debug)]
 struct FollowerGroup {
@@ -24,6 +29,10 @@ struct FollowerGroup {
 impl Forwarder for Follower {
     fn node(&self) -> u64 {
         self.node.id
+    }
+
+    fn count_request(&self) {
+        self.node.count_request();
     }
 
     fn try_write_shared(&self, frames: &Bytes) -> bool {
@@ -37,6 +46,26 @@ impl Forwarder for Follower {
     fn leave_groups(&self) {
         self.node.leave_groups();
     }
+}
+
+impl Forwarder for IndirectFollower {
+    fn node(&self) -> u64 {
+        self.0.id
+    }
+
+    fn count_request(&self) {
+        self.0.count_request();
+    }
+
+    fn try_write_shared(&self, _: &Bytes) -> bool {
+        false
+    }
+
+    fn remote_socket(&self) -> Option<&dyn RemoteSocket> {
+        None
+    }
+
+    fn leave_groups(&self) {}
 }
 
 impl RemoteSocket for Follower {

@@ -48,6 +48,9 @@ macro_rules! service {
             .keep_alive(KEEP_ALIVE)
             .on_connect_ext(|io: &HttpStream<_>, data: &mut Extensions| {
                 data.insert(Arc::clone(&io.socket));
+                if let Some(node) = &io.via {
+                    data.insert(node.clone());
+                }
             })
             .expect(fn_service(expect::accept_body))
             .upgrade(fn_service(move |(request, framed)| upgrade::upgrade(upgrades.clone(), request, framed)))

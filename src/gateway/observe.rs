@@ -23,6 +23,7 @@ use super::expect::BODY_BYTES_MAX;
 use super::http_connections::HttpConnection;
 use super::state::GatewayState;
 use base::UserId;
+use cluster::ForwardingNode;
 use protocol::RequestId;
 use telemetry::{EndedSpan, RequestLabels, Span, SpanKind, current_request_id, enter_request};
 
@@ -38,6 +39,7 @@ pub(super) async fn observe<B: MessageBody + 'static>(
     let (length, offers) = (body_length(request.headers()), request.headers().contains_key(UPGRADE));
     let has_body = length != Some(0);
     request.extensions_mut().insert(id);
+    request.conn_data().into_iter().for_each(ForwardingNode::count_request);
     let method = method_label(request.method().as_str());
     let gateway = request.app_data::<Data<GatewayState>>().cloned();
     let trusted = gateway.as_ref().map_or(&[][..], |gateway| &gateway.proxies);

@@ -10,10 +10,12 @@ use actix_http::header::{HeaderValue, SEC_WEBSOCKET_PROTOCOL};
 use actix_http::{RequestHead, Response};
 
 use super::client_address::client_address;
+use super::follower::IndirectFollower;
 use super::handshake::{self, RequestedProtocol};
 use super::handshake_rejection::{HandshakeRejection, name, refuse};
 use super::http_connections::HttpStream;
 use super::state::GatewayState;
+use cluster::ForwardingNode;
 use protocol::{Dialect, RequestId};
 use session::websocket::Opcode;
 use session::{
@@ -49,10 +51,12 @@ pub(super) fn offers(request: &RequestHead, name: &str) -> bool {
     offered.map(str::trim).any(|offered| offered == name)
 }
 
-/// Checks the handshake of another protocol, and opens a session for it.
+/// Checks the handshake of another protocol, and opens a session for it. `via` is the follower
+/// that has its socket: the session is closed before that stops.
 pub(super) async fn accept(
     gateway: &GatewayState,
     request: &RequestHead,
+    via: Option<ForwardingNode>,
     subprotocol: Option<&'static str>,
     dialect: Dialect,
 ) -> Result<(Response<()>, VirtualConnection, Option<IpAddr>), HandshakeRejection> {
@@ -61,7 +65,11 @@ pub(super) async fn accept(
         response.headers_mut().insert(SEC_WEBSOCKET_PROTOCOL, HeaderValue::from_static(name));
     }
     let address = client_address(request.peer_addr, request.headers(), &gateway.proxies);
-    Ok((response, open_session(gateway, request, address, dialect).await?, address))
+    let connection = open_session(gateway, request, address, dialect).await?;
+    if let Some(node) = via {
+        connection.set_forwarder(Box::new(IndirectFollower(node)));
+    }
+    Ok((response, connection, address))
 }
 
 /// Accepts a socket of plain messages. `talk` serves it by calling methods, until it returns or the
@@ -71,9 +79,10 @@ pub(super) async fn accept_messages<
 >(
     gateway: &GatewayState,
     request: &RequestHead,
+    via: Option<ForwardingNode>,
     talk: Talk,
 ) -> Result<(Response<()>, impl ConnectionHandler + use<Talk>, Option<IpAddr>), HandshakeRejection> {
-    let (response, connection, address) = accept(gateway, request, None, EXTENDED).await?;
+    let (response, connection, address) = accept(gateway, request, via, None, EXTENDED).await?;
     let serve = move |link: Arc<Link>, messages: SocketMessages| {
         actix_rt::spawn(async move {
             let (caller, commands) = Caller::new();

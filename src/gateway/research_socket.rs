@@ -17,6 +17,7 @@ use super::other_protocol::{self, send_json};
 use super::rest::RestShape;
 use super::state::GatewayState;
 use crate::api;
+use cluster::ForwardingNode;
 use research::{Examination, Hypothesis, Leaderboard};
 use session::{Caller, ConnectionHandler, Feed, FeedItem, Link, SocketMessages};
 
@@ -41,11 +42,12 @@ pub(super) fn serves(gateway: &GatewayState, request: &RequestHead) -> bool {
 pub(super) async fn negotiate(
     gateway: &GatewayState,
     request: &RequestHead,
+    via: Option<ForwardingNode>,
 ) -> Result<(Response<()>, impl ConnectionHandler + use<>, Option<IpAddr>), HandshakeRejection> {
     let begins_with = if request.uri.path() == LEADERBOARD { &CHANNELS[..1] } else { &[] };
     let followed = begins_with.iter().map(|channel| (*channel).to_owned()).collect();
     let serve = async move |caller, link: Arc<Link>, messages| talk(&caller, &link, messages, followed).await;
-    other_protocol::accept_messages(gateway, request, serve).await
+    other_protocol::accept_messages(gateway, request, via, serve).await
 }
 
 async fn talk(caller: &Caller, link: &Link, messages: SocketMessages, mut followed: Vec<String>) {

@@ -22,6 +22,7 @@ use super::rest::disconnected;
 use super::state::GatewayState;
 use super::{handshake, other_protocol};
 use ::socket_io::{Engine, EnginePacket, EngineSocket, SUBPROTOCOL_EVENTS, SocketIo, SocketIoHandshake};
+use cluster::ForwardingNode;
 use protocol::Dialect;
 use session::ConnectionHandler;
 
@@ -121,11 +122,13 @@ pub(super) async fn negotiate(
 pub(super) async fn negotiate_events(
     gateway: &GatewayState,
     request: &RequestHead,
+    via: Option<ForwardingNode>,
 ) -> Result<(Response<()>, impl ConnectionHandler + use<>, Option<IpAddr>), HandshakeRejection> {
     let missing =
         || HandshakeRejection::new("handshake", StatusCode::BAD_REQUEST, "socket_io.enabled is false");
     let io = gateway.socket_io.as_ref().ok_or_else(missing)?;
-    let accepted = other_protocol::accept(gateway, request, Some(SUBPROTOCOL_EVENTS), Dialect::LEGACY).await;
+    let accepted =
+        other_protocol::accept(gateway, request, via, Some(SUBPROTOCOL_EVENTS), Dialect::LEGACY).await;
     accepted.map(|(response, connection, address)| (response, io.event_socket(connection), address))
 }
 

@@ -37,27 +37,33 @@ async fn open<T: SocketStream>(
 ) -> io::Result<()> {
     let _work = framed.io_ref().socket.begin();
     let id = observe::request_id_from(request.head().headers());
-    let head = request.head();
+    let (head, via) = (request.head(), framed.io_ref().via.clone());
     if socket_io::serves(&gateway, head) {
         return other_protocol::begin(&gateway, framed, id, socket_io::negotiate(&gateway, head).await).await;
     }
     if graphql::serves(&gateway, head) {
-        return other_protocol::begin(&gateway, framed, id, graphql::negotiate(&gateway, head).await).await;
+        return other_protocol::begin(&gateway, framed, id, graphql::negotiate(&gateway, head, via).await)
+            .await;
     }
     if research_socket::serves(&gateway, head) {
-        let negotiated = research_socket::negotiate(&gateway, head).await;
+        let negotiated = research_socket::negotiate(&gateway, head, via).await;
         return other_protocol::begin(&gateway, framed, id, negotiated).await;
     }
     if cluster_socket::serves(head) {
-        return other_protocol::begin(&gateway, framed, id, cluster_socket::negotiate(&gateway, head).await)
-            .await;
+        return other_protocol::begin(
+            &gateway,
+            framed,
+            id,
+            cluster_socket::negotiate(&gateway, head, via).await,
+        )
+        .await;
     }
     if gateway.socket_io.is_some() && other_protocol::offers(head, SUBPROTOCOL_EVENTS) {
         return other_protocol::begin(
             &gateway,
             framed,
             id,
-            socket_io::negotiate_events(&gateway, head).await,
+            socket_io::negotiate_events(&gateway, head, via).await,
         )
         .await;
     }
@@ -66,7 +72,6 @@ async fn open<T: SocketStream>(
         Ok(accepted) => accepted,
         Err(refused) => return refuse(&gateway, framed, (refused, id)).await,
     };
-    let via = framed.io_ref().via.clone();
     match leave_http(&gateway, framed, response).await {
         Ok((io, early)) => {
             let shared = &gateway.shared;

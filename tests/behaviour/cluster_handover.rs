@@ -274,3 +274,18 @@ async fn a_follower_that_stops_closes_an_existing_client_with_1012_after_its_ans
     drop(socket);
     cluster.wait_for_exit(follower);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_follower_that_stops_closes_a_graphql_socket_with_1012() {
+    let mut cluster = Cluster::start("serve", "graphql.enabled = true");
+    let follower = (cluster.leader() + 1) % 3;
+    cluster.serves(follower);
+    let url = format!("ws://{}/graphql", cluster.members[follower].web);
+    let mut socket = MockWebSocket::connect_with(&url, "graphql-transport-ws").await;
+    socket.send_text(r#"{"type":"connection_init"}"#).await;
+    assert_eq!(receive(&mut socket).await["type"], "connection_ack");
+    cluster.signal(follower, "-TERM");
+    assert!(matches!(socket.receive().await, MockFrame::Close { code: 1012, .. }));
+    drop(socket);
+    cluster.wait_for_exit(follower);
+}

@@ -261,3 +261,17 @@ async fn a_write_is_replicated_although_connecting_and_sending_it_take_longer_th
     let leader = &cluster.members[cluster.leader()].clients;
     wait_for("the write is answered", || ask(leader, &set).ok().filter(|answer| answer.starts_with("+OK")));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_leader_counts_forwarded_requests_and_no_others() {
+    let cluster = Cluster::start("serve", "");
+    let leader = cluster.leader();
+    for (node, forwarded) in [(leader, 0), ((leader + 1) % 3, 2)] {
+        cluster.serves(node);
+        let before = cluster.metric(leader, "helios_link_requests_total");
+        let mut client = Client::connect(&cluster.url(node), &ClientOptions::default()).await.unwrap();
+        client.request("system:ping", &json!({})).await.unwrap();
+        cluster.http(node, "POST /api/v1/rpc/system:ping", "", &json!({})).unwrap();
+        assert_eq!(cluster.metric(leader, "helios_link_requests_total") - before, forwarded);
+    }
+}

@@ -23,6 +23,7 @@ impl InboundMessages {
         match decoded {
             Decoded::Message(Incoming::Request(request)) => {
                 message_counters.request.inc();
+                self.link.count_forwarded_request();
                 self.request(&request);
             }
             Decoded::Message(Incoming::Response(response)) => {

@@ -13,7 +13,7 @@ use serde_json::Value;
 use super::connection_session::ConnectionSession;
 use super::connection_traits::ConnectionHandler;
 use super::heartbeat::{self, Liveness};
-use super::link::{Link, NextWrite};
+use super::link::{Forwarder, Link, NextWrite};
 use super::shared::ServerState;
 use base::{Clock, StarlingId};
 use protocol::{Codec, EncodeError, Outgoing, Raw, RequestId};
@@ -56,6 +56,11 @@ impl VirtualConnection {
         let message_bytes_max = shared.options.get().message_bytes_max.0;
         let clock = shared.clock.clone();
         Self { handler, link, message_bytes_max, clock, frames: BytesMut::new(), taken: 0, was_full: false }
+    }
+
+    /// Notes that another node of a cluster has the socket of the peer.
+    pub fn set_forwarder(&self, forwarder: Box<dyn Forwarder>) {
+        self.link.set_forwarder(forwarder);
     }
 
     /// The id of the session.

@@ -16,6 +16,7 @@ use super::other_protocol;
 use super::rest::limit;
 use super::state::GatewayState;
 use ::graphql::{SUBPROTOCOL, serve_socket};
+use cluster::ForwardingNode;
 use session::{ConnectionHandler, Link, MessageSocket, SocketMessages};
 
 const PATH: &str = "/graphql";
@@ -42,6 +43,7 @@ pub(super) fn serves(gateway: &GatewayState, request: &RequestHead) -> bool {
 pub(super) async fn negotiate(
     gateway: &GatewayState,
     request: &RequestHead,
+    via: Option<ForwardingNode>,
 ) -> Result<(Response<()>, impl ConnectionHandler + use<>, Option<IpAddr>), HandshakeRejection> {
     let refused = |text: &str| HandshakeRejection::new("handshake", StatusCode::BAD_REQUEST, text);
     if !other_protocol::offers(request, SUBPROTOCOL) {
@@ -53,7 +55,7 @@ pub(super) async fn negotiate(
         .cloned()
         .ok_or_else(|| refused("there is no schema"))?;
     let (response, connection, address) =
-        other_protocol::accept(gateway, request, Some(SUBPROTOCOL), other_protocol::EXTENDED).await?;
+        other_protocol::accept(gateway, request, via, Some(SUBPROTOCOL), other_protocol::EXTENDED).await?;
     let serve = move |link: Arc<Link>, messages: SocketMessages| {
         actix_rt::spawn(serve_socket(schema, link, messages, connection));
     };

@@ -42,6 +42,11 @@ impl ForwardingNode {
         self.link.with(|link| link.try_write_shared(self.stream, bytes))
     }
 
+    /// Counts a request of this client in the metrics.
+    pub fn count_request(&self) {
+        self.link.0.lock().metrics.requests.inc();
+    }
+
     /// Identifies the link of this client, as long as anything of that link exists.
     pub fn link_id(&self) -> usize {
         Arc::as_ptr(&self.link.0).addr()

@@ -18,6 +18,9 @@ pub trait Forwarder: Debug + Send {
     /// The id of the node.
     fn node(&self) -> u64;
 
+    /// Counts a request that the node has forwarded.
+    fn count_request(&self);
+
     /// Writes frames that many connections get to the stream of this one: all of them without
     /// waiting, or nothing.
     fn try_write_shared(&self, frames: &Bytes) -> bool;
@@ -42,6 +45,14 @@ impl Link {
     /// Notes that another node of a cluster forwards the connection.
     pub fn set_forwarder(&self, forwarder: Box<dyn Forwarder>) {
         self.state.lock().forwarder = Some(forwarder);
+        self.is_forwarded.store(true, Ordering::Relaxed);
+    }
+
+    /// Counts a request, if another node forwards the connection.
+    pub(crate) fn count_forwarded_request(&self) {
+        if self.is_forwarded.load(Ordering::Relaxed) {
+            self.state.lock().forwarder.iter().for_each(|forwarder| forwarder.count_request());
+        }
     }
 
     /// The node of a cluster that forwards the connection, if one does.

@@ -20,6 +20,8 @@ impl Forwarder for Node {
         1
     }
 
+    fn count_request(&self) {}
+
     fn try_write_shared(&self, frames: &Bytes) -> bool {
         self.frames.try_send(frames.clone()).is_ok()
     }

@@ -44,6 +44,8 @@ pub struct Link {
     is_watched: AtomicBool,
     /// Whether its client opens another connection when it is asked to move.
     can_move: AtomicBool,
+    /// Whether it has a forwarder; saves other connections the lock.
+    is_forwarded: AtomicBool,
 }
 
 /// The interval at which a task looks at what the peer has done.
@@ -105,9 +107,20 @@ impl Link {
     ) -> Self {
         let state = Mutex::default();
         let liveness = AtomicU64::new(now.pack());
-        let (heard_count, is_watched, can_move) = Default::default();
+        let (heard_count, is_watched, can_move, is_forwarded) = Default::default();
         let id = ConnectionId::next();
-        Self { id, address, outbox_bytes_max, metrics, state, liveness, heard_count, is_watched, can_move }
+        Self {
+            id,
+            address,
+            outbox_bytes_max,
+            metrics,
+            state,
+            liveness,
+            heard_count,
+            is_watched,
+            can_move,
+            is_forwarded,
+        }
     }
 
     /// The number of the connection, for logs.

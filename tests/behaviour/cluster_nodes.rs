@@ -2,6 +2,7 @@
 
 #![expect(clippy::disallowed_methods, reason = "these tests have threads of their own")]
 
+use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::path::PathBuf;
@@ -9,6 +10,7 @@ use std::process::{Child, Command, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use serde_json::{Value, json};
 
 use crate::http::agent;
@@ -45,13 +47,17 @@ pub(crate) struct Cluster {
 /// The password of the user admin.
 const ADMIN_PASSWORD: &str = "the password of the cluster";
 
+/// While a node does not run, the system may offer its ports again, also to another test.
+static GIVEN_ADDRESSES: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+
 /// Addresses that nothing else on the machine uses.
 pub(crate) fn addresses<const COUNT: usize>() -> [String; COUNT] {
     let pid = std::process::id();
     let own = format!("127.{}.{}.{}", 64 + pid % 128, pid / 128 % 256, 1 + pid / 32_768 % 200);
     let host = if cfg!(target_os = "linux") { own } else { "127.0.0.1".to_owned() };
-    let bound = [(); COUNT].map(|()| TcpListener::bind((host.as_str(), 0)).unwrap());
-    bound.map(|listener| listener.local_addr().unwrap().to_string())
+    let free = || TcpListener::bind((host.as_str(), 0)).unwrap().local_addr().unwrap().to_string();
+    let mut given = GIVEN_ADDRESSES.lock();
+    [(); COUNT].map(|()| std::iter::repeat_with(free).find(|address| given.insert(address.clone())).unwrap())
 }
 
 pub(crate) fn wait_for<T>(what: &str, mut ask: impl FnMut() -> Option<T>) -> T {
@@ -91,8 +97,7 @@ impl Cluster {
 
     /// Makes room for one more node, which does not run yet.
     pub(crate) fn add_member(&mut self) {
-        let unused = |new: &[String; 4]| !new.iter().any(|address| self.uses(address));
-        let [clients, web, metrics, address] = std::iter::repeat_with(addresses).find(unused).unwrap();
+        let [clients, web, metrics, address] = addresses();
         let number = self.members.len();
         let directory = self.directory.path().join(number.to_string());
         let name = format!("node-{}", number + 1);
@@ -108,14 +113,6 @@ impl Cluster {
             environment: Vec::new(),
             child: None,
         });
-    }
-
-    /// Whether a member has the address: while it does not run, the system may give it to another.
-    pub(crate) fn uses(&self, address: &str) -> bool {
-        let has = |it: &Member| {
-            [&it.clients, &it.web, &it.metrics, &it.address].into_iter().any(|own| own == address)
-        };
-        self.members.iter().any(has)
     }
 
     /// Starts a node that knows all others.
@@ -158,7 +155,10 @@ impl Cluster {
         }
         let mut child = command.spawn().unwrap();
         let mut said = BufReader::new(child.stderr.take().unwrap()).lines().map_while(Result::ok);
-        assert!(said.any(|line| line.contains("is ready")), "{} does not start", member.name);
+        let mut lines = Vec::new();
+        let is_ready =
+            said.by_ref().inspect(|line| lines.push(line.clone())).any(|line| line.contains("is ready"));
+        assert!(is_ready, "{} does not start: {lines:?}", member.name);
         thread::spawn(move || said.for_each(drop));
         member.child = Some(child);
     }

@@ -23,8 +23,7 @@ fn call(cluster: &Cluster, number: usize, method: &str, payload: &Value) -> Valu
 #[test]
 fn the_console_is_on_its_own_port_of_each_node_and_only_there() {
     let mut cluster = Cluster::planned("serve", "");
-    let unused = |new: &[String; 3]| !new.iter().any(|address| cluster.uses(address));
-    let consoles = std::iter::repeat_with(addresses).find(unused).unwrap();
+    let consoles = addresses::<3>();
     for (number, address) in consoles.iter().enumerate() {
         cluster.members[number].environment.push(("HELIOS__CONSOLE__LISTEN", address.clone()));
         cluster.run(number);

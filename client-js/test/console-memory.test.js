@@ -2,17 +2,19 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { openBrowser, openPage, options } from './console-browser.js';
-import { startServer } from './helper.js';
+import { openBrowser, openPage, options, startFor } from './console-browser.js';
 
 const SECONDS = 60 * Number(process.env.HELIOS_CONSOLE_MINUTES ?? 10);
 
-test('live updates leave the memory of a page as it is', options, async () => {
-  const server = await startServer();
+test('live updates leave the memory of a page as it is', options, async (t) => {
+  const server = await startFor(t);
   const browser = await openBrowser();
+  t.after(() => browser.close());
   const page = await openPage(browser, server.http);
   await page.clock.install();
   await page.view('overview');
+  // The first lines take memory once. They come with the server's second sample, whose clock is the real one.
+  await page.waitForSelector('.chart .line', { state: 'attached', timeout: 60_000 });
   const devtools = await page.context().newCDPSession(page);
   const used = async () => {
     await devtools.send('HeapProfiler.collectGarbage');
@@ -26,6 +28,4 @@ test('live updates leave the memory of a page as it is', options, async () => {
   console.log(`KiB of the heap, ten times in ${SECONDS / 60} minutes: ${sizes.join(' ')}`);
   const [early, late] = [Math.max(...sizes.slice(3, 6)), Math.min(...sizes.slice(-3))];
   assert.ok(late < early * 1.1, `${early} KiB before, ${late} KiB at the end`);
-  await browser.close();
-  await server.stop();
 });

@@ -5,6 +5,7 @@
 
 #![expect(clippy::panic, reason = "a test ends where something is not as it must be")]
 
+mod connect;
 mod logs;
 mod proxy;
 mod server;

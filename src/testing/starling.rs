@@ -6,10 +6,12 @@ use std::time::Duration;
 
 use serde_json::Value;
 
+use super::connect::connect;
 use client::{Client, ClientError, ClientOptions, Received, Resume};
 use protocol::TOPIC_HELLO;
 
 /// A client that holds a state token, counts the messages it receives, and can resume its session.
+/// After a 503 with `Retry-After` it tries again, until [`ClientOptions::timeout`] has passed.
 ///
 /// ```no_run
 /// # async fn test() {
@@ -80,7 +82,7 @@ impl MockStarling {
     /// # Panics
     /// If the server refuses the connection.
     pub async fn connect_with(url: &str, options: ClientOptions) -> Self {
-        let mut peer = Client::connect(url, &options).await.expect("the server accepts");
+        let mut peer = connect(url, &options).await;
         let session = match options.plain {
             true => String::new(),
             false => hello(&mut peer).await["session"].as_str().unwrap_or_default().to_owned(),
@@ -278,7 +280,7 @@ impl MockStarling {
         let (token, topics) = (self.token.clone(), Some(self.topics.clone()));
         let resume = Resume { token, position, instance, attempt, topics, ..Resume::default() };
         let options = ClientOptions { resume: Some(resume), ..self.options.clone() };
-        let mut peer = Client::connect(&self.url, &options).await.expect("the server accepts");
+        let mut peer = connect(&self.url, &options).await;
         let hello = hello(&mut peer).await;
         let reported = &hello["recovery"];
         let session = hello["session"].as_str().unwrap_or_default().to_owned();

@@ -1,8 +1,10 @@
 //! Who is let in.
 
+use std::time::Duration;
+
 use helios::client::{Client, ClientOptions, ConnectError};
 use helios::config::Config;
-use helios::testing::TestServer;
+use helios::testing::{MockStarling, TestServer};
 
 use crate::wait::{found, until};
 
@@ -36,6 +38,27 @@ async fn a_full_server_says_so_and_has_room_again() {
     drop(first);
     until("a place is free", || server.starlings().count() == 1).await;
     server.peer().await;
+}
+
+#[tokio::test]
+async fn a_mock_client_waits_for_a_place() {
+    let server = limited(|config| config.connections.max = 1);
+    let other = server.peer().await;
+    let leaving = async {
+        until("it is refused", || count(&server, "full") > 0).await;
+        drop(other);
+    };
+    let (starling, ()) = tokio::join!(MockStarling::connect(server.ws_url()), leaving);
+    assert!(!starling.token().is_empty());
+}
+
+#[tokio::test]
+#[should_panic(expected = "Refused { status: 503")]
+async fn a_mock_client_gives_up_on_a_server_that_stays_full() {
+    let server = limited(|config| config.connections.max = 1);
+    let _other = server.peer().await;
+    let options = ClientOptions { timeout: Duration::from_secs(6), ..ClientOptions::default() };
+    MockStarling::connect_with(server.ws_url(), options).await;
 }
 
 #[tokio::test]

@@ -19,6 +19,9 @@ import { ConnectionError } from './errors.js';
 /** A connection that lasted this long resets the backoff. */
 const STABLE_MS = 5_000;
 
+/** Time between the attempts of a move. Newer servers say their own. */
+const ATTEMPT_DELAY_MS = 3_000;
+
 /** Uses one socket at a time, detects lost connections and reconnects with backoff. */
 export class Connection {
   /**
@@ -46,6 +49,8 @@ export class Connection {
     this.socket = null;
     /** The socket before the last move. It is closed once the session is resumed. @type {any} @private */
     this.former = null;
+    /** The sockets of a move that are not open yet, each with the address to fall back on. @type {Map<any, number>} @private */
+    this.candidates = new Map();
     /** @private */
     this.openedAt = 0;
     /** @type {any} */
@@ -102,34 +107,58 @@ export class Connection {
   }
 
   /**
-   * Make before break: opens a socket to the next address while the current one still works, and then changes to it.
-   * A balancer may lead to the node that stops several times in a row.
+   * Make before break: opens a socket to another address while the current one still works, and then changes to it.
+   * If an address is silent, the next one races it, as in Happy Eyeballs (RFC 8305).
    * @param {string[]} protocols
+   * @param {{ urls?: string[], attempt_delay_ms?: number }} advice from the server; own addresses among its `urls` are tried first
    */
-  move(protocols, retries = 9) {
-    const { socket } = this;
-    const turn = (this.turn = (this.turn + 1) % this.urls.length);
-    const again = () => this.socket === socket && retries && this.move(protocols, retries - 1);
-    try {
-      const next = new this.options.WebSocket(this.address, protocols);
-      // A close event follows.
-      next.onerror = () => {};
-      next.onclose = again;
-      next.onopen = () => {
-        if (this.socket === socket) {
-          this.former = this.release();
-          this.delays = [0];
-          this.reconnect(1012, 'moved');
-          this.turn = turn;
-          this.retryNow(next);
-        }
-        // The connection was lost meanwhile, or a listener has disconnected.
-        if (this.socket === next) this.handlers.opened();
-        else next.close();
+  move(protocols, { urls: named = [], attempt_delay_ms: delay = ATTEMPT_DELAY_MS }) {
+    const { socket, urls, candidates } = this;
+    const rank = (/** @type {number} */ turn) => +!named.includes(urls[turn].split('?')[0]);
+    const turns = urls.map((_, step) => (this.turn + 1 + step) % urls.length).sort((a, b) => rank(a) - rank(b));
+    const [first] = turns;
+    let attempts = 0;
+    const start = () => {
+      const turn = turns.shift();
+      if (this.socket !== socket || turn === undefined) return;
+      attempts += 1;
+      /** @type {any} */
+      let next;
+      const failed = () => {
+        candidates.delete(next);
+        turns.push(turn);
+        // A balancer may lead to the node that stops several times in a row.
+        if (attempts < urls.length || (!candidates.size && attempts < 10)) start();
       };
-    } catch {
-      again();
-    }
+      try {
+        next = new this.options.WebSocket(urls[turn], protocols);
+        candidates.set(next, rank(first) < rank(turn) ? first : turn);
+        // A close event follows.
+        next.onerror = () => {};
+        next.onclose = failed;
+        next.onopen = () => this.changeTo(next, turn);
+      } catch {
+        failed();
+      }
+    };
+    const race = () => {
+      start();
+      if (this.socket === socket) setTimeout(race, delay);
+    };
+    race();
+  }
+
+  /** @param {any} next the first open socket of a move @param {number} turn its address @private */
+  changeTo(next, turn) {
+    this.candidates.delete(next);
+    this.former = this.release();
+    this.delays = [0];
+    this.reconnect(1012, 'moved');
+    this.turn = turn;
+    this.retryNow(next);
+    // A listener may have disconnected.
+    if (this.socket === next) this.handlers.opened();
+    else next.close(1000);
   }
 
   /** @param {any} [socket] one that is open already */
@@ -192,11 +221,19 @@ export class Connection {
     this.open(socket);
   }
 
-  /** Detaches the socket, so that its late events are ignored. */
+  /** Detaches the socket, so that its late events are ignored, and ends its move. */
   release() {
     const socket = this.socket;
     if (socket) socket.onopen = socket.onmessage = socket.onclose = null;
     this.socket = null;
+    for (const [candidate, fallback] of this.candidates) {
+      candidate.onopen = candidate.onclose = null;
+      // Without a code, it would count as blocked by the network.
+      candidate.close(1000);
+      // The last one has been silent for the shortest time. A reconnect takes the next address.
+      this.turn = (fallback || this.urls.length) - 1;
+    }
+    this.candidates.clear();
     return socket;
   }
 

@@ -57,8 +57,8 @@ afterEach(async (context) => {
   while (cleanups.length) await cleanups.pop()(context);
 });
 
-async function startMachines(count) {
-  const machines = new Machines(count, CONFIG);
+async function startMachines(count, { named = false } = {}) {
+  const machines = new Machines(count, CONFIG, named);
   cleanups.push(() => machines.remove());
   cleanups.push(({ passed }) => passed === false && machines.lastLogLines().forEach((line) => console.log(`# ${line}`)));
   await machines.whole();
@@ -100,10 +100,10 @@ for (const count of [3, 5]) {
 }
 
 /** A balancer that knows nothing but TCP: each connection goes to the next node. */
-async function tcpBalancer(machines) {
+async function tcpBalancer(machines, nodes = machines.numbers) {
   let turn = 0;
   const server = createServer({ noDelay: true }, (client) => {
-    const [host, port] = machines.address(machines.numbers[(turn += 1) % machines.numbers.length]).split(':');
+    const [host, port] = machines.address(nodes[(turn += 1) % nodes.length]).split(':');
     const node = connect({ host, port, noDelay: true });
     client.on('error', () => node.destroy()).pipe(node).on('error', () => client.destroy()).pipe(client);
   });
@@ -169,20 +169,24 @@ function countingSockets(WebSocket, counts) {
 }
 
 test('a client of a follower that stops opens its next socket before the old one is closed', { skip }, async () => {
-  const machines = await startMachines(3);
+  const machines = await startMachines(3, { named: true });
   const leader = await machines.whole();
   const [stopping, staying] = machines.numbers.filter((node) => node !== leader);
-  const connect = async (nodes) => {
+  const url = (node) => `ws://${machines.address(node)}/ws`;
+  const connect = async (urls) => {
     const [counts, losses] = [[], []];
-    const urls = nodes.map((node) => `ws://${machines.address(node)}/ws`);
     const client = new Starling(urls, { WebSocket: countingSockets(new Starling(urls).options.WebSocket, counts) });
     cleanups.push(() => client.disconnect());
     client.events.on('disconnected', ({ reason }) => losses.push(reason));
     await Promise.all([client.events.once('token'), client.connect()]);
     return { client, counts, losses };
   };
+  const unnamed = await tcpBalancer(machines, [staying]);
   // The address that it tries first is that of the same node.
-  const [moving, other] = [await connect([stopping, stopping, staying]), await connect([staying, leader])];
+  const [moving, other] = [await connect([url(stopping), url(stopping), unnamed]), await connect([staying, leader].map(url))];
+  const silent = await silentNode();
+  const racing = await connect([url(stopping), silent.url, unnamed]);
+  const guided = await connect([url(stopping), unnamed, url(leader)]);
   const recovered = moving.client.events.once('recovered');
   const slow = moving.client.request('demo:slow', { ms: 500 });
   assert.equal(await machines.end(stopping, 'SIGTERM'), 0);
@@ -191,4 +195,16 @@ test('a client of a follower that stops opens its next socket before the old one
   await until('the old socket is closed', () => moving.counts.length === 3);
   assert.deepEqual([moving.counts, moving.losses], [[1, 2, 1], ['moved']]);
   assert.deepEqual([other.counts, other.losses], [[1], []], 'clients of other nodes stay');
+  await until('the attempt at the silent node has ended', () => silent.sockets[0]?.destroyed || racing.counts.includes(0));
+  assert.deepEqual(racing.losses, ['moved']);
+  assert.deepEqual([guided.losses, guided.client.connection.address], [['moved'], url(leader)], 'a node that was named comes first');
 });
+
+/** An address that takes connections and never answers, like a node that is paused. */
+async function silentNode() {
+  const sockets = [];
+  const server = createServer((socket) => sockets.push(socket.on('error', () => {}).resume()));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  cleanups.push(() => server.close(), () => sockets.forEach((socket) => socket.destroy()));
+  return { url: `ws://127.0.0.1:${server.address().port}/ws`, sockets };
+}

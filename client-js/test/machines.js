@@ -24,8 +24,9 @@ export const skip = (() => {
 })();
 
 export class Machines {
-  /** @param {number} count @param {string} config the text of the configuration file */
-  constructor(count, config) {
+  /** @param {number} count @param {string} config the text of the configuration file @param {boolean} named whether nodes tell clients their URLs */
+  constructor(count, config, named = false) {
+    this.named = named;
     this.numbers = Array.from({ length: count }, (_, at) => at + 1);
     this.home = mkdtempSync(join(tmpdir(), 'helios-machines-'));
     this.children = new Map();
@@ -57,6 +58,7 @@ export class Machines {
     const env = {
       ...process.env,
       HELIOS__TELEMETRY__LISTEN: `${NET}.${node}:9100`,
+      HELIOS__CLUSTER__CLIENT_URL: this.named ? `ws://${this.address(node)}/ws` : '',
       HELIOS__CLUSTER__TLS__CA: file('ca.pem'),
       HELIOS__CLUSTER__TLS__CERT: file(`node-${node}.pem`),
       HELIOS__CLUSTER__TLS__KEY: file(`node-${node}-key.pem`),

@@ -124,10 +124,11 @@ const SECRETS: [&str; 11] = [
 ];
 
 /// The names, addresses and files of one node of a cluster, as JSON pointers.
-const OF_ONE_NODE: [&str; 14] = [
+const OF_ONE_NODE: [&str; 15] = [
     "/atlas/listen",
     "/atlas/tls",
     "/cluster/advertise",
+    "/cluster/client_url",
     "/cluster/join",
     "/cluster/listen",
     "/cluster/node",

@@ -57,8 +57,8 @@ impl ForwardedConnections {
 async fn move_clients(starlings: Starlings, mut departures: broadcast::Receiver<Departure>) {
     loop {
         match departures.recv().await {
-            Ok(Departure { node, window_ms }) => {
-                starlings.announce_move(node, Duration::from_millis(window_ms))
+            Ok(Departure { node, window_ms, urls }) => {
+                starlings.announce_move(node, Duration::from_millis(window_ms), &urls)
             }
             // Their clients reconnect as after any lost connection.
             Err(RecvError::Lagged(_)) => {}

@@ -14,7 +14,7 @@ chat = { subscribe = \"everyone\", publish = \"everyone\", history_size = 1000, 
 channels = { subscribe = \"everyone\", publish = \"everyone\", history_size = 10 }
 ";
 
-const MOVES: &str = "helios-starling.v1, helios-starling.move";
+pub(crate) const MOVES: &str = "helios-starling.v1, helios-starling.move";
 
 pub(crate) async fn publish(
     cluster: &Cluster,
@@ -91,7 +91,7 @@ fn request(number: u8, method: &str, payload: &Value) -> String {
     message(json!({ "type": "request", "requestId": id, "method": method, "payload": payload }))
 }
 
-async fn receive(socket: &mut MockWebSocket) -> Value {
+pub(crate) async fn receive(socket: &mut MockWebSocket) -> Value {
     match socket.receive().await {
         MockFrame::Text(text) => serde_json::from_str(&text).unwrap(),
         other => panic!("{other:?}"),
@@ -99,7 +99,7 @@ async fn receive(socket: &mut MockWebSocket) -> Value {
 }
 
 /// A socket whose session has a token, and that token.
-async fn with_token(url: &str, subprotocols: &str) -> (MockWebSocket, Value) {
+pub(crate) async fn with_token(url: &str, subprotocols: &str) -> (MockWebSocket, Value) {
     let mut socket = MockWebSocket::connect_with(url, subprotocols).await;
     receive(&mut socket).await;
     socket.send_text(request(1, "starling:state", &Value::Null)).await;

@@ -24,6 +24,7 @@ mod cli_universe;
 mod client_cases;
 mod cluster;
 mod cluster_audit;
+mod cluster_client_urls;
 mod cluster_clients;
 mod cluster_events;
 mod cluster_faults;

@@ -24,6 +24,8 @@ export class Connection {
     socket: any;
     /** The socket before the last move. It is closed once the session is resumed. @type {any} @private */
     private former;
+    /** The sockets of a move that are not open yet, each with the address to fall back on. @type {Map<any, number>} @private */
+    private candidates;
     /** @private */
     private openedAt;
     /** @type {any} */
@@ -48,11 +50,17 @@ export class Connection {
      */
     drop(code?: number, reason?: string): void;
     /**
-     * Make before break: opens a socket to the next address while the current one still works, and then changes to it.
-     * A balancer may lead to the node that stops several times in a row.
+     * Make before break: opens a socket to another address while the current one still works, and then changes to it.
+     * If an address is silent, the next one races it, as in Happy Eyeballs (RFC 8305).
      * @param {string[]} protocols
+     * @param {{ urls?: string[], attempt_delay_ms?: number }} advice from the server; own addresses among its `urls` are tried first
      */
-    move(protocols: string[], retries?: number): void;
+    move(protocols: string[], { urls: named, attempt_delay_ms: delay }: {
+        urls?: string[];
+        attempt_delay_ms?: number;
+    }): void;
+    /** @param {any} next the first open socket of a move @param {number} turn its address @private */
+    private changeTo;
     /** @param {any} [socket] one that is open already */
     open(socket?: any): void;
     /** Marks the connection as ready for application messages. */
@@ -63,7 +71,7 @@ export class Connection {
      * @internal
      */
     retryNow(socket?: any): void;
-    /** Detaches the socket, so that its late events are ignored. */
+    /** Detaches the socket, so that its late events are ignored, and ends its move. */
     release(): any;
     /**
      * @param {number} code

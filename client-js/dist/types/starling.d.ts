@@ -12,8 +12,8 @@
  * @property {{ expiresIn: number }} token the client received a new session token
  * @property {{ user: { userId: string, username: string } | null, reason: string | null }} account a user logged in, or the login ended
  * @property {any} hello the server's `hello`
- * @property {{ reconnect_after_ms: number, move?: boolean }} draining the server is shutting down, or with `move` the node of a cluster that
- *   the client is connected to
+ * @property {{ reconnect_after_ms: number, move?: boolean, urls?: string[], attempt_delay_ms?: number }} draining the server is shutting
+ *   down, or with `move` the node of a cluster that the client is connected to; `urls` are nodes that go on
  * @property {StarlingError} error an error reported by the server, an invalid message, or an error in a local method
  * @property {{ topic: string, data: any }} unhandled a notification without a handler
  * @property {{ direction: 'in' | 'out', data: string | ArrayBuffer | Uint8Array }} frame every frame, for debugging
@@ -282,12 +282,14 @@ export type Events = {
      */
     hello: any;
     /**
-     * the server is shutting down, or with `move` the node of a cluster that
-     * the client is connected to
+     * the server is shutting
+     * down, or with `move` the node of a cluster that the client is connected to; `urls` are nodes that go on
      */
     draining: {
         reconnect_after_ms: number;
         move?: boolean;
+        urls?: string[];
+        attempt_delay_ms?: number;
     };
     /**
      * an error reported by the server, an invalid message, or an error in a local method

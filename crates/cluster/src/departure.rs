@@ -1,18 +1,46 @@
 //! A node that stops tells the others, so that its clients keep their sockets until they have
 //! moved.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use tokio::time::{Instant, timeout};
 
 use crate::node::RaftNode;
-use crate::wire::{Departure, NodeRequest};
+use crate::wire::{Departure, NodeRequest, NodeResponse};
 
 /// How long a leader that stops waits for a follower to take note of it.
 const NOTICE_WAIT: Duration = Duration::from_millis(200);
 
+/// How long a node that stops waits for the others to say whether they can take its clients.
+const PROBE_WAIT: Duration = Duration::from_secs(1);
+
 impl RaftNode {
+    /// The URL of this node, if it has one and can take clients.
+    pub(crate) fn client_url(&self) -> Option<String> {
+        let unable = self.draining.load(Ordering::Relaxed) || self.lacks_link.load(Ordering::Relaxed);
+        let url = &self.options.client_url;
+        (!url.is_empty() && !unable && self.leader().is_some()).then(|| url.clone())
+    }
+
+    /// Asks all members for their [`RaftNode::client_url`]. Heartbeats would not do: only the
+    /// leader has them, and a node that stops still answers them.
+    pub(crate) async fn client_urls(&self) -> Vec<String> {
+        if self.options.client_url.is_empty() {
+            return Vec::new();
+        }
+        let members = self.server_metrics().membership_config;
+        let others = members.membership().nodes().filter(|(id, _)| **id != self.id());
+        let probes =
+            others.map(|(_, member)| timeout(PROBE_WAIT, self.ask(&member.address, NodeRequest::Describe)));
+        let urls = join_all(probes).await.into_iter().filter_map(|answer| match answer {
+            Ok(Ok(NodeResponse::Description(node))) => node.client_url,
+            _ => None,
+        });
+        urls.chain(self.client_url()).collect()
+    }
+
     /// Takes note that another node stops. Returns whether the server of this one has heard of it.
     pub(crate) fn note_departure(&self, departure: Departure) -> bool {
         let now = self.server_metrics();
@@ -32,11 +60,11 @@ impl RaftNode {
     /// Tells the followers that this leader stops. One that does not hear it disconnects its
     /// clients at the change.
     pub(crate) async fn announce_handover(&self) {
-        let (departure, members) =
-            (Departure { node: self.id(), window_ms: 0 }, self.server_metrics().membership_config);
+        let departure = Departure { node: self.id(), window_ms: 0, urls: Vec::new() };
+        let members = self.server_metrics().membership_config;
         let others = members.membership().nodes().filter(|(id, _)| **id != self.id());
-        let notices =
-            others.map(|(_, member)| (self.ask)(member.address.clone(), NodeRequest::Leaving(departure)));
+        let notices = others
+            .map(|(_, member)| (self.ask)(member.address.clone(), NodeRequest::Leaving(departure.clone())));
         drop(timeout(NOTICE_WAIT, join_all(notices)).await);
     }
 }

@@ -196,7 +196,13 @@ impl RaftNode {
 
     pub(crate) fn describe(&self) -> Description {
         let leader = self.leader().map(|(_, member)| member.address);
-        Description { node: self.id(), member: self.member.clone(), belongs: self.belongs(), leader }
+        Description {
+            node: self.id(),
+            member: self.member.clone(),
+            belongs: self.belongs(),
+            leader,
+            client_url: self.client_url(),
+        }
     }
 
     pub(crate) fn leader(&self) -> Option<(u64, Member)> {

@@ -50,6 +50,8 @@ pub(crate) struct RaftNode {
     pub(crate) heard: Mutex<Option<Instant>>,
     /// Whether attempts to open a link to the current leader have failed for a while.
     pub(crate) lacks_link: AtomicBool,
+    /// Whether it has closed its ports for clients, because it stops.
+    pub(crate) draining: AtomicBool,
     /// Nodes that have said that they stop.
     pub(crate) departures: broadcast::Sender<Departure>,
     /// The last term whose leader has said so, and when.
@@ -125,6 +127,7 @@ impl RaftNode {
             changing,
             heard: Mutex::default(),
             lacks_link: AtomicBool::new(false),
+            draining: AtomicBool::new(false),
             departures: broadcast::Sender::new(16),
             ending_term: Mutex::default(),
             transfers: Transfers::default(),

@@ -23,6 +23,9 @@ pub struct ClusterOptions {
     pub listen: String,
     /// The address and port at which others reach it; "" is that in peers, or listen.
     pub advertise: String,
+    /// The URL by which clients know this node, such as `wss://node-1.example.com/ws`. Set it on
+    /// all nodes, and one that stops tells its clients which others are up; "" keeps that private.
+    pub client_url: String,
     /// All nodes that a new cluster begins with, as "name:host:port". It begins once all of them
     /// run. Later starts need no peers.
     pub peers: Vec<String>,
@@ -93,6 +96,7 @@ impl Default for ClusterOptions {
             node: "node-1".to_owned(),
             listen: "127.0.0.1:7001".to_owned(),
             advertise: String::new(),
+            client_url: String::new(),
             peers: Vec::new(),
             join: Vec::new(),
             reads: ReadConsistency::Linearizable,
@@ -181,6 +185,11 @@ impl ClusterOptions {
             !is_unspecified,
             format!("others cannot reach {}: set the address for them", self.address()),
         );
+        check(
+            "client_url",
+            self.client_url.is_empty() || is_public_socket_url(&self.client_url),
+            "must be like wss://node-1.example.com/ws, without credentials or a query".to_owned(),
+        );
         for address in &self.join {
             check("join", is_address(address), format!("\"{address}\" is not a host and a port"));
         }
@@ -204,6 +213,12 @@ impl ClusterOptions {
 /// Whether a text can name a node.
 pub(crate) fn is_name(text: &str) -> bool {
     !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte))
+}
+
+/// Whether a text is a WebSocket URL that every client may see.
+fn is_public_socket_url(text: &str) -> bool {
+    let is_socket = |url: http::Uri| matches!(url.scheme_str(), Some("ws" | "wss"));
+    text.parse().is_ok_and(is_socket) && !text.contains(['@', '?', '#'])
 }
 
 fn is_address(text: &str) -> bool {

@@ -110,10 +110,22 @@ impl Relay {
         LeaderLease::new(Arc::clone(&self.node))
     }
 
+    /// Notes that this node stops, so that no other one sends its clients here.
+    pub fn begin_drain(&self) {
+        self.node.draining.store(true, Ordering::Relaxed);
+    }
+
+    /// The `cluster.client_url` of each node that can take clients now; none if this node lacks
+    /// that option. Takes a second if a node is silent.
+    pub async fn client_urls(&self) -> Vec<String> {
+        self.node.client_urls().await
+    }
+
     /// Before this node stops: makes the leader ask the clients that it forwards to move to another
     /// node, spread over `window`. Returns whether they are asked.
     pub async fn announce_departure(&self, window: Duration) -> bool {
-        let departure = Departure { node: self.node.id(), window_ms: window.as_millis() as u64 };
+        let urls = self.client_urls().await;
+        let departure = Departure { node: self.node.id(), window_ms: window.as_millis() as u64, urls };
         let ask =
             async { exchange(&mut self.dial_leader().await?, &NodeRequest::Leaving(departure), &[]).await };
         matches!(timeout(NOTICE_WAIT, ask).await, Ok(Ok((NodeResponse::Done(heard), _))) if heard == true)

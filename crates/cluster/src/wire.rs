@@ -119,12 +119,15 @@ pub enum NodeRequest {
 }
 
 /// A node that stops. It keeps the connections of its clients until they have moved.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Departure {
     /// Its id.
     pub node: u64,
     /// The milliseconds over which its clients are to be spread.
     pub window_ms: u64,
+    /// The `cluster.client_url` of the nodes that can take them.
+    #[serde(default)]
+    pub urls: Vec<String>,
 }
 
 /// A port for clients.
@@ -224,6 +227,9 @@ pub struct Description {
     pub belongs: bool,
     /// Where the leader is, if it knows one.
     pub leader: Option<String>,
+    /// Its `cluster.client_url`, while it can take clients.
+    #[serde(default)]
+    pub client_url: Option<String>,
 }
 
 /// Writes a message.

@@ -29,7 +29,7 @@ enum Command {
     /// Reads the configuration again. Says why.
     Reload(&'static str),
     /// Leaves everything to the next leader and says so, then stops once the clients have moved.
-    HandOver(HandoverCause, oneshot::Sender<()>),
+    HandOver { cause: HandoverCause, urls: Vec<String>, done: oneshot::Sender<()> },
     /// Ends all connections at once.
     Abandon,
 }
@@ -88,10 +88,10 @@ impl Leading {
     }
 
     /// Finishes running requests, and completes when the store has everything for the next leader.
-    /// The server ends when its clients have moved there.
-    pub(super) async fn hand_over(&self, cause: HandoverCause) {
+    /// The server ends when its clients have moved there. They are told of the nodes at `urls`.
+    pub(super) async fn hand_over(&self, cause: HandoverCause, urls: Vec<String>) {
         let (done, handed_over) = oneshot::channel();
-        let _ = self.commands.send(Command::HandOver(cause, done));
+        let _ = self.commands.send(Command::HandOver { cause, urls, done });
         // If the server has ended, there is nothing to wait for.
         let _ = handed_over.await;
     }
@@ -112,10 +112,10 @@ async fn work(mut server: RunningServer, listener: TcpListener, mut asked: mpsc:
                     let config = server.config().clone();
                     actix_rt::spawn(async move { config.reload(source).await });
                 }
-                Some(Command::HandOver(cause, done)) => {
+                Some(Command::HandOver { cause, urls, done }) => {
                     // Only `Abandon` can follow.
                     let moving = tokio::select! {
-                        moving = server.hand_over((cause == HandoverCause::Stop).then_some(&listener)) => moving,
+                        moving = server.hand_over((cause == HandoverCause::Stop).then_some(&listener), &urls) => moving,
                         _ = asked.recv() => return server.abandon().await,
                     };
                     let _ = done.send(());

@@ -23,6 +23,7 @@ pub(super) enum Serving {
 impl Serving {
     /// Completes when the clients have moved, or were disconnected.
     pub(super) async fn drain(self, node: &ClusterNode, options: GatewayOptions) {
+        node.relay().begin_drain();
         match self {
             Self::Follower(clients) => clients.drain(options).await,
             Self::Leader(mut server, tenure) => {
@@ -43,7 +44,7 @@ pub(super) async fn step_down(
     transfer: impl Future<Output = ()>,
 ) -> bool {
     tokio::select! {
-        () = server.hand_over(cause) => {}
+        () = async { server.hand_over(cause, relay.client_urls().await).await } => {}
         () = lost(tenure) => {
             tracing::warn!("the leader has lost its majority while it handed over: unfinished requests are lost");
             server.abandon();

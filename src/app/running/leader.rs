@@ -74,8 +74,12 @@ impl RunningServer {
     /// Finishes running requests, and leaves sessions and topics to the next leader.
     /// Clients that can move keep their sockets (make before break). The server writes nothing
     /// after this. `closing` is its listener, if that is to refuse new clients; otherwise they wait
-    /// in its backlog.
-    pub(in crate::app) async fn hand_over(&mut self, closing: Option<&TcpListener>) -> MovingClients {
+    /// in its backlog. `urls` are the nodes that can take clients.
+    pub(in crate::app) async fn hand_over(
+        &mut self,
+        closing: Option<&TcpListener>,
+        urls: &[String],
+    ) -> MovingClients {
         let started = Instant::now();
         if closing.is_none() {
             self.handle.pause().await;
@@ -88,7 +92,7 @@ impl RunningServer {
         self.stop_work().await;
         self.handle.pause().await;
         let starlings = &self.gateway.starlings;
-        let mut moving = starlings.hand_over(self.move_window());
+        let mut moving = starlings.hand_over(self.move_window(), urls);
         // The HTTP server has its socket until it ends. Where that cannot be shut down, as on
         // macOS, it answers 503.
         if closing.is_some_and(|listener| SockRef::from(listener).shutdown(Shutdown::Read).is_err()) {

@@ -29,20 +29,23 @@ impl MovingClients {
 impl Starlings {
     /// Asks the peers whose connections a node of a cluster forwards to move to another one, each
     /// at a random time within `window`. Those that cannot move are closed with code 1012, once
-    /// they have their answers.
-    pub fn announce_move(&self, node: u64, window: Duration) {
+    /// they have their answers. `urls` names nodes that can take them, and may be empty.
+    pub fn announce_move(&self, node: u64, window: Duration, urls: &[String]) {
         let mut random = Random::from_system();
         for session in self.sessions() {
-            session.announce_move(node, random.up_to(window));
+            session.announce_move(node, random.up_to(window), urls);
         }
     }
 
     /// Before another node leads: asks all peers that can move to do so within `window`, and closes
-    /// the connections of the others.
-    pub fn hand_over(&self, window: Duration) -> MovingClients {
+    /// the connections of the others. `urls` is as for [`Starlings::announce_move`].
+    pub fn hand_over(&self, window: Duration, urls: &[String]) -> MovingClients {
         let mut random = Random::from_system();
         MovingClients(
-            self.sessions().iter().filter_map(|session| session.hand_over(random.up_to(window))).collect(),
+            self.sessions()
+                .iter()
+                .filter_map(|session| session.hand_over(random.up_to(window), urls))
+                .collect(),
         )
     }
 

@@ -16,13 +16,19 @@ use protocol::{CloseCode, TOPIC_DRAINING};
 const LAST_ANSWERS: Duration = Duration::from_secs(5);
 const STEP: Duration = Duration::from_millis(5);
 
+/// How long a client waits for a silent address before it tries another one beside it. A follower
+/// keeps its socket for a second, and a leader for five. Until the next leader serves, all
+/// addresses are silent, and more handshakes would only delay it.
+const FOLLOWER_ATTEMPT_DELAY_MS: u64 = 400;
+const LEADER_ATTEMPT_DELAY_MS: u64 = 3_000;
+
 impl Session {
     /// If `node` forwards the connection: asks a client that can move to do so after a while. Any
     /// other connection is closed then.
-    pub(crate) fn announce_move(self: Arc<Self>, node: u64, after: Duration) {
+    pub(crate) fn announce_move(self: Arc<Self>, node: u64, after: Duration, urls: &[String]) {
         let Some(link) = self.link().filter(|link| link.forwarding_node() == Some(node)) else { return };
         if link.can_move() && self.dialect.extensions {
-            return self.ask_to_move(after);
+            return self.ask_to_move(after, urls, FOLLOWER_ATTEMPT_DELAY_MS);
         }
         actix_rt::spawn(async move {
             sleep(after).await;
@@ -36,21 +42,26 @@ impl Session {
         });
     }
 
-    fn ask_to_move(self: &Arc<Self>, after: Duration) {
-        let advice = json!({ "reconnect_after_ms": after.as_millis() as u64, "move": true });
+    fn ask_to_move(self: &Arc<Self>, after: Duration, urls: &[String], attempt_delay_ms: u64) {
+        let advice = json!({
+            "reconnect_after_ms": after.as_millis() as u64,
+            "move": true,
+            "urls": urls,
+            "attempt_delay_ms": attempt_delay_ms,
+        });
         // Fails for a peer that has disconnected meanwhile.
         let _ = self.starling().notify(TOPIC_DRAINING, &advice);
     }
 
     /// Before another server continues the session: a client that can move is asked to, and keeps
     /// its socket, which is returned. Any other connection is closed.
-    pub(crate) fn hand_over(self: &Arc<Self>, after: Duration) -> Option<Arc<Link>> {
+    pub(crate) fn hand_over(self: &Arc<Self>, after: Duration, urls: &[String]) -> Option<Arc<Link>> {
         let link = self.link()?;
         if !(link.can_move() && self.dialect.extensions && self.is_resumable()) {
             link.close(CloseCode::Restart, "the server restarts");
             return None;
         }
-        self.ask_to_move(after);
+        self.ask_to_move(after, urls, LEADER_ATTEMPT_DELAY_MS);
         link.defer_close();
         self.detach_now();
         Some(link)

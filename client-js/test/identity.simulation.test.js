@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, before } from 'node:test';
+import { after, before, test } from 'node:test';
 
 import { Starling } from '../src/node.js';
 import { cable } from './cable.js';
@@ -31,6 +31,21 @@ after(async () => {
   Date.now = now;
   await server.stop();
   rmSync(dir, { recursive: true });
+});
+
+test('a logout during a refresh leaves the client connected, and logged out', async (t) => {
+  const client = new Starling(server.url);
+  t.after(() => client.disconnect());
+  await client.connect();
+  await client.account.register('hasty', PASSWORD);
+  for (let round = 0; round < 20; round += 1) {
+    const { refreshToken } = await client.request('auth:login', { username: 'hasty', password: PASSWORD });
+    // It is refused if the logout is faster.
+    const refreshed = client.request('auth:refresh', { refreshToken }).catch(() => {});
+    await client.request(round % 2 ? 'auth:logout' : 'auth:logoutAll', {});
+    await refreshed;
+    await assert.rejects(client.account.me(), { code: 'UNAUTHENTICATED' });
+  }
 });
 
 seeds('who somebody is', async (seed, random, upTo) => {

@@ -72,9 +72,15 @@ async fn login(ctx: Context, deps: AccountDeps, params: Credentials) -> Result<T
 }
 
 async fn refresh(ctx: Context, deps: AccountDeps, params: AuthRefreshParams) -> Result<Tokens, MethodError> {
-    let mine = has_session(&ctx).then(|| owner(&ctx).user()).flatten();
+    let before = owner(&ctx);
+    let mine = before.user().filter(|_| has_session(&ctx));
     let logged_in = deps.accounts.refresh(&caller_of(&ctx), &params.refresh_token, mine).await?;
-    bind_session(&ctx, &logged_in.principal)?;
+    if mine.is_some() {
+        // A session that has logged out meanwhile stays so, or its own logout would close it.
+        rebind_session(ctx.starling(), &before, &logged_in.principal);
+    } else {
+        bind_session(&ctx, &logged_in.principal)?;
+    }
     Ok(tokens(logged_in))
 }
 

@@ -40,6 +40,8 @@ export function seeds(what, simulate) {
         }).finally(() => clearTimeout(timer));
       }
     };
-    await Promise.all(Array.from({ length: AT_ONCE }, worker));
+    const workers = Array.from({ length: AT_ONCE }, worker);
+    // After a failure, the others must end before their server does, or their clients reconnect for ever.
+    await Promise.all(workers).finally(() => Promise.allSettled(workers));
   });
 }

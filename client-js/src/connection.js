@@ -19,7 +19,7 @@ import { ConnectionError } from './errors.js';
 /** A connection that lasted this long resets the backoff. */
 const STABLE_MS = 5_000;
 
-/** Time between the attempts of a move. Newer servers say their own. */
+/** Time between the attempts of a move, if the server sends no `attempt_delay_ms`. */
 const ATTEMPT_DELAY_MS = 3_000;
 
 /** Uses one socket at a time, detects lost connections and reconnects with backoff. */
@@ -228,9 +228,9 @@ export class Connection {
     this.socket = null;
     for (const [candidate, fallback] of this.candidates) {
       candidate.onopen = candidate.onclose = null;
-      // Without a code, it would count as blocked by the network.
+      // After a close without a code, `withPolling` would fall back to long polling.
       candidate.close(1000);
-      // The last one has been silent for the shortest time. A reconnect takes the next address.
+      // The newest candidate decides. `reconnect` advances the turn by one, to its fallback.
       this.turn = (fallback || this.urls.length) - 1;
     }
     this.candidates.clear();

@@ -1,6 +1,7 @@
 import { Backoff } from './backoff.js';
 import { CLOSE_CODES } from './close-codes.js';
 import { ConnectionError } from './errors.js';
+import { raceAddresses } from './move.js';
 
 /** @typedef {'disconnected' | 'connecting' | 'connected'} State */
 
@@ -18,9 +19,6 @@ import { ConnectionError } from './errors.js';
 
 /** A connection that lasted this long resets the backoff. */
 const STABLE_MS = 5_000;
-
-/** Time between the attempts of a move, if the server sends no `attempt_delay_ms`. */
-const ATTEMPT_DELAY_MS = 3_000;
 
 /** Uses one socket at a time, detects lost connections and reconnects with backoff. */
 export class Connection {
@@ -49,8 +47,8 @@ export class Connection {
     this.socket = null;
     /** The socket before the last move. It is closed once the session is resumed. @type {any} @private */
     this.former = null;
-    /** The sockets of a move that are not open yet, each with the address to fall back on. @type {Map<any, number>} @private */
-    this.candidates = new Map();
+    /** Set during a move. @type {ReturnType<typeof raceAddresses> | null} @private */
+    this.cancelMove = null;
     /** @private */
     this.openedAt = 0;
     /** @type {any} */
@@ -108,49 +106,17 @@ export class Connection {
 
   /**
    * Make before break: opens a socket to another address while the current one still works, and then changes to it.
-   * If an address is silent, the next one races it, as in Happy Eyeballs (RFC 8305).
    * @param {string[]} protocols
-   * @param {{ urls?: string[], attempt_delay_ms?: number }} advice from the server; own addresses among its `urls` are tried first
+   * @param {import('./move.js').Advice} advice
    */
-  move(protocols, { urls: named = [], attempt_delay_ms: delay = ATTEMPT_DELAY_MS }) {
-    const { socket, urls, candidates } = this;
-    const rank = (/** @type {number} */ turn) => +!named.includes(urls[turn].split('?')[0]);
-    const turns = urls.map((_, step) => (this.turn + 1 + step) % urls.length).sort((a, b) => rank(a) - rank(b));
-    const [first] = turns;
-    let attempts = 0;
-    const start = () => {
-      const turn = turns.shift();
-      if (this.socket !== socket || turn === undefined) return;
-      attempts += 1;
-      /** @type {any} */
-      let next;
-      const failed = () => {
-        candidates.delete(next);
-        turns.push(turn);
-        // A balancer may lead to the node that stops several times in a row.
-        if (attempts < urls.length || (!candidates.size && attempts < 10)) start();
-      };
-      try {
-        next = new this.options.WebSocket(urls[turn], protocols);
-        candidates.set(next, rank(first) < rank(turn) ? first : turn);
-        // A close event follows.
-        next.onerror = () => {};
-        next.onclose = failed;
-        next.onopen = () => this.changeTo(next, turn);
-      } catch {
-        failed();
-      }
-    };
-    const race = () => {
-      start();
-      if (this.socket === socket) setTimeout(race, delay);
-    };
-    race();
+  move(protocols, advice) {
+    // The server may ask again, with other advice.
+    this.cancelMove?.();
+    this.cancelMove = raceAddresses(this, protocols, advice, (next, turn) => this.changeTo(next, turn));
   }
 
   /** @param {any} next the first open socket of a move @param {number} turn its address @private */
   changeTo(next, turn) {
-    this.candidates.delete(next);
     this.former = this.release();
     this.delays = [0];
     this.reconnect(1012, 'moved');
@@ -226,14 +192,10 @@ export class Connection {
     const socket = this.socket;
     if (socket) socket.onopen = socket.onmessage = socket.onclose = null;
     this.socket = null;
-    for (const [candidate, fallback] of this.candidates) {
-      candidate.onopen = candidate.onclose = null;
-      // After a close without a code, `withPolling` would fall back to long polling.
-      candidate.close(1000);
-      // The newest candidate decides. `reconnect` advances the turn by one, to its fallback.
-      this.turn = (fallback || this.urls.length) - 1;
-    }
-    this.candidates.clear();
+    const fallback = this.cancelMove?.();
+    this.cancelMove = null;
+    // `reconnect` advances the turn by one.
+    if (fallback !== undefined) this.turn = (fallback || this.urls.length) - 1;
     return socket;
   }
 

@@ -9,7 +9,7 @@ const advice = (urls) => ({ urls, attempt_delay_ms: 400 });
 
 /** A connection to the first of the hosts, with sockets that the test opens and fails. */
 function connected(t, hosts, wrap = (WebSocket) => WebSocket) {
-  t.mock.timers.enable({ apis: ['setTimeout'] });
+  t.mock.timers.enable({ apis: ['setTimeout', 'setInterval'] });
   const sockets = [];
   class WebSocket {
     closed = false;
@@ -81,6 +81,16 @@ for (const named of [[], ['ws://c/ws']]) {
     assert.equal(connection.address, 'ws://c/ws?token=1');
   });
 }
+
+test('a second request to move replaces the first', (t) => {
+  const { connection, sockets, pass, tried } = connected(t, ['a', 'b', 'c']);
+  connection.move([], advice());
+  connection.move([], advice(['ws://c/ws']));
+  assert.equal(sockets[0].closed, true);
+  sockets[1].onopen();
+  pass(10);
+  assert.equal(tried(), 'bc');
+});
 
 test('a disconnect ends the move, which is no reason for long polling', (t) => {
   const { connection, sockets, pass } = connected(t, ['a', 'b', 'c'], withPolling);

@@ -24,8 +24,8 @@ export class Connection {
     socket: any;
     /** The socket before the last move. It is closed once the session is resumed. @type {any} @private */
     private former;
-    /** The sockets of a move that are not open yet, each with the address to fall back on. @type {Map<any, number>} @private */
-    private candidates;
+    /** Set during a move. @type {ReturnType<typeof raceAddresses> | null} @private */
+    private cancelMove;
     /** @private */
     private openedAt;
     /** @type {any} */
@@ -51,14 +51,10 @@ export class Connection {
     drop(code?: number, reason?: string): void;
     /**
      * Make before break: opens a socket to another address while the current one still works, and then changes to it.
-     * If an address is silent, the next one races it, as in Happy Eyeballs (RFC 8305).
      * @param {string[]} protocols
-     * @param {{ urls?: string[], attempt_delay_ms?: number }} advice from the server; own addresses among its `urls` are tried first
+     * @param {import('./move.js').Advice} advice
      */
-    move(protocols: string[], { urls: named, attempt_delay_ms: delay }: {
-        urls?: string[];
-        attempt_delay_ms?: number;
-    }): void;
+    move(protocols: string[], advice: import("./move.js").Advice): void;
     /** @param {any} next the first open socket of a move @param {number} turn its address @private */
     private changeTo;
     /** @param {any} [socket] one that is open already */

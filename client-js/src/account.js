@@ -1,4 +1,4 @@
-import { ConnectionError } from './errors.js';
+import { ConnectionError, StarlingError } from './errors.js';
 import { newId } from './message.js';
 import { msUntilRefresh, refreshTimes } from './renewal.js';
 
@@ -30,6 +30,8 @@ export class Account {
     this.timer = null;
     /** Replaced whenever the server authenticates the session; null after a temporary failure. @type {object | null} */
     this.identity = {};
+    /** The latest logout; `pending` resolves with its end. @type {{ pending?: Promise<unknown> | null }} @private */
+    this.lastLogout = {};
     /** @type {any} */
     this.channel = null;
     /** Refresh tokens that this tab has used. @type {Set<string>} */
@@ -67,8 +69,7 @@ export class Account {
    * @returns {Promise<User>}
    */
   async login(username, password) {
-    const response = await this.client.request('auth:login', { username, password });
-    this.setLogin(response);
+    const response = await this.requestLogin('auth:login', { username, password });
     await this.refreshSession();
     const { userId, username: name, roles } = response;
     return { userId, username: name, roles };
@@ -80,9 +81,10 @@ export class Account {
    * @returns {Promise<User>}
    */
   async use({ accessToken, refreshToken, expiresIn }) {
-    const me = await this.client.request('auth:authenticate', { accessToken });
-    const seconds = expiresIn ?? Math.max(0, ((me.expiresAt ?? Date.now()) - Date.now()) / 1000);
-    this.setLogin({ ...me, accessToken, refreshToken: refreshToken ?? null, expiresIn: seconds });
+    const me = await this.requestLogin('auth:authenticate', { accessToken }, (user) => {
+      const seconds = expiresIn ?? Math.max(0, ((user.expiresAt ?? Date.now()) - Date.now()) / 1000);
+      return { ...user, accessToken, refreshToken: refreshToken ?? null, expiresIn: seconds };
+    });
     await this.refreshSession();
     return me;
   }
@@ -111,7 +113,7 @@ export class Account {
    * @param {string} newPassword
    */
   async changePassword(currentPassword, newPassword) {
-    this.setLogin(await this.client.request('auth:changePassword', { currentPassword, newPassword }));
+    await this.requestLogin('auth:changePassword', { currentPassword, newPassword });
   }
 
   /**
@@ -120,13 +122,30 @@ export class Account {
    */
   refresh() {
     const request = () => this.sendAuth('auth:refresh', { refreshToken: this.login_?.refreshToken });
-    this.refreshing ??= (this.channel ? this.refreshLocked(request) : request()).finally(() => {
+    this.refreshing ??= (this.channel ? this.refreshLocked(request) : request()).then(() => Boolean(this.login_)).finally(() => {
       this.refreshing = null;
     });
     return this.refreshing;
   }
 
   // Internal
+
+  /**
+   * Makes a request after any earlier logout, and keeps the login of its response unless a logout has followed it.
+   * @param {string} method
+   * @param {any} payload
+   * @param {(response: any) => any} toLogin
+   * @returns {Promise<any>}
+   * @private
+   */
+  async requestLogin(method, payload, toLogin = (response) => response) {
+    const { lastLogout } = this;
+    if (lastLogout.pending) await lastLogout.pending;
+    if (lastLogout !== this.lastLogout) throw new StarlingError('CONFLICT', 'logged out');
+    const response = await this.client.request(method, payload);
+    if (lastLogout === this.lastLogout) this.setLogin(toLogin(response));
+    return response;
+  }
 
   /**
    * Refreshes the tokens under a cross-tab lock, or requests them from the tab that holds it.
@@ -231,6 +250,9 @@ export class Account {
     const response = this.client.request(method, {});
     // If the page is reloaded before the server knows, it must not resume the session of the account.
     session?.storage?.removeItem(session.key);
+    /** @type {{ pending: any }} */
+    const logout = { pending: response.catch(() => {}).then(() => (logout.pending = null)) };
+    this.lastLogout = logout;
     this.clearLogin('logout');
     try {
       await response;
@@ -337,6 +359,8 @@ export class Account {
     } catch (error) {
       const { code, details } = /** @type {any} */ (error);
       if (code !== 'UNAUTHENTICATED') throw error;
+      // A password change may have revoked the token. Its response came first, maybe in the same tick.
+      await new Promise((resolve) => setTimeout(resolve));
       // A rejected refresh token ends the login; a rejected access token can be refreshed.
       const final = method === 'auth:refresh' || details?.reason === 'revoked' || !this.login_?.refreshToken;
       // A newer login is not affected.

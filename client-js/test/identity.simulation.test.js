@@ -5,6 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 import { Starling } from '../src/node.js';
 import { cable } from './cable.js';
@@ -33,20 +34,65 @@ after(async () => {
   rmSync(dir, { recursive: true });
 });
 
-test('a logout during a refresh leaves the client connected, and logged out', async (t) => {
-  const client = new Starling(server.url);
-  t.after(() => client.disconnect());
-  await client.connect();
-  await client.account.register('hasty', PASSWORD);
-  for (let round = 0; round < 20; round += 1) {
-    const { refreshToken } = await client.request('auth:login', { username: 'hasty', password: PASSWORD });
-    // It is refused if the logout is faster.
-    const refreshed = client.request('auth:refresh', { refreshToken }).catch(() => {});
-    await client.request(round % 2 ? 'auth:logout' : 'auth:logoutAll', {});
-    await refreshed;
-    await assert.rejects(client.account.me(), { code: 'UNAUTHENTICATED' });
+/** Runs `work` with a client that has logged in, with or without a session token. */
+async function withLogin(username, session, work) {
+  const client = new Starling(server.url, { session, backoffMin: 1, backoffMax: 5 });
+  const closeCodes = [];
+  client.events.on('disconnected', ({ code }) => closeCodes.push(code));
+  try {
+    await Promise.all([session && client.events.once('token'), client.connect()]);
+    await client.account.register(username, PASSWORD);
+    await client.account.login(username, PASSWORD);
+    await work(client);
+    assert.ok(!closeCodes.includes(4013), 'the session was revoked');
+  } finally {
+    client.disconnect();
   }
-});
+}
+
+/** Makes a few of these calls without waiting for their answers. Returns their names once all have ended. */
+async function overlap(calls, upTo) {
+  const names = Array.from({ length: 2 + upTo(3) }, () => Object.keys(calls)[upTo(Object.keys(calls).length)]);
+  const running = [];
+  for (const name of names) {
+    running.push(calls[name]().catch(() => {}));
+    if (upTo(2)) await sleep(upTo(12));
+  }
+  await Promise.all(running);
+  return names;
+}
+
+test('a logout holds at once, fails the login before it, and spares the one after it', () => withLogin('pipelined', false, async (client) => {
+  const call = (method, params = {}) => client.request(`auth:${method}`, params).then(() => 'done', (error) => error.code);
+  const login = () => call('login', { username: 'pipelined', password: PASSWORD });
+  const outcomes = [];
+  for (let round = 0; round < 20; round += 1) {
+    const [earlier, ...others] = await Promise.all([login(), call(round % 2 ? 'logout' : 'logoutAll'), call('me'), login()]);
+    assert.deepEqual([...others, await call('me')], ['done', 'UNAUTHENTICATED', 'done', 'done']);
+    outcomes.push(earlier);
+  }
+  // It succeeds if it has ended before the logout arrives.
+  assert.deepEqual(new Set([...outcomes, 'done']), new Set(['CONFLICT', 'done']));
+}));
+
+seeds('changes of credentials that overlap', (seed, _, upTo) => withLogin(`hasty-${seed}`, seed % 2 === 0, async (client) => {
+  const { account } = client;
+  const { username } = account.user;
+  const losses = [];
+  client.events.on('account', ({ reason }) => reason && reason !== 'logout' && losses.push(reason));
+  const names = await overlap({
+    login: () => account.login(username, PASSWORD),
+    refresh: () => account.refresh(),
+    changePassword: () => account.changePassword(PASSWORD, PASSWORD),
+    logout: () => account.logout(),
+    logoutAll: () => account.logoutAll(),
+  }, upTo);
+  const onServer = await account.me().then((me) => me.username, (error) => error.code);
+  assert.equal(onServer, account.user?.username ?? 'UNAUTHENTICATED', `after ${names}, client and server disagree: ${onServer}`);
+  assert.deepEqual(losses, [], `after ${names}, the client has lost its login`);
+  const last = names.findLast((name) => name.startsWith('log')) ?? 'login';
+  assert.equal(onServer === username, last === 'login', `after ${names}: ${onServer}`);
+}));
 
 seeds('who somebody is', async (seed, random, upTo) => {
   const line = await cable(server.port);
@@ -71,7 +117,7 @@ seeds('who somebody is', async (seed, random, upTo) => {
     const steps = [
       () => line.cut(),
       () => line.half(upTo(60)),
-      () => new Promise((resolve) => setTimeout(resolve, upTo(300))),
+      () => sleep(upTo(300)),
       () => void one().account.refresh().catch(() => {}),
       () => void one().session.refresh().catch(() => {}),
       () => {

@@ -16,6 +16,8 @@ export class Account {
     timer: any;
     /** Replaced whenever the server authenticates the session; null after a temporary failure. @type {object | null} */
     identity: object | null;
+    /** The latest logout; `pending` resolves with its end. @type {{ pending?: Promise<unknown> | null }} @private */
+    private lastLogout;
     /** @type {any} */
     channel: any;
     /** Refresh tokens that this tab has used. @type {Set<string>} */
@@ -78,6 +80,15 @@ export class Account {
      * @returns {Promise<boolean>} whether the user is still logged in
      */
     refresh(): Promise<boolean>;
+    /**
+     * Makes a request after any earlier logout, and keeps the login of its response unless a logout has followed it.
+     * @param {string} method
+     * @param {any} payload
+     * @param {(response: any) => any} toLogin
+     * @returns {Promise<any>}
+     * @private
+     */
+    private requestLogin;
     /**
      * Refreshes the tokens under a cross-tab lock, or requests them from the tab that holds it.
      * @param {() => Promise<boolean>} request

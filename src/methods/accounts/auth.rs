@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::credential_queues::CredentialChange;
 use super::{AccountDeps, AccountMethods, account_of, caller_of, login_of, permissions_of};
 use crate::api::{
     self, AuthAuthenticateParams, AuthChangePasswordParams, AuthExplainParams, AuthRefreshParams,
@@ -60,6 +61,9 @@ async fn setup(ctx: Context, deps: AccountDeps, params: AuthSetupParams) -> Resu
 }
 
 async fn login(ctx: Context, deps: AccountDeps, params: Credentials) -> Result<Tokens, MethodError> {
+    let change = deps.credentials.begin(ctx.starling().id());
+    let _turn = change.turn().await;
+    check_current(&change)?;
     // Checked before the login creates anything that would have to be undone.
     if has_session(&ctx)
         && owner(&ctx).name().is_some_and(|name| !name.eq_ignore_ascii_case(&params.username))
@@ -67,14 +71,19 @@ async fn login(ctx: Context, deps: AccountDeps, params: Credentials) -> Result<T
         return Err(session_taken());
     }
     let logged_in = deps.accounts.login(&caller_of(&ctx), &params.username, &params.password).await?;
+    check_current(&change)?;
     bind_session(&ctx, &logged_in.principal)?;
     Ok(tokens(logged_in))
 }
 
 async fn refresh(ctx: Context, deps: AccountDeps, params: AuthRefreshParams) -> Result<Tokens, MethodError> {
+    let change = deps.credentials.begin(ctx.starling().id());
+    let _turn = change.turn().await;
+    check_current(&change)?;
     let before = owner(&ctx);
     let mine = before.user().filter(|_| has_session(&ctx));
     let logged_in = deps.accounts.refresh(&caller_of(&ctx), &params.refresh_token, mine).await?;
+    check_current(&change)?;
     if mine.is_some() {
         // A session that has logged out meanwhile stays so, or its own logout would close it.
         rebind_session(ctx.starling(), &before, &logged_in.principal);
@@ -103,17 +112,24 @@ async fn me(ctx: Context, _: AccountDeps, _: Option<EmptyParams>) -> Result<Me, 
 }
 
 async fn logout(ctx: Context, deps: AccountDeps, _: Option<EmptyParams>) -> Result<Done, MethodError> {
-    let (caller, account) = (caller_of(&ctx), login_of(&ctx)?);
-    let before = detach_owner(&ctx, &deps);
-    let done = deps.accounts.logout(&caller, &account).await;
-    finish_logout(&ctx, &before, done)
+    let logout = async {
+        let (caller, account) = (caller_of(&ctx), login_of(&ctx)?);
+        let before = detach_owner(&ctx, &deps);
+        // A call before this one may have replaced the login since this one was admitted.
+        let done = deps.accounts.logout(&caller, before.account().unwrap_or(&account)).await;
+        finish_logout(&ctx, &before, done)
+    };
+    deps.credentials.supersede(ctx.starling().id(), logout).await
 }
 
 async fn logout_all(ctx: Context, deps: AccountDeps, _: Option<EmptyParams>) -> Result<Done, MethodError> {
-    let (caller, account) = (caller_of(&ctx), login_of(&ctx)?);
-    let before = detach_owner(&ctx, &deps);
-    let done = deps.accounts.logout_everywhere(&caller, account.user).await;
-    finish_logout(&ctx, &before, done)
+    let logout = async {
+        let (caller, account) = (caller_of(&ctx), login_of(&ctx)?);
+        let before = detach_owner(&ctx, &deps);
+        let done = deps.accounts.logout_everywhere(&caller, account.user).await;
+        finish_logout(&ctx, &before, done)
+    };
+    deps.credentials.supersede(ctx.starling().id(), logout).await
 }
 
 async fn change_password(
@@ -122,9 +138,15 @@ async fn change_password(
     params: AuthChangePasswordParams,
 ) -> Result<Tokens, MethodError> {
     let account = login_of(&ctx)?;
+    let change = deps.credentials.begin(ctx.starling().id());
+    let _turn = change.turn().await;
+    check_current(&change)?;
     let AuthChangePasswordParams { current_password, new_password } = &params;
     let both = (current_password.as_str(), new_password.as_str());
     let (starling, before) = (ctx.starling().clone(), owner(&ctx));
+    if !before.is_same(&ctx.principal()) {
+        return Err(session_taken());
+    }
     let adopt = {
         let (starling, before) = (starling.clone(), Arc::clone(&before));
         move |principal: &Principal| rebind_session(&starling, &before, principal)
@@ -178,6 +200,14 @@ async fn explain(
     let [permission, own] = permissions_of(&ctx, &params.method)?;
     let why = deps.accounts.explain(&user, permission.as_deref(), own.as_deref())?;
     Ok(Explanation { user: user.username, method: params.method, why })
+}
+
+/// Fails if a logout has followed the call, which must not undo it or reveal tokens after it.
+fn check_current(change: &CredentialChange<'_>) -> Result<(), MethodError> {
+    match change.is_superseded() {
+        true => Err(MethodError::of(ErrorCode::Conflict, "The session has logged out during this call")),
+        false => Ok(()),
+    }
 }
 
 /// Makes the session belong to this principal. A session of another user is refused, because it

@@ -3,14 +3,17 @@
 mod admin;
 mod audit_log;
 mod auth;
+mod credential_queues;
 mod keys;
 mod roles;
 
 use std::future::Future;
+use std::sync::Arc;
 
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 
+use self::credential_queues::CredentialQueues;
 use super::namespace::Register;
 use crate::api::Signature;
 use accounts::{Accounts, AuditCaller, AuditEntry, User, UserSummary};
@@ -22,6 +25,7 @@ use session::dispatch::{Context, IntoReply, MethodError, MethodOptions, Registry
 #[derive(Clone, Debug)]
 struct AccountDeps {
     accounts: Accounts,
+    credentials: Arc<CredentialQueues>,
 }
 
 /// Registers methods that share their dependencies and their permission.
@@ -47,7 +51,7 @@ impl AccountMethods<'_> {
 }
 
 pub(super) fn add(to: &mut RegistryBuilder, accounts: &Accounts) {
-    let deps = AccountDeps { accounts: accounts.clone() };
+    let deps = AccountDeps { accounts: accounts.clone(), credentials: Arc::default() };
     let mut space = AccountMethods { to, deps: &deps, permission: None };
     auth::add(&mut space);
     keys::add(&mut space);

@@ -195,10 +195,12 @@ impl Call {
             return Ok(());
         }
         if !then.is_same(&now) {
-            return Err(MethodError::of(
-                ErrorCode::PermissionDenied,
-                "The session belongs to another user now",
-            ));
+            return Err(match now.name() {
+                Some(_) => {
+                    MethodError::of(ErrorCode::PermissionDenied, "The session belongs to another user now")
+                }
+                None => MethodError::of(ErrorCode::Unauthenticated, "The session has logged out"),
+            });
         }
         self.context.method_entry().admits(&now)
     }

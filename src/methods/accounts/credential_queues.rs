@@ -1,0 +1,105 @@
+//! Serializes the calls that change the credentials of a session.
+//!
+//! Each of them commits to the store and replaces the principal. Interleaved, one would install a
+//! principal that another has just revoked, which ends the session. A logout does not wait, or
+//! requests behind it would still run as the user: it supersedes the calls before it.
+
+use std::collections::HashMap;
+use std::pin::pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use base::StarlingId;
+use futures_util::FutureExt;
+use parking_lot::Mutex;
+use tokio::sync::MutexGuard;
+use tokio::task::unconstrained;
+
+/// The queues of the sessions that have such calls, each with their number.
+#[derive(Debug, Default)]
+pub(super) struct CredentialQueues(Mutex<HashMap<StarlingId, (Arc<Queue>, usize)>>);
+
+#[derive(Debug, Default)]
+struct Queue {
+    /// First in, first out.
+    turn: tokio::sync::Mutex<()>,
+    logouts: AtomicU64,
+}
+
+/// One call, until it ends or is cancelled.
+pub(super) struct CredentialChange<'a> {
+    queues: &'a CredentialQueues,
+    session: StarlingId,
+    queue: Arc<Queue>,
+    logouts_before: u64,
+}
+
+impl CredentialQueues {
+    pub(super) fn begin(&self, session: StarlingId) -> CredentialChange<'_> {
+        let mut queues = self.0.lock();
+        let (queue, calls) = queues.entry(session).or_default();
+        *calls += 1;
+        let logouts_before = queue.logouts.load(Ordering::SeqCst);
+        CredentialChange { queues: self, session, queue: Arc::clone(queue), logouts_before }
+    }
+
+    /// Runs a logout at once. Later calls wait for it.
+    pub(super) async fn supersede<T>(&self, session: StarlingId, logout: impl Future<Output = T>) -> T {
+        let change = self.begin(session);
+        change.queue.logouts.fetch_add(1, Ordering::SeqCst);
+        // The first poll gets the turn or a place in the queue, which lasts until it is dropped.
+        let mut place = pin!(change.turn());
+        let _turn = place.as_mut().now_or_never();
+        logout.await
+    }
+}
+
+impl CredentialChange<'_> {
+    /// Waits for the earlier calls of the session. Later ones wait until the guard is dropped.
+    pub(super) async fn turn(&self) -> MutexGuard<'_, ()> {
+        // A task that has used up its budget would yield before it has a place in the queue.
+        unconstrained(self.queue.turn.lock()).await
+    }
+
+    /// Whether a logout has followed this call.
+    pub(super) fn is_superseded(&self) -> bool {
+        self.queue.logouts.load(Ordering::SeqCst) != self.logouts_before
+    }
+}
+
+impl Drop for CredentialChange<'_> {
+    fn drop(&mut self) {
+        let mut queues = self.queues.0.lock();
+        match queues.get_mut(&self.session) {
+            Some((_, calls @ 2..)) => *calls -= 1,
+            _ => drop(queues.remove(&self.session)),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::future::{pending, ready};
+
+    use super::*;
+
+    #[test]
+    fn a_logout_waits_for_nothing_and_later_calls_of_its_session_wait_for_it() {
+        let (queues, session) = (CredentialQueues::default(), StarlingId::generate());
+        let waits = |session| queues.begin(session).turn().now_or_never().is_none();
+        let login = queues.begin(session);
+        let turn = login.turn().now_or_never();
+        assert!(waits(session) && !waits(StarlingId::generate()));
+        assert_eq!(queues.supersede(session, ready(())).now_or_never(), Some(()));
+        assert!(login.is_superseded() && !queues.begin(session).is_superseded());
+
+        let mut slow_logout = Box::pin(queues.supersede(session, pending::<()>()));
+        assert_eq!(slow_logout.as_mut().now_or_never(), None);
+        drop(turn);
+        drop(login);
+        assert!(waits(session));
+        drop(slow_logout);
+        assert!(!waits(session));
+        assert!(queues.0.lock().is_empty());
+    }
+}

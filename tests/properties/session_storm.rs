@@ -4,10 +4,10 @@
 
 use std::time::{Duration, Instant};
 
-use futures_util::future::join_all;
 use helios::client::{Client, ClientOptions, Received};
 use helios::testing::MockStarling;
 use serde_json::json;
+use tokio::task::JoinSet;
 
 use crate::server::Server;
 
@@ -22,6 +22,14 @@ pub(crate) async fn all<T, F: Future<Output = T>>(work: Vec<F>, at_once: usize) 
         at_once,
     ))
     .await
+}
+
+/// Runs all at once, each in a task. In one task they would share its budget, and be so late with
+/// their handshakes that the server closes their connections as idle.
+pub(crate) async fn herd<T: Send + 'static>(
+    work: impl Iterator<Item: Future<Output = T> + Send + 'static>,
+) -> Vec<T> {
+    work.collect::<JoinSet<_>>().join_all().await
 }
 
 async fn begin(url: String) -> MockStarling {
@@ -67,7 +75,7 @@ async fn everybody_is_cut_off_at_once_and_comes_back() {
     let (waiting, _) = server.memory();
     let storm = Instant::now();
     let back =
-        tokio::time::timeout(Duration::from_secs(60), join_all(starlings.into_iter().map(come_back))).await;
+        tokio::time::timeout(Duration::from_secs(60), herd(starlings.into_iter().map(come_back))).await;
     let mut back = back.expect("all are back");
     let took = storm.elapsed();
     let (_, peak) = server.memory();

@@ -5,13 +5,12 @@
 
 use std::time::{Duration, Instant};
 
-use futures_util::future::join_all;
 use helios::client::{Client, ClientOptions};
 use helios::testing::MockStarling;
 use serde_json::json;
 
 use crate::server::Server;
-use crate::session_storm::all;
+use crate::session_storm::{all, herd};
 
 const TOPIC: &str = "demo:storm";
 
@@ -57,7 +56,7 @@ async fn every_subscriber_of_a_topic_is_cut_off_at_once_and_misses_nothing() {
         assert_eq!(reported["delivered"], 0);
     }
     let storm = Instant::now();
-    let back = join_all(starlings.into_iter().map(come_back));
+    let back = herd(starlings.into_iter().map(come_back));
     let mut back = tokio::time::timeout(Duration::from_secs(60), back).await.expect("all are back");
     let (took, (_, peak)) = (storm.elapsed(), server.memory());
     println!(

@@ -15,6 +15,7 @@ use tokio_tungstenite::tungstenite::http::header::{
     AUTHORIZATION, HeaderName, ORIGIN, SEC_WEBSOCKET_PROTOCOL,
 };
 use tokio_tungstenite::tungstenite::http::{HeaderMap, HeaderValue, StatusCode};
+use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
 use tokio_tungstenite::tungstenite::{self};
 use tokio_tungstenite::{Connector, MaybeTlsStream, WebSocketStream, connect_async_tls_with_config};
 
@@ -22,6 +23,10 @@ use super::{ClientError, authority};
 use protocol::{Dialect, SUBPROTOCOL_JSON, SUBPROTOCOL_MSGPACK, SUBPROTOCOL_RESUME};
 
 pub(super) type Socket = WebSocketStream<MaybeTlsStream<TcpStream>>;
+
+/// The library zeroes its read buffer before each read. Its default of 128 KiB is more than a
+/// gigabyte for 10,000 clients.
+const READ_BYTES: usize = 16 * 1024;
 
 /// Connection options.
 #[derive(Clone, Debug)]
@@ -206,7 +211,8 @@ pub(super) async fn connect(url: &str, options: &ClientOptions) -> Result<(Socke
         headers.insert(ORIGIN, origin);
     }
     let connector = options.ca.as_deref().map(trusting).transpose()?;
-    let connecting = connect_async_tls_with_config(request, None, true, connector);
+    let config = WebSocketConfig::default().read_buffer_size(READ_BYTES);
+    let connecting = connect_async_tls_with_config(request, Some(config), true, connector);
     let connected = timeout(options.timeout, connecting).await;
     let (socket, answer) =
         connected.map_err(|_| ConnectError::Timeout(options.timeout))?.map_err(unreachable)?;

@@ -3,14 +3,13 @@
 use std::cell::RefCell;
 use std::future::poll_fn;
 use std::io;
-use std::pin::Pin;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, ReadBuf, split};
-use tokio::pin;
+use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, ReadBuf};
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 
@@ -46,8 +45,8 @@ enum Conversation {
 /// Forwards everything until the leader ends the connection, or the client does and has its
 /// answers. After `closing`, it ends once the client waits for nothing.
 pub(crate) async fn join(
-    client: impl AsyncRead + AsyncWrite + Send + 'static,
-    leader: impl AsyncRead + AsyncWrite + Send + 'static,
+    client: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
+    leader: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     closing: impl Future<Output = ()>,
 ) {
     let conversation = Arc::new(Mutex::new(Conversation::Answered(Instant::now())));
@@ -76,9 +75,11 @@ impl Conversation {
         }
     }
 
-    fn leader_sent(&mut self, bytes: &[u8]) {
-        let is_websocket = *self == Self::WebSocket || bytes.starts_with(b"HTTP/1.1 101");
+    /// Returns whether it is a WebSocket now.
+    fn leader_sent(&mut self, bytes: &[u8]) -> bool {
+        let is_websocket = bytes.starts_with(b"HTTP/1.1 101");
         *self = if is_websocket { Self::WebSocket } else { Self::Answered(Instant::now()) };
+        is_websocket
     }
 
     fn is_over(self) -> bool {
@@ -87,15 +88,17 @@ impl Conversation {
 }
 
 async fn copy_both(
-    client: impl AsyncRead + AsyncWrite,
-    leader: impl AsyncRead + AsyncWrite,
+    client: impl AsyncRead + AsyncWrite + Unpin,
+    leader: impl AsyncRead + AsyncWrite + Unpin,
     conversation: Arc<Mutex<Conversation>>,
 ) {
-    let ((from_client, to_client), (from_leader, to_leader)) = (split(client), split(leader));
-    pin! {
-        let up = copy(from_client, to_leader, |_| conversation.lock().client_sent());
-        let down = copy(from_leader, to_client, |bytes| conversation.lock().leader_sent(bytes));
-    }
+    // In a fan-out, whatever is outside this task is a cache miss for each delivery: the halves of
+    // `split`, and the conversation, which no longer changes once it is a WebSocket.
+    let (client, leader, mut is_websocket) = (Mutex::new(client), Mutex::new(leader), false);
+    let mut up = pin!(copy(&client, &leader, |_| conversation.lock().client_sent()));
+    let mut down = pin!(copy(&leader, &client, |bytes| {
+        is_websocket = is_websocket || conversation.lock().leader_sent(bytes);
+    }));
     // After an error, nobody is there for the other direction. But a leader that reads no more may
     // have answered.
     tokio::select! {
@@ -110,21 +113,24 @@ async fn copy_both(
 
 /// Copies until the end, and passes that on.
 async fn copy(
-    mut from: impl AsyncRead + Unpin,
-    mut to: impl AsyncWrite + Unpin,
-    arrived: impl Fn(&[u8]),
+    from: &Mutex<impl AsyncRead + Unpin>,
+    to: &Mutex<impl AsyncWrite + Unpin>,
+    mut arrived: impl FnMut(&[u8]),
 ) -> io::Result<()> {
     while let Some(rest) =
-        poll_fn(|cx| poll_copy(cx, Pin::new(&mut from), Pin::new(&mut to), &arrived)).await?
+        poll_fn(|cx| poll_copy(cx, Pin::new(&mut *from.lock()), Pin::new(&mut *to.lock()), &mut arrived))
+            .await?
     {
-        let write = async {
-            to.write_all(&rest).await?;
-            to.flush().await
-        };
+        let mut rest = &rest[..];
+        let write = poll_fn(|cx| {
+            let to = &mut *to.lock();
+            ready!(pin!(to.write_all_buf(&mut rest)).poll(cx))?;
+            Pin::new(to).poll_flush(cx)
+        });
         // Boxed, so that only a blocked connection has a timer.
         Box::pin(timeout(STALLED, write)).await??;
     }
-    to.shutdown().await
+    poll_fn(|cx| Pin::new(&mut *to.lock()).poll_shutdown(cx)).await
 }
 
 /// Copies while `to` takes everything at once. Returns what it has not taken, or `None` at the end
@@ -133,7 +139,7 @@ fn poll_copy(
     cx: &mut Context<'_>,
     mut from: Pin<&mut impl AsyncRead>,
     mut to: Pin<&mut impl AsyncWrite>,
-    arrived: impl Fn(&[u8]),
+    mut arrived: impl FnMut(&[u8]),
 ) -> Poll<io::Result<Option<Vec<u8>>>> {
     READ_BUFFER.with_borrow_mut(|buffer| {
         loop {

@@ -1,7 +1,7 @@
 //! The multicast groups of a link, as the follower knows them, and the chunks on their way to the
 //! members. Without I/O.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap};
 
 use bytes::Bytes;
 use foldhash::fast::RandomState;
@@ -12,7 +12,8 @@ use super::frame::{GroupId, LinkFrame, StreamId};
 /// visited once for all of them.
 #[derive(Debug, Default)]
 pub(super) struct GroupInbox {
-    members: HashMap<GroupId, HashSet<StreamId, RandomState>, RandomState>,
+    /// In the order in which they have connected, which is roughly that of their memory.
+    members: HashMap<GroupId, BTreeSet<StreamId>, RandomState>,
     /// The chunks that wait, and their group.
     chunks: Vec<Bytes>,
     group: GroupId,

@@ -10,11 +10,13 @@ use super::frame::{LinkFrame, StreamId, violation};
 use super::multiplexer::{LinkPhase, Multiplexer, lost, wait};
 use super::stream_state::PeerPhase;
 
-/// The readers that are woken together.
-pub(super) const SLICE: usize = 8;
+/// The readers that are woken together. Each slice costs a system call. But keep it well below the
+/// `event_interval` of Tokio (61), after which a task that has yielded runs again anyway: with 64,
+/// a delivery took 70 % more time.
+pub(super) const SLICE: usize = 32;
 
 /// During a fan-out, the credits of so many slices share one write to the link.
-const CREDIT_SLICES: usize = 32;
+const CREDIT_SLICES: usize = 8;
 
 impl Multiplexer {
     /// Reads what has arrived; nothing at the end of the stream.

@@ -106,7 +106,7 @@ impl StreamState {
         self.read_bytes += read - of_groups;
         // An idle stream keeps no room for a burst.
         if self.unread.is_empty() {
-            self.unread.shrink_to(4);
+            self.unread.shrink_to(8);
         }
         (self.read_bytes >= WINDOW_BYTES / 2).then(|| {
             self.received_bytes -= self.read_bytes;

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use helios::client::{Client, ClientError, ClientOptions, Resume, TokenPlacement};
+use helios::client::{Client, ClientError, ClientOptions, Received, Resume, TokenPlacement};
 use helios::testing::MockStarling;
 use serde_json::{Value, json};
 
@@ -92,7 +92,7 @@ async fn a_session_survives_a_stop_in_order_with_everything() {
     let options = ClientOptions { resume: Some(resume), ..ClientOptions::default() };
     let mut peer = Client::connect(&server.url, &options).await.unwrap();
     let hello = peer.receive().await.unwrap();
-    let helios::client::Received::Notification { data: hello, .. } = hello else { panic!("{hello:?}") };
+    let Received::Notification { data: hello, .. } = hello else { panic!("{hello:?}") };
     let recovery = &hello["recovery"];
     assert_eq!(hello["session"], session);
     assert_eq!(
@@ -123,14 +123,12 @@ async fn a_session_survives_kill_9_with_what_it_keeps_and_what_waits_for_it() {
     let options = ClientOptions { resume: Some(resume), ..ClientOptions::default() };
     let mut peer = Client::connect(&server.url, &options).await.unwrap();
     let hello = peer.receive().await.unwrap();
-    let helios::client::Received::Notification { data: hello, .. } = hello else { panic!("{hello:?}") };
+    let Received::Notification { data: hello, .. } = hello else { panic!("{hello:?}") };
     assert_eq!((&hello["session"], &hello["recovery"]["recovered"]), (&json!(session), &json!(true)));
     assert_eq!(hello["recovery"]["received"], Value::Null, "nobody knows after a kill");
     for n in 0..5 {
-        let fits = |it: &helios::client::Received| matches!(it, helios::client::Received::Notification { topic, .. } if topic == "news");
-        let helios::client::Received::Notification { data, .. } = peer.expect(fits).await.unwrap() else {
-            unreachable!()
-        };
+        let fits = |it: &Received| matches!(it, Received::Notification { topic, .. } if topic == "news");
+        let Received::Notification { data, .. } = peer.expect(fits).await.unwrap() else { unreachable!() };
         assert_eq!(data, n);
     }
     let kept = peer.request("starling:get", &json!({"name": "cart"})).await.unwrap();
@@ -166,10 +164,10 @@ async fn calls_run_once_across_kills() {
         }
         loop {
             let wanted = &id;
-            let fits = |it: &helios::client::Received| matches!(it, helios::client::Received::Response { id, .. } if id == wanted);
+            let fits = |it: &Received| matches!(it, Received::Response { id, .. } if id == wanted);
             match ann.peer().expect(fits).await {
-                Ok(helios::client::Received::Response { result: Ok(_), .. }) => break done += 1,
-                Ok(helios::client::Received::Response { result: Err(failure), .. }) => {
+                Ok(Received::Response { result: Ok(_), .. }) => break done += 1,
+                Ok(Received::Response { result: Err(failure), .. }) => {
                     assert_eq!(failure.code, "REQUEST_INTERRUPTED");
                     break unknown += 1;
                 }
@@ -202,7 +200,7 @@ async fn messages_that_are_lost_are_told_of_also_after_a_kill() {
     let options = ClientOptions { resume: Some(resume), ..ClientOptions::default() };
     let mut peer = Client::connect(&server.url, &options).await.unwrap();
     let hello = peer.receive().await.unwrap();
-    let helios::client::Received::Notification { data: hello, .. } = hello else { panic!("{hello:?}") };
+    let Received::Notification { data: hello, .. } = hello else { panic!("{hello:?}") };
     assert_eq!(hello["session"], ann.session());
     let reported = &hello["recovery"];
     assert_eq!(
@@ -232,7 +230,7 @@ async fn what_is_sent_to_a_session_that_has_not_come_back_survives_kills() {
     let server = Server::start(directory.path());
     let mut bob = Client::connect(&format!("{}?recover={token}", server.url), &plain).await.unwrap();
     let mut seen = Vec::new();
-    while let helios::client::Received::Notification { topic, data, .. } = bob.receive().await.unwrap() {
+    while let Received::Notification { topic, data, .. } = bob.receive().await.unwrap() {
         match topic.as_str() {
             "demo:a" => seen.push(data),
             _ => break,
@@ -252,11 +250,11 @@ async fn a_call_runs_once_however_late_its_caller_comes_back() {
         "protocol": "helios-starling", "version": "1.0.0", "timestamp": 1, "type": "request",
         "requestId": id, "method": "kv:increment", "payload": {"key": "n"},
     });
-    let fits = |it: &helios::client::Received| matches!(it, helios::client::Received::Response { id: it, .. } if it == id);
+    let fits = |it: &Received| matches!(it, Received::Response { id: it, .. } if it == id);
     for round in 0..3 {
         ann.peer().send_text(request.to_string()).await.unwrap();
         let answer = ann.peer().expect(fits).await.unwrap();
-        let helios::client::Received::Response { result, .. } = answer else { unreachable!() };
+        let Received::Response { result, .. } = answer else { unreachable!() };
         assert_eq!(result.unwrap()["value"], 1, "round {round}");
         let answered = std::time::Instant::now();
         ann.cut();
@@ -348,9 +346,7 @@ fn keys_are_listed_and_replaced_from_the_shell() {
 
 /// Adds to a key until it has come back and added some more. Gives how many additions were
 /// answered.
-async fn add(url: tokio::sync::watch::Receiver<String>, key: usize) -> u64 {
-    let now = url.borrow().clone();
-    let mut ann = MockStarling::connect(&now).await;
+async fn add(mut ann: MockStarling, mut url: tokio::sync::watch::Receiver<String>, key: usize) -> u64 {
     let (mut answered, mut more, mut back, mut number) = (0_u64, 0, 0, 0_u64);
     let mut id = String::new();
     let mut again = false;
@@ -364,17 +360,23 @@ async fn add(url: tokio::sync::watch::Receiver<String>, key: usize) -> u64 {
             "requestId": id, "method": "kv:increment", "payload": {"key": format!("r4:{key}")},
         });
         let _ = ann.peer().send_text(request.to_string()).await;
-        let wanted = &id;
-        let fits = |it: &helios::client::Received| matches!(it, helios::client::Received::Response { id, .. } if id == wanted);
+        let fits = |it: &Received| match it {
+            // The next server replays a refusal that had not arrived, and then answers the repeat.
+            Received::Response { result: Err(failure), .. } if again && failure.code == "SERVER_DRAINING" => {
+                false
+            }
+            Received::Response { id: answered, .. } => *answered == id,
+            _ => false,
+        };
         match ann.peer().expect(fits).await {
-            Ok(helios::client::Received::Response { result: Ok(_), .. }) => {
+            Ok(Received::Response { result: Ok(_), .. }) => {
                 answered += 1;
                 more += back;
                 again = false;
                 continue;
             }
             // Refused, so it has not run.
-            Ok(helios::client::Received::Response { result: Err(failure), .. }) => {
+            Ok(Received::Response { result: Err(failure), .. }) => {
                 assert_eq!(failure.code, "SERVER_DRAINING");
                 again = false;
                 // The end is near.
@@ -384,26 +386,13 @@ async fn add(url: tokio::sync::watch::Receiver<String>, key: usize) -> u64 {
         }
         ann.cut();
         back += 1;
-        let mut next = url.clone();
-        let before = next.borrow().clone();
-        loop {
-            let now = next.borrow_and_update().clone();
-            // The old one takes nobody any more.
-            if tokio::net::TcpStream::connect(now.trim_start_matches("ws://").trim_end_matches("/ws"))
-                .await
-                .is_ok()
-                && (now != before || back > 1)
-            {
-                ann.set_url(&now);
-                break;
-            }
-            next.changed().await.unwrap();
-        }
+        assert_eq!(back, 1, "once is enough");
+        url.changed().await.unwrap();
+        ann.set_url(&url.borrow());
         let resumed = ann.resume().await;
         assert!(resumed.same_session && resumed.recovered, "{resumed:?}");
         assert!(resumed.received.is_some(), "in order, so nothing is in doubt");
     }
-    assert_eq!(back, 1, "once was enough");
     answered
 }
 
@@ -412,8 +401,10 @@ async fn a_rolling_restart_loses_no_request_and_no_session() {
     let directory = tempfile::tempdir().unwrap();
     let first = Server::start(directory.path());
     let (reported, url) = tokio::sync::watch::channel(first.url.clone());
-    let adding: Vec<_> = (0..12).map(|key| tokio::spawn(add(url.clone(), key))).collect();
-    tokio::time::sleep(Duration::from_millis(150)).await;
+    let mut adding = Vec::new();
+    for key in 0..12 {
+        adding.push(tokio::spawn(add(MockStarling::connect(&first.url).await, url.clone(), key)));
+    }
     first.stop().await;
     let second = Server::start(directory.path());
     reported.send(second.url.clone()).unwrap();

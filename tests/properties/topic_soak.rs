@@ -72,10 +72,11 @@ impl Listener {
         listener
     }
 
-    /// Takes what comes within a while. `false` once the connection is gone.
+    /// Takes what comes within a while, and all that has arrived, however late it is.
     async fn listen(&mut self, limit: Duration, soak: &Soak) {
         let until = Instant::now() + limit;
-        while let Some(left) = until.checked_duration_since(Instant::now()) {
+        loop {
+            let left = until.saturating_duration_since(Instant::now());
             let Some((topic, data)) = self.starling.publication_within(left).await.unwrap() else { return };
             let (number, last) = (data.as_u64().unwrap(), self.seen.get_mut(&topic).unwrap());
             assert_eq!(number, *last + 1, "{topic} of {}", self.starling.session());
@@ -95,7 +96,7 @@ impl Listener {
                 // What came by the subscription before lies in front of this answer: it is taken
                 // first.
                 self.starling.request("topic:unsubscribe", json!({ "topic": topic })).await.unwrap();
-                self.listen(Duration::from_millis(1), soak).await;
+                self.listen(Duration::ZERO, soak).await;
                 let since = json!({ "topic": topic, "since": self.starling.topic_position(&topic) });
                 let reported = self.starling.request("topic:subscribe", since).await.unwrap();
                 assert_eq!(reported["recovered"], true, "{reported}");
@@ -120,7 +121,7 @@ impl Listener {
         let wanted = self.seen.keys().nth(at).unwrap().clone();
         let topic = json!({ "topic": wanted });
         self.starling.request("topic:unsubscribe", topic.clone()).await.unwrap();
-        self.listen(Duration::from_millis(20), soak).await;
+        self.listen(Duration::ZERO, soak).await;
         let since = json!({ "topic": wanted, "since": self.starling.topic_position(&wanted) });
         let peer = self.starling.peer();
         peer.send_request("topic:subscribe", Some(&since)).await.unwrap();

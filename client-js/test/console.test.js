@@ -213,6 +213,15 @@ test('a claim falls, is mended, and an experiment moves the leaderboard', option
   assert.equal(await page.locator('[aria-label=Hypotheses] tbody tr').count(), 2);
   await page.view('logs?contains=validation%20completed');
   await page.locator('.log li', { hasText: /research.*validation completed.*hypothesis_id=hyp_/ }).first().waitFor();
+  // The instances come late, as from a busy server.
+  await page.evaluate(() => {
+    const { send } = WebSocket.prototype;
+    WebSocket.prototype.send = function (frame) {
+      if (!String(frame).includes('research:instances')) return send.call(this, frame);
+      WebSocket.prototype.send = send;
+      setTimeout(() => send.call(this, frame), 1_500);
+    };
+  });
   await page.view('research?tab=leaderboard&domain=graph');
   await page.click('tr:has-text("PageRank") button');
   await page.fill('dialog[open] input[name=runs]', '1');

@@ -13,6 +13,8 @@ import { Table } from '../ui/table.js';
 
 const t = texts.accounts;
 
+const listRoles = () => call('roles:list').then(({ roles }) => roles, () => []);
+
 const create = (roles) => fill({
   title: t.create,
   action: t.create,
@@ -125,7 +127,7 @@ export function Accounts({ id, query }) {
   const users = usePages('users:list', { limit: 100, search: query.search || undefined }, 'users');
   const roles = useQuery('roles:list');
   const known = roles.data?.roles ?? [];
-  return html`<${Page} title=${texts.titles.accounts} about=${t.about} actions=${html`<${Button} primary run=${() => create(known).then((answer) => { users.reload(); return answer ?? false; })} done=${t.createdUser}>${t.create}<//>`}>
+  return html`<${Page} title=${texts.titles.accounts} about=${t.about} actions=${html`<${Button} primary run=${() => listRoles().then(create).then((answer) => { users.reload(); return answer ?? false; })} done=${t.createdUser}>${t.create}<//>`}>
     <${Tabs} current=${tab} of=${[['users', t.users, to('accounts')], ['roles', t.roles, to('accounts', null, { tab: 'roles' })]]} />
     ${tab === 'roles' ? html`<${Answer} of=${roles}>${() => html`<${Roles} roles=${known} reload=${roles.reload} />`}<//>` : html`<div class="filters"><${Filter} label=${texts.search} value=${query.search} change=${(value) => refine({ search: value })} /></div>
     <div class=${id ? 'columns detail' : ''}>

@@ -105,8 +105,8 @@ async function download(format, domain) {
 }
 
 /** Asks on which of the instances that it solves an algorithm is to run. */
-async function run({ id, domain }, instances) {
-  const { solves } = await query('research:algorithm', { id, domain });
+async function run({ id, domain }) {
+  const [{ solves }, { instances }] = await Promise.all([query('research:algorithm', { id, domain }), query('research:instances')]);
   const options = instances.filter(({ problem }) => solves.includes(problem)).map(({ name }) => [name, name]);
   return fill({
     title: t.runTitle(id),
@@ -119,7 +119,6 @@ async function run({ id, domain }, instances) {
 function Leaderboard() {
   const { domain = '' } = route.value.query;
   const board = useQuery('research:leaderboard', { domain: domain || undefined, limit: 100 });
-  const instances = useQuery('research:instances');
   useEvents(['leaderboard.updated'], board.reload);
   return html`<div class="filters"><${Choice} label=${t.domain} value=${domain} change=${(value) => refine({ domain: value })} options=${[['', t.all], ...DOMAINS]} />
       ${domain && html`<${Button} run=${() => call('research:benchmark', { domain })} done=${({ jobs }) => t.queued(jobs.length)}>${t.benchmark}<//>`}
@@ -132,7 +131,7 @@ function Leaderboard() {
       [t.trend, (one) => t.trends[one.trend] ?? '–'],
       [t.speedup, (one) => (one.speedup === null ? '–' : `${number(one.speedup)} ×`), 'number', (one) => one.speedup],
       [t.tests, (one) => (one.missingRuns ? t.missingRuns(one.tests, one.missingRuns) : number(one.tests)), 'number'],
-      ['', (one) => one.measured && html`<${Button} run=${() => run(one, instances.data?.instances ?? []).then((answer) => answer ?? false)} done=${t.started}>${t.run}<//>`],
+      ['', (one) => one.measured && html`<${Button} run=${() => run(one).then((answer) => answer ?? false)} done=${t.started}>${t.run}<//>`],
     ]} />`}<//>`;
 }
 

@@ -34,6 +34,21 @@ after(async () => {
   rmSync(dir, { recursive: true });
 });
 
+test('a logout during a refresh leaves the client connected, and logged out', async (t) => {
+  const client = new Starling(server.url);
+  t.after(() => client.disconnect());
+  await client.connect();
+  await client.account.register('hasty', PASSWORD);
+  for (let round = 0; round < 20; round += 1) {
+    const { refreshToken } = await client.request('auth:login', { username: 'hasty', password: PASSWORD });
+    // It is refused if the logout is faster.
+    const refreshed = client.request('auth:refresh', { refreshToken }).catch(() => {});
+    await client.request(round % 2 ? 'auth:logout' : 'auth:logoutAll', {});
+    await refreshed;
+    await assert.rejects(client.account.me(), { code: 'UNAUTHENTICATED' });
+  }
+});
+
 /** Runs `work` with a client that has logged in, with or without a session token. */
 async function withLogin(username, session, work) {
   const client = new Starling(server.url, { session, backoffMin: 1, backoffMax: 5 });

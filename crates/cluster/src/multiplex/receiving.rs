@@ -10,9 +10,9 @@ use super::frame::{LinkFrame, StreamId, violation};
 use super::multiplexer::{LinkPhase, Multiplexer, lost, wait};
 use super::stream_state::PeerPhase;
 
-/// The readers that are woken together. Each slice costs a system call. But keep it well below the
-/// `event_interval` of Tokio (61), after which a task that has yielded runs again anyway: with 64,
-/// a delivery took 70 % more time.
+/// The readers that are woken together. Each slice costs a system call. But with 64, a delivery
+/// took 70 % more time, probably because a task that has yielded runs again after 61 others (the
+/// `event_interval` of Tokio).
 pub(super) const SLICE: usize = 32;
 
 /// During a fan-out, the credits of so many slices share one write to the link.

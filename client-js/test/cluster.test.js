@@ -1,4 +1,5 @@
-// Clients go on while the nodes of a cluster are killed, paused, cut off, partitioned and restarted.
+// Clients go on while the nodes of a cluster are killed, paused, cut off, partitioned and restarted, and
+// while their disks and clocks fail.
 // HELIOS_CLUSTER_SECONDS, HELIOS_CLUSTER_SESSIONS and HELIOS_RESTART_SESSIONS ask for more, HELIOS_SEED for other faults,
 // and HELIOS_FAULTS=paused,killed for these only.
 import assert from 'node:assert/strict';
@@ -98,6 +99,26 @@ for (const count of [3, 5]) {
     console.log(`# ${JSON.stringify(load.counts)}`);
   });
 }
+
+/** Waits for a condition that takes a request to check, which may fail. */
+const poll = (what, check) => until(what, async () => (await check().catch(() => false)) || sleep(100), 60_000);
+
+test('a leader whose disk is stalled hands over, and takes part again afterwards', { skip }, async () => {
+  const machines = await startMachines(3);
+  const load = await startLoad(20, spread(machines));
+  const leader = await machines.whole();
+  machines.hardware.get(leader).set({ stalled: true });
+  const status = async () => JSON.parse(await machines.get(1 + (leader % 3), '/health')).cluster;
+  await poll('another node leads', async () => ![undefined, `node-${leader}`].includes((await status()).leader?.name));
+  await load.settled();
+  await poll('it is not ready', async () => /disk stalled/.test(await machines.get(leader, '/ready')));
+  await poll('it refuses clients', async () => /disk of this node/.test(await (await fetch(`http://${machines.address(leader)}/ready`)).text()));
+  machines.hardware.get(leader).set({});
+  await machines.whole();
+  await load.finish();
+  console.log(`# ${JSON.stringify(load.counts)}`);
+  assert.deepEqual([load.counts.failures, load.counts.gaps], [{}, 0]);
+});
 
 /** A balancer that knows nothing but TCP: each connection goes to the next node. */
 async function tcpBalancer(machines, nodes = machines.numbers) {

@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
+import { Hardware } from './hardware.js';
 import { binary, until } from './helper.js';
 
 const ID = process.pid % 10_000;
@@ -30,6 +31,7 @@ export class Machines {
     this.numbers = Array.from({ length: count }, (_, at) => at + 1);
     this.home = mkdtempSync(join(tmpdir(), 'helios-machines-'));
     this.children = new Map();
+    this.hardware = new Map(this.numbers.map((node) => [node, new Hardware(join(this.home, `${node}`))]));
     writeFileSync(join(this.home, 'helios.toml'), config);
     execFileSync(binary, ['cluster', 'certs', '--out', this.home, '--nodes', this.numbers.map((node) => `node-${node}`).join()], { stdio: 'pipe' });
     ip(`link add jb${ID} type bridge`);
@@ -57,6 +59,7 @@ export class Machines {
     args.push('--listen', this.address(node), '--data-dir', file(`${node}`), '--config', file('helios.toml'));
     const env = {
       ...process.env,
+      ...this.hardware.get(node).env,
       HELIOS__TELEMETRY__LISTEN: `${NET}.${node}:9100`,
       HELIOS__CLUSTER__CLIENT_URL: this.named ? `ws://${this.address(node)}/ws` : '',
       HELIOS__CLUSTER__TLS__CA: file('ca.pem'),
@@ -80,8 +83,8 @@ export class Machines {
   }
 
   /** Lets another node lead, as an operator does. */
-  transfer() {
-    return promisify(execFile)(binary, ['cluster', '--address', `${NET}.1:7001`, '--certs', this.home, 'transfer']);
+  transfer(node) {
+    return promisify(execFile)(binary, ['cluster', '--address', `${NET}.1:7001`, '--certs', this.home, 'transfer', ...(node ? [`node-${node}`] : [])]);
   }
 
   /** @param {number} node @param {'up' | 'down'} state */
@@ -97,9 +100,14 @@ export class Machines {
     for (const other of this.numbers.filter((other) => other !== node)) ip(`-n j${ID}-${node} route ${change} blackhole ${NET}.${other}`);
   }
 
+  /** Returns a page of the port that a node has for itself. */
+  async get(node, path) {
+    return (await fetch(`http://${NET}.${node}:9100${path}`, { signal: AbortSignal.timeout(2_000) })).text();
+  }
+
   /** Waits until all nodes vote and follow one leader, and returns it. */
   async whole() {
-    const status = async (node) => (await (await fetch(`http://${NET}.${node}:9100/health`, { signal: AbortSignal.timeout(2_000) })).json()).cluster;
+    const status = async (node) => JSON.parse(await this.get(node, '/health')).cluster;
     let leaders = [];
     await until('the cluster is whole', async () => {
       const all = await Promise.all(this.numbers.map((node) => status(node).catch(() => null)));

@@ -6,8 +6,8 @@ import { Starling } from '../src/node.js';
 import { Members } from '../src/presence.js';
 import { cable } from './cable.js';
 import { clients } from './clients.js';
+import { serverWithDisk } from './hardware.js';
 import { startServer, until } from './helper.js';
-import { serverWithDisk } from './stopped-disk.js';
 
 let server;
 const { open, cables, connected, wired } = clients(() => server);

@@ -12,6 +12,14 @@ groups:
           summary: "{{ $labels.instance }} does not answer"
           runbook: "See whether the process runs, and what its log says last (journalctl -u helios). It may be out of memory."
 
+      - alert: HeliosDiskStalled
+        expr: atlas_disk_wait_seconds > 30
+        labels:
+          severity: page
+        annotations:
+          summary: "The disk of {{ $labels.instance }} has not answered for {{ $value | humanizeDuration }}"
+          runbook: "See the log of the kernel. Writes wait for it; in a cluster, the other nodes go on."
+
       - alert: HeliosNotWritable
         expr: atlas_writable == 0
         for: 30s

@@ -32,8 +32,9 @@ pub(super) async fn health(gateway: Data<GatewayState>, request: HttpRequest) ->
 pub(super) fn store_health(store: &Store) -> Json {
     let (view, health, metrics) = (store.view(), store.health(), store.metrics());
     let (status, healthy, reason) = match &health {
+        Health::Writable if store.is_disk_stalled() => ("degraded", "degraded", Some("the disk is stalled")),
         Health::Writable => ("ok", "healthy", None),
-        Health::Full(reason) | Health::Broken(reason) => ("degraded", "degraded", Some(reason)),
+        Health::Full(reason) | Health::Broken(reason) => ("degraded", "degraded", Some(&**reason)),
     };
     let writable = health == Health::Writable;
     let database = if writable { "connected" } else { "read-only" };
@@ -56,14 +57,21 @@ pub(super) fn store_health(store: &Store) -> Json {
 
 /// `GET /ready`: readiness check. Fails while the server drains or the store cannot write.
 pub(super) async fn ready(gateway: Data<GatewayState>) -> impl Responder {
-    let (ready, status) = match (gateway.shared.drain_phase(), gateway.store.health()) {
-        (DrainPhase::Running, Health::Writable) => (true, "ready"),
-        (DrainPhase::Running, Health::Full(_)) => (false, "disk full"),
-        (DrainPhase::Running, Health::Broken(_)) => (false, "disk failed"),
-        _ => (false, "draining"),
+    let problem = match gateway.shared.drain_phase() {
+        DrainPhase::Running => disk_problem(&gateway.store),
+        _ => Some("draining"),
     };
-    let mut answer = if ready { HttpResponse::Ok() } else { HttpResponse::ServiceUnavailable() };
-    answer.insert_header((CACHE_CONTROL, "no-store")).json(json!({ "status": status }))
+    let mut answer = if problem.is_none() { HttpResponse::Ok() } else { HttpResponse::ServiceUnavailable() };
+    answer.insert_header((CACHE_CONTROL, "no-store")).json(json!({ "status": problem.unwrap_or("ready") }))
+}
+
+/// Why the store cannot write.
+pub(super) fn disk_problem(store: &Store) -> Option<&'static str> {
+    match store.health() {
+        Health::Full(_) => Some("disk full"),
+        Health::Broken(_) => Some("disk failed"),
+        Health::Writable => store.is_disk_stalled().then_some("disk stalled"),
+    }
 }
 
 /// `GET /metrics`: the Prometheus text format, or OpenMetrics.

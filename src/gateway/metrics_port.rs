@@ -11,13 +11,13 @@ use actix_web::web::{self, Data};
 use actix_web::{App, HttpRequest, HttpResponse, HttpServer};
 use serde_json::{Value as Json, json};
 
-use super::health::{metrics_page, store_health};
+use super::health::{disk_problem, metrics_page, store_health};
 use super::options::GatewayOptions;
 use super::origin_policy::{OriginPolicy, authority, unknown_host};
 use cluster::Administrator;
 use cluster::reports::{ClusterStatus, LogIndices};
 use listener::{ListenError, TlsOptions};
-use store::{Health, Store};
+use store::Store;
 use telemetry::TelemetryOptions;
 
 /// Connections at the same time.
@@ -136,14 +136,10 @@ impl Observed {
 
     /// Why clients cannot use this node.
     fn problem(&self) -> Option<&'static str> {
-        match self.store.health() {
-            Health::Full(_) => Some("disk full"),
-            Health::Broken(_) => Some("disk failed"),
-            Health::Writable => {
-                let node = self.administrator.as_ref()?;
-                cluster_problem(&node.status()).or(node.lacks_link().then_some("no link to the leader"))
-            }
-        }
+        disk_problem(&self.store).or_else(|| {
+            let node = self.administrator.as_ref()?;
+            cluster_problem(&node.status()).or(node.lacks_link().then_some("no link to the leader"))
+        })
     }
 }
 

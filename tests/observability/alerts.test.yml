@@ -15,6 +15,14 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'atlas_disk_wait_seconds{job="helios",instance="a"}', values: '45x20'}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="HeliosDiskStalled",alertstate="firing"})
+        eval_time: 15m
+        exp_samples: [{labels: "{}", value: 1}]
+
+  - interval: 1m
+    input_series:
       - {series: 'atlas_writable{job="helios",instance="a"}', values: '0x10'}
     promql_expr_test:
       - expr: count(ALERTS{alertname="HeliosNotWritable",alertstate="firing"})

@@ -98,7 +98,7 @@ impl RaftNode {
         changed.map(|()| NodeRemoved { removed: member.name }).map_err(|error| error.to_string())
     }
 
-    async fn transfer(&self, name: Option<&str>) -> Result<LeaderTransferred, String> {
+    pub(crate) async fn transfer(&self, name: Option<&str>) -> Result<LeaderTransferred, String> {
         self.transfer_to(self.successor(name).await?).await
     }
 

@@ -19,7 +19,9 @@ const PROBE_WAIT: Duration = Duration::from_secs(1);
 impl RaftNode {
     /// The URL of this node, if it has one and can take clients.
     pub(crate) fn client_url(&self) -> Option<String> {
-        let unable = self.draining.load(Ordering::Relaxed) || self.lacks_link.load(Ordering::Relaxed);
+        let unable = self.draining.load(Ordering::Relaxed)
+            || self.lacks_link.load(Ordering::Relaxed)
+            || self.replica.is_disk_stalled();
         let url = &self.options.client_url;
         (!url.is_empty() && !unable && self.leader().is_some()).then(|| url.clone())
     }

@@ -6,8 +6,8 @@
 //!
 //! Reading order: `options`, `raft_types`, `log_storage`, `state_machine` (what the consensus works
 //! on), `wire`, `append_stream`, `network`, `handler` (between nodes), `node`, `lease`, `proposer`,
-//! `members`, `admin`, `transfer`, `statistics`; `tcp`, `server`, `relay`, `multiplex`,
-//! `departure`, `rpc`, `cluster_node` (sockets and threads).
+//! `members`, `admin`, `transfer`, `maintenance`, `disk_stall`, `statistics`; `tcp`,
+//! `server`, `relay`, `multiplex`, `departure`, `rpc`, `cluster_node` (sockets and threads).
 
 mod admin;
 mod admin_request;
@@ -16,11 +16,13 @@ mod append_stream;
 mod certificates;
 mod cluster_node;
 mod departure;
+mod disk_stall;
 mod error;
 mod handler;
 mod lease;
 mod log_compaction;
 mod log_storage;
+mod maintenance;
 mod members;
 mod multiplex;
 mod network;

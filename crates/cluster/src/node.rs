@@ -18,22 +18,19 @@ use tokio_util::sync::CancellationToken;
 use crate::error::ClusterError;
 use crate::handler::ArrivingSnapshot;
 use crate::log_storage::LogStorage;
+use crate::maintenance::STATISTICS;
 use crate::members::{AskAnyone, ask_anyone};
 use crate::network::{Dial, Network};
 use crate::options::{ClusterOptions, FollowerWrites, ReadConsistency};
 use crate::raft_types::{Member, RaftTypes};
 use crate::rpc::NodeCall;
-use crate::state_machine::{StateMachine, blocking};
-use crate::statistics::{RaftState, SnapshotKind, Statistics};
+use crate::state_machine::StateMachine;
+use crate::statistics::{SnapshotKind, Statistics};
 use crate::transfer::Transfers;
 use crate::wire::Departure;
 
 /// Time between looks at the size of the log and at requests without an outcome.
 pub(crate) const HOUSEKEEPING: Duration = Duration::from_millis(250);
-
-/// Time between saves of the statistics, and their file.
-const SAVE: Duration = Duration::from_secs(30);
-const STATISTICS: &str = "cluster-statistics.json";
 
 /// A node of the cluster.
 pub(crate) struct RaftNode {
@@ -147,12 +144,14 @@ impl RaftNode {
         node.spawn(Arc::clone(&node).propose());
         node.spawn(Arc::clone(&node).confirm_reads());
         node.spawn(Arc::clone(&node).run_maintenance());
+        node.spawn(Arc::clone(&node).keep_statistics());
+        node.spawn(Arc::clone(&node).watch_disk());
         node.spawn(Arc::clone(&node).find_cluster());
         Ok(node)
     }
 
     /// Runs a task until the node stops.
-    fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
+    pub(crate) fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
         let closing = self.closing.clone();
         tokio::spawn(async move { closing.run_until_cancelled(task).await });
     }
@@ -179,9 +178,16 @@ impl RaftNode {
     /// Stops the consensus, then the store.
     pub(crate) async fn stop(&self) {
         self.closing.cancel();
-        self.save_statistics(true).await;
-        if let Err(error) = self.raft.shutdown().await {
-            tracing::warn!(%error, "the consensus did not stop cleanly");
+        let shutdown = async {
+            self.save_statistics(true).await;
+            self.raft.shutdown().await
+        };
+        tokio::select! {
+            biased;
+            stopped = shutdown => if let Err(error) = stopped {
+                tracing::warn!(%error, "the consensus did not stop cleanly");
+            },
+            () = self.disk_stalled() => tracing::warn!("this node stops without waiting for its disk"),
         }
         self.log.write_committed();
         self.replica.close();
@@ -267,45 +273,6 @@ impl RaftNode {
         match confirmed {
             Ok(Ok(_)) => self.replica.leads_in().map(Some).ok_or_else(|| self.replica.not_leader()),
             Ok(Err(_)) | Err(_) => Err(self.replica.not_leader()),
-        }
-    }
-
-    /// Replaces a long log by a snapshot, and answers requests that no majority has confirmed.
-    async fn run_maintenance(self: Arc<Self>) {
-        // A run that ends at once by a crash counts too.
-        self.save_statistics(false).await;
-        let (mut saved, mut asked) = (Instant::now(), None);
-        loop {
-            tokio::time::sleep(HOUSEKEEPING).await;
-            self.count_time();
-            if saved.elapsed() >= SAVE {
-                self.save_statistics(false).await;
-                saved = Instant::now();
-            }
-            self.replica.give_up_after(self.options.commit_timeout.get());
-            self.resume();
-            self.log.write_committed();
-            // It waits for a majority, which the rest must not.
-            self.spawn(Arc::clone(&self).finish_change());
-            if !self.compact_log(&mut asked).await {
-                return;
-            }
-        }
-    }
-
-    fn count_time(&self) {
-        let now = self.metrics();
-        let purged = now.purged.map_or(0, |purged| purged.index);
-        let members: Vec<_> =
-            now.membership_config.membership().nodes().map(|(_, member)| member.name.clone()).collect();
-        self.statistics.tick(RaftState { state: now.state, term: now.current_term, purged }, &members);
-    }
-
-    async fn save_statistics(&self, stopping: bool) {
-        let (replica, bytes) = (self.replica.clone(), self.statistics.save(stopping));
-        let saved = blocking(self.mode, move || replica.write_note(STATISTICS, &bytes)).await;
-        if let Err(error) = saved {
-            tracing::warn!(%error, "the statistics of this node were not saved");
         }
     }
 }

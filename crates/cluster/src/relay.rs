@@ -91,7 +91,8 @@ impl Relay {
     /// Whether this node serves clients itself at the moment: because it leads, or because of its
     /// options.
     pub fn serves_here(&self) -> bool {
-        self.node.replica.leads() || self.node.options.writes == FollowerWrites::Refuse
+        (self.node.replica.leads() && !self.node.is_frozen())
+            || self.node.options.writes == FollowerWrites::Refuse
     }
 
     /// Whether this node leads, and a majority has answered it recently. Another one may lead soon
@@ -233,7 +234,9 @@ impl Relay {
                     }
                     return Ok(None);
                 }
-                Err(error) if Instant::now() >= deadline || closing.is_cancelled() => {
+                Err(error)
+                    if Instant::now() >= deadline || closing.is_cancelled() || self.node.is_frozen() =>
+                {
                     client.write_all(refusal(&error).as_bytes()).await?;
                     client.shutdown().await?;
                     // With a request unread, the client might see a reset instead of the refusal.
@@ -250,6 +253,9 @@ impl Relay {
 
     /// Opens a connection to a port of the leader.
     async fn connect(&self, client: SocketAddr, port: ClientPort) -> io::Result<Box<dyn Stream>> {
+        if self.node.is_frozen() {
+            return Err(io::Error::other("the disk of this node is stalled"));
+        }
         let _place = self.uplink.dials.acquire().await.map_err(io::Error::other)?;
         if port == ClientPort::Web
             && let Some(link) = self.link().await?

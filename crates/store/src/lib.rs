@@ -19,6 +19,7 @@ mod combining;
 mod command;
 mod deps;
 pub mod disk;
+mod disk_stall;
 mod dry_run;
 mod edits;
 mod engine;

@@ -46,7 +46,7 @@ impl StoreWriter {
     }
 
     fn rotate(&mut self) {
-        match self.log_writer.rotate(self.engine.state.revision + 1) {
+        match self.rotate_log() {
             Ok(()) => (self.unsynced_since, self.rotation_failed) = (None, None),
             Err(LogWriteError::Full(error)) => {
                 self.rotation_failed = Some(Instant::now());

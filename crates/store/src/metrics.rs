@@ -4,6 +4,7 @@
 use prometheus::{Gauge, Histogram, HistogramVec, IntCounter, IntCounterVec, IntGauge, Registry};
 
 use crate::Store;
+use crate::disk_stall::PendingWrite;
 use telemetry::MetricGroup;
 use telemetry::register::{counter, counters, gauge, gauge_f64, histogram, histograms};
 
@@ -57,6 +58,7 @@ pub struct AtlasMetrics {
     pub writable: IntGauge,
     /// Active watches.
     pub watches: IntGauge,
+    pub(crate) pending_write: PendingWrite,
 }
 
 impl Store {
@@ -114,6 +116,7 @@ impl MetricGroup for AtlasMetrics {
             write_failures: counters(of, "atlas_write_failures_total", "Writes that failed", &["reason"]),
             writable: gauge(of, "atlas_writable", "Whether writes are accepted"),
             watches: gauge(of, "atlas_watches", "Watches"),
+            pending_write: PendingWrite::register(of),
         }
     }
 }

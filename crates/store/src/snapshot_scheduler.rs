@@ -138,7 +138,7 @@ impl StoreWriter {
             }
         };
         // Start a new segment, so that older ones can be deleted once the snapshot is verified.
-        match self.log_writer.rotate(self.engine.state.revision + 1) {
+        match self.rotate_log() {
             Ok(()) => {}
             Err(LogWriteError::Full(error)) => {
                 self.shared.snapshot_failed();
@@ -182,7 +182,8 @@ impl StoreWriter {
         self.snapshots.wait();
         self.snapshots.took = took;
         let counted = written.and_then(|bytes| {
-            self.log_writer.snapshot_done(revision).map_err(|error| error.to_string())?;
+            let noted = self.shared.atlas.pending_write.track(|| self.log_writer.snapshot_done(revision));
+            noted.map_err(|error| error.to_string())?;
             Ok(bytes)
         });
         match &counted {

@@ -208,8 +208,8 @@ impl StoreWriter {
         if self.buffer.is_empty() {
             return Ok(());
         }
-        self.log_writer.append(&self.buffer)?;
         let atlas = &self.shared.atlas;
+        atlas.pending_write.track(|| self.log_writer.append(&self.buffer))?;
         atlas.aof_bytes.inc_by(self.buffer.len() as u64);
         atlas.commits.inc_by(self.commits.len() as u64);
         self.buffer.clear();
@@ -226,10 +226,15 @@ impl StoreWriter {
 
     pub(super) fn sync(&mut self) -> Result<(), LogWriteError> {
         let began = Instant::now();
-        self.log_writer.sync()?;
+        self.shared.atlas.pending_write.track(|| self.log_writer.sync())?;
         self.shared.atlas.fsync_duration.observe(began.elapsed().as_secs_f64());
         self.unsynced_since = None;
         Ok(())
+    }
+
+    /// Begins the next segment of the log.
+    pub(super) fn rotate_log(&mut self) -> Result<(), LogWriteError> {
+        self.shared.atlas.pending_write.track(|| self.log_writer.rotate(self.engine.state.revision + 1))
     }
 
     /// Publishes the new version. It is on disk as far as the sync mode promises.

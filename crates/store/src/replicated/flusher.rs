@@ -81,7 +81,7 @@ fn perform(writer: &mut SegmentWriter, jobs: Vec<FlushJob>, atlas: &AtlasMetrics
         flushed.extend(job.flushed);
     }
     let began = Instant::now();
-    let written = writer.write(&writes, !flushed.is_empty());
+    let written = atlas.pending_write.track(|| writer.write(&writes, !flushed.is_empty()));
     atlas.fsync_duration.observe(began.elapsed().as_secs_f64());
     let bytes = writes.iter().map(|write| match write {
         LogWrite::Append(lines) | LogWrite::Rotate { lines, .. } => lines.len() as u64,

@@ -84,6 +84,11 @@ impl Replica {
         Store::replicated(Arc::clone(&self.0.shared), self.0.options.clone(), None)
     }
 
+    /// As [`Store::is_disk_stalled`], without the cost of a new handle.
+    pub fn is_disk_stalled(&self) -> bool {
+        self.0.shared.atlas.pending_write.is_stalled()
+    }
+
     /// Returns a handle whose writes are refused once the tenure is over, also if this node leads
     /// again (fencing). It is for a writer that decides by what it remembers: that may be outdated
     /// then.

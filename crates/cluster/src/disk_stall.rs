@@ -1,0 +1,55 @@
+//! A leader whose disk is stalled hands over. Raft would keep it: the others commit without it,
+//! while all that it cannot write piles up in its memory.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::time::sleep;
+
+use crate::node::{HOUSEKEEPING, RaftNode};
+use crate::reports::ClusterPeer;
+
+/// Time between attempts to hand over. One that fails disconnects all clients.
+const RETRY: Duration = Duration::from_secs(30);
+
+impl RaftNode {
+    /// Logs each stall of the disk, and lets another node lead during it.
+    pub(crate) async fn watch_disk(self: Arc<Self>) {
+        loop {
+            self.disk_stalled().await;
+            tracing::warn!("the disk of this node is stalled: a write to the log does not finish");
+            while self.replica.is_disk_stalled() {
+                if self.can_be_replaced()
+                    && let Err(reason) = self.transfer(None).await
+                    // It cannot store the new term, so it does not learn who has taken over.
+                    && self.leads()
+                {
+                    tracing::warn!(reason, "leadership was not handed over");
+                    sleep(RETRY).await;
+                }
+                sleep(HOUSEKEEPING).await;
+            }
+            tracing::info!("the disk of this node works again");
+        }
+    }
+
+    /// Completes when the disk is stalled.
+    pub(crate) async fn disk_stalled(&self) {
+        while !self.replica.is_disk_stalled() {
+            sleep(HOUSEKEEPING).await;
+        }
+    }
+
+    /// Whether its consensus waits for the disk. It may then miss that another node leads.
+    pub(crate) fn is_frozen(&self) -> bool {
+        self.replica.is_disk_stalled() && !self.has_majority()
+    }
+
+    /// Whether this node leads, and the others are a majority. Its own vote would need the disk.
+    fn can_be_replaced(&self) -> bool {
+        let voters = Vec::from_iter(self.peers().into_iter().filter(|peer| peer.votes));
+        let silence_max = self.options.election_timeout.as_ms();
+        let is_up = |peer: &&ClusterPeer| !peer.leads && peer.contact_ms.is_some_and(|ms| ms < silence_max);
+        self.takes_clients() && voters.iter().filter(is_up).count() > voters.len() / 2
+    }
+}

@@ -94,7 +94,7 @@ export class Account {
     await this.endLogin('auth:logout');
   }
 
-  /** Logs out everywhere. */
+  /** Logs out everywhere. Rejects with `UNAUTHENTICATED` if this login has ended before: the others go on. */
   async logoutAll() {
     await this.endLogin('auth:logoutAll');
   }
@@ -266,6 +266,8 @@ export class Account {
       }
     }
     await this.refreshSession();
+    // A refusal has not ended the other logins.
+    if (method === 'auth:logoutAll') await response;
   }
 
   /**

@@ -32,3 +32,21 @@ test('a server is not ready while its disk is stalled', { skip }, async (t) => {
   await written;
   assert.equal((await get('/ready')).status, 200);
 });
+
+test('a logout that times out leaves no data to the next user of the session', { skip }, async (t) => {
+  const { server, client } = await start(t, { HELIOS__METHODS__TIMEOUT: '3s' });
+  await client.request('starling:set', { name: 'secret', value: 7 });
+  server.halt();
+  await assert.rejects(client.request('auth:logout', {}), { code: 'REQUEST_TIMEOUT' });
+  assert.deepEqual(await client.request('starling:get', { name: 'secret' }), { value: null });
+});
+
+test('a token that the session is just revoking is refused, and the session stays', { skip }, async (t) => {
+  const { server, client, tokens: { accessToken } } = await start(t);
+  const call = (method, params = {}) => client.request(`auth:${method}`, params).then(() => 'done', (error) => error.code);
+  server.halt();
+  const waiting = [call('logout'), call('authenticate', { accessToken })];
+  assert.equal(await call('me'), 'UNAUTHENTICATED');
+  server.go();
+  assert.deepEqual([...(await Promise.all(waiting)), await call('login', USER)], ['done', 'UNAUTHENTICATED', 'done']);
+});

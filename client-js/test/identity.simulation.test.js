@@ -90,6 +90,11 @@ test('a logout holds at once, fails the login before it, and spares the one afte
   assert.deepEqual(new Set([...outcomes, 'done']), new Set(['CONFLICT', 'done']));
 }));
 
+test('a logout everywhere that has ended no login fails', () => withLogin('late', true, async ({ account }) => {
+  await account.logout();
+  await assert.rejects(account.logoutAll(), { code: 'UNAUTHENTICATED' });
+}));
+
 seeds('changes of credentials that overlap', (seed, _, upTo) => withLogin(`hasty-${seed}`, seed % 2 === 0, async (client) => {
   const { account } = client;
   const { username } = account.user;

@@ -62,7 +62,7 @@ export class Account {
     }): Promise<User>;
     /** Logs out: revokes the tokens and detaches the session from the account. */
     logout(): Promise<void>;
-    /** Logs out everywhere. */
+    /** Logs out everywhere. Rejects with `UNAUTHENTICATED` if this login has ended before: the others go on. */
     logoutAll(): Promise<void>;
     /**
      * Returns the user that the session is authenticated as.

@@ -3,13 +3,14 @@
 use std::sync::Arc;
 
 use super::credential_queues::CredentialChange;
+use super::pending_logout::PendingLogout;
 use super::{AccountDeps, AccountMethods, account_of, caller_of, login_of, permissions_of};
 use crate::api::{
     self, AuthAuthenticateParams, AuthChangePasswordParams, AuthExplainParams, AuthRefreshParams,
     AuthSetupParams, Credentials, DONE, Done, EmptyParams, Explanation, Me, Registered, Tokens,
 };
 use accounts::LoginResult;
-use identity::{AccountError, Principal};
+use identity::Principal;
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError, MethodOptions, Starling, Transport};
 
@@ -61,9 +62,7 @@ async fn setup(ctx: Context, deps: AccountDeps, params: AuthSetupParams) -> Resu
 }
 
 async fn login(ctx: Context, deps: AccountDeps, params: Credentials) -> Result<Tokens, MethodError> {
-    let change = deps.credentials.begin(ctx.starling().id());
-    let _turn = change.turn().await;
-    check_current(&change)?;
+    let change = begin_change(&ctx, &deps).await?;
     // Checked before the login creates anything that would have to be undone.
     if has_session(&ctx)
         && owner(&ctx).name().is_some_and(|name| !name.eq_ignore_ascii_case(&params.username))
@@ -77,9 +76,7 @@ async fn login(ctx: Context, deps: AccountDeps, params: Credentials) -> Result<T
 }
 
 async fn refresh(ctx: Context, deps: AccountDeps, params: AuthRefreshParams) -> Result<Tokens, MethodError> {
-    let change = deps.credentials.begin(ctx.starling().id());
-    let _turn = change.turn().await;
-    check_current(&change)?;
+    let change = begin_change(&ctx, &deps).await?;
     let before = owner(&ctx);
     let mine = before.user().filter(|_| has_session(&ctx));
     let logged_in = deps.accounts.refresh(&caller_of(&ctx), &params.refresh_token, mine).await?;
@@ -98,6 +95,7 @@ async fn authenticate(
     deps: AccountDeps,
     params: AuthAuthenticateParams,
 ) -> Result<Me, MethodError> {
+    let _change = begin_change(&ctx, &deps).await?;
     let principal = match (&params.access_token, &params.api_key) {
         (Some(token), None) => deps.accounts.authenticate_token(token)?,
         (None, Some(key)) => deps.accounts.authenticate_api_key(key)?,
@@ -114,10 +112,10 @@ async fn me(ctx: Context, _: AccountDeps, _: Option<EmptyParams>) -> Result<Me, 
 async fn logout(ctx: Context, deps: AccountDeps, _: Option<EmptyParams>) -> Result<Done, MethodError> {
     let logout = async {
         let (caller, account) = (caller_of(&ctx), login_of(&ctx)?);
-        let before = detach_owner(&ctx, &deps);
+        let pending = PendingLogout::begin(ctx.starling(), &deps.accounts);
         // A call before this one may have replaced the login since this one was admitted.
-        let done = deps.accounts.logout(&caller, before.account().unwrap_or(&account)).await;
-        finish_logout(&ctx, &before, done)
+        let done = deps.accounts.logout(&caller, pending.owner.account().unwrap_or(&account)).await;
+        pending.finish(done)
     };
     deps.credentials.supersede(ctx.starling().id(), logout).await
 }
@@ -125,9 +123,9 @@ async fn logout(ctx: Context, deps: AccountDeps, _: Option<EmptyParams>) -> Resu
 async fn logout_all(ctx: Context, deps: AccountDeps, _: Option<EmptyParams>) -> Result<Done, MethodError> {
     let logout = async {
         let (caller, account) = (caller_of(&ctx), login_of(&ctx)?);
-        let before = detach_owner(&ctx, &deps);
+        let pending = PendingLogout::begin(ctx.starling(), &deps.accounts);
         let done = deps.accounts.logout_everywhere(&caller, account.user).await;
-        finish_logout(&ctx, &before, done)
+        pending.finish(done)
     };
     deps.credentials.supersede(ctx.starling().id(), logout).await
 }
@@ -138,9 +136,7 @@ async fn change_password(
     params: AuthChangePasswordParams,
 ) -> Result<Tokens, MethodError> {
     let account = login_of(&ctx)?;
-    let change = deps.credentials.begin(ctx.starling().id());
-    let _turn = change.turn().await;
-    check_current(&change)?;
+    let _change = begin_change(&ctx, &deps).await?;
     let AuthChangePasswordParams { current_password, new_password } = &params;
     let both = (current_password.as_str(), new_password.as_str());
     let (starling, before) = (ctx.starling().clone(), owner(&ctx));
@@ -202,6 +198,12 @@ async fn explain(
     Ok(Explanation { user: user.username, method: params.method, why })
 }
 
+/// Waits for the earlier changes of the session's credentials.
+async fn begin_change<'a>(ctx: &Context, deps: &'a AccountDeps) -> Result<CredentialChange<'a>, MethodError> {
+    let change = deps.credentials.wait_for_turn(ctx.starling().id()).await;
+    check_current(&change).map(|()| change)
+}
+
 /// Fails if a logout has followed the call, which must not undo it or reveal tokens after it.
 fn check_current(change: &CredentialChange<'_>) -> Result<(), MethodError> {
     match change.is_superseded() {
@@ -225,35 +227,6 @@ fn bind_session(ctx: &Context, principal: &Principal) -> Result<(), MethodError>
             return Ok(());
         }
     }
-}
-
-/// Detaches the session from its owner and returns the owner. Happens before the tokens are
-/// revoked, because the revocation would otherwise close the session.
-fn detach_owner(ctx: &Context, deps: &AccountDeps) -> Arc<Principal> {
-    loop {
-        let before = owner(ctx);
-        if ctx.starling().replace_principal(&before, deps.accounts.anonymous()) {
-            return before;
-        }
-    }
-}
-
-/// Completes a logout: deletes the data of the session, or gives it back to its owner if the tokens
-/// could not be revoked.
-fn finish_logout(
-    ctx: &Context,
-    before: &Principal,
-    done: Result<(), AccountError>,
-) -> Result<Done, MethodError> {
-    let starling = ctx.starling();
-    if let Err(error) = done {
-        starling.replace_principal(&owner(ctx), before.clone());
-        return Err(error.into());
-    }
-    starling.data().all().keys().for_each(|name| {
-        starling.unset(name);
-    });
-    Ok(DONE)
 }
 
 fn has_session(ctx: &Context) -> bool {

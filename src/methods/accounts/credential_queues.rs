@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use base::StarlingId;
 use futures_util::FutureExt;
 use parking_lot::Mutex;
-use tokio::sync::MutexGuard;
+use tokio::sync::OwnedMutexGuard;
 use tokio::task::unconstrained;
 
 /// The queues of the sessions that have such calls, each with their number.
@@ -22,7 +22,7 @@ pub(super) struct CredentialQueues(Mutex<HashMap<StarlingId, (Arc<Queue>, usize)
 #[derive(Debug, Default)]
 struct Queue {
     /// First in, first out.
-    turn: tokio::sync::Mutex<()>,
+    turn: Arc<tokio::sync::Mutex<()>>,
     logouts: AtomicU64,
 }
 
@@ -32,15 +32,23 @@ pub(super) struct CredentialChange<'a> {
     session: StarlingId,
     queue: Arc<Queue>,
     logouts_before: u64,
+    turn: Option<OwnedMutexGuard<()>>,
 }
 
 impl CredentialQueues {
-    pub(super) fn begin(&self, session: StarlingId) -> CredentialChange<'_> {
+    /// Waits for the earlier calls of the session. Later ones wait until the result is dropped.
+    pub(super) async fn wait_for_turn(&self, session: StarlingId) -> CredentialChange<'_> {
+        let mut change = self.begin(session);
+        change.turn = Some(change.turn().await);
+        change
+    }
+
+    fn begin(&self, session: StarlingId) -> CredentialChange<'_> {
         let mut queues = self.0.lock();
         let (queue, calls) = queues.entry(session).or_default();
         *calls += 1;
         let logouts_before = queue.logouts.load(Ordering::SeqCst);
-        CredentialChange { queues: self, session, queue: Arc::clone(queue), logouts_before }
+        CredentialChange { queues: self, session, queue: Arc::clone(queue), logouts_before, turn: None }
     }
 
     /// Runs a logout at once. Later calls wait for it.
@@ -55,10 +63,9 @@ impl CredentialQueues {
 }
 
 impl CredentialChange<'_> {
-    /// Waits for the earlier calls of the session. Later ones wait until the guard is dropped.
-    pub(super) async fn turn(&self) -> MutexGuard<'_, ()> {
+    async fn turn(&self) -> OwnedMutexGuard<()> {
         // A task that has used up its budget would yield before it has a place in the queue.
-        unconstrained(self.queue.turn.lock()).await
+        unconstrained(Arc::clone(&self.queue.turn).lock_owned()).await
     }
 
     /// Whether a logout has followed this call.

@@ -5,6 +5,7 @@ mod audit_log;
 mod auth;
 mod credential_queues;
 mod keys;
+mod pending_logout;
 mod roles;
 
 use std::future::Future;

@@ -120,6 +120,41 @@ test('a leader whose disk is stalled hands over, and takes part again afterwards
   assert.deepEqual([load.counts.failures, load.counts.gaps], [{}, 0]);
 });
 
+test('one wrong clock expires nothing, and the clocks of a majority count', { skip }, async () => {
+  const machines = await startMachines(3);
+  const load = await startLoad(20, spread(machines));
+  const first = await machines.whole();
+  const next = 1 + (first % 3);
+  const setClock = async (node, days) => {
+    machines.hardware.get(node).set({ aheadSeconds: days * 86_400 });
+    const skew = async () => (await machines.get(node, '/metrics')).match(/^raft_node_clock_skew_seconds (.+)/m)[1];
+    await poll('the skew is measured', async () => Math.abs((await skew()) - days * 86_400) < 2);
+  };
+  await load.inspector.request('kv:set', { key: 'brief', value: 1, ttlMs: 3_600_000 });
+  // That of the leader jumps, and then a node leads whose clock is wrong already.
+  for (const days of [1, -1, 0]) await setClock(first, days);
+  await setClock(next, 1);
+  await machines.transfer(next);
+  await load.settled();
+  await load.finish();
+  assert.equal((await load.inspector.request('kv:get', { key: 'brief' }))?.value, 1);
+  machines.hardware.get(first).set({ aheadSeconds: 86_400 });
+  await poll('the key has expired', async () => !(await load.inspector.request('kv:get', { key: 'brief' })));
+});
+
+test('of two nodes that start with different clocks, the earliest possible time counts', { skip }, async () => {
+  const machines = await startMachines(3);
+  const health = () => machines.get(1, '/health').then(JSON.parse);
+  await poll('it has a commit', async () => (await health()).components.store.keys > 0);
+  await machines.end(3, 'SIGKILL');
+  for (const days of [1, -1]) {
+    await Promise.all([1, 2].map((node) => machines.end(node, 'SIGTERM')));
+    machines.hardware.get(1).set({ aheadSeconds: days * 86_400 });
+    for (const node of [1, 2]) machines.powerOn(node);
+    await poll('its time is right', async () => Math.abs(Date.parse((await health()).timestamp) - Date.now()) < 60_000);
+  }
+});
+
 /** A balancer that knows nothing but TCP: each connection goes to the next node. */
 async function tcpBalancer(machines, nodes = machines.numbers) {
   let turn = 0;

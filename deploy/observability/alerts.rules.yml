@@ -186,6 +186,15 @@ groups:
           summary: "The backend {{ $labels.backend_id }} fails its health checks"
           runbook: "helios proxy status says what the checks get. Other backends take its requests."
 
+      - alert: HeliosClockSkew
+        expr: abs(raft_node_clock_skew_seconds) > 2
+        for: 5m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} from the median of the cluster"
+          runbook: "Check NTP on all nodes. The time of the majority counts, as long as one agrees."
+
       - alert: HeliosNodeMissing
         expr: max by (job) (raft_cluster_unhealthy_peers) > 0
         for: 5m

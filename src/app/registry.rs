@@ -63,7 +63,7 @@ pub(super) fn build(
     methods::add_backups(&mut registry, &config.backup, store, accounts);
     methods::add_plugins(&mut registry, &storage.plugins, accounts);
     methods::add_cluster(&mut registry, storage.administrator.as_ref(), accounts);
-    methods::add_http_hooks(&mut registry, &mut hooks, &config.hooks)?;
+    methods::add_http_hooks(&mut registry, &mut hooks, &config.hooks, clock)?;
     additions.into_iter().for_each(|addition| addition(&mut registry));
     if hooks.proxy.is_none() && config.connections.proxy == ProxyMode::ById {
         hooks.proxy = Some(forward_by_id());

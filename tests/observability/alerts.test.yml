@@ -176,6 +176,14 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'raft_node_clock_skew_seconds{job="helios",instance="a"}', values: '-60x20'}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="HeliosClockSkew",alertstate="firing"})
+        eval_time: 15m
+        exp_samples: [{labels: "{}", value: 1}]
+
+  - interval: 1m
+    input_series:
       - {series: 'raft_cluster_unhealthy_peers{job="helios",instance="a"}', values: '1x20'}
     promql_expr_test:
       - expr: count(ALERTS{alertname="HeliosNodeMissing",alertstate="firing"})

@@ -20,7 +20,7 @@ mod token_bucket;
 
 pub use bounded_table::BoundedTable;
 pub use cidr::Cidr;
-pub use clock::{CLOCK_CORRECTION_MS, Clock};
+pub use clock::{CLOCK_CORRECTION_MS, CLOCK_SKEW_MAX_MS, Clock};
 pub use duration_option::{DurationOption, format_ms};
 pub use ids::{ConnectionId, StarlingId, UserId};
 pub use json_text::unescaped_len;

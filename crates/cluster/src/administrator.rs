@@ -67,6 +67,12 @@ impl Administrator {
         self.node.lacks_link.load(Ordering::Relaxed) && !self.node.leads()
     }
 
+    /// Returns when this node started, in milliseconds since the Unix epoch by the time of the
+    /// cluster.
+    pub fn started_ms(&self) -> u64 {
+        self.node.started_ms()
+    }
+
     /// Returns how fast the other nodes answer this one.
     pub fn latency(&self) -> LatencyReport {
         self.node.statistics.latency()

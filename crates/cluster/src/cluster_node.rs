@@ -88,6 +88,7 @@ impl ClusterNode {
         let address = listener.local_addr().map_err(ListenError::Start)?;
         // The port was free, so an earlier process of this node has ended by now.
         let promises_end = Instant::now() + 2 * options.election_timeout.get();
+        let deps = StoreDeps { clock: deps.clock.guarded(), ..deps };
         let start = open_replica(store, deps, FlushMode::Thread)?;
         let runtime = Builder::new_multi_thread()
             .worker_threads(2)

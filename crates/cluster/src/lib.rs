@@ -6,7 +6,7 @@
 //!
 //! Reading order: `options`, `raft_types`, `log_storage`, `state_machine` (what the consensus works
 //! on), `wire`, `append_stream`, `network`, `handler` (between nodes), `node`, `lease`, `proposer`,
-//! `members`, `admin`, `transfer`, `maintenance`, `disk_stall`, `statistics`; `tcp`,
+//! `members`, `admin`, `transfer`, `maintenance`, `clock_skew`, `disk_stall`, `statistics`; `tcp`,
 //! `server`, `relay`, `multiplex`, `departure`, `rpc`, `cluster_node` (sockets and threads).
 
 mod admin;
@@ -14,6 +14,7 @@ mod admin_request;
 mod administrator;
 mod append_stream;
 mod certificates;
+mod clock_skew;
 mod cluster_node;
 mod departure;
 mod disk_stall;

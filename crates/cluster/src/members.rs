@@ -202,6 +202,7 @@ impl RaftNode {
             belongs: self.belongs(),
             leader,
             client_url: self.client_url(),
+            clock_ms: Some(self.store().clock().unguarded_ms()),
         }
     }
 

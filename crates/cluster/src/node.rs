@@ -47,6 +47,9 @@ pub(crate) struct RaftNode {
     pub(crate) heard: Mutex<Option<Instant>>,
     /// Whether attempts to open a link to the current leader have failed for a while.
     pub(crate) lacks_link: AtomicBool,
+    /// When it started, and what time that was once a majority of the clocks has agreed.
+    pub(crate) started: Instant,
+    pub(crate) agreed_start_ms: OnceLock<u64>,
     /// Whether it has closed its ports for clients, because it stops.
     pub(crate) draining: AtomicBool,
     /// Nodes that have said that they stop.
@@ -124,6 +127,8 @@ impl RaftNode {
             changing,
             heard: Mutex::default(),
             lacks_link: AtomicBool::new(false),
+            started: Instant::now(),
+            agreed_start_ms: OnceLock::new(),
             draining: AtomicBool::new(false),
             departures: broadcast::Sender::new(16),
             ending_term: Mutex::default(),
@@ -147,6 +152,7 @@ impl RaftNode {
         node.spawn(Arc::clone(&node).keep_statistics());
         node.spawn(Arc::clone(&node).watch_disk());
         node.spawn(Arc::clone(&node).find_cluster());
+        node.spawn(Arc::clone(&node).watch_clock());
         Ok(node)
     }
 
@@ -209,6 +215,9 @@ impl RaftNode {
                 let elected = serves.then_some(now.vote.leader_id.term);
                 (elected, redirect_to.map(|member| member.clients.clone()))
             };
+            if elected.is_some() {
+                self.check_clock().await;
+            }
             self.replica.set_leader(elected, leader.filter(|address| !address.is_empty()));
             let (now, name) = (self.leader(), |(_, member): &(u64, Member)| member.name.clone());
             if now.as_ref().map(name) != known {

@@ -230,6 +230,9 @@ pub struct Description {
     /// Its `cluster.client_url`, while it can take clients.
     #[serde(default)]
     pub client_url: Option<String>,
+    /// Its system clock, in milliseconds since the Unix epoch. Older versions do not say it.
+    #[serde(default)]
+    pub clock_ms: Option<u64>,
 }
 
 /// Writes a message.

@@ -117,9 +117,8 @@ impl ClusterServer {
         ));
         let (store, node_address, stop) = (node.store(), node.address(), CancellationToken::new());
         let (reload, reloads) = watch::channel("start");
-        let (make, configured_ms) = (Arc::new(make) as Arc<MakeBuilder>, store.now_ms());
-        let supervisor =
-            Supervisor { node, sockets, config, configured_ms, make, reloads, stop: stop.clone() };
+        let make = Arc::new(make);
+        let supervisor = Supervisor { node, sockets, config, make, reloads, stop: stop.clone() };
         let supervisor = Some(tokio::spawn(supervisor.run(forwarded)));
         Ok(Self { address, atlas_address, node_address, store, metrics_port, reload, stop, supervisor })
     }

@@ -31,8 +31,6 @@ pub(super) struct Supervisor {
     pub(super) node: ClusterNode,
     pub(super) sockets: ServerSockets,
     pub(super) config: Config,
-    /// When the configuration was read.
-    pub(super) configured_ms: u64,
     pub(super) make: Arc<MakeBuilder>,
     /// Why the configuration is to be read again.
     pub(super) reloads: watch::Receiver<&'static str>,
@@ -211,7 +209,7 @@ impl Supervisor {
         let store = self.node.store_of(tenure.tenure);
         Ok(ClusterPlace {
             sockets: self.sockets.try_clone()?,
-            config: self.config.as_changed_since(self.configured_ms, &store),
+            config: self.config.as_changed_since(self.node.administrator().started_ms(), &store),
             store,
             relay: PortRelay::new(&self.node),
             administrator: self.node.administrator(),
@@ -242,9 +240,9 @@ impl Supervisor {
     }
 
     fn limit_of(&self, port: ClientPort) -> ConnectionLimit {
-        let (config, read_ms, store) = (self.config.clone(), self.configured_ms, self.node.store());
+        let (config, node, store) = (self.config.clone(), self.node.administrator(), self.node.store());
         ConnectionLimit::new(move || {
-            let config = config.as_changed_since(read_ms, &store);
+            let config = config.as_changed_since(node.started_ms(), &store);
             match port {
                 ClientPort::Store => config.atlas.connections_max,
                 ClientPort::Web | ClientPort::Console => {

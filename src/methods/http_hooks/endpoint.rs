@@ -47,11 +47,11 @@ struct AnswerError {
 }
 
 impl HookEndpoint {
-    pub(super) fn new(options: &HookOptions) -> Result<Self, HttpCallError> {
+    pub(super) fn new(options: &HookOptions, clock: Clock) -> Result<Self, HttpCallError> {
         let (methods, decisions) = (HttpCaller::new(&options.url)?, HttpCaller::new(&options.url)?);
         let url: Option<http::Uri> = options.url.parse().ok();
         let server = url.and_then(|url| url.host().map(str::to_owned)).unwrap_or_default();
-        Ok(Self { methods, decisions, server, options: options.clone(), clock: Clock::default() })
+        Ok(Self { methods, decisions, server, options: options.clone(), clock })
     }
 
     /// Posts an event and returns the data of the response. A `safe` one, which changes nothing, is

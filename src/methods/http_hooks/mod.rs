@@ -12,6 +12,7 @@ use serde_json::{Value as Json, json};
 use self::endpoint::HookEndpoint;
 pub use self::options::HookOptions;
 use ::proxy::HttpCallError;
+use base::Clock;
 use identity::Principal;
 use protocol::{ErrorCode, Payload};
 use session::dispatch::{Context, MethodError, MethodOptions, RegistryBuilder, Reply, Starling};
@@ -25,11 +26,12 @@ pub fn add_http_hooks(
     to: &mut RegistryBuilder,
     hooks: &mut Hooks,
     options: &HookOptions,
+    clock: &Clock,
 ) -> Result<(), HttpCallError> {
     if options.url.is_empty() {
         return Ok(());
     }
-    let endpoint = Arc::new(HookEndpoint::new(options)?);
+    let endpoint = Arc::new(HookEndpoint::new(options, clock.clone())?);
     for name in &options.methods {
         let (endpoint, text) = (Arc::clone(&endpoint), "Answered by the application over HTTP.");
         to.payload_method(name, MethodOptions::described(text), move |ctx, payload| {

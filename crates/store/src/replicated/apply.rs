@@ -141,6 +141,11 @@ impl Replica {
         (state.applied, state.members.0, state.members.1.clone())
     }
 
+    /// Returns the time of the last applied commit, in milliseconds since the Unix epoch.
+    pub fn last_commit_ms(&self) -> u64 {
+        self.0.shared.published.load().at
+    }
+
     /// Applies committed entries, publishes the new version, and replies to the callers that wait
     /// for it.
     ///

@@ -29,7 +29,7 @@ export class Load {
   /** What must not happen. */
   violations = [];
 
-  counts = { requests: 0, deliveries: 0, jobs: 0, gaps: 0, resumes: 0, moves: 0, failures: {}, longestAwayMs: 0, longestRequestMs: 0, longestPresenceMs: 0, withoutSocket: 0 };
+  counts = { requests: 0, deliveries: 0, jobs: 0, gaps: 0, resumes: 0, moves: 0, failures: {}, longestAwayMs: 0, longestRequestMs: 0, longestPresenceMs: 0, longestSettlingMs: 0, withoutSocket: 0 };
 
   clients = [];
 
@@ -201,7 +201,7 @@ export class Load {
 
   /** Waits until all are connected, requests are answered, and presence has exactly those who are there. */
   async settled() {
-    const before = this.counts.requests;
+    const [before, healedAt] = [this.counts.requests, performance.now()];
     const isBack = () => this.clients.every((client) => client.state === 'connected');
     await until('all clients are connected', () => isBack() || this.violations.length, PATIENCE);
     assert.deepEqual(this.violations.slice(0, 10), []);
@@ -213,6 +213,7 @@ export class Load {
       await until(`${expected} are present in room ${room}`, async () => (await present()) === expected || sleep(100), PATIENCE);
     }
     this.counts.longestPresenceMs = Math.max(this.counts.longestPresenceMs, Math.round(performance.now() - backAt));
+    this.counts.longestSettlingMs = Math.max(this.counts.longestSettlingMs, Math.round(performance.now() - healedAt));
     assert.deepEqual(this.violations.slice(0, 10), []);
   }
 

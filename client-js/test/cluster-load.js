@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { Starling } from '../src/node.js';
+import { Members } from '../src/presence.js';
 import { Worker } from '../src/worker.js';
 import { until } from './helper.js';
 
@@ -13,7 +14,7 @@ jobs.everyone = true
 universes.everyone = true
 [topics.namespaces]
 ledger = { subscribe = "everyone", publish = "everyone", durable = true, history_size = 10000, history_age = "1h" }
-chat = { subscribe = "everyone", publish = "everyone", presence = true, presence_grace = "3s", history_size = 100 }
+chat = { subscribe = "everyone", publish = "everyone", presence = true, join_leave = true, presence_grace = "3s", history_size = 100 }
 `;
 
 const ROOMS = 4;
@@ -35,6 +36,14 @@ export class Load {
 
   /** The subscribers: each has a durable and a volatile topic of one room. */
   members = [];
+
+  /** For each room, who is there as its first member sees it. */
+  rooms = [];
+
+  /** The sessions of members that have vanished, and those of them that presence no longer has. */
+  vanished = [];
+
+  left = new Set();
 
   /** For each topic, the numbers whose publication was answered. */
   published = new Map();
@@ -84,13 +93,21 @@ export class Load {
   async join() {
     const client = await this.connect();
     const room = this.members.length % ROOMS;
-    const feeds = ['ledger', 'chat'].map((kind) => this.follow(client, `${kind}:r${room}`));
+    const feeds = [this.follow(client, `ledger:r${room}`), this.follow(client, `chat:r${room}`, { presence: !this.rooms[room] })];
+    this.rooms[room] ??= this.watch(feeds[1].subscription);
     this.members.push({ client, room, feeds });
     await Promise.all(feeds.map((feed) => feed.subscription.ready));
   }
 
+  /** Nobody who has left is present again. */
+  watch(subscription) {
+    const members = new Members(subscription);
+    members.on('join', ({ session }) => this.left.has(session) && this.violations.push(`${session} had left, and is present again`));
+    return members;
+  }
+
   /** Numbers grow, and no answered one is left out unless a gap was reported. A durable topic has no gaps. */
-  follow(client, topic) {
+  follow(client, topic, options) {
     const feed = { topic, last: 0, warned: false };
     const onGap = (gap) => {
       [feed.warned, this.counts.gaps] = [true, this.counts.gaps + 1];
@@ -101,7 +118,7 @@ export class Load {
       const isSilent = !feed.warned && skipped.some((it) => this.published.get(topic).has(it));
       if (number <= feed.last || isSilent) this.violations.push(`${topic}: ${number} after ${feed.last}`);
       [feed.last, feed.warned, this.counts.deliveries] = [number, false, this.counts.deliveries + 1];
-    }, { onGap });
+    }, { ...options, onGap });
     return feed;
   }
 
@@ -196,6 +213,7 @@ export class Load {
   vanish() {
     const { client } = this.members.pop();
     this.clients.splice(this.clients.indexOf(client), 1);
+    this.vanished.push(client.hello.session);
     client.disconnect();
   }
 
@@ -208,10 +226,11 @@ export class Load {
     await until('requests are answered', () => isBack() && this.counts.requests > before + 20, PATIENCE);
     const backAt = performance.now();
     for (let room = 0; room < ROOMS; room += 1) {
-      const expected = this.members.filter((member) => member.room === room).length;
-      const present = async () => (await this.inspector.request('topic:presence', { topic: `chat:r${room}`, limit: 1 })).sessions;
-      await until(`${expected} are present in room ${room}`, async () => (await present()) === expected || sleep(100), PATIENCE);
+      const expected = this.members.filter((member) => member.room === room).map((member) => member.client.hello.session).sort().join();
+      const present = () => this.rooms[room].list.map((member) => member.session).join();
+      await until(`presence is right in room ${room}`, () => present() === expected || sleep(20), PATIENCE);
     }
+    this.left = new Set(this.vanished);
     this.counts.longestPresenceMs = Math.max(this.counts.longestPresenceMs, Math.round(performance.now() - backAt));
     this.counts.longestSettlingMs = Math.max(this.counts.longestSettlingMs, Math.round(performance.now() - healedAt));
     assert.deepEqual(this.violations.slice(0, 10), []);

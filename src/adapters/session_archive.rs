@@ -8,6 +8,7 @@
 //! | `session:data:<session>:<name>` | a value stored in the session, JSON |
 //! | `session:topic:<session>:<topic>` | a subscription: position and options, JSON |
 //! | `session:revoked:<session>` | a revocation, empty; expires with the last token |
+//! | `session:uptime` | milliseconds, JSON; only while sessions are disconnected |
 //!
 //! Numbers are written with 20 digits, so that keys are in numeric order. `session:call` is for
 //! deduplication: a repeated call gets the stored answer. Its checksum covers method and payload.
@@ -36,6 +37,7 @@ const COMMANDS_MAX: usize = 4_000;
 const BYTES_MAX: usize = 8 << 20;
 
 const RECORDS: &str = "session:id:";
+const UPTIME: &[u8] = b"session:uptime";
 
 /// The prefixes of everything that belongs to a session, apart from its record.
 const PARTS: [&str; 4] = ["session:out:", "session:call:", "session:data:", "session:topic:"];
@@ -186,6 +188,22 @@ impl SessionStorage for SessionArchive {
 
     fn is_revoked(&self, id: StarlingId) -> bool {
         self.0.view().get(&revoked(id)).is_some()
+    }
+
+    fn uptime_ms(&self) -> Option<u64> {
+        serde_json::from_slice(self.0.view().get(UPTIME)?.value.as_bytes()).ok()
+    }
+
+    fn write_uptime(&self, uptime_ms: Option<u64>) -> BoxFuture<Result<(), SessionStorageError>> {
+        let command = match uptime_ms {
+            Some(ms) => set(UPTIME.into(), Value::json(ms.to_string().into_bytes()), Expiry::Never),
+            None => delete(UPTIME.into()),
+        };
+        let store = self.0.clone();
+        Box::pin(async move {
+            let done = store.run(command).await.map_err(|_| SessionStorageError::Unavailable)?;
+            done.map(drop).map_err(|_| SessionStorageError::Refused)
+        })
     }
 }
 

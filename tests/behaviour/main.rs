@@ -82,6 +82,7 @@ mod research_access;
 mod research_teamwork;
 mod research_work;
 mod rest;
+mod restart_state;
 mod restarts;
 mod reverse_proxy;
 mod secrets;

@@ -189,9 +189,14 @@ impl Hub {
     }
 
     /// Schedules the end of the grace period of a disconnected session.
-    pub(super) fn schedule_departure(&self, topic: &Arc<Topic>, session: StarlingId, absence: u32) {
-        let grace = topic.namespace.options().presence_grace;
-        self.plan(topic, TaskKind::Departure(session, absence), grace.as_ms());
+    pub(super) fn schedule_departure(
+        &self,
+        topic: &Arc<Topic>,
+        session: StarlingId,
+        absence: u32,
+        wait_ms: u64,
+    ) {
+        self.plan(topic, TaskKind::Departure(session, absence), wait_ms);
     }
 
     /// Schedules a presence diff if the membership has changed.

@@ -270,13 +270,14 @@ impl Hub {
     }
 
     /// Restores the presence of a session from before a restart. It counts as present until it
-    /// reconnects or its grace period ends.
+    /// reconnects or its grace period ends, of which `away_ms` have passed.
     pub fn restore_presence(
         &self,
         topic: &str,
         session: StarlingId,
         user: Option<&str>,
         about: Option<&Arc<Value>>,
+        away_ms: u64,
     ) {
         let present = self.namespace(topic).is_some_and(|namespace| namespace.options().presence);
         if !present || !is_topic_name(topic) {
@@ -289,15 +290,19 @@ impl Hub {
         }
         let here: &mut Presence = state.presence.get_or_insert_default();
         here.join(session, user, about, self.0.deps.clock.now_ms());
+        let left_ms = topic.namespace.options().presence_grace.as_ms().checked_sub(away_ms);
+        match here.mark_away(session).zip(left_ms) {
+            Some((absence, left_ms)) => self.schedule_departure(&topic, session, absence, left_ms),
+            None => _ = here.leave(session),
+        }
         here.forget_changes();
-        drop(state);
-        self.mark_away(&topic, session);
+        self.schedule_idle_check(&topic, &mut state);
     }
 
     /// Marks a session as disconnected and starts its grace period.
     pub(super) fn mark_away(&self, topic: &Arc<Topic>, session: StarlingId) {
         let mut state = topic.state.lock();
         let Some(absence) = state.presence.as_mut().and_then(|here| here.mark_away(session)) else { return };
-        self.schedule_departure(topic, session, absence);
+        self.schedule_departure(topic, session, absence, topic.namespace.options().presence_grace.as_ms());
     }
 }

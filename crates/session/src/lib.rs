@@ -71,9 +71,9 @@ pub use message_socket::{MessageSocket, SocketMessages};
 pub use metrics::SessionMetrics;
 pub use options::{ConnectionOptions, ProxyMode};
 pub use recovery::{
-    InvalidNamespace, JournalEntry, MessageCounts, OpenedSession, ResumeRefusal, ResumeRequest,
-    SessionChange, SessionEndReason, SessionEvent, SessionRecord, SessionStorage, SessionStorageError,
-    StateProvider, StoredContents, check_namespaces,
+    DisconnectTime, InvalidNamespace, JournalEntry, MessageCounts, OpenedSession, ResumeRefusal,
+    ResumeRequest, SessionChange, SessionEndReason, SessionEvent, SessionRecord, SessionStorage,
+    SessionStorageError, StateProvider, StoredContents, check_namespaces,
 };
 pub use session::write_message_frame;
 pub use session::{

@@ -116,7 +116,7 @@ impl ServerState {
             message_counters: MessageCounters::of(&deps.metrics.group()),
             journal: SessionJournal::new(deps.storage.clone(), write_delay.get()),
             table: RwLock::default(),
-            resume_timeouts: ResumeTimeouts::new(*disconnection_ttl),
+            resume_timeouts: ResumeTimeouts::new(*disconnection_ttl, deps.storage.as_deref()),
             drain: AtomicU8::new(0),
             drain_window_ms: AtomicU64::new(0),
             deps,

@@ -22,7 +22,7 @@ pub(super) use table::SessionTable;
 use self::messages::Admit;
 use self::slots::ConnectionSlots;
 use super::account_sessions;
-use super::recovery::{SessionEndReason, SessionEvent, emit};
+use super::recovery::{SessionEndReason, SessionEvent, emit, write_checkpoints};
 use super::session::Session;
 use super::shared::{DrainPhase, ServerState};
 use crate::dispatch::{Peer, SendError, Starling};
@@ -70,6 +70,7 @@ impl Starlings {
         actix_rt::spawn(shared.journal.clone().run());
         let starlings = Self { manager: Arc::new(manager), slots, gone, shared: Arc::clone(shared) };
         starlings.load_stored_sessions();
+        actix_rt::spawn(write_checkpoints(Arc::downgrade(shared)));
         account_sessions::start_maintenance(shared);
         #[cfg(debug_assertions)]
         actix_rt::spawn(super::consistency::watch(Arc::downgrade(shared)));

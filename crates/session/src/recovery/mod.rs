@@ -1,6 +1,7 @@
 //! Session resumption: issues the tokens, checks them when a peer returns, and restores saved
 //! states if the session itself has ended.
 
+mod checkpoint;
 mod events;
 mod journal;
 mod providers;
@@ -13,14 +14,15 @@ use std::sync::Arc;
 
 use serde_json::{Map, Value, json};
 
+pub(super) use checkpoint::write_checkpoints;
 pub(super) use events::emit;
 pub use events::{SessionEndReason, SessionEvent};
 pub(super) use journal::SessionJournal;
 pub use providers::{InvalidNamespace, StateProvider, check_namespaces};
 pub use refusal::ResumeRefusal;
 pub use storage::{
-    JournalEntry, MessageCounts, SessionChange, SessionRecord, SessionStorage, SessionStorageError,
-    StoredContents,
+    DisconnectTime, JournalEntry, MessageCounts, SessionChange, SessionRecord, SessionStorage,
+    SessionStorageError, StoredContents,
 };
 
 use super::manager::Starlings;

@@ -27,6 +27,10 @@ pub trait SessionStorage: Send + Sync + Debug + 'static {
     fn last_message(&self, id: StarlingId) -> u64;
     /// Whether the session was revoked, as long as any of its tokens could still be valid.
     fn is_revoked(&self, id: StarlingId) -> bool;
+    /// The uptime that was written last, in milliseconds.
+    fn uptime_ms(&self) -> Option<u64>;
+    /// Writes for how many milliseconds this process and earlier ones have run. `None` deletes it.
+    fn write_uptime(&self, uptime_ms: Option<u64>) -> BoxFuture<Result<(), SessionStorageError>>;
 }
 
 /// Why records were not written. The storage logs the cause.
@@ -130,6 +134,19 @@ pub struct SessionRecord {
     /// The number of the last lost message. A peer without it has missed something.
     #[serde(default)]
     pub lost: u64,
+    /// Since when it has had no connection. Missing in the first seconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disconnected: Option<DisconnectTime>,
+}
+
+/// When a session lost its connection.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct DisconnectTime {
+    /// In milliseconds since the Unix epoch.
+    pub at_ms: u64,
+    /// As in [`SessionStorage::write_uptime`].
+    pub uptime_ms: u64,
 }
 
 /// The message counts of a session.

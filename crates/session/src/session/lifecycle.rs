@@ -58,6 +58,7 @@ impl Session {
         state.drop_written(self.dialect);
         let effects = self.step(&mut state, LifecycleEvent::Attach(Arc::clone(link)));
         let (epoch, received) = state.inbound.take_over();
+        let was_recorded = state.disconnect_time().is_some();
         if let Some(resume) = &mut state.resume {
             resume.attached(self.shared.clock.now_ms());
         }
@@ -76,7 +77,7 @@ impl Session {
             page.cancel();
         }
         // Lost messages were reported to the peer. The next process must not report them again.
-        if opened.positions.only || greeting.is_some_and(|greeting| !greeting.recovered) {
+        if was_recorded || opened.positions.only || greeting.is_some_and(|greeting| !greeting.recovered) {
             self.schedule_write();
         }
         self.schedule_expiry();
@@ -261,7 +262,8 @@ impl Session {
                 }
                 Effect::StartWaiting { disconnect } => {
                     waiting.inc();
-                    self.shared.resume_timeouts.begin(self.id, *disconnect);
+                    let since_ms = state.disconnect_time().map(|time| time.uptime_ms);
+                    self.shared.resume_timeouts.begin(self.id, *disconnect, since_ms);
                 }
                 Effect::StopWaiting => waiting.dec(),
                 Effect::Release(_) => (state.replay_buffer, state.resume) = (None, None),

@@ -30,6 +30,7 @@ impl ResumeState {
     /// the retention of their responses restarts.
     pub(super) fn attached(&mut self, now_ms: u64) {
         self.reserved_at = None;
+        self.unwritten |= self.disconnected.take().is_some();
         self.request_log.mark_resumed(now_ms);
     }
 

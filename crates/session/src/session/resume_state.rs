@@ -11,7 +11,9 @@ use super::request_log::{RequestLog, RequestLogLimits, RequestStatus};
 use super::restore::{POSITION_MAX, Restarted};
 use super::state::SessionState;
 use crate::dispatch::Peer;
-use crate::recovery::{JournalEntry, MessageCounts, SessionChange, SessionRecord, SessionStorageError};
+use crate::recovery::{
+    DisconnectTime, JournalEntry, MessageCounts, SessionChange, SessionRecord, SessionStorageError,
+};
 use protocol::{Codec, Outgoing, RequestId};
 
 /// The state that only a session with a token has.
@@ -30,6 +32,8 @@ pub(super) struct ResumeState {
     pub(super) reserved_at: Option<Instant>,
     /// The number of the last message that is lost to the peer, as it was persisted.
     pub(super) lost: u64,
+    /// The current disconnect, once a checkpoint has it.
+    pub(super) disconnected: Option<DisconnectTime>,
     /// The record itself must be written.
     pub(super) unwritten: bool,
     /// The session is of the previous process, and nothing was received from its peer since.
@@ -38,6 +42,13 @@ pub(super) struct ResumeState {
 
 /// Larger responses are not persisted: a repeat after a restart gets an error.
 const ANSWER_BYTES_MAX: usize = 32 * 1024;
+
+impl SessionState {
+    /// The time of the current disconnect, if it is persisted.
+    pub(super) fn disconnect_time(&self) -> Option<DisconnectTime> {
+        self.resume.as_ref()?.disconnected
+    }
+}
 
 impl Session {
     /// Starts to buffer messages for a peer that has no connection yet.
@@ -145,7 +156,7 @@ impl Session {
                 Some((_, before)) => before,
                 None => Some(rest).filter(|_| all && self.requests.is_empty() && !unknown),
             };
-            changes.push(SessionChange::Session(SessionRecord { rest, lost, ..self.record(resume.used) }));
+            changes.push(SessionChange::Session(self.record(resume, rest)));
         }
         changes.extend(
             resume.request_log.take_dropped().into_iter().map(|id| SessionChange::CallForgotten { id }),
@@ -189,16 +200,28 @@ impl Session {
         }
     }
 
-    fn record(&self, used: u64) -> SessionRecord {
+    /// Persists the time of the disconnect with this number. Returns whether that still lasts.
+    pub(crate) fn record_disconnect(&self, number: u32, time: DisconnectTime) -> bool {
+        let mut state = self.state.lock();
+        let lasts = state.lifecycle.is_waiting_after(number);
+        let Some(resume) = state.resume.as_mut().filter(|_| lasts) else { return false };
+        (resume.disconnected, resume.unwritten) = (Some(time), true);
+        drop(state);
+        self.schedule_write();
+        true
+    }
+
+    fn record(&self, resume: &ResumeState, rest: Option<MessageCounts>) -> SessionRecord {
         let dialect = self.dialect();
         SessionRecord {
             principal: (*self.principal()).clone(),
             created_at: self.created_at,
             msgpack: dialect.codec == Codec::MsgPack,
             extensions: dialect.extensions,
-            used,
-            rest: None,
-            lost: 0,
+            used: resume.used,
+            rest,
+            lost: resume.lost,
+            disconnected: resume.disconnected,
         }
     }
 

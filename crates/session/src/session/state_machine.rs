@@ -88,6 +88,11 @@ impl<L> Lifecycle<L> {
         matches!(self.phase, SessionPhase::Waiting)
     }
 
+    /// Whether the session was not resumed since the disconnect with this number.
+    pub(super) fn is_waiting_after(&self, disconnect: u32) -> bool {
+        matches!(self.phase, SessionPhase::Waiting) && disconnect == self.disconnects
+    }
+
     /// Makes the transition for an event. An event that comes too late has no effects.
     pub(super) fn step(&mut self, event: LifecycleEvent<L>) -> Vec<Effect<L>> {
         match (&self.phase, event) {
@@ -104,9 +109,7 @@ impl<L> Lifecycle<L> {
                 effects
             }
             (SessionPhase::Idle, LifecycleEvent::Wait { full }) => self.wait(full),
-            (SessionPhase::Waiting, LifecycleEvent::TimedOut { disconnect })
-                if disconnect == self.disconnects =>
-            {
+            (_, LifecycleEvent::TimedOut { disconnect }) if self.is_waiting_after(disconnect) => {
                 self.end(SessionEndReason::TimedOut)
             }
             (_, LifecycleEvent::End(reason)) => self.end(reason),

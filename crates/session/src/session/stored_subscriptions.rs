@@ -12,15 +12,15 @@ impl Session {
     pub(crate) fn restore_subscription(&self, topic: &str, written: Value) {
         let Ok(StoredSubscription { position, options }) = serde_json::from_value(written) else { return };
         let Ok(position) = position.parse() else { return };
-        let principal = self.principal();
-        self.shared.hub.restore_presence(topic, self.id(), principal.name(), options.about.as_ref());
         let live =
             (!self.dialect().extensions).then(|| self.begin(topic, None, &options, None).ok()).flatten();
         let live = live.map(|subscribed| {
             subscribed.subscription.release();
-            subscribed.subscription.mark_away();
             subscribed.subscription
         });
+        let (principal, disconnected) = (self.principal(), self.state.lock().disconnect_time());
+        let away_ms = disconnected.map_or(0, |time| self.shared.clock.now_ms().saturating_sub(time.at_ms));
+        self.shared.hub.restore_presence(topic, self.id(), principal.name(), options.about.as_ref(), away_ms);
         let mut inner = self.subscriptions.0.lock();
         // No response of that process is awaited.
         let (number, options) = (0, boxed(&options));

@@ -1,0 +1,133 @@
+//! A restart, and so a fail-over, neither starts timeouts and limits again nor brings back what had
+//! ended.
+
+use std::fmt::Display;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use helios::base::{Clock, DurationOption};
+use helios::client::ClientOptions;
+use helios::config::Config;
+use helios::hub::NamespaceOptions;
+use helios::testing::{MockStarling, TestServer};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use crate::jobs::ask;
+use crate::wait::{found, until};
+
+const HOUR_MS: u64 = 3_600_000;
+
+/// Servers that follow each other, with a clock that only the test moves.
+struct Machine {
+    server: TestServer,
+    directory: TempDir,
+    clock: Clock,
+    configure: fn(&mut Config),
+}
+
+impl Machine {
+    fn start(configure: fn(&mut Config)) -> Self {
+        Self::start_on(tempfile::tempdir().unwrap(), Clock::manual(1_795_000_000_000), configure)
+    }
+
+    fn start_on(directory: TempDir, clock: Clock, configure: fn(&mut Config)) -> Self {
+        let set = |config: &mut Config| {
+            config.store.data_dir = directory.path().to_owned();
+            config.auth.bcrypt_cost = 4;
+            configure(config);
+        };
+        let its = clock.clone();
+        let server = TestServer::start_with(set, |builder| builder.clock(its));
+        Self { server, directory, clock, configure }
+    }
+
+    /// Starts the next server on what is on the disk now, `down_ms` later.
+    fn crash(self, down_ms: u64) -> Self {
+        let next = tempfile::tempdir().unwrap();
+        copy_files(self.directory.path(), next.path());
+        drop(self.server);
+        self.clock.advance_ms(down_ms);
+        Self::start_on(next, self.clock, self.configure)
+    }
+
+    fn stored(&self, key: &str) -> Value {
+        let view = self.server.store().view();
+        view.value(key.as_bytes())
+            .map(|it| serde_json::from_slice(it.as_bytes()).unwrap())
+            .unwrap_or_default()
+    }
+
+    /// For how long the store knows a session to be disconnected.
+    fn away_ms(&self, session: impl Display) -> Option<u64> {
+        let record = self.stored(&format!("session:id:{session}"));
+        self.stored("session:uptime").as_u64()?.checked_sub(record["disconnected"]["uptimeMs"].as_u64()?)
+    }
+
+    async fn resume(&self, client: &mut MockStarling) -> bool {
+        client.cut();
+        client.set_url(self.server.ws_url());
+        client.resume().await.recovered
+    }
+}
+
+fn copy_files(from: &Path, to: &Path) {
+    for file in std::fs::read_dir(from).unwrap().map(Result::unwrap).filter(|file| file.path().is_file()) {
+        std::fs::copy(file.path(), to.join(file.file_name())).unwrap();
+    }
+}
+
+#[tokio::test]
+async fn members_keep_what_is_left_of_their_grace_period() {
+    let mut machine = Machine::start(|config| {
+        let room = NamespaceOptions { presence_grace: DurationOption::secs(60), ..NamespaceOptions::open() };
+        config.topics.namespaces.insert("room".into(), room);
+    });
+    let mut clients = Vec::new();
+    for plain in [false, false, true] {
+        let options = ClientOptions { plain, ..ClientOptions::default() };
+        let mut client = MockStarling::connect_with(machine.server.ws_url(), options).await;
+        client.request("topic:subscribe", json!({ "topic": "room:a" })).await.unwrap();
+        client.cut();
+        clients.push(client);
+    }
+    let sessions = || machine.server.starlings().filter(|_| true);
+    until("all are recorded", || sessions().iter().all(|session| machine.away_ms(session.id()).is_some()))
+        .await;
+    assert!(machine.resume(&mut clients[0]).await);
+    until("the resume is recorded", || machine.away_ms(clients[0].session()).is_none()).await;
+    let present = async |machine: &Machine| {
+        let page =
+            ask(&mut machine.server.peer().await, "topic:presence", json!({ "topic": "room:a" })).await;
+        page["sessions"].as_u64().unwrap()
+    };
+    machine = machine.crash(20_000);
+    assert_eq!(present(&machine).await, 3);
+    machine = machine.crash(37_000);
+    found("two have left", async || (present(&machine).await == 1).then_some(())).await;
+    machine = machine.crash(3_000);
+    assert_eq!(present(&machine).await, 1, "they are not back");
+    assert!(machine.resume(&mut clients[1]).await);
+    assert_eq!(present(&machine).await, 2);
+}
+
+#[tokio::test]
+async fn a_session_expires_although_no_server_runs_for_its_ttl() {
+    let mut machine = Machine::start(|config| config.sessions.disconnection_ttl = DurationOption::secs(6));
+    let ann = MockStarling::connect(machine.server.ws_url()).await;
+    let began = Instant::now();
+    let uptime =
+        |machine: &Machine| machine.away_ms(ann.session()).and(machine.stored("session:uptime").as_u64());
+    let has_ended = |machine: &Machine| machine.server.starlings().filter(|_| true).is_empty();
+    for round in 0.. {
+        assert!(round < 10, "it still waits");
+        machine = machine.crash(HOUR_MS);
+        let before = uptime(&machine);
+        until("there is a checkpoint", || uptime(&machine) > before || has_ended(&machine)).await;
+        if has_ended(&machine) {
+            break;
+        }
+    }
+    assert!(began.elapsed() >= Duration::from_secs(6), "the hours without a server do not count");
+    until("nothing is left", || machine.server.store().view().count(b"session:") == 0).await;
+}

@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { Starling } from '../src/node.js';
 import { Members } from '../src/presence.js';
+import { serve } from '../src/service.js';
 import { Worker } from '../src/worker.js';
 import { until } from './helper.js';
 
@@ -11,6 +12,7 @@ export const CONFIG = `
 demo.enabled = true
 kv.everyone = true
 jobs.everyone = true
+services.everyone = true
 universes.everyone = true
 [topics.namespaces]
 ledger = { subscribe = "everyone", publish = "everyone", durable = true, history_size = 10000, history_age = "1h" }
@@ -25,6 +27,9 @@ const PRESENCE_MS = 3_000 + 5_000;
 
 /** Errors after which a request may have run or not. Any other is a violation. */
 const UNKNOWN = ['REQUEST_INTERRUPTED', 'STORE_UNAVAILABLE'];
+
+/** The same for a service, whose provider may be out of reach. */
+const UNKNOWN_OF_SERVICE = [...UNKNOWN, 'METHOD_BUSY'];
 
 export class Load {
   /** What must not happen. */
@@ -67,6 +72,7 @@ export class Load {
     for (let number = 0; number < 4; number += 1) this.loops.push(this.count(await this.connect(), `count:${number}`));
     for (let number = 0; number < 2; number += 1) await this.work(await this.connect(), `worker-${number}`);
     this.loops.push(this.enqueue(await this.connect()), this.update(await this.connect()));
+    this.loops.push(this.callService(await this.provide(await this.connect()), await this.connect()));
     this.inspector = await this.connect();
     this.loops.push(await this.schedule(this.inspector));
   }
@@ -123,7 +129,7 @@ export class Load {
   }
 
   /** Makes requests one after the other, with the numbers from 1. Returns the last one. */
-  async repeat(pauseMs, answered, request) {
+  async repeat(pauseMs, answered, request, tolerated = UNKNOWN) {
     let number = 0;
     while (this.running || !answered.has(number)) {
       number += 1;
@@ -136,7 +142,7 @@ export class Load {
       } catch (error) {
         if (this.closed) break;
         this.counts.failures[error.code] = (this.counts.failures[error.code] ?? 0) + 1;
-        if (!UNKNOWN.includes(error.code)) this.violations.push(`a request has failed: ${error.code} ${error.message}`);
+        if (!tolerated.includes(error.code)) this.violations.push(`a request has failed: ${error.code} ${error.message}`);
       }
       await sleep(pauseMs);
     }
@@ -160,6 +166,22 @@ export class Load {
       [value, at] = [now, number];
     });
     return () => {};
+  }
+
+  /** Provides a method, and returns the numbers of its calls. None runs twice. */
+  async provide(client) {
+    const calls = new Set();
+    await serve(client, 'load:note', (number) => {
+      if (calls.has(number)) this.violations.push(`call ${number} of the service has run twice`);
+      calls.add(number);
+    }).ready;
+    return calls;
+  }
+
+  async callService(calls, client) {
+    const answered = new Set();
+    await this.repeat(100, answered, (number) => client.request('load:note', number), UNKNOWN_OF_SERVICE);
+    return () => assert.deepEqual([...answered].filter((number) => !calls.has(number)), []);
   }
 
   /** No update that was answered is lost. */

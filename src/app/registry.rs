@@ -29,7 +29,6 @@ pub(super) fn build(
     methods::add_system(&mut registry, clock, metrics);
     methods::add_overview(&mut registry, metrics, store, &config.backup);
     methods::add_sessions(&mut registry);
-    methods::add_services(&mut registry, &config.services);
     methods::add_token(&mut registry, tokens, accounts);
     methods::add_limits(&mut registry, limits, accounts);
     methods::add_custom_metrics(&mut registry, metrics, store, accounts);
@@ -65,6 +64,7 @@ pub(super) fn build(
     methods::add_cluster(&mut registry, storage.administrator.as_ref(), accounts);
     methods::add_http_hooks(&mut registry, &mut hooks, &config.hooks, clock)?;
     additions.into_iter().for_each(|addition| addition(&mut registry));
+    methods::add_services(&mut registry, &config.services, config.sessions.durable.then_some(store));
     if hooks.proxy.is_none() && config.connections.proxy == ProxyMode::ById {
         hooks.proxy = Some(forward_by_id());
     }

@@ -190,9 +190,10 @@ pub fn add_cluster(
     cluster::add(to, administrator, accounts);
 }
 
-/// Registers the namespace `services`: clients that provide methods for everybody.
-pub fn add_services(to: &mut RegistryBuilder, options: &ServiceOptions) {
-    services::add(to, options);
+/// Registers the namespace `services`: clients that provide methods for everybody. With a store,
+/// their methods are restored unless the name is taken, so register all others first.
+pub fn add_services(to: &mut RegistryBuilder, options: &ServiceOptions, store: Option<&Store>) {
+    services::add(to, options, store);
 }
 
 /// Registers the namespace `sessions`.

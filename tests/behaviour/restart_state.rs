@@ -6,14 +6,15 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use helios::base::{Clock, DurationOption};
-use helios::client::ClientOptions;
+use helios::client::{ClientOptions, Received};
 use helios::config::Config;
 use helios::hub::NamespaceOptions;
+use helios::protocol::{Outgoing, RequestId};
 use helios::testing::{MockStarling, TestServer};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::jobs::ask;
+use crate::jobs::{ask, refused};
 use crate::wait::{found, until};
 
 const HOUR_MS: u64 = 3_600_000;
@@ -130,4 +131,63 @@ async fn a_session_expires_although_no_server_runs_for_its_ttl() {
     }
     assert!(began.elapsed() >= Duration::from_secs(6), "the hours without a server do not count");
     until("nothing is left", || machine.server.store().view().count(b"session:") == 0).await;
+}
+
+async fn provide(client: &mut MockStarling, name: &str) {
+    client.request("services:provide", json!({ "methods": [{ "name": name }] })).await.unwrap();
+}
+
+async fn send_call(client: &mut MockStarling, id: &RequestId, method: &str) {
+    client
+        .peer()
+        .send(&Outgoing::Request { id, method, payload: None, peer: None, trace: None })
+        .await
+        .unwrap();
+}
+
+fn is_request(message: &Received) -> bool {
+    matches!(message, Received::Request { .. })
+}
+
+#[tokio::test]
+async fn calls_wait_for_their_provider_to_return_but_not_for_ever() {
+    let machine = Machine::start(|config| config.services.everyone = true);
+    let mut provider = MockStarling::connect(machine.server.ws_url()).await;
+    for name in ["pay:back", "pay:gone", "pay:stricter", "pay:moved"] {
+        provide(&mut provider, name).await;
+    }
+    until("they are stored", || machine.stored("session:service:pay:moved").is_object()).await;
+    let machine = machine.crash(0);
+    let methods = machine.server.starlings().filter(|_| true)[0].server().registry.dynamic().clone();
+    methods.method("pay:moved", Default::default(), async |_, _: Value| Ok(7)).unwrap();
+    let mut caller = machine.server.peer().await;
+    caller.send_request("pay:back", Some(&json!(1))).await.unwrap();
+    let unchecked = caller.send_request("pay:stricter", Some(&json!(1))).await.unwrap();
+    ask(&mut caller, "system:ping", json!({})).await;
+    assert!(machine.resume(&mut provider).await);
+    let again = json!([{ "name": "pay:back" }, { "name": "pay:stricter", "permission": "pay:use" }]);
+    provider.request("services:provide", json!({ "methods": again })).await.unwrap();
+    provider.peer().expect(is_request).await.unwrap();
+    assert!(caller.answer(&unchecked).await.unwrap_err().to_string().contains("has changed"));
+    until("the other one is removed", || machine.stored("session:service:pay:gone").is_null()).await;
+    assert_eq!(refused(&mut caller, "pay:gone", json!({})).await.0, "METHOD_NOT_FOUND");
+    assert!(machine.stored("session:service:pay:back").is_object());
+    assert_eq!(ask(&mut caller, "pay:moved", json!({})).await, 7, "the program has taken it");
+}
+
+#[tokio::test]
+async fn a_call_that_may_have_run_is_not_told_that_its_method_is_unknown() {
+    let machine = Machine::start(|config| config.services.everyone = true);
+    let mut provider = MockStarling::connect(machine.server.ws_url()).await;
+    provide(&mut provider, "pay:charge").await;
+    let (mut caller, id) = (MockStarling::connect(machine.server.ws_url()).await, RequestId::generate());
+    send_call(&mut caller, &id, "pay:charge").await;
+    provider.peer().expect(is_request).await.unwrap();
+    provider.request("services:withdraw", json!({ "methods": ["pay:charge"] })).await.unwrap();
+    until("it is deleted", || machine.stored("session:service:pay:charge").is_null()).await;
+    let machine = machine.crash(0);
+    assert!(machine.resume(&mut caller).await);
+    send_call(&mut caller, &id, "pay:charge").await;
+    let answer = caller.peer().expect(|it| matches!(it, Received::Response { .. })).await.unwrap();
+    assert!(format!("{answer:?}").contains("REQUEST_INTERRUPTED"), "{answer:?}");
 }

@@ -25,16 +25,17 @@ pub(super) struct IdempotentCall {
 
 impl InboundMessages {
     /// Whether a repeat of the request must not run again: its peer can resume the session and
-    /// repeat it, and the method is not idempotent.
+    /// repeat it, and the method is not idempotent. One that is unknown may have existed when the
+    /// request ran.
     pub(super) fn needs_deduplication(&self, request: &Request<'_>) -> bool {
         self.session.is_resumable()
             && request.peer.is_none()
-            && self.has_option(request, |options| !options.idempotent)
+            && !self.has_option(request, |options| options.idempotent)
     }
 
     /// Whether the request is also persisted before it runs.
     pub(super) fn needs_write_ahead(&self, request: &Request<'_>) -> bool {
-        self.session.is_persisted() && self.needs_deduplication(request)
+        self.session.is_persisted() && self.needs_deduplication(request) && self.has_option(request, |_| true)
     }
 
     /// Whether the method of a request exists, and has an option.

@@ -39,7 +39,7 @@ pub(super) async fn run(
     }
     let (mut tried, mut may_have_run) = (Vec::new(), false);
     while tried.len() < ATTEMPTS_MAX {
-        let slot = match free_slot(&service, &ctx, &tried).await {
+        let slot = match free_slot(&service, &method, &ctx, &tried).await {
             Ok(slot) => slot,
             Err(_) if may_have_run => break,
             Err(error) => return Err(error),
@@ -103,6 +103,7 @@ fn nobody(ctx: &Context) -> MethodError {
 /// Waits for a free slot, as long as the caller does.
 async fn free_slot(
     service: &Arc<Service>,
+    admitted_as: &Arc<ProvidedMethod>,
     ctx: &Context,
     tried: &[StarlingId],
 ) -> Result<ProviderSlot, MethodError> {
@@ -113,6 +114,9 @@ async fn free_slot(
         // From here on, no change is missed.
         changed.as_mut().enable();
         match service.take(tried) {
+            Ok(_) if !service.has_rules_of(admitted_as) => {
+                return Err(busy().with_message(format!("{} has changed; call it again", ctx.method())));
+            }
             Ok(slot) => return Ok(slot),
             Err(Unavailable::Nobody) => return Err(nobody(ctx)),
             Err(Unavailable::Disconnected) if started.elapsed() > GRACE => {

@@ -9,14 +9,19 @@ use thiserror::Error;
 use tokio_util::sync::CancellationToken;
 
 use super::call;
+use super::catalog::ServiceCatalog;
 use super::permission_for;
 use super::service::Service;
 use crate::api::{ProvidedMethod, ServiceStatus};
 use base::StarlingId;
+use session::DrainPhase;
 use session::dispatch::{DynamicMethods, MethodOptions, RegistryError, Starling};
 
 /// Methods that one session may provide.
 const METHODS_MAX: usize = 100;
+
+/// How long the methods of the previous process wait for a provider.
+const RETURN: Duration = Duration::from_secs(15);
 
 /// The services of a server. Clones refer to the same ones.
 #[derive(Clone, Debug)]
@@ -25,6 +30,7 @@ pub(super) struct ServiceDirectory(Arc<Directory>);
 #[derive(Debug)]
 struct Directory {
     methods: DynamicMethods,
+    catalog: ServiceCatalog,
     /// Whether no permission is needed.
     everyone: bool,
     state: Mutex<State>,
@@ -53,8 +59,49 @@ pub(super) enum ProvideError {
 }
 
 impl ServiceDirectory {
-    pub(super) fn new(methods: &DynamicMethods, everyone: bool) -> Self {
-        Self(Arc::new(Directory { methods: methods.clone(), everyone, state: Mutex::default() }))
+    pub(super) fn new(methods: &DynamicMethods, catalog: ServiceCatalog, everyone: bool) -> Self {
+        Self(Arc::new(Directory { methods: methods.clone(), catalog, everyone, state: Mutex::default() }))
+    }
+
+    /// Adds the methods of the previous process, and removes them unless a provider returns.
+    pub(super) fn restore(&self) {
+        let stored = self.0.catalog.methods();
+        if stored.is_empty() {
+            return;
+        }
+        for method in stored {
+            let service = Arc::new(Service::restored());
+            match self.describe(&service, &method) {
+                Ok(()) => {
+                    self.0.methods.mark_provisional(&method.name);
+                    self.0.state.lock().services.insert(method.name, service);
+                }
+                // The server has a method of that name now.
+                Err(_) => self.0.catalog.set(&method.name, None),
+            }
+        }
+        let directory = self.clone();
+        actix_rt::spawn(async move {
+            tokio::time::sleep(RETURN).await;
+            let mut state = directory.0.state.lock();
+            for name in Vec::from_iter(state.services.keys().cloned()) {
+                if directory.claim_restored(&mut state, &name) {
+                    directory.0.methods.remove(&name);
+                    directory.forget(&mut state, &name);
+                }
+            }
+        });
+    }
+
+    /// Whether a method is restored and without a provider so far. One whose name the program has
+    /// taken meanwhile is forgotten.
+    fn claim_restored(&self, state: &mut State, name: &str) -> bool {
+        let is_restored = state.services.get(name).is_some_and(|service| service.is_expecting());
+        if is_restored && !self.0.methods.confirm(name) {
+            self.forget(state, name);
+            return false;
+        }
+        is_restored
     }
 
     /// Lets a session provide methods, all or none. What it has said about them before is replaced.
@@ -68,9 +115,7 @@ impl ServiceDirectory {
         concurrency: usize,
     ) -> Result<(), ProvideError> {
         let (id, mut state) = (starling.id(), self.0.state.lock());
-        if state.pages.get(&id).is_some_and(|page| page.ended.is_cancelled()) {
-            self.end(&mut state, id);
-        }
+        self.remove_ended_page(&mut state, id);
         let before = state.pages.get(&id).map(|page| page.provides.clone()).unwrap_or_default();
         let new: BTreeSet<&String> =
             methods.iter().map(|method| &method.name).filter(|name| !before.contains(*name)).collect();
@@ -94,13 +139,14 @@ impl ServiceDirectory {
         let (directory, id, ended) = (self.clone(), starling.id(), starling.page_ended());
         state.pages.entry(id).or_insert_with(|| {
             let page = Page { ended: ended.clone(), provides: BTreeSet::new() };
+            let starling = starling.clone();
             actix_rt::spawn(async move {
                 ended.cancelled().await;
-                let mut state = directory.0.state.lock();
-                // The next page may have come first.
-                if state.pages.get(&id).is_some_and(|page| page.ended.is_cancelled()) {
-                    directory.end(&mut state, id);
+                // Those that a stopping server disconnects return to the next one.
+                if starling.server().drain_phase() != DrainPhase::Running {
+                    directory.0.catalog.close();
                 }
+                directory.remove_ended_page(&mut directory.0.state.lock(), id);
             });
             page
         });
@@ -113,13 +159,19 @@ impl ServiceDirectory {
         starling: &Starling,
         concurrency: usize,
     ) -> Result<(), RegistryError> {
+        let is_restored = self.claim_restored(state, &method.name);
         let known = state.services.get(&method.name).cloned();
         // The last provider describes the method for all.
         let service = match known.filter(|service| *service.method() == *method) {
             Some(service) => service,
             None => {
                 let service = state.services.get(&method.name).cloned().unwrap_or_default();
-                self.describe(&service, method)?;
+                self.describe(&service, method).inspect_err(|_| {
+                    if is_restored {
+                        self.0.methods.mark_provisional(&method.name);
+                    }
+                })?;
+                self.0.catalog.set(&method.name, Some(method));
                 state.services.insert(method.name.clone(), Arc::clone(&service));
                 service
             }
@@ -163,15 +215,23 @@ impl ServiceDirectory {
             && let Some(service) = state.services.get(name)
             && service.remove(session)
         {
-            state.services.remove(name);
             self.0.methods.remove(name);
+            self.forget(state, name);
         }
         provided
     }
 
-    fn end(&self, state: &mut State, session: StarlingId) {
-        let provided = state.pages.get(&session).map(|page| page.provides.clone()).unwrap_or_default();
-        for name in provided {
+    fn forget(&self, state: &mut State, name: &str) {
+        if let Some(service) = state.services.remove(name) {
+            service.stop_expecting();
+        }
+        self.0.catalog.set(name, None);
+    }
+
+    /// Withdraws what the page of a session provides, if it has ended: it may be the next one.
+    fn remove_ended_page(&self, state: &mut State, session: StarlingId) {
+        let Some(page) = state.pages.get(&session).filter(|page| page.ended.is_cancelled()) else { return };
+        for name in page.provides.clone() {
             self.remove(state, &name, session);
         }
         state.pages.remove(&session);

@@ -2,9 +2,11 @@
 //! to a provider with a free slot, and its answer, progress and notifications back to the caller.
 
 mod call;
+mod catalog;
 mod directory;
 mod service;
 
+use self::catalog::ServiceCatalog;
 use self::directory::ServiceDirectory;
 use super::namespace::Register;
 use super::options::ServiceOptions;
@@ -14,6 +16,7 @@ use crate::api::{
 };
 use protocol::{ErrorCode, MethodName};
 use session::dispatch::{Context, MethodError, MethodOptions, RegistryBuilder};
+use store::Store;
 
 /// The permission to provide methods of a namespace, which follows it.
 const PERMISSION: &str = "service:provide";
@@ -46,8 +49,10 @@ const BUILT_IN: [&str; 20] = [
     "users",
 ];
 
-pub(super) fn add(to: &mut RegistryBuilder, options: &ServiceOptions) {
-    let (directory, everyone) = (ServiceDirectory::new(to.dynamic(), options.everyone), options.everyone);
+pub(super) fn add(to: &mut RegistryBuilder, options: &ServiceOptions, store: Option<&Store>) {
+    let everyone = options.everyone;
+    let directory = ServiceDirectory::new(to.dynamic(), ServiceCatalog::new(store), everyone);
+    directory.restore();
     let about = |text: &str| MethodOptions::described(text).idempotent();
     let text = "Provides methods for all clients: calls are passed to this session. Needs the permission service:provide:NAMESPACE.";
     let mine = directory.clone();

@@ -16,6 +16,8 @@ pub(super) struct Service {
     method: Mutex<Arc<ProvidedMethod>>,
     providers: Mutex<Vec<Arc<Provider>>>,
     waiting: AtomicUsize,
+    /// The previous process had providers, and none is back yet.
+    expecting: AtomicBool,
     /// A provider has a free slot, has come or has gone.
     pub(super) changed: Notify,
 }
@@ -50,6 +52,8 @@ pub(super) enum Unavailable {
     Busy,
     /// None of the providers is connected.
     Disconnected,
+    /// The providers are expected back after a restart.
+    Expected,
     /// No provider is left that has not been tried.
     Nobody,
 }
@@ -65,9 +69,31 @@ impl Provider {
 }
 
 impl Service {
+    /// A method of the previous process, whose calls wait for a provider.
+    pub(super) fn restored() -> Self {
+        Self { expecting: AtomicBool::new(true), ..Self::default() }
+    }
+
+    pub(super) fn is_expecting(&self) -> bool {
+        self.expecting.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn stop_expecting(&self) {
+        self.expecting.store(false, Ordering::Relaxed);
+    }
+
     /// What it does, as its last provider has said.
     pub(super) fn method(&self) -> Arc<ProvidedMethod> {
         Arc::clone(&self.method.lock())
+    }
+
+    /// Whether its permission, schema and idempotency are still those of this description.
+    pub(super) fn has_rules_of(&self, then: &Arc<ProvidedMethod>) -> bool {
+        let now = self.method();
+        Arc::ptr_eq(&now, then)
+            || (now.permission == then.permission
+                && now.schema == then.schema
+                && now.idempotent == then.idempotent)
     }
 
     pub(super) fn describe(&self, method: Arc<ProvidedMethod>) {
@@ -87,6 +113,7 @@ impl Service {
         let running = running.unwrap_or_default();
         let (starling, hung) = (starling.clone(), AtomicBool::new(false));
         providers.push(Arc::new(Provider { starling, permission, hung, concurrency, running }));
+        self.stop_expecting();
         drop(providers);
         self.changed.notify_waiters();
     }
@@ -107,7 +134,7 @@ impl Service {
         let left = providers.iter().filter(|it| !tried.contains(&it.starling.id()));
         let mut left = left.filter(|it| it.may_provide()).peekable();
         if left.peek().is_none() {
-            return Err(Unavailable::Nobody);
+            return Err(if self.is_expecting() { Unavailable::Expected } else { Unavailable::Nobody });
         }
         let connected: Vec<&Arc<Provider>> = left.filter(|it| it.starling.is_connected()).collect();
         let free = connected.iter().filter(|provider| provider.running() < provider.concurrency);

@@ -43,6 +43,8 @@ struct Shared {
 struct Names {
     /// The methods that were there at the start.
     fixed: HashSet<Box<str>>,
+    /// Those that give way to a new method of their name.
+    provisional: HashSet<Box<str>>,
     /// Those that have metrics of their own.
     measured: HashSet<Box<str>>,
 }
@@ -120,6 +122,16 @@ impl DynamicMethods {
         existed
     }
 
+    /// Lets a method that is added later replace this one, until [`DynamicMethods::confirm`].
+    pub fn mark_provisional(&self, name: &str) {
+        self.0.names.lock().provisional.insert(name.into());
+    }
+
+    /// Keeps a provisional method. Returns `false` if it was replaced already.
+    pub fn confirm(&self, name: &str) -> bool {
+        self.0.names.lock().provisional.remove(name)
+    }
+
     /// Describes the public ones, sorted by name.
     pub fn describe(&self) -> Vec<MethodDescription> {
         let mut methods: Vec<Arc<Method>> = self.0.methods.load().values().cloned().collect();
@@ -148,6 +160,7 @@ impl DynamicMethods {
         let shared = &self.0;
         let mut names = shared.names.lock();
         let mut methods = Table::clone(&shared.methods.load());
+        let replace = replace || names.provisional.contains(name.as_str());
         if names.fixed.contains(name.as_str()) || methods.contains_key(name.as_str()) && !replace {
             return Err(RegistryError::Twice(name));
         }
@@ -161,6 +174,7 @@ impl DynamicMethods {
         let mut method = Method::new(name.clone(), options, &shared.defaults, handler, metrics);
         method.compile()?;
         method.limits = shared.limits.rules(name.as_str());
+        names.provisional.remove(name.as_str());
         methods.insert(name.as_str().into(), Arc::new(method));
         shared.methods.store(Arc::new(methods));
         Ok(())

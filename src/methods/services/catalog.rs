@@ -1,0 +1,100 @@
+//! The descriptions of provided methods in the store, at `session:service:<method>`. The next
+//! process knows them before their providers are back, so early calls wait instead of failing.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+
+use crate::api::ProvidedMethod;
+use store::{Command, Condition, Expiry, Store, StoreWork, Value, WorkResult};
+
+const PREFIX: &str = "session:service:";
+
+/// More methods, and longer descriptions, are not stored: they would delay each start.
+const METHODS_MAX: usize = 1_000;
+const BYTES_MAX: usize = 16 * 1024;
+
+/// The pause after a failed write.
+const RETRY: Duration = Duration::from_secs(1);
+
+/// The stored descriptions, written in the background (write-behind). Clones share them.
+#[derive(Clone, Debug)]
+pub(super) struct ServiceCatalog(Arc<Mutex<Catalog>>);
+
+#[derive(Default, Debug)]
+struct Catalog {
+    /// `None` if nothing is to be written.
+    store: Option<Store>,
+    /// What the store is to have.
+    descriptions: BTreeMap<String, Value>,
+    /// The methods of which it may have something else.
+    unsaved: BTreeSet<String>,
+    is_saving: bool,
+}
+
+impl ServiceCatalog {
+    pub(super) fn new(store: Option<&Store>) -> Self {
+        let mut catalog = Catalog { store: store.cloned(), ..Catalog::default() };
+        for (key, entry) in store.map(Store::view).iter().flat_map(|view| view.prefix(PREFIX.as_bytes())) {
+            let name = String::from_utf8_lossy(&key[PREFIX.len()..]).into_owned();
+            catalog.descriptions.insert(name, entry.value.clone());
+        }
+        Self(Arc::new(Mutex::new(catalog)))
+    }
+
+    pub(super) fn methods(&self) -> Vec<ProvidedMethod> {
+        let parse = |value: &Value| serde_json::from_slice(value.as_bytes()).ok();
+        self.0.lock().descriptions.values().filter_map(parse).collect()
+    }
+
+    /// Stores the description of a method, or deletes it.
+    pub(super) fn set(&self, name: &str, method: Option<&ProvidedMethod>) {
+        let json = method.and_then(|method| serde_json::to_vec(method).ok());
+        let mut catalog = self.0.lock();
+        let Some(store) = catalog.store.clone() else { return };
+        let was_stored = catalog.descriptions.remove(name).is_some();
+        match json.filter(|json| json.len() <= BYTES_MAX && catalog.descriptions.len() < METHODS_MAX) {
+            Some(json) => drop(catalog.descriptions.insert(name.to_owned(), Value::json(json))),
+            None if was_stored => {}
+            None => return,
+        }
+        catalog.unsaved.insert(name.to_owned());
+        if !std::mem::replace(&mut catalog.is_saving, true) {
+            actix_rt::spawn(self.clone().save(store));
+        }
+    }
+
+    /// Ignores all further changes.
+    pub(super) fn close(&self) {
+        self.0.lock().store = None;
+    }
+
+    async fn save(self, store: Store) {
+        while let Some((names, work)) = self.take_unsaved() {
+            let done = store.run_all(work).await;
+            if !done.is_ok_and(|all| all.iter().all(|it| matches!(it, WorkResult::One(Ok(_))))) {
+                tracing::debug!("the methods of services were not persisted yet");
+                self.0.lock().unsaved.extend(names);
+                tokio::time::sleep(RETRY).await;
+            }
+        }
+    }
+
+    fn take_unsaved(&self) -> Option<(BTreeSet<String>, Vec<StoreWork>)> {
+        let mut catalog = self.0.lock();
+        let names = std::mem::take(&mut catalog.unsaved);
+        let work = names.iter().map(|name| write(name, catalog.descriptions.get(name).cloned())).collect();
+        catalog.is_saving = !names.is_empty();
+        catalog.is_saving.then_some((names, work))
+    }
+}
+
+fn write(name: &str, description: Option<Value>) -> StoreWork {
+    let (key, condition) = (format!("{PREFIX}{name}").into_bytes().into(), Condition::Always);
+    StoreWork::One(match description {
+        Some(value) => Command::Set { key, value, condition, expiry: Expiry::Never },
+        None => Command::Delete { key, condition },
+    })
+}

@@ -9,12 +9,13 @@ use helios::base::{Clock, DurationOption};
 use helios::client::{ClientOptions, Received};
 use helios::config::Config;
 use helios::hub::NamespaceOptions;
+use helios::jobs::TypeOptions;
 use helios::protocol::{Outgoing, RequestId};
 use helios::testing::{MockStarling, TestServer};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::jobs::{ask, refused};
+use crate::jobs::{ask, enqueue, refused};
 use crate::wait::{found, until};
 
 const HOUR_MS: u64 = 3_600_000;
@@ -190,4 +191,22 @@ async fn a_call_that_may_have_run_is_not_told_that_its_method_is_unknown() {
     send_call(&mut caller, &id, "pay:charge").await;
     let answer = caller.peer().expect(|it| matches!(it, Received::Response { .. })).await.unwrap();
     assert!(format!("{answer:?}").contains("REQUEST_INTERRUPTED"), "{answer:?}");
+}
+
+#[tokio::test]
+async fn the_rate_limit_of_a_job_type_goes_on() {
+    let mut machine = Machine::start(|config| {
+        let hourly = TypeOptions { rate: 3, per: DurationOption::secs(3_600), ..TypeOptions::default() };
+        config.jobs.types.insert("mail".into(), hourly);
+    });
+    let mut peer = machine.server.peer().await;
+    for _ in 0..9 {
+        enqueue(&mut peer, "mail", json!({})).await;
+    }
+    for (down_ms, max, expected) in [(0, 2, 2), (0, 9, 1), (HOUR_MS / 2, 9, 0), (HOUR_MS, 9, 3)] {
+        machine = machine.crash(down_ms);
+        let params = json!({ "worker": "w", "types": ["mail"], "max": max, "waitMs": 0 });
+        let leased = ask(&mut machine.server.peer().await, "jobs:lease", params).await;
+        assert_eq!(leased["jobs"].as_array().unwrap().len(), expected, "after {down_ms} ms");
+    }
 }

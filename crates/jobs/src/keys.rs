@@ -12,6 +12,7 @@
 //! | `queue:share:{subject}` | the number of waiting jobs of this owner |
 //! | `queue:waiting:{length}:{subject}:{id}` | index: a waiting job that versions up to 0.2.0 have written, which that number lacks |
 //! | `queue:paused:{type}` | empty: no job of this type is leased |
+//! | `queue:rate:{type}/{time}` | the leases in the slice of a rate limit that ends then; expires |
 //! | `queue:schedule:{name}` | a schedule, JSON |
 //! | `queue:due:{time}{name}` | index: the next run of a schedule |
 //!
@@ -32,6 +33,7 @@ pub(super) const DONE: &str = "queue:done:";
 pub(super) const SCHEDULES: &str = "queue:schedule:";
 pub(super) const PAUSED: &str = "queue:paused:";
 pub(super) const SHARES: &str = "queue:share:";
+pub(super) const RATES: &str = "queue:rate:";
 pub(super) const DUE: &str = "queue:due:";
 
 /// Characters of a job ID in a key.
@@ -68,6 +70,11 @@ pub(super) fn legacy_waiting_of(subject: &str) -> String {
 
 pub(super) fn legacy_waiting(subject: &str, id: JobId) -> String {
     with_id(legacy_waiting_of(subject), id)
+}
+
+/// The key of the number of leases in the slice of time that ends at `last_ms`.
+pub(super) fn rate(kind: &JobType, last_ms: u64) -> String {
+    format!("{RATES}{kind}/{last_ms:0TIME_LEN$}")
 }
 
 /// The key that pauses a job type.

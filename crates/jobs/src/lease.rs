@@ -58,7 +58,7 @@ impl JobStep<'_> {
         let mut waiting_lists = WaitingLists::new(self, allowed);
         let (mut given, mut strays) = (Vec::<(u64, Lease)>::new(), 0);
         // Until no worker gets another job.
-        while given.len() < LEASES_MAX {
+        'rounds: while given.len() < LEASES_MAX {
             let before = given.len();
             for demand in demands.iter_mut().filter(|demand| demand.room > 0) {
                 while let Some(next) = waiting_lists.next(&demand.types) {
@@ -80,13 +80,14 @@ impl JobStep<'_> {
                     strays += 1;
                 }
                 if given.len() >= LEASES_MAX || strays >= STRAY_MAX {
-                    return given;
+                    break 'rounds;
                 }
             }
             if given.len() == before {
                 break;
             }
         }
+        allowed.keys().for_each(|kind| self.count_leases(kind, &given));
         given
     }
 

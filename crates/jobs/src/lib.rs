@@ -140,7 +140,7 @@ impl JobQueue {
             random: Mutex::new(random),
             heads,
             workers: WorkerRegistry::default(),
-            rate_limits: RateLimits::default(),
+            rate_limits: RateLimits::load(&store.view()),
             progress: ProgressTable::default(),
             events: EventRecorder::new(store.metrics()),
             due_changed: Notify::new(),

@@ -1,4 +1,5 @@
-//! The rate limits of job types, as sliding windows.
+//! The rate limits of job types, as sliding windows. The commit of a lease counts it in the store
+//! too, for the next process.
 
 use std::collections::{HashMap, VecDeque};
 use std::time::Duration;
@@ -6,8 +7,12 @@ use std::time::Duration;
 use parking_lot::Mutex;
 
 use super::ids::JobType;
+use super::keys;
 use super::lease::Lease;
 use super::options::QueueOptions;
+use super::shares::counter;
+use super::step::JobStep;
+use store::{Expiry, Value, View};
 
 /// The rate limits of all types that have one.
 #[derive(Debug, Default)]
@@ -28,6 +33,12 @@ struct Window {
 /// hundredth late.
 const SLICES: u64 = 100;
 
+/// The last moment of the slice that has `at_ms`.
+fn end_of_slice(per_ms: u64, at_ms: u64) -> u64 {
+    let slice = (per_ms / SLICES).max(1);
+    at_ms - at_ms % slice + slice - 1
+}
+
 impl Window {
     fn count(&mut self, per_ms: u64, now_ms: u64) -> u64 {
         // If the clock was set back, leases in the far future do not count.
@@ -36,8 +47,7 @@ impl Window {
     }
 
     fn begin(&mut self, per_ms: u64, at_ms: u64) {
-        let slice = (per_ms / SLICES).max(1);
-        let last = at_ms - at_ms % slice + slice - 1;
+        let last = end_of_slice(per_ms, at_ms);
         match self.slices.back_mut().filter(|(there, _)| *there >= last) {
             Some((_, began)) => *began += 1,
             None => self.slices.push_back((last, 1)),
@@ -48,7 +58,31 @@ impl Window {
 /// What is reserved for leases that are about to be given out, by type.
 pub(super) type Reserved = HashMap<JobType, u64>;
 
+impl JobStep<'_> {
+    /// Adds the leases of a type to the stored slice of its rate limit.
+    pub(super) fn count_leases(&mut self, kind: &JobType, given: &[(u64, Lease)]) {
+        let began = given.iter().filter(|(_, lease)| lease.job.kind == *kind).count();
+        let Some((_, per_ms)) = self.options.rate_of(kind).filter(|_| began > 0) else { return };
+        let last = end_of_slice(per_ms, self.now_ms);
+        let key = keys::rate(kind, last);
+        let count = counter(self.view, &key) + began;
+        self.put(key, Value::json(count.to_string().as_bytes()), Expiry::At(last.saturating_add(per_ms)));
+    }
+}
+
 impl RateLimits {
+    /// Continues the windows that are in the store.
+    pub(super) fn load(view: &View) -> Self {
+        let slices = view.prefix(keys::RATES.as_bytes()).filter_map(|(key, _)| {
+            let key = str::from_utf8(key).ok()?;
+            let (kind, last) = key.strip_prefix(keys::RATES)?.rsplit_once('/')?;
+            Some((kind.parse().ok()?, (last.parse().ok()?, counter(view, key) as u64)))
+        });
+        let mut windows = HashMap::<JobType, Window>::new();
+        slices.for_each(|(kind, slice)| windows.entry(kind).or_default().slices.push_back(slice));
+        Self(Mutex::new(windows))
+    }
+
     /// Reserves what at most `most` leases need.
     pub(super) fn reserve(&self, options: &QueueOptions, most: usize, now_ms: u64) -> Reserved {
         let mut reserved = Reserved::new();

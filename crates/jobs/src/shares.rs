@@ -95,6 +95,6 @@ fn corrections(view: &View) -> BTreeMap<String, isize> {
     corrections
 }
 
-fn counter(view: &View, key: &str) -> usize {
+pub(super) fn counter(view: &View, key: &str) -> usize {
     view.value(key.as_bytes()).and_then(|value| serde_json::from_slice(value.as_bytes()).ok()).unwrap_or(0)
 }

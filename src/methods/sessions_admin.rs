@@ -68,6 +68,11 @@ pub(super) fn add(to: &mut RegistryBuilder, accounts: Option<&Accounts>) {
             let change = json!({ "ended": params.end });
             audit(audited.as_ref(), &ctx, entry.with_change(None, Some(change))).await?;
             disconnect(&session, params.end);
+            // The revocation must hold even if the server is killed now.
+            let starling = session.starling();
+            if params.end && starling.is_persisted() && !starling.saved().await {
+                return Err(ErrorCode::StoreUnavailable.into());
+            }
             Ok::<_, MethodError>(SessionDisconnected { disconnected: true, ended: params.end })
         }
     });

@@ -15,7 +15,9 @@ use helios::testing::{MockStarling, TestServer};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
+use crate::accounts::{logged_in, text};
 use crate::jobs::{ask, enqueue, refused};
+use crate::rest::with;
 use crate::wait::{found, until};
 
 const HOUR_MS: u64 = 3_600_000;
@@ -209,4 +211,43 @@ async fn the_rate_limit_of_a_job_type_goes_on() {
         let leased = ask(&mut machine.server.peer().await, "jobs:lease", params).await;
         assert_eq!(leased["jobs"].as_array().unwrap().len(), expected, "after {down_ms} ms");
     }
+}
+
+/// Sessions are only written when somebody waits for that.
+fn delay_writes(config: &mut Config) {
+    config.sessions.write_delay = DurationOption::secs(10);
+    config.auth.anonymous.push("admin:sessions".into());
+}
+
+#[tokio::test]
+async fn a_session_that_an_administrator_has_ended_stays_ended() {
+    let machine = Machine::start(delay_writes);
+    let mut ann = MockStarling::connect(machine.server.ws_url()).await;
+    let end = json!({ "session": ann.session(), "end": true });
+    ask(&mut machine.server.peer().await, "sessions:disconnect", end).await;
+    assert!(!machine.crash(0).resume(&mut ann).await);
+}
+
+#[tokio::test]
+async fn a_member_that_was_removed_from_a_project_is_not_subscribed_again() {
+    let machine = Machine::start(|config| {
+        delay_writes(config);
+        config.research.everyone = false;
+    });
+    let (ann, bob) = (logged_in(&machine.server, "ann").await, logged_in(&machine.server, "bob").await);
+    let owner = with(&machine.server, &text(&ann["accessToken"]));
+    let id = text(&owner.post("/api/v1/projects", json!({ "name": "Tours" })).await.1["data"]["id"]);
+    let members = format!("/api/v1/projects/{id}/collaborators");
+    owner.post(&members, json!({ "user_id": bob["userId"], "role": "viewer" })).await;
+    let mut clients = Vec::new();
+    for login in [ann, bob] {
+        let mut client = MockStarling::connect(machine.server.ws_url()).await;
+        client.request("auth:authenticate", json!({ "accessToken": login["accessToken"] })).await.unwrap();
+        client.subscribe(&format!("research:{}", id.replace('_', ""))).await;
+        clients.push(client);
+    }
+    assert_eq!(owner.delete(&format!("{members}/bob")).await.0, 200);
+    let machine = machine.crash(0);
+    let session = |client: &MockStarling| machine.server.starlings().get(client.session().parse().unwrap());
+    assert_eq!(Vec::from_iter(clients.iter().map(|it| session(it).unwrap().subscriptions().len())), [1, 0]);
 }

@@ -1,6 +1,6 @@
 //! Projects, their members and comments.
 
-use super::super::{errors, topics as subscriptions};
+use super::super::errors;
 use super::{Methods, READ, ResearchDeps, WRITE, actor_of, page, reads, writes};
 use crate::api::{
     self, DONE, Done, EmptyParams, MemberParams, OneProject, ProjectPageParams, ResearchActivity,
@@ -115,11 +115,7 @@ async fn delete(ctx: Context, deps: ResearchDeps, it: OneProject) -> Result<Done
 
 /// Ends subscriptions to the events of projects that their subscribers may not see any more.
 pub(super) fn recheck(ctx: &Context, deps: &ResearchDeps) {
-    for session in ctx.starling().server().sessions() {
-        if session.subscriptions().iter().any(|topic| topic.starts_with("research:")) {
-            subscriptions::recheck(&deps.topics, &session);
-        }
-    }
+    deps.topics.recheck_namespace(ctx.starling().server(), "research");
 }
 
 async fn set_member(ctx: Context, deps: ResearchDeps, it: MemberParams) -> Result<Project, MethodError> {

@@ -15,7 +15,7 @@ use std::sync::{Arc, Weak};
 use parking_lot::Mutex;
 
 pub(super) use metrics_feed::add_topics as add_metrics_topics;
-pub(super) use recheck::recheck;
+use recheck::recheck;
 pub(super) use subscribe::confirm_after_answer;
 
 use super::namespace::{MethodNamespace, changes_session};

@@ -6,14 +6,28 @@ use serde_json::json;
 
 use super::TopicDeps;
 use super::access::{self, Action};
-use session::Session;
+use session::{ServerState, Session};
 
 /// The topic that notifies a client of a subscription that was ended.
 const ENDED: &str = "topic:ended";
 
 /// Ends the subscriptions that the owner of a session is no longer allowed to have.
-pub(in crate::methods) fn recheck(deps: &TopicDeps, session: &Arc<Session>) {
-    let topics = session.subscriptions();
+pub(super) fn recheck(deps: &TopicDeps, session: &Arc<Session>) {
+    recheck_topics(deps, session, session.subscriptions());
+}
+
+impl TopicDeps {
+    /// Ends the subscriptions of all sessions in a namespace that are no longer allowed.
+    pub(crate) fn recheck_namespace(&self, server: &ServerState, namespace: &str) {
+        for session in server.sessions() {
+            let mut topics = session.subscriptions();
+            topics.retain(|topic| topic.split(':').next() == Some(namespace));
+            recheck_topics(self, &session, topics);
+        }
+    }
+}
+
+fn recheck_topics(deps: &TopicDeps, session: &Arc<Session>, topics: Vec<String>) {
     if topics.is_empty() {
         return;
     }

@@ -15,9 +15,9 @@ use helios::testing::{MockStarling, TestServer};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::accounts::{logged_in, text};
+use crate::accounts::{PASSWORD, logged_in, text};
 use crate::jobs::{ask, enqueue, refused};
-use crate::rest::with;
+use crate::rest::{call, with};
 use crate::wait::{found, until};
 
 const HOUR_MS: u64 = 3_600_000;
@@ -250,4 +250,22 @@ async fn a_member_that_was_removed_from_a_project_is_not_subscribed_again() {
     let machine = machine.crash(0);
     let session = |client: &MockStarling| machine.server.starlings().get(client.session().parse().unwrap());
     assert_eq!(Vec::from_iter(clients.iter().map(|it| session(it).unwrap().subscriptions().len())), [1, 0]);
+}
+
+#[tokio::test]
+async fn guessing_from_elsewhere_still_does_not_lock_a_user_out() {
+    let machine = Machine::start(|config| {
+        config.auth.attempts = 1;
+        config.gateway.trusted_proxies = vec!["127.0.0.1".into()];
+    });
+    logged_in(&machine.server, "ann").await;
+    let machine = machine.crash(0);
+    let login = async |address: &str, password: &str| {
+        let (body, from) = (json!({ "username": "ann", "password": password }), ("x-forwarded-for", address));
+        call(&machine.server, "POST", "/api/v1/auth/login", "", Some(&body), &[from]).await.status
+    };
+    for last in 0..10 {
+        assert_eq!(login(&format!("192.0.2.{last}"), "a wrong one").await, 401);
+    }
+    assert_eq!((login("192.0.2.99", PASSWORD).await, login("127.0.0.1", PASSWORD).await), (429, 200));
 }

@@ -4,6 +4,7 @@ use serde_json::json;
 use uuid::Uuid;
 
 use super::hasher::PasswordMatch;
+use super::known_networks::KnownNetworks;
 use super::records::{LoginRecord, User, put, read, roles_of_key, user_key, username_key};
 use super::validation::{fold_name, name_problem, password_problem};
 use super::{Accounts, NewUser, PlannedChange, secret};
@@ -126,13 +127,15 @@ impl Accounts {
         password: &str,
     ) -> Result<LoginResult, AccountError> {
         let user = self.check_password(caller, "auth.login", name, password).await?;
-        let caller = caller.named(&user.username, user.id);
+        let (caller, address) = (caller.named(&user.username, user.id), caller.address);
         self.change(&caller, move |me, view| {
             // The current record: the user may have been disabled while the password was verified.
             let user = me.reload_user(view, &user)?;
             let entry = AuditEntry::done("auth.login", target(&user));
+            let network = KnownNetworks::read(view, &user.username, me.now_ms())?.remember(address);
             let (login_result, sid, login) = me.new_login(view, user)?;
-            Ok(PlannedChange { entry, commands: vec![me.login_record(sid, &login)], result: login_result })
+            let commands = vec![me.login_record(sid, &login), network];
+            Ok(PlannedChange { entry, commands, result: login_result })
         })
         .await
     }
@@ -194,7 +197,8 @@ impl Accounts {
         name: &str,
         password: &str,
     ) -> Result<User, AccountError> {
-        let attempt = self.0.throttle.attempt(&fold_name(name), caller.address, self.now_ms())?;
+        let known = KnownNetworks::read(&self.view(), name, self.now_ms())?.contains(caller.address);
+        let attempt = self.0.throttle.attempt(&fold_name(name), caller.address, known, self.now_ms())?;
         let user = self.user_by_name(name)?;
         let hash = user.as_ref().map(|user| user.password_hash.clone());
         let verified = self.0.hasher.verify(password.to_owned(), hash).await.inspect_err(|_| {
@@ -212,7 +216,7 @@ impl Accounts {
                 return Err(AccountError::WrongCredentials);
             }
         };
-        self.0.throttle.succeeded(&attempt, self.now_ms());
+        self.0.throttle.forgive(&attempt);
         match verified {
             PasswordMatch::Outdated => self.rehash_password(&user, password).await,
             _ => Ok(user),

@@ -13,6 +13,7 @@ mod error;
 mod explain;
 mod hasher;
 mod keys;
+mod known_networks;
 mod login;
 mod logout;
 mod options;

@@ -159,6 +159,10 @@ pub(super) fn username_key(name: &str) -> Vec<u8> {
     format!("auth:username:{}", fold_name(name)).into_bytes()
 }
 
+pub(super) fn networks_key(name: &str) -> Vec<u8> {
+    format!("auth:networks:{}", fold_name(name)).into_bytes()
+}
+
 pub(super) fn roles_of_key(id: UserId) -> Vec<u8> {
     format!("{ROLES_OF}{id}").into_bytes()
 }

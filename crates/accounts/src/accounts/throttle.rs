@@ -2,7 +2,6 @@
 //! from everywhere, and for a network with all names. It is the same for names that do not exist,
 //! so it does not reveal which ones do.
 
-use std::collections::HashMap;
 use std::hash::{Hash, Hasher};
 use std::net::IpAddr;
 
@@ -15,9 +14,6 @@ use identity::AccountError;
 /// The most buckets. Beyond that, full ones are removed, and newcomers share buckets.
 const BUCKETS_MAX: usize = 100_000;
 
-/// How long a network is remembered from which a user has logged in.
-const KNOWN_MS: u64 = 30 * 86_400_000;
-
 /// How many times more failures are allowed for a name from everywhere, and for a network with all
 /// names.
 const WIDER: u64 = 10;
@@ -28,35 +24,27 @@ pub(super) struct LoginThrottle {
     attempts: u64,
     interval_ms: u64,
     buckets: Mutex<BoundedTable<u64, TokenBucket>>,
-    /// Names and the networks from which they have logged in. Failed attempts from elsewhere do not
-    /// lock them out there.
-    known: Mutex<HashMap<u64, u64, FixedState>>,
 }
 
 /// An allowed attempt. It counts as failed until it succeeds.
 #[derive(Debug)]
 pub(super) struct LoginAttempt {
-    /// The key of the bucket for the name from this network.
-    here: u64,
     /// The keys of the buckets that it has taken a token from.
     taken: Vec<u64>,
 }
 
 impl LoginThrottle {
     pub(super) fn new(attempts: u64, interval_ms: u64) -> Self {
-        Self {
-            attempts,
-            interval_ms,
-            buckets: Mutex::new(BoundedTable::new(BUCKETS_MAX)),
-            known: Mutex::default(),
-        }
+        Self { attempts, interval_ms, buckets: Mutex::new(BoundedTable::new(BUCKETS_MAX)) }
     }
 
-    /// Takes a token from each bucket, before the password is verified.
+    /// Takes a token from each bucket, before the password is verified. If the user is `known` in
+    /// this network, failures elsewhere do not count.
     pub(super) fn attempt(
         &self,
         name: &str,
         address: Option<IpAddr>,
+        known: bool,
         now_ms: u64,
     ) -> Result<LoginAttempt, AccountError> {
         let network = address.map(network);
@@ -64,11 +52,10 @@ impl LoginThrottle {
         let keys =
             [(key(&(0, name, network)), self.attempts), (key(&(1, name)), wide), (key(&(2, network)), wide)];
         if self.attempts == 0 {
-            return Ok(LoginAttempt { here: keys[0].0, taken: Vec::new() });
+            return Ok(LoginAttempt { taken: Vec::new() });
         }
         let mut buckets = self.buckets.lock();
         let mut taken = Vec::with_capacity(keys.len());
-        let known = self.known.lock().get(&keys[0].0).is_some_and(|at| now_ms < at + KNOWN_MS);
         for (key, capacity) in keys {
             if known && key == keys[1].0 {
                 continue;
@@ -86,20 +73,7 @@ impl LoginThrottle {
             }
             taken.push(key);
         }
-        Ok(LoginAttempt { here: keys[0].0, taken })
-    }
-
-    /// Records a successful attempt and returns its tokens.
-    pub(super) fn succeeded(&self, attempt: &LoginAttempt, now_ms: u64) {
-        self.forgive(attempt);
-        let mut known = self.known.lock();
-        if known.len() >= BUCKETS_MAX && !known.contains_key(&attempt.here) {
-            // Visiting all entries is expensive, but only callers who have logged in cause it.
-            known.retain(|_, at| now_ms < *at + KNOWN_MS);
-        }
-        if known.len() < BUCKETS_MAX || known.contains_key(&attempt.here) {
-            known.insert(attempt.here, now_ms);
-        }
+        Ok(LoginAttempt { taken })
     }
 
     /// Returns the tokens of an attempt that does not count as failed.
@@ -134,55 +108,61 @@ mod tests {
     fn failures_are_counted_for_name_and_address() {
         let throttle = LoginThrottle::new(3, 1_000);
         for _ in 0..3 {
-            throttle.attempt("ann", HERE, 0).unwrap();
+            throttle.attempt("ann", HERE, false, 0).unwrap();
         }
-        let refused = throttle.attempt("ann", HERE, 0).unwrap_err();
+        let refused = throttle.attempt("ann", HERE, false, 0).unwrap_err();
         assert!(matches!(refused, AccountError::Throttled { retry_after_ms: 1_000, limit: 3 }));
-        assert!(throttle.attempt("bob", HERE, 0).is_ok(), "another name");
-        assert!(throttle.attempt("ann", THERE, 0).is_ok(), "whose name it is can still come from elsewhere");
-        assert!(throttle.attempt("ann", HERE, 1_000).is_ok(), "one more after a while");
+        assert!(throttle.attempt("bob", HERE, false, 0).is_ok(), "another name");
+        assert!(
+            throttle.attempt("ann", THERE, false, 0).is_ok(),
+            "whose name it is can still come from elsewhere"
+        );
+        assert!(throttle.attempt("ann", HERE, false, 1_000).is_ok(), "one more after a while");
     }
 
     #[test]
     fn what_has_succeeded_does_not_count() {
         let throttle = LoginThrottle::new(2, 1_000);
         for _ in 0..50 {
-            let attempt = throttle.attempt("ann", HERE, 0).unwrap();
-            throttle.succeeded(&attempt, 0);
+            let attempt = throttle.attempt("ann", HERE, false, 0).unwrap();
+            throttle.forgive(&attempt);
         }
-        assert!(throttle.attempt("ann", HERE, 0).is_ok());
+        assert!(throttle.attempt("ann", HERE, false, 0).is_ok());
     }
 
     #[test]
     fn an_address_with_many_names_and_a_name_from_many_addresses_are_stopped_too() {
         let throttle = LoginThrottle::new(3, 1_000);
-        let stopped = (0..100).filter(|number| throttle.attempt(&format!("u{number}"), HERE, 0).is_err());
+        let stopped =
+            (0..100).filter(|number| throttle.attempt(&format!("u{number}"), HERE, false, 0).is_err());
         assert_eq!(stopped.count(), 70);
         let addresses = (0..100u8).map(|last| Some(IpAddr::from([10, 1, 1, last])));
-        assert_eq!(addresses.filter(|address| throttle.attempt("eve", *address, 0).is_err()).count(), 70);
+        assert_eq!(
+            addresses.filter(|address| throttle.attempt("eve", *address, false, 0).is_err()).count(),
+            70
+        );
     }
 
     #[test]
     fn nobody_locks_a_name_for_those_who_have_logged_in_before() {
         let throttle = LoginThrottle::new(3, 1_000);
-        let attempt = throttle.attempt("ann", THERE, 0).unwrap();
-        throttle.succeeded(&attempt, 0);
         for last in 0..100u8 {
-            let _ = throttle.attempt("ann", Some(IpAddr::from([10, 1, 1, last])), 0);
+            let _ = throttle.attempt("ann", Some(IpAddr::from([10, 1, 1, last])), false, 0);
         }
-        assert!(throttle.attempt("ann", HERE, 0).is_err(), "the name is locked");
-        assert!(throttle.attempt("ann", THERE, 0).is_ok(), "and not from where its owner is");
+        assert!(throttle.attempt("ann", HERE, false, 0).is_err(), "the name is locked");
+        assert!(throttle.attempt("ann", THERE, true, 0).is_ok(), "and not from where its owner is");
     }
 
     #[test]
     fn who_comes_from_a_known_network_gives_nothing_back_that_was_not_taken() {
         let throttle = LoginThrottle::new(1, 1_000_000);
         let comes = |throttle: &LoginThrottle| {
-            let attempt = throttle.attempt("ann", THERE, 0).unwrap();
-            throttle.succeeded(&attempt, 0);
+            let attempt = throttle.attempt("ann", THERE, true, 0).unwrap();
+            throttle.forgive(&attempt);
         };
         comes(&throttle);
-        let guess = |last: u8| throttle.attempt("ann", Some(IpAddr::from([10, 1, 1, last])), 0).is_ok();
+        let guess =
+            |last: u8| throttle.attempt("ann", Some(IpAddr::from([10, 1, 1, last])), false, 0).is_ok();
         assert_eq!((0..30).filter(|last| guess(*last)).count(), 10);
         for last in 30..60 {
             comes(&throttle);
@@ -193,7 +173,7 @@ mod tests {
     #[test]
     fn without_a_limit_nothing_is_counted() {
         let throttle = LoginThrottle::new(0, 1_000);
-        assert!((0..1_000).all(|_| throttle.attempt("ann", HERE, 0).is_ok()));
+        assert!((0..1_000).all(|_| throttle.attempt("ann", HERE, false, 0).is_ok()));
         assert!(throttle.buckets.lock().is_empty());
     }
 
@@ -201,7 +181,7 @@ mod tests {
     fn what_is_remembered_is_bounded() {
         let throttle = LoginThrottle::new(1, 1_000);
         for number in 0..60_000u32 {
-            let _ = throttle.attempt(&number.to_string(), Some(IpAddr::from(number.to_be_bytes())), 0);
+            let _ = throttle.attempt(&number.to_string(), Some(IpAddr::from(number.to_be_bytes())), false, 0);
         }
         assert!(throttle.buckets.lock().len() <= BUCKETS_MAX + 1_024);
     }

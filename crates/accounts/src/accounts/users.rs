@@ -4,8 +4,8 @@ use serde_json::json;
 
 use super::login::target;
 use super::records::{
-    ROLES_OF, USERS, User, UserSummary, api_key_key, api_keys_of, put, read, roles_of_key, user_key,
-    username_key,
+    ROLES_OF, USERS, User, UserSummary, api_key_key, api_keys_of, networks_key, put, read, roles_of_key,
+    user_key, username_key,
 };
 use super::roles::ADMIN;
 use super::validation::{fold_name, password_problem};
@@ -234,6 +234,7 @@ impl Accounts {
                 Command::delete(user_key(id)),
                 Command::delete(username_key(&user.username)),
                 Command::delete(roles_of_key(id)),
+                Command::delete(networks_key(&user.username)),
             ];
             for (key, _) in view.prefix(list.as_bytes()) {
                 let of = String::from_utf8_lossy(&key[list.len()..]).parse();

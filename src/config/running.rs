@@ -236,8 +236,10 @@ impl Config {
     /// The configuration of a node that begins to lead: its own, with what was changed on the
     /// leaders before it since this node has read its file.
     pub(crate) fn as_changed_since(&self, read_ms: u64, store: &Store) -> Self {
-        let changed = versions_in(store).into_iter().rfind(|it| it.source != "start" && it.at >= read_ms);
-        let Some(last) = changed else { return self.clone() };
+        let mut versions = versions_in(store);
+        let changed = versions.iter().any(|it| it.source != "start" && it.at >= read_ms);
+        // A leader that has started since may have reverted the change by its file.
+        let Some(last) = versions.pop().filter(|_| changed) else { return self.clone() };
         self.with_values(last.values).unwrap_or_else(|error| {
             tracing::error!(%error, "the configuration of the leader before does not fit: that of this node counts");
             self.clone()

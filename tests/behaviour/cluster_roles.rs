@@ -106,6 +106,14 @@ fn a_new_leader_neither_looks_like_a_change_of_the_configuration_nor_undoes_one(
     transfer(&cluster, third);
     transfer(&cluster, first);
     assert_eq!(call(&cluster, first, "config:get", &json!({}))["connections"]["max"], 77);
+
+    // Nor does it bring back a change that a restart has replaced.
+    cluster.configure(&format!("{ADMINISTRATED}connections.max = 88"));
+    cluster.stop(third);
+    cluster.run(third);
+    transfer(&cluster, third);
+    transfer(&cluster, second);
+    assert_eq!(call(&cluster, second, "config:get", &json!({}))["connections"]["max"], 88);
 }
 
 #[tokio::test]

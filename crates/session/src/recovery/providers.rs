@@ -78,6 +78,9 @@ fn providers_of(shared: &ServerState, starling: &Starling) -> Vec<StateProvider>
 type Saved = (String, Result<Value, MethodError>);
 
 /// Saves and restores one part of the application state, under its own namespace.
+///
+/// The state is as old as the token. After a restart, the session still has the values of
+/// [`Starling::set`], which may be newer: do not overwrite them.
 #[derive(Clone)]
 pub struct StateProvider {
     namespace: String,

@@ -17,11 +17,12 @@ use openraft::raft::{
 };
 use openraft::type_config::alias::{SnapshotOf, VoteOf};
 use openraft::{OptionalSend, raft};
-use store::{SnapshotFile, encode_entries};
+use store::{FlushMode, SnapshotFile, encode_entries};
 use tokio::time::Instant;
 
 use crate::append_stream::join_commits;
 use crate::raft_types::{Member, RaftTypes, entry, log_id, position, raft_vote, vote};
+use crate::state_machine::blocking;
 use crate::statistics::{RequestKind, Statistics};
 use crate::wire::{Appended, NodeRequest, NodeResponse, VoteRequest};
 
@@ -63,6 +64,7 @@ pub(crate) trait NodeLink: Send + Sync + 'static {
 pub(crate) struct Network<D> {
     pub(crate) node: u64,
     pub(crate) dial: Arc<D>,
+    pub(crate) mode: FlushMode,
     pub(crate) statistics: Arc<Statistics>,
 }
 
@@ -71,6 +73,7 @@ pub(crate) struct RaftPeer<L> {
     node: u64,
     target: u64,
     link: L,
+    mode: FlushMode,
     name: String,
     statistics: Arc<Statistics>,
 }
@@ -81,7 +84,7 @@ impl<D: Dial> RaftNetworkFactory<RaftTypes> for Network<D> {
     async fn new_client(&mut self, target: u64, member: &Member) -> Self::Network {
         let link = self.dial.dial(Some(target), &member.address);
         let (name, statistics) = (member.name.clone(), Arc::clone(&self.statistics));
-        RaftPeer { node: self.node, target, link, name, statistics }
+        RaftPeer { node: self.node, target, link, mode: self.mode, name, statistics }
     }
 }
 
@@ -137,11 +140,12 @@ impl<L: NodeLink> RaftPeer<L> {
         from: &VoteOf<RaftTypes>,
         file: SnapshotFile,
     ) -> io::Result<VoteOf<RaftTypes>> {
-        let length = file.length()?;
-        let (mut reader, mut offset, mut piece) = (file.open()?, None, Vec::new());
+        let meta = Box::new(file.meta.clone());
+        let (length, mut reader) = blocking(self.mode, move || Ok((file.length()?, file.open()?))).await?;
+        let (mut offset, mut piece) = (None, Vec::new());
         loop {
             let begins = offset.unwrap_or(0);
-            let (vote, meta) = (vote(from), Box::new(file.meta.clone()));
+            let (vote, meta) = (vote(from), meta.clone());
             let request = NodeRequest::Snapshot { vote, meta, offset: begins, length };
             // After the last piece, the other node verifies and loads the snapshot: 10 MB in a
             // second.
@@ -150,16 +154,21 @@ impl<L: NodeLink> RaftPeer<L> {
             match tokio::time::timeout(limit, call).await??.0 {
                 NodeResponse::SnapshotInstalled { vote } => return Ok(raft_vote(vote)),
                 NodeResponse::SnapshotReceived { offset: next } => {
-                    if offset.is_none() {
-                        io::copy(&mut reader.by_ref().take(next), &mut io::sink())?;
-                    }
-                    offset = Some(next);
-                    reader.by_ref().take(PIECE_BYTES as u64).read_to_end(&mut piece)?;
+                    let skipped = if offset.replace(next).is_none() { next } else { 0 };
+                    (reader, piece) = blocking(self.mode, move || read_piece(reader, skipped)).await?;
                 }
                 other => return Err(io::Error::other(format!("{other:?}"))),
             }
         }
     }
+}
+
+/// Reads the next piece of a snapshot, after `skipped` bytes.
+fn read_piece<R: Read>(mut reader: R, skipped: u64) -> io::Result<(R, Vec<u8>)> {
+    let mut piece = Vec::new();
+    io::copy(&mut reader.by_ref().take(skipped), &mut io::sink())?;
+    reader.by_ref().take(PIECE_BYTES as u64).read_to_end(&mut piece)?;
+    Ok((reader, piece))
 }
 
 fn unreachable(error: &io::Error) -> RPCError<RaftTypes> {

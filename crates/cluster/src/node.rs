@@ -107,7 +107,8 @@ impl RaftNode {
         let (registry, clock) = (store.metrics().registry(), store.clock().clone());
         let statistics = Statistics::new(&member.name, registry, clock, replica.read_note(STATISTICS));
         let statistics = Arc::new(statistics.map_err(|error| ClusterError::Raft(error.to_string()))?);
-        let network = Network { node: id, dial: Arc::clone(&dial), statistics: Arc::clone(&statistics) };
+        let network =
+            Network { node: id, dial: Arc::clone(&dial), mode, statistics: Arc::clone(&statistics) };
         let machine = StateMachine { replica: replica.clone(), mode, statistics: Arc::clone(&statistics) };
         if let Some(file) = replica.snapshot_file() {
             machine.count(SnapshotKind::Restored, Some(&file), Instant::now());

@@ -27,6 +27,9 @@ const RELIABLE = { idempotent: true, timeout: 0, queue: /** @type {'wait'} */ ('
 /** The delay before an acknowledgement is repeated, in ms. */
 const ACK_AGAIN_MS = 1_000;
 
+/** The server has crashed during a request. That is no failure of the job. */
+const INTERRUPTED = 'REQUEST_INTERRUPTED';
+
 /** Leases jobs and runs their handlers until it is stopped. Leases survive reconnects. */
 export class Worker {
   /**
@@ -102,7 +105,8 @@ export class Worker {
       try {
         return await this.ack(ack);
       } catch (/** @type {any} */ error) {
-        if (!error.retryable || this.client.state === 'disconnected') throw error;
+        // The queue recognizes a repeat by its lease.
+        if (!(error.retryable || error.code === INTERRUPTED) || this.client.state === 'disconnected') throw error;
         await new Promise((resolve) => setTimeout(resolve, ACK_AGAIN_MS));
         if (entry.aborted) throw error;
       }
@@ -145,7 +149,7 @@ export class Worker {
       if (!entry.aborted) await request('jobs:progress', { progress: percent, message, data });
     };
     const log = async (/** @type {string} */ text) => {
-      if (!entry.aborted) await request('jobs:log', { text });
+      if (!entry.aborted) await request('jobs:log', { text }).catch((error) => error.code === INTERRUPTED || Promise.reject(error));
     };
     const { id, type, attempts: attempt } = job;
     try {

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { promisify } from 'node:util';
 
+import { RequestError } from '../src/index.js';
 import { Worker } from '../src/worker.js';
 import { clients } from './clients.js';
 import { root, startServer, until } from './helper.js';
@@ -289,4 +290,13 @@ test('a worker that is killed and starts anew under its name works at once', asy
   const after = new Worker(await connected(), { [type]: (payload) => payload }, { name });
   assert.equal(await (await boss.jobs.enqueue(type, 'next')).result(), 'next');
   await after.stop();
+});
+
+test('a job does not fail because a crash interrupts its log or its acknowledgement', async () => {
+  const [type, client, interrupted] = [fresh(), await connected(), new Set(['jobs:log', 'jobs:ack'])];
+  const request = client.request.bind(client);
+  client.request = (method, ...rest) => (interrupted.delete(method.replace('Each', '')) ? Promise.reject(new RequestError('REQUEST_INTERRUPTED', 'a crash')) : request(method, ...rest));
+  await new Worker(client, { [type]: (_, { log }) => log('a line').then(() => 7) }).ready;
+  const job = await client.jobs.enqueue(type, null, { maxAttempts: 1 });
+  assert.deepEqual([await job.result(), interrupted.size], [7, 0]);
 });

@@ -13,6 +13,10 @@ from .errors import ConnectionLost, HeliosError
 
 log = logging.getLogger("helios")
 
+# Errors of the server that are no failure of the job, and the seconds until the next attempt.
+TEMPORARY = ("REQUEST_INTERRUPTED", "SERVER_DRAINING", "STORE_UNAVAILABLE")
+ACK_AGAIN = 0.5
+
 
 @dataclass
 class Job:
@@ -35,7 +39,11 @@ class Job:
 
     async def log(self, text: str) -> None:
         """Adds a line to the log of the job, which is kept as long as the job."""
-        await self._client.call("jobs:log", self._lease | {"text": text})
+        try:
+            await self._client.call("jobs:log", self._lease | {"text": text})
+        except HeliosError as error:
+            if error.code not in TEMPORARY:
+                raise
 
 
 class Worker:
@@ -121,7 +129,7 @@ class Worker:
         try:
             result = self._handlers[job.type](leased.get("payload"), job)
             result = await result if inspect.isawaitable(result) else result
-            await self._client.call("jobs:ack", lease | {"result": result, "effects": job.effects})
+            await self._acknowledge(lease | {"result": result, "effects": job.effects})
         except HeliosError as error:
             if error.code != "LEASE_LOST":
                 await self._reject(lease, error)
@@ -132,6 +140,17 @@ class Worker:
             extending.cancel()
             if self._running.get(job.id, (None,))[0] == lease["leaseToken"]:
                 del self._running[job.id]
+
+    async def _acknowledge(self, ack: dict[str, Any]) -> None:
+        """The work is done, and must not be done again. The queue recognizes a repeat by its lease."""
+        while True:
+            try:
+                await self._client.call("jobs:ack", ack)
+                return
+            except HeliosError as error:
+                if error.code not in TEMPORARY:
+                    raise
+            await asyncio.sleep(ACK_AGAIN)
 
     async def _reject(self, lease: dict[str, Any], error: Exception) -> None:
         failure = {"reason": str(error) or type(error).__name__, "permanent": getattr(error, "permanent", False)}

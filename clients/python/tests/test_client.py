@@ -119,6 +119,26 @@ class ClientTest(unittest.IsolatedAsyncioTestCase):
         self.assertEqual((await client.request("kv:get", {"key": "converted"}))["value"], 1)
         await worker.stop()
 
+    async def test_an_interrupted_log_or_acknowledgement_does_not_fail_a_job(self) -> None:
+        client = await self.client()
+        call, interrupted = client.call, {"jobs:log", "jobs:ack"}
+
+        def interrupt_once(method, *args, **options):
+            if method in interrupted:
+                interrupted.remove(method)
+                raise RequestError("REQUEST_INTERRUPTED", "a crash")
+            return call(method, *args, **options)
+
+        client.call = interrupt_once
+        await Worker(client, {"noted": lambda payload, job: job.log("a line")}).start()
+        job = await client.request("jobs:enqueue", {"type": "noted", "maxAttempts": 1})
+
+        async def done() -> bool:
+            return (await client.request("jobs:get", {"id": job["id"]}))["status"] == "DONE"
+
+        await until("the job is done", done)
+        self.assertFalse(interrupted)
+
     async def test_a_killed_server_loses_and_repeats_nothing(self) -> None:
         proxy = await Proxy().start(self.server.port)
         self.addCleanup(proxy.close)

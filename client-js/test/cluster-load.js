@@ -174,6 +174,7 @@ export class Load {
     await serve(client, 'load:note', (number) => {
       if (calls.has(number)) this.violations.push(`call ${number} of the service has run twice`);
       calls.add(number);
+      return client.request('demo:echo', number);
     }).ready;
     return calls;
   }

@@ -66,8 +66,12 @@ pub(super) async fn finish_requests(gateway: &GatewayState) -> i64 {
     // after one second (`CALM`), so that clients that keep sending cannot use up the time of the
     // requests already accepted.
     wait_until(CALM.min(limit), || running.get() <= 0).await;
-    shared.drain(DrainPhase::Refusing);
-    wait_until(limit.saturating_sub(started.elapsed()), || running.get() <= 0).await;
+    // The second wait is for a nested request that has begun just as the first one ended.
+    for nested in [true, false] {
+        shared.set_nested_requests(nested);
+        shared.drain(DrainPhase::Refusing);
+        wait_until(limit.saturating_sub(started.elapsed()), || running.get() <= 0).await;
+    }
     running.get()
 }
 

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use crate::accounts::{PASSWORD, text};
 use crate::accounts_sockets::closed;
 use crate::cluster_nodes::Cluster;
+use crate::jobs::{ask, enqueue, held};
 
 /// A cluster whose nodes all serve, and a token of its administrator. A busy machine must not cause
 /// an election.
@@ -98,4 +99,29 @@ fn all_nodes_share_a_rate_limit() {
     let echo = |turn: usize| cluster.http(turn % 3, "POST /api/v1/rpc/demo:echo", &token, &json!({}));
     let statuses: Vec<_> = (0..13).map(|turn| echo(turn).unwrap().0).collect();
     assert_eq!(statuses, [&[200; 10][..], &[429; 3]].concat());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_worker_without_a_token_keeps_its_lease_in_a_rolling_restart() {
+    let (mut cluster, token) = start("");
+    let leader = cluster.leader();
+    let (follower, staying) = ((leader + 1) % 3, (leader + 2) % 3);
+    let mut worker = connect(&cluster, follower, &token).await;
+    enqueue(&mut worker, "mail", json!({ "maxAttempts": 1 })).await;
+    ask(&mut worker, "jobs:work", json!({ "worker": "w", "concurrency": 1 })).await;
+    let leased =
+        worker.expect(|it| matches!(it, Received::Notification { topic, .. } if topic == "jobs:lease"));
+    let Received::Notification { data: lease, .. } = leased.await.unwrap() else { unreachable!() };
+    for node in [follower, leader] {
+        tokio::spawn(async move { worker.expect(|_| false).await });
+        cluster.stop(node);
+        cluster.run(node);
+        cluster.serves(node);
+        worker = connect(&cluster, staying, &token).await;
+        let again =
+            ask(&mut worker, "jobs:work", json!({ "worker": "w", "concurrency": 1, "held": [held(&lease)] }))
+                .await;
+        assert_eq!(again["lost"], json!([]), "after node {node}");
+    }
+    ask(&mut worker, "jobs:ack", held(&lease)).await;
 }

@@ -9,7 +9,7 @@ use helios::testing::{MockFrame, MockStarling, MockWebSocket, TestServer};
 use serde_json::json;
 
 use crate::http::get;
-use crate::wait::PATIENCE;
+use crate::wait::{PATIENCE, found};
 
 #[tokio::test]
 async fn peers_are_told_requests_are_finished_and_everybody_is_closed() {
@@ -82,4 +82,19 @@ async fn a_client_that_is_connected_in_the_last_moment_is_told_to_come_back() {
     let mut peer = server.peer().await;
     server.starlings().abandon_all();
     assert!(matches!(peer.receive().await.unwrap_err(), ClientError::Closed(Some(1012))));
+}
+
+#[tokio::test]
+async fn a_provider_can_make_the_requests_that_its_answer_needs() {
+    let mut server = TestServer::start_with(|config| config.services.everyone = true, |builder| builder);
+    let (mut provider, mut caller) = (server.peer().await, server.peer().await);
+    provider.request("services:provide", &json!({ "methods": [{ "name": "shop:buy" }] })).await.unwrap();
+    let call = caller.send_request("shop:buy", Some(&json!(1))).await.unwrap();
+    let asked = provider.expect(|it| matches!(it, Received::Request { .. })).await.unwrap();
+    let Received::Request { id, .. } = asked else { unreachable!() };
+    let _drained = server.drain();
+    found("others are refused", async || caller.request("demo:echo", &json!(1)).await.err()).await;
+    let price = provider.request("demo:echo", &json!(7)).await.unwrap();
+    provider.respond(&id, &price).await.unwrap();
+    assert_eq!(caller.answer(&call).await.unwrap(), 7);
 }

@@ -52,6 +52,10 @@ impl PendingRequests {
         true
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.lock().is_none()
+    }
+
     fn remove(&self, id: &RequestId) -> Option<PendingCall> {
         let mut waiting = self.0.lock();
         let sender = waiting.as_mut()?.remove(id);

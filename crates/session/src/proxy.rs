@@ -29,6 +29,13 @@ use telemetry::TraceContext;
 #[derive(Debug, Default)]
 pub(super) struct ProxyTable(Mutex<HashMap<(StarlingId, RequestId), PendingForward, RandomState>>);
 
+impl ProxyTable {
+    /// Whether a request waits for the response of this receiver.
+    pub(super) fn waits_for(&self, receiver: StarlingId) -> bool {
+        self.0.lock().keys().any(|(to, _)| *to == receiver)
+    }
+}
+
 #[derive(Debug)]
 struct PendingForward {
     caller: Arc<Session>,

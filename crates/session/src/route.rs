@@ -68,7 +68,7 @@ impl InboundMessages {
             return self.session.reject_request(&id, too_many_requests(&self.session));
         };
         // Checked only after the request was counted: the drain waits until no request is counted.
-        if shared.drain_phase() == DrainPhase::Refusing {
+        if shared.drain_phase() == DrainPhase::Refusing && !self.session.admit_nested_request() {
             self.forget_call(idempotent);
             return self.session.reject_request(&id, ErrorCode::ServerDraining.into());
         }

@@ -3,7 +3,7 @@
 use std::fmt::Debug;
 use std::ops::Deref;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU8, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
 use std::time::Duration;
 
 use parking_lot::RwLock;
@@ -45,6 +45,7 @@ pub struct ServerState {
     pub(super) proxied: ProxyTable,
     pub(super) message_counters: MessageCounters,
     drain: AtomicU8,
+    nested_requests: AtomicBool,
     drain_window_ms: AtomicU64,
 }
 
@@ -118,6 +119,7 @@ impl ServerState {
             table: RwLock::default(),
             resume_timeouts: ResumeTimeouts::new(*disconnection_ttl, deps.storage.as_deref()),
             drain: AtomicU8::new(0),
+            nested_requests: AtomicBool::new(false),
             drain_window_ms: AtomicU64::new(0),
             deps,
         }
@@ -158,6 +160,15 @@ impl ServerState {
     /// Enters a drain phase. The phase never goes back.
     pub fn drain(&self, phase: DrainPhase) {
         self.drain.fetch_max(phase as u8, Ordering::SeqCst);
+    }
+
+    /// Whether peers that owe an answer may make requests in [`DrainPhase::Refusing`].
+    pub fn set_nested_requests(&self, admitted: bool) {
+        self.nested_requests.store(admitted, Ordering::SeqCst);
+    }
+
+    pub(crate) fn admits_nested_requests(&self) -> bool {
+        self.nested_requests.load(Ordering::SeqCst) && !self.is_deposed()
     }
 
     /// Starts the graceful shutdown: clients are asked to reconnect within `window`.

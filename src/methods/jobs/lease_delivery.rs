@@ -1,6 +1,8 @@
 //! Pushes leases to a worker over its session, with backpressure: a slow consumer gets no more
 //! until it has reconnected.
 
+use std::time::Duration;
+
 use serde::Serialize;
 use serde_json::json;
 
@@ -19,6 +21,9 @@ const LOST: &str = "jobs:lost";
 /// The highest number of leases in one message, and roughly the bytes of their payloads.
 const MESSAGE_LEASES_MAX: usize = 100;
 const MESSAGE_BYTES_MAX: usize = 64 * 1024;
+
+/// How long the leases of a worker without a token wait for it, if a restart has disconnected it.
+const RETURN: Duration = Duration::from_secs(15);
 
 /// Delivers leases to one worker.
 pub(super) struct LeaseDelivery {
@@ -43,6 +48,7 @@ impl LeaseDelivery {
         // Notifications come after the response to `jobs:work`.
         self.ctx.answer_sent().await;
         let starling = self.ctx.starling();
+        let client = starling.server().session(starling.id());
         let (ended, mut presence) = (starling.page_ended(), starling.presence());
         // The session may have lost its connection before it got the response.
         session.set_away(!*presence.borrow_and_update());
@@ -61,11 +67,25 @@ impl LeaseDelivery {
             }
         };
         if gone {
+            if client.is_some_and(|it| it.is_sent_away()) && !starling.is_connected() {
+                // After a timeout the worker counts as gone.
+                let _ = tokio::time::timeout(RETURN, self.wait_for_takeover(&mut session)).await;
+            }
             starling.extensions().with(|workers: &mut WorkerNames| workers.0.remove(&self.worker));
             // Its jobs may have been started.
             if let Err(error) = session.unregister(false).await {
                 let worker = self.worker;
                 tracing::warn!(%error, worker, "the leases of a disconnected worker could not be ended: they end when they expire");
+            }
+        }
+    }
+
+    /// Waits until the worker registers again, which takes its leases out of `session`.
+    async fn wait_for_takeover(&self, session: &mut WorkerSession) {
+        session.set_away(true);
+        while let Some(message) = session.next().await {
+            if let WorkerMessage::Lease(lease) = message {
+                self.give_back(vec![JobShape::of_lease(*lease)]).await;
             }
         }
     }

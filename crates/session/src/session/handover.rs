@@ -38,6 +38,7 @@ impl Session {
             while !self.requests.is_empty() && Instant::now() < deadline {
                 sleep(STEP).await;
             }
+            self.mark_sent_away();
             link.close(CloseCode::Restart, "the server restarts");
         });
     }

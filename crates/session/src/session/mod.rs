@@ -6,6 +6,7 @@
 
 #[cfg(any(debug_assertions, feature = "testing"))]
 mod consistency;
+mod draining;
 mod ending;
 mod event_queue;
 mod handover;

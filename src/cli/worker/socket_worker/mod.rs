@@ -143,7 +143,7 @@ impl SocketWorker {
 
     /// Runs jobs over one connection until it is lost, or until a signal, which is returned.
     async fn serve(&mut self, peer: &mut Client, signals: &mut Signals) -> Result<&'static str, ClientError> {
-        for ended in std::mem::take(&mut self.unreported) {
+        while let Some(ended) = self.unreported.pop() {
             self.report(peer, ended).await?;
         }
         let login = self.server.login_file();
@@ -223,7 +223,10 @@ impl SocketWorker {
         }
         if done.as_ref().is_ok_and(|output| output.call.is_some()) {
             // The call may take long, and no lease is renewed in the meantime.
-            self.extend(peer, true).await?;
+            if let Err(error) = self.extend(peer, true).await {
+                self.unreported.push((lease, done));
+                return Err(error);
+            }
         }
         match send_outcome(peer, lease, &mut done).await {
             Ok(_) => {}

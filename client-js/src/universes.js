@@ -1,10 +1,10 @@
 // Universes: state with branches. A separate module, because most pages have no use for them.
 
-import { Registration } from './registration.js';
+import { guarded } from './emitter.js';
 
 /** @typedef {import('./builtin.js').BuiltinMethods} Methods */
 
-/** How many listeners each universe has. @type {WeakMap<object, Map<string, number>>} */
+/** The listeners that share a subscription. @type {WeakMap<object, Set<(operation: any) => void>>} */
 const followers = new WeakMap();
 
 /** Creates and finds universes. */
@@ -139,36 +139,26 @@ export class Universe {
   }
 
   /**
-   * Follows the operations on this universe, also after a reconnect.
+   * Follows the operations on this universe. Those during a reconnect are replayed.
    * @param {(operation: { operation: string, result: any, timestamp: number }) => void} listener
+   * @param {{ onGap?: () => void }} [options] `onGap` is called if some were missed, as after a restart: read the state again
    * @returns {{ ready: Promise<void>, stop: () => void }} `ready` settles once the server sends them, or refuses to
    */
-  onOperation(listener) {
-    const { client, id } = this;
-    const off = client.on(`universe:u${id.replaceAll('-', '')}`, listener);
-    /** @type {Registration | undefined} */
-    let registration;
-    /** @type {Promise<void>} */
-    const ready = new Promise((resolve, reject) => {
-      registration = new Registration(/** @type {any} */ (client), () => {
-        const subscribed = client.request('universes:subscribe', { universe: id }, { idempotent: true });
-        subscribed.then(() => resolve(), reject);
-        return subscribed;
-      });
-    });
-    ready.catch(() => {});
-    const all = followers.get(client) ?? new Map();
-    followers.set(client, all.set(id, (all.get(id) ?? 0) + 1));
-    let stopped = false;
+  onOperation(listener, { onGap } = {}) {
+    const client = /** @type {import('./index.js').Starling} */ (this.client);
+    if (!client.subscribe) throw new TypeError('onOperation needs the full client, not helios-client/core');
+    const topic = `universe:u${this.id.replaceAll('-', '')}`;
+    const known = client.subscription(topic);
+    const shared = known && followers.get(known);
+    const listeners = shared ?? new Set();
+    const subscription = shared ? known : client.subscribe(topic, (operation) => listeners.forEach((each) => each(operation)));
+    const mine = (/** @type {any} */ operation) => guarded(() => listener(operation));
+    followers.set(subscription, listeners.add(mine));
+    const offGap = subscription.on('gap', () => onGap?.());
     const stop = () => {
-      if (stopped) return;
-      stopped = true;
-      off();
-      registration?.stop();
-      all.set(id, all.get(id) - 1);
-      // The server counts one subscription, whoever listens.
-      if (all.get(id) === 0 && client.state === 'connected') client.request('universes:unsubscribe', { universe: id }, { idempotent: true }).catch(() => {});
+      offGap();
+      if (listeners.delete(mine) && !listeners.size) void subscription.unsubscribe();
     };
-    return { ready, stop };
+    return { ready: subscription.ready, stop };
   }
 }

@@ -6,10 +6,12 @@ import { Starling } from '../src/node.js';
 import { Optimistic } from '../src/optimistic.js';
 import { connectionStore, jobStore, keyStore, topicStore } from '../src/stores.js';
 import { Universes } from '../src/universes.js';
-import { startServer } from './helper.js';
+import { clients } from './clients.js';
+import { until as eventually, startServer } from './helper.js';
 
 let server;
 let client;
+const { wired } = clients(() => server);
 before(async () => {
   server = await startServer();
   client = new Starling(server.url);
@@ -115,4 +117,22 @@ test('typing is not kept, and not sent back', async () => {
   const { publications } = await client.subscription('demo:typing').history();
   assert.deepEqual(publications.map(({ data }) => data), ['sent']);
   other.disconnect();
+});
+
+test('the operations of a universe go on after a resume, with those in between', async () => {
+  const { line, client: follower } = await wired();
+  const plan = await new Universes(follower).create({});
+  const [first, second] = [[], []];
+  const following = [first, second].map((told) => plan.onOperation(({ operation }) => told.push(operation)));
+  await following[1].ready;
+  following[0].stop();
+  const recovered = follower.events.once('recovered');
+  line.lead(1);
+  await line.cutAndWait();
+  await client.request('universe:update', { universe: plan.id, updates: { score: 1 } });
+  line.lead(server.port);
+  await recovered;
+  await plan.commit('scored');
+  await eventually('both are told', () => second.includes('commit'));
+  assert.deepEqual([first, second], [[], ['update', 'commit']]);
 });

@@ -86,6 +86,7 @@ mod restart_state;
 mod restarts;
 mod reverse_proxy;
 mod secrets;
+mod server_events;
 mod sessions;
 mod tls;
 mod topic_stream;

@@ -90,15 +90,18 @@ export class Universe {
     /** Deletes the universe and its descendants. */
     delete(): Promise<any>;
     /**
-     * Follows the operations on this universe, also after a reconnect.
+     * Follows the operations on this universe. Those during a reconnect are replayed.
      * @param {(operation: { operation: string, result: any, timestamp: number }) => void} listener
+     * @param {{ onGap?: () => void }} [options] `onGap` is called if some were missed, as after a restart: read the state again
      * @returns {{ ready: Promise<void>, stop: () => void }} `ready` settles once the server sends them, or refuses to
      */
     onOperation(listener: (operation: {
         operation: string;
         result: any;
         timestamp: number;
-    }) => void): {
+    }) => void, { onGap }?: {
+        onGap?: () => void;
+    }): {
         ready: Promise<void>;
         stop: () => void;
     };

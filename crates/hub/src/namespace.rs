@@ -20,6 +20,8 @@ pub struct TopicNamespace {
     /// The highest offset of any topic that was evicted. New topics start here, so that offsets
     /// never repeat.
     pub(super) floor: AtomicU64,
+    /// Whether the subscribers of an evicted topic may have the floor as their position.
+    pub(super) floor_is_known: AtomicBool,
     /// Whether a standby gets its topics.
     pub(super) replicated: AtomicBool,
     /// Set if another server owns its topics.
@@ -76,6 +78,7 @@ impl Namespaces {
                 options: options.clone(),
                 epoch: AtomicU32::new(if options.durable { durable_epoch } else { epoch }),
                 floor: AtomicU64::new(0),
+                floor_is_known: AtomicBool::new(false),
                 replicated: AtomicBool::new(false),
                 mirror: OnceLock::new(),
                 patterns: Patterns::default(),

@@ -187,6 +187,23 @@ impl Hub {
         self.0.table.get(topic).map_or(0, |topic| topic.state.lock().subscribers())
     }
 
+    /// Whether a publication on a topic may still be needed: by a subscriber by name, or by one
+    /// that resumes. That ends when those have missed more than the history, and get a gap anyway.
+    /// If the topic was evicted, this call causes that gap.
+    pub fn has_audience(&self, topic: &str) -> bool {
+        let Some(topic) = self.0.table.get(topic) else {
+            if let Some(namespace) = self.namespace(topic)
+                && namespace.floor_is_known.swap(false, Ordering::Acquire)
+            {
+                namespace.floor.fetch_add(1, Ordering::Relaxed);
+            }
+            return false;
+        };
+        let state = topic.state.lock();
+        let missed = state.history.offset().saturating_sub(state.left_at);
+        state.subscribers() > 0 || missed <= topic.namespace.options().history_size as u64
+    }
+
     fn stats_of(&self, topic: &Arc<Topic>) -> TopicSummary {
         let state = self.lock_for_query(topic);
         let patterns = topic.namespace.patterns.matching(&topic.name);

@@ -45,6 +45,8 @@ pub(super) struct TopicState {
     pub(super) idle_planned: bool,
     /// Counts uses of the topic, so that a topic in use is not evicted.
     pub(super) used: u32,
+    /// The offset when a subscriber last left.
+    pub(super) left_at: u64,
 }
 
 impl Topic {
@@ -97,6 +99,7 @@ impl TopicState {
 
     /// Removes a subscriber in a shard from the count.
     pub(super) fn leave(&mut self, shard: &Arc<Shard>) {
+        self.left_at = self.history.offset();
         let Some(at) = self.shards.iter().position(|(known, _)| Arc::ptr_eq(known, shard)) else { return };
         self.shards[at].1 -= 1;
         if self.shards[at].1 == 0 {

@@ -83,6 +83,7 @@ impl TopicTable {
         state.gone = true;
         evicted(&mut state);
         topic.namespace.floor.fetch_max(state.history.offset(), Ordering::Relaxed);
+        topic.namespace.floor_is_known.store(true, Ordering::Release);
         part.remove(&topic.name);
         if part.capacity() > 1_024 && part.len() * 4 < part.capacity() {
             let twice = part.len() * 2;

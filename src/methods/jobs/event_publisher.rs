@@ -19,7 +19,7 @@ fn topic_of(id: JobId) -> String {
 /// Publishes the events of jobs until the queue is closed.
 pub async fn publish_job_events(queue: JobQueue, deps: TopicDeps) {
     let hub = deps.hub.clone();
-    let wanted = move |id| hub.subscribers(EVENTS) > 0 || hub.subscribers(&topic_of(id)) > 0;
+    let wanted = move |id| hub.has_audience(EVENTS) || hub.has_audience(&topic_of(id));
     let mut listening = queue.listen(wanted);
     while let Some(notification) = listening.recv().await {
         match notification {
@@ -64,10 +64,10 @@ async fn of_progress(deps: &TopicDeps, id: JobId, kind: &JobType, progress: &Pro
     publish(deps, id, &tags, data).await;
 }
 
-/// Publishes an event on its topics, if they have subscribers.
+/// Publishes an event on its topics, if they have an audience.
 async fn publish(deps: &TopicDeps, id: JobId, tags: &[(&str, &str)], data: impl Fn() -> Json) {
     for topic in [topic_of(id), EVENTS.to_owned()] {
-        if deps.hub.subscribers(&topic) == 0 {
+        if !deps.hub.has_audience(&topic) {
             continue;
         }
         let Ok(data) = Payload::json(&data()) else { continue };

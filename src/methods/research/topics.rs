@@ -100,7 +100,7 @@ async fn publish(deps: &TopicDeps, event: &ResearchEvent, hides: bool) {
     }
     for (topic, message) in all {
         // The topic of a user or a project has a history only if somebody follows it.
-        if topic != EVENTS && deps.hub.subscribers(&topic) == 0 {
+        if topic != EVENTS && !deps.hub.has_audience(&topic) {
             continue;
         }
         let Ok(data) = Payload::json(&message) else { continue };

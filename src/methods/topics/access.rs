@@ -87,7 +87,23 @@ pub(super) async fn check(
     }
 }
 
-/// Checks the same for an account without a connected client. Fails if the rule needs a method of
+/// Checks that a session may have a subscription: by the access rule, or because it may call the
+/// subscribe method of that topic.
+///
+/// # Errors
+/// If it may not.
+pub(super) async fn check_subscription(
+    starling: &Starling,
+    deps: &TopicDeps,
+    topic: &str,
+) -> Result<(), MethodError> {
+    if deps.guards.lock().iter().any(|guard| (guard.covers)(topic) && (guard.may)(&starling.principal())) {
+        return Ok(());
+    }
+    check(starling, deps, topic, Action::Subscribe).await
+}
+
+/// As [`check`], for an account without a connected client. Fails if the rule needs a method of
 /// the application, which can only be called for a client.
 ///
 /// # Errors

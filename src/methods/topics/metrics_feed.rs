@@ -15,7 +15,7 @@ use session::dispatch::{Context, MethodError};
 use universes::UniverseMetrics;
 
 /// The topic of the metrics.
-const TOPIC: &str = "metrics:update";
+pub(super) const TOPIC: &str = "metrics:update";
 
 const INTERVAL: Duration = Duration::from_secs(1);
 

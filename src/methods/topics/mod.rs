@@ -38,15 +38,15 @@ pub struct TopicDeps {
 
 type Rates = BoundedTable<(Box<str>, RateLimitKey), TokenBucket>;
 
-/// Decides who may stay subscribed to topics that have their own subscribe method.
+/// Decides who may be subscribed to topics that have their own subscribe method.
 struct Guard {
-    namespace: &'static str,
+    covers: fn(&str) -> bool,
     may: Box<dyn Fn(&Principal) -> bool + Send + Sync>,
 }
 
 impl fmt::Debug for Guard {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Guard({})", self.namespace)
+        f.write_str("Guard")
     }
 }
 
@@ -66,14 +66,13 @@ impl TopicDeps {
         IdentityHook::new(move |session: &Arc<Session>| recheck(&deps, session))
     }
 
-    /// Registers who may stay subscribed to the topics of a namespace that has its own subscribe
-    /// method.
+    /// Registers who may be subscribed to topics that have their own subscribe method.
     pub(super) fn guard(
         &self,
-        namespace: &'static str,
+        covers: fn(&str) -> bool,
         may: impl Fn(&Principal) -> bool + Send + Sync + 'static,
     ) {
-        self.guards.lock().push(Guard { namespace, may: Box::new(may) });
+        self.guards.lock().push(Guard { covers, may: Box::new(may) });
     }
 }
 
@@ -105,7 +104,10 @@ pub(super) fn add(to: &mut RegistryBuilder, deps: &TopicDeps) {
     let text = "Ends the subscription to the metrics of the server.";
     topics.method(api::METRICS_UNSUBSCRIBE, "", changes_session(text), metrics_feed::unsubscribe);
     let stats = deps.clone();
-    deps.guard("metrics", move |principal| access::check_stats(principal, &stats).is_ok());
+    deps.guard(
+        |topic| topic == metrics_feed::TOPIC,
+        move |principal| access::check_stats(principal, &stats).is_ok(),
+    );
     let deps = deps.clone();
     // The payload is forwarded without parsing its data, so that nothing is lost.
     let options =

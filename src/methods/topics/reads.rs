@@ -6,7 +6,7 @@ use serde_json::value::RawValue;
 
 use super::super::errors;
 use super::TopicDeps;
-use super::access::{self, Action};
+use super::access;
 use crate::api::{
     EmptyParams, TopicHistory, TopicHistoryParams, TopicList, TopicListParams, TopicNamespaceInfo,
     TopicNamespaces, TopicPresenceParams, TopicPublication, TopicStats, TopicStatsParams,
@@ -34,7 +34,7 @@ pub(super) async fn history(
     deps: TopicDeps,
     params: TopicHistoryParams,
 ) -> Result<TopicHistory, MethodError> {
-    access::check(ctx.starling(), &deps, &params.topic, Action::Subscribe).await?;
+    access::check_subscription(ctx.starling(), &deps, &params.topic).await?;
     let since = params.since.as_deref().map(str::parse::<Position>).transpose();
     let since = since.map_err(|text| MethodError::invalid([format!("/since: {text}")]))?;
     let limit = params.limit.unwrap_or(LIMIT).clamp(1, LIMIT_MAX);
@@ -82,7 +82,7 @@ const SEE_ALL: &str = "admin:topics";
 async fn check_seen(ctx: &Context, deps: &TopicDeps, topic: &str) -> Result<(), MethodError> {
     match ctx.principal().has_permission(SEE_ALL) {
         true => Ok(()),
-        false => access::check(ctx.starling(), deps, topic, Action::Subscribe).await,
+        false => access::check_subscription(ctx.starling(), deps, topic).await,
     }
 }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use serde_json::json;
 
 use super::TopicDeps;
-use super::access::{self, Action};
+use super::access;
 use session::{ServerState, Session};
 
 /// The topic that notifies a client of a subscription that was ended.
@@ -36,7 +36,9 @@ fn recheck_topics(deps: &TopicDeps, session: &Arc<Session>, topics: Vec<String>)
     // any other task can run.
     let mut looking = Box::pin(async move {
         for topic in topics {
-            if !may(&deps, &session, &topic).await && session.unsubscribe(&topic) {
+            if access::check_subscription(&session.starling(), &deps, &topic).await.is_err()
+                && session.unsubscribe(&topic)
+            {
                 let data = json!({ "topic": topic, "reason": "permission" });
                 // A disconnected client learns it when it resumes the session.
                 let _ = session.starling().notify(ENDED, &data);
@@ -47,15 +49,4 @@ fn recheck_topics(deps: &TopicDeps, session: &Arc<Session>, topics: Vec<String>)
     if looking.as_mut().poll(&mut context).is_pending() {
         actix_rt::spawn(looking);
     }
-}
-
-async fn may(deps: &TopicDeps, session: &Arc<Session>, topic: &str) -> bool {
-    let starling = session.starling();
-    let namespace = topic.split(':').next().unwrap_or_default();
-    let guarded = {
-        let guards = deps.guards.lock();
-        let guard = guards.iter().find(|guard| guard.namespace == namespace);
-        guard.map(|guard| (guard.may)(&starling.principal()))
-    };
-    guarded == Some(true) || access::check(&starling, deps, topic, Action::Subscribe).await.is_ok()
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::super::errors;
-use super::access::{self, Action};
+use super::access;
 use super::latest_request::LatestRequest;
 use super::recheck::recheck;
 use super::{TopicDeps, session_of};
@@ -61,7 +61,7 @@ pub(super) async fn subscribe(
     let registered = LatestRequest::register(&ctx, &names);
     let asked_as = ctx.starling().principal();
     for name in &names {
-        access::check(ctx.starling(), &deps, name, Action::Subscribe).await?;
+        access::check_subscription(ctx.starling(), &deps, name).await?;
     }
     deps.hub.preload_since(&names, since).await;
     if !registered.is_latest(&names) {

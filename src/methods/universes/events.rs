@@ -22,6 +22,12 @@ pub(super) fn topic_of(id: UniverseId) -> String {
     format!("universe:u{}", id.to_string().replace('-', ""))
 }
 
+/// Whether this is one of those topics, and not one of the application in their namespaces.
+pub(super) fn is_topic(topic: &str) -> bool {
+    let is_id = |id: &str| id.len() == 32 && id.bytes().all(|digit| digit.is_ascii_hexdigit());
+    [CREATED, OPERATION].contains(&topic) || topic.strip_prefix("universe:u").is_some_and(is_id)
+}
+
 impl UniverseDeps {
     /// Publishes that universes were created.
     pub(super) async fn publish_created(&self, universes: &[UniverseShape], took: Duration) {
@@ -89,9 +95,9 @@ impl UniverseDeps {
         self.universes.now_ms()
     }
 
-    /// Publishes an event if the topic has subscribers.
+    /// Publishes an event if the topic has an audience.
     async fn publish(&self, topic: &str, report: impl Fn() -> Json) {
-        if self.topics.hub.subscribers(topic) == 0 {
+        if !self.topics.hub.has_audience(topic) {
             return;
         }
         let Ok(data) = Payload::json(&report()) else { return };

@@ -157,9 +157,7 @@ pub(super) fn add(to: &mut RegistryBuilder, universes: &Universes, kv: &KvOption
     };
     // A subscriber that has lost the permission receives no further events.
     let everyone = universes.options().everyone;
-    for namespace in ["universe", "universes"] {
-        topics.guard(namespace, move |principal| everyone || principal.has_permission(READ));
-    }
+    topics.guard(events::is_topic, move |principal| everyone || principal.has_permission(READ));
     let mut open = MethodNamespace { to, deps: &deps, everyone };
     let reads = |text| MethodOptions::described(text).read_only();
     let writes = MethodOptions::described;

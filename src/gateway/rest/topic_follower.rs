@@ -154,7 +154,10 @@ impl TopicFollower {
                 && self.checked.elapsed() >= LOOK
                 && let Err(error) = self.check().await
             {
-                return FollowedEvent::Refused(error.error_json());
+                return match self.rest.gateway.shared.drain_phase() {
+                    DrainPhase::Refusing => FollowedEvent::Stopping,
+                    _ => FollowedEvent::Refused(error.error_json()),
+                };
             }
             if let Some(next) = self.unsent.pop_front() {
                 self.position = next.position;

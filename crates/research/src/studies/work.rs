@@ -82,6 +82,10 @@ impl Studies {
                 let mut examined = self.state(&author, study.domain, proposal, &options).await?;
                 self.branch(study, &mut examined).await?;
                 study.hypotheses.push(examined);
+                // Or a restart during its experiment would state it again.
+                if !self.save(study).await? {
+                    return Ok(());
+                }
             }
             let hypothesis = study.hypotheses[number].clone();
             let is_tested = study.results.iter().any(|result| result.hypothesis == hypothesis.id);

@@ -310,7 +310,7 @@ async fn what_is_too_long_for_a_message_is_reported_without_its_value() {
 #[tokio::test]
 async fn watches_end_with_their_session_and_are_limited() {
     /// The server itself watches some keys.
-    const OWN: i64 = 7;
+    const OWN: i64 = 8;
     let server = TestServer::start_with(|config| config.kv.watches_max = 2, |b| b);
     let watches = || server.metrics().group::<helios::store::AtlasMetrics>().watches.get();
     until("the server watches", || watches() == OWN).await;

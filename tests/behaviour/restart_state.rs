@@ -269,3 +269,48 @@ async fn guessing_from_elsewhere_still_does_not_lock_a_user_out() {
     }
     assert_eq!((login("192.0.2.99", PASSWORD).await, login("127.0.0.1", PASSWORD).await), (429, 200));
 }
+
+async fn add_webhook(server: &TestServer, token: &str) -> String {
+    let (_, hook) =
+        with(server, token).post("/api/v1/webhooks", json!({ "url": "http://localhost:1/" })).await;
+    text(&hook["data"]["id"])
+}
+
+/// The events of the deliveries of a webhook, oldest first, once the outbox is empty.
+async fn delivered_events(server: &TestServer, webhook: &str) -> Vec<String> {
+    until("the outbox is empty", || server.store().view().count(b"research:outbox:") == 0).await;
+    let (view, prefix) = (server.store().view(), webhook.split_once('_').unwrap().1);
+    let prefix = format!("research:delivery:{prefix}:");
+    let read = |bytes: &[u8]| text(&serde_json::from_slice::<Value>(bytes).unwrap()["event"]);
+    view.prefix(prefix.as_bytes()).map(|(_, entry)| read(entry.value.as_bytes())).collect()
+}
+
+#[tokio::test]
+async fn each_webhook_gets_each_event_once() {
+    let mut machine = Machine::start(|config| config.research.everyone = true);
+    // So many that a crash comes between their deliveries.
+    let mut webhooks = Vec::new();
+    for _ in 0..20 {
+        webhooks.push(add_webhook(&machine.server, "").await);
+    }
+    let stated = json!({ "text": "Webhooks arrive", "domain": "ml" });
+    with(&machine.server, "").post("/api/v1/hypotheses/validate", stated).await;
+    machine = machine.crash(0);
+    let run = json!({ "algorithm": "greedy", "instance": "qap-grid-25", "runs": 1 });
+    with(&machine.server, "").post("/api/v1/runs", run).await;
+    until("it has run", || machine.server.store().view().count(b"research:run:") == 1).await;
+    machine = machine.crash(0);
+    let study = json!({ "topic": "better tables", "domain": "nas", "numHypotheses": 1 });
+    ask(&mut machine.server.peer().await, "research:startStudy", study).await;
+    machine = machine.crash(0);
+    let expected = [
+        "hypothesis.created",
+        "validation.completed",
+        "run.completed",
+        "leaderboard.updated",
+        "study.updated",
+    ];
+    for webhook in webhooks {
+        assert_eq!(delivered_events(&machine.server, &webhook).await[..5], expected);
+    }
+}

@@ -3,12 +3,14 @@
 
 use serde_json::json;
 use store::{Change, StorePosition, Value, WatchError};
+use tokio::sync::Notify;
 
 use crate::Research;
 use crate::profiles::UserNotification;
 use crate::records;
 use crate::runs::Run;
 use crate::studies::Study;
+use crate::webhooks::outbox::OutboxEntry;
 
 /// How long after its end the last change of a study may be announced.
 const NEWS_MS: u64 = 60_000;
@@ -18,11 +20,15 @@ impl Research {
     pub async fn run_maintenance(self) {
         let (runs, notifications) = (records::all::<Run>(), records::all::<UserNotification>());
         let studies = records::all::<Study>();
+        let (outbox, pending) = (records::all::<OutboxEntry>(), Notify::new());
         tokio::select! {
-            () = self.webhooks.clone().run() => {}
+            // The outbox is watched before it is read.
+            biased;
+            () = self.follow(&outbox, |_| pending.notify_one()) => {}
             () = self.follow(&runs, |added| self.announce_runs(added)) => {}
             () = self.follow(&studies, |changed| self.announce_studies(changed)) => {}
             () = self.follow(&notifications, |added| self.announce_notifications(added)) => {}
+            () = self.relay_outbox(&pending) => {}
         }
     }
 
@@ -57,18 +63,9 @@ impl Research {
         let read = |(_, value): &(&[u8], &Value)| self.runs.records.decoded::<Run>(value.as_bytes());
         let added: Vec<Run> = added.iter().filter_map(read).collect();
         self.runs.count(&added);
-        for run in &added {
-            let data = json!({
-                "id": run.id, "algorithm": run.algorithm, "instance": run.instance, "domain": run.domain,
-                "objective": run.objective, "tookMs": run.took_ms,
-            });
-            self.events.emit("run.completed", data, None);
-        }
+        added.iter().for_each(|run| self.events.emit(run.event()));
         if let Some(run) = added.last() {
-            let board = self.runs.board();
-            let mut entries = board.entries(Some(run.domain)).into_iter();
-            let entry = entries.find(|entry| entry.id == run.algorithm);
-            self.events.emit("leaderboard.updated", json!({ "domain": run.domain, "entry": entry }), None);
+            self.events.emit(self.runs.leaderboard_event(run.domain, &run.algorithm));
         }
     }
 
@@ -78,8 +75,7 @@ impl Research {
         let is_news = |study: &Study| study.finished_at.is_none_or(|at| at.0 + NEWS_MS > now);
         for (_, value) in changed {
             if let Some(study) = self.studies.records.decoded(value.as_bytes()).filter(is_news) {
-                let data = json!({ "id": study.id, "status": study.status, "progress": study.progress });
-                self.events.emit("study.updated", data, None);
+                self.events.emit(study.event());
             }
         }
     }

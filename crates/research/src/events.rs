@@ -1,10 +1,15 @@
 //! What happens in the workspace, for those who follow it live.
 
+use accounts::AuditCaller;
 use serde_json::{Value as Json, json};
+use store::View;
 use tokio::sync::broadcast;
 
+use crate::error::ResearchError;
 use crate::id::RecordId;
 use crate::projects::Project;
+use crate::records::{RecordChange, RecordStore};
+use crate::webhooks::outbox;
 use telemetry::{RequestLabels, current_request};
 
 /// An event.
@@ -53,30 +58,41 @@ impl ResearchEvents {
         Self(broadcast::Sender::new(WAITING_MAX))
     }
 
-    pub(crate) fn emit(&self, kind: &'static str, data: Json, project: Option<RecordId<Project>>) {
-        debug_assert!(EVENT_KINDS.contains(&kind), "{kind}");
-        // Without listeners, nobody wants to know.
-        let (user, members, cause) = (None, None, current_request());
-        let _ = self.0.send(ResearchEvent { kind, data, project, user, members, cause });
+    /// Commits a change like [`RecordStore::change`], with its events in the outbox of webhooks,
+    /// and then emits them.
+    pub(crate) async fn commit<T: Send + 'static>(
+        &self,
+        records: &RecordStore,
+        caller: &AuditCaller,
+        plan: impl FnOnce(&RecordStore, &View) -> Result<(RecordChange<T>, Vec<ResearchEvent>), ResearchError>
+        + Send
+        + 'static,
+    ) -> Result<T, ResearchError> {
+        // The plan runs in another task.
+        let cause = current_request();
+        let plan = move |records: &RecordStore, view: &View| {
+            let (RecordChange { entry, mut commands, result }, mut events) = plan(records, view)?;
+            for event in &mut events {
+                event.cause = cause;
+                commands.extend(outbox::put(records, event));
+            }
+            Ok(RecordChange { entry, commands, result: (result, events) })
+        };
+        let (result, events) = records.change(caller, plan).await?;
+        events.into_iter().for_each(|event| self.emit(event));
+        Ok(result)
     }
 
-    /// Says that a project is gone. Webhooks of others are not called.
-    pub(crate) fn project_deleted(&self, id: RecordId<Project>, members: Vec<String>) {
-        let (kind, data, cause) = ("project.deleted", json!({ "id": id }), current_request());
-        let _ = self.0.send(ResearchEvent {
-            kind,
-            data,
-            project: None,
-            user: None,
-            members: Some(members),
-            cause,
-        });
+    /// Passes an event to the listeners. Webhooks get theirs from the outbox.
+    pub(crate) fn emit(&self, event: ResearchEvent) {
+        // Without listeners, nobody wants to know.
+        let _ = self.0.send(event);
     }
 
     /// Tells one user something.
     pub(crate) fn notify(&self, user: String, data: Json) {
         let (kind, user, cause) = ("notification", Some(user), current_request());
-        let _ = self.0.send(ResearchEvent { kind, data, project: None, user, members: None, cause });
+        self.emit(ResearchEvent { kind, data, project: None, user, members: None, cause });
     }
 
     pub(crate) fn listen(&self) -> broadcast::Receiver<ResearchEvent> {
@@ -85,6 +101,11 @@ impl ResearchEvents {
 }
 
 impl ResearchEvent {
+    pub(crate) fn new(kind: &'static str, data: Json, project: Option<RecordId<Project>>) -> Self {
+        debug_assert!(EVENT_KINDS.contains(&kind), "{kind}");
+        Self { kind, data, project, user: None, members: None, cause: current_request() }
+    }
+
     /// The data for those who may not see the project: only what is affected.
     pub fn redacted(&self) -> Json {
         match &self.project {

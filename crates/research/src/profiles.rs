@@ -124,14 +124,14 @@ pub(crate) fn organization(records: &RecordStore, view: &View, user: Option<&str
     user.and_then(|user| profile(records, view, user)).map(|it| it.organization).unwrap_or_default()
 }
 
-/// Notifies users. Each gets a record of its own, which ends after 90 days.
-pub(crate) async fn notify(
+/// The commands that notify users. Each gets a record of its own, which ends after 90 days.
+pub(crate) fn notify(
     records: &RecordStore,
     users: impl IntoIterator<Item = String>,
     kind: NotificationKind,
     text: &str,
     (about, project): (&str, Option<RecordId<Project>>),
-) -> Result<(), ResearchError> {
+) -> Vec<Command> {
     let now = Time(records.store.now_ms());
     let one = |user: String| {
         let id = RecordId::generate();
@@ -140,7 +140,7 @@ pub(crate) async fn notify(
         let key = format!("{}{}", notifications_of(&user), id.digits());
         records.put_until(key, &notification, now.0 + KEPT_MS)
     };
-    records.write(users.into_iter().map(one).collect()).await
+    users.into_iter().map(one).collect()
 }
 
 /// The users of the workspace. Clones share them.

@@ -213,22 +213,22 @@ impl RecordStore {
         }))
     }
 
-    /// Replaces a record if there still is one that fits. Returns whether there was.
-    pub(crate) async fn replace_if<T: Record>(
+    /// Commits commands if there still is a record that fits. Returns whether there was.
+    pub(crate) async fn write_if<T: Record>(
         &self,
         id: RecordId<T>,
-        record: &T,
+        commands: Vec<Command>,
         fits: impl FnOnce(&T) -> bool + Send + 'static,
     ) -> Result<bool, ResearchError> {
-        let (me, put, replaced) = (self.clone(), self.put(id, record), Arc::new(AtomicBool::new(false)));
-        let done = Arc::clone(&replaced);
-        let replace = Command::Transact(Transaction::new(move |view| {
+        let (me, written) = (self.clone(), Arc::new(AtomicBool::new(false)));
+        let done = Arc::clone(&written);
+        let write = Command::Transact(Transaction::new(move |view| {
             let is_there = me.get::<T>(view, id).is_ok_and(|before| fits(&before));
             done.store(is_there, Ordering::Release);
-            Some(if is_there { vec![put] } else { Vec::new() })
+            Some(if is_there { commands } else { Vec::new() })
         }));
-        self.write(vec![replace]).await?;
-        Ok(replaced.load(Ordering::Acquire))
+        self.write(vec![write]).await?;
+        Ok(written.load(Ordering::Acquire))
     }
 
     /// Commits a change together with its audit record. `plan` sees the current version of the

@@ -8,7 +8,7 @@ use serde_json::json;
 use super::similarity::{Corpus, jaccard, words};
 use crate::actor::Actor;
 use crate::error::ResearchError;
-use crate::events::ResearchEvents;
+use crate::events::{ResearchEvent, ResearchEvents};
 use crate::id::{Record, RecordId, Time};
 use crate::records::{self, RecordChange, RecordStore};
 use store::View;
@@ -205,11 +205,11 @@ impl Failures {
                 )));
             }
             let entry = AuditEntry::done("failure.create", format!("failure:{}", failure.id));
-            Ok(RecordChange { entry, commands: vec![records.put(failure.id, &failure)], result: failure })
+            let commands = vec![records.put(failure.id, &failure)];
+            let event = ResearchEvent::new("failure.recorded", json!({ "id": failure.id }), None);
+            Ok((RecordChange { entry, commands, result: failure }, vec![event]))
         };
-        let failure: RecordedFailure = self.records.change(&actor.caller, plan).await?;
-        self.events.emit("failure.recorded", json!({ "id": failure.id }), None);
-        Ok(failure)
+        self.events.commit(&self.records, &actor.caller, plan).await
     }
 
     /// Lists failures, newest first, and returns how many there are.

@@ -23,7 +23,7 @@ pub use hypothesis::{ExaminationOptions, Hypothesis, NewHypothesis};
 use crate::actor::Actor;
 use crate::domains::Domain;
 use crate::error::ResearchError;
-use crate::events::ResearchEvents;
+use crate::events::{ResearchEvent, ResearchEvents};
 use crate::examination::Examination;
 use crate::id::{Record, RecordId, Time};
 use crate::metrics::ResearchMetrics;
@@ -141,8 +141,11 @@ impl Hypotheses {
         hypothesis: Hypothesis,
         is_new: bool,
     ) -> Result<Hypothesis, ResearchError> {
+        let created =
+            is_new.then(|| ResearchEvent::new("hypothesis.created", json!(hypothesis), hypothesis.project));
+        let events = created.into_iter().chain(observed::validation_event(&hypothesis)).collect();
         let (kept, author) = (hypothesis.clone(), actor.clone());
-        let saved = self.records.change(&actor.caller, move |records, view| {
+        let saved = self.events.commit(&self.records, &actor.caller, move |records, view| {
             let action = if is_new { "hypothesis.create" } else { "hypothesis.validate" };
             let mut commands = vec![records.put(kept.id, &kept)];
             if is_new {
@@ -160,12 +163,9 @@ impl Hypotheses {
             let result = kept.validation_result.as_ref();
             let after = json!({ "domain": kept.domain, "project": kept.project, "score": result.map(|it| it.overall_score) });
             let entry = AuditEntry::done(action, format!("hypothesis:{}", kept.id)).with_change(None, Some(after));
-            Ok(RecordChange { entry, commands, result: () })
+            Ok((RecordChange { entry, commands, result: () }, events))
         });
         saved.await.inspect_err(|error| Self::not_kept(actor, &hypothesis, error))?;
-        if is_new {
-            self.events.emit("hypothesis.created", json!(hypothesis), hypothesis.project);
-        }
         Ok(hypothesis)
     }
 
@@ -270,11 +270,10 @@ impl Hypotheses {
                 commands.extend(noted(records, view, &who, action));
             }
             let entry = AuditEntry::done("hypothesis.delete", format!("hypothesis:{id}"));
-            Ok(RecordChange { entry, commands, result: () })
+            let event = ResearchEvent::new("hypothesis.deleted", json!({ "id": id }), project);
+            Ok((RecordChange { entry, commands, result: () }, vec![event]))
         };
-        self.records.change(&actor.caller, plan).await?;
-        self.events.emit("hypothesis.deleted", json!({ "id": id }), project);
-        Ok(())
+        self.events.commit(&self.records, &actor.caller, plan).await
     }
 }
 

@@ -5,6 +5,7 @@ use serde_json::json;
 use super::{ExaminationOptions, Hypotheses, Hypothesis};
 use crate::actor::Actor;
 use crate::error::ResearchError;
+use crate::events::ResearchEvent;
 use crate::examination::Examination;
 
 impl Hypotheses {
@@ -33,11 +34,11 @@ impl Hypotheses {
         }
     }
 
-    /// Moves the metrics, writes the log line and tells those who follow.
+    /// Moves the metrics and writes the log line.
     pub(super) fn completed(&self, actor: &Actor, hypothesis: &Hypothesis) {
         let Some(result) = &hypothesis.validation_result else { return };
         let domain = hypothesis.domain.as_str();
-        let outcome = if result.refuted { "refuted" } else { "passed" };
+        let outcome = outcome(result);
         self.metrics.validations.with_label_values(&[domain, outcome]).inc();
         let seconds = result.duration_us as f64 / 1e6;
         self.metrics.validation_duration.with_label_values(&[domain]).observe(seconds);
@@ -46,7 +47,19 @@ impl Hypotheses {
             hypothesis_id = %hypothesis.id, domain, user_id = actor.subject, result = outcome,
             score = result.overall_score, duration_us = result.duration_us, "validation completed"
         );
-        let data = json!({ "id": hypothesis.id, "domain": domain, "score": result.overall_score, "status": outcome, "result": result });
-        self.events.emit("validation.completed", data, hypothesis.project);
     }
+}
+
+/// The event of the last examination of a hypothesis.
+pub(super) fn validation_event(hypothesis: &Hypothesis) -> Option<ResearchEvent> {
+    let result = hypothesis.validation_result.as_ref()?;
+    let data = json!({
+        "id": hypothesis.id, "domain": hypothesis.domain.as_str(), "score": result.overall_score,
+        "status": outcome(result), "result": result,
+    });
+    Some(ResearchEvent::new("validation.completed", data, hypothesis.project))
+}
+
+fn outcome(result: &Examination) -> &'static str {
+    if result.refuted { "refuted" } else { "passed" }
 }

@@ -11,6 +11,7 @@ use super::activity::noted;
 use super::{Project, ProjectRole, Projects};
 use crate::actor::Actor;
 use crate::error::ResearchError;
+use crate::events::ResearchEvent;
 use crate::id::{Record, RecordId, Time};
 use crate::profiles::{self, NotificationKind};
 use crate::records::{self, RecordChange, RecordStore, indexed};
@@ -142,20 +143,13 @@ impl Comments {
             let mut commands =
                 vec![records.put(comment.id, &comment), indexed(&index_of(project), comment.id)];
             commands.extend(noted(records, view, &who, (project, "comment.create", comment.id.to_string())));
+            let about = (&*comment.id.to_string(), Some(project));
+            commands.extend(profiles::notify(records, recipients, NotificationKind::Comment, &text, about));
             let entry = AuditEntry::done("comment.create", format!("comment:{}", comment.id));
-            Ok(RecordChange { entry, commands, result: comment })
+            let event = ResearchEvent::new("comment.created", json!(comment), Some(project));
+            Ok((RecordChange { entry, commands, result: comment }, vec![event]))
         };
-        let comment = records.change(&actor.caller, plan).await?;
-        profiles::notify(
-            records,
-            recipients,
-            NotificationKind::Comment,
-            &text,
-            (&comment.id.to_string(), Some(project)),
-        )
-        .await?;
-        self.projects.events.emit("comment.created", json!(comment), Some(project));
-        Ok(comment)
+        self.projects.events.commit(records, &actor.caller, plan).await
     }
 
     /// Changes the text of one's own comment.
@@ -245,15 +239,11 @@ impl Comments {
             edit(&mut comment, &project)?;
             let mut commands = vec![records.put(id, &comment)];
             commands.extend(noted(records, view, &who, (project.id, action, id.to_string())));
-            Ok(RecordChange {
-                entry: AuditEntry::done(action, format!("comment:{id}")),
-                commands,
-                result: comment,
-            })
+            let entry = AuditEntry::done(action, format!("comment:{id}"));
+            let event = ResearchEvent::new("comment.updated", json!(comment), Some(project.id));
+            Ok((RecordChange { entry, commands, result: comment }, vec![event]))
         };
-        let comment = self.projects.records.change(&actor.caller, plan).await?;
-        self.projects.events.emit("comment.updated", json!(comment), Some(comment.project));
-        Ok(comment)
+        self.projects.events.commit(&self.projects.records, &actor.caller, plan).await
     }
 }
 

@@ -3,13 +3,14 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::edit::Announcement;
 use super::project::of_invited;
 use super::{Collaborator, Project, ProjectRole, Projects};
 use crate::actor::Actor;
 use crate::error::ResearchError;
 use crate::id::{Record, RecordId, Time};
 use crate::profiles::{self, NotificationKind};
-use crate::records;
+use crate::records::{self, RecordStore};
 
 /// How long somebody may think about it.
 const OPEN_MS: u64 = 30 * 86_400_000;
@@ -105,7 +106,7 @@ impl Projects {
             inviter_id: actor.subject.clone().filter(|_| is_member),
             at: self.now(),
         };
-        let add = move |project: &mut Project| {
+        let add = move |records: &RecordStore, project: &mut Project| {
             if project.role_of(Some(&invited.user_id)).is_some() {
                 return Err(ResearchError::Conflict("the account is a member already".to_owned()));
             }
@@ -113,20 +114,13 @@ impl Projects {
             if project.invitations.len() >= PROJECT_MAX {
                 return Err(ResearchError::Full(format!("{PROJECT_MAX} accounts are invited already")));
             }
+            let text = format!("You are invited to the project {}", project.name);
+            let (to, about) = ([invited.user_id.clone()], (&*id.to_string(), None));
+            let notifications = profiles::notify(records, to, NotificationKind::Invitation, &text, about);
             project.invitations.push(invited);
-            Ok(())
+            Ok(Announcement { notifications, event: None })
         };
-        let project = self.edit(actor, id, ("project.invite", ProjectRole::Admin), add).await?;
-        let text = format!("You are invited to the project {}", project.name);
-        let recipients = [user_id.clone()];
-        profiles::notify(
-            &self.records,
-            recipients,
-            NotificationKind::Invitation,
-            &text,
-            (&id.to_string(), None),
-        )
-        .await?;
+        let project = self.edit_and_announce(actor, id, ("project.invite", ProjectRole::Admin), add).await?;
         let ended = || ResearchError::Conflict("the invitation was withdrawn".to_owned());
         project.invitation_of(&user_id, self.now()).ok_or_else(ended)
     }

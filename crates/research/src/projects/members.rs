@@ -2,9 +2,11 @@
 
 use serde_json::json;
 
+use super::edit::Announcement;
 use super::{Collaborator, Project, ProjectRole, Projects, SharedResult};
 use crate::actor::Actor;
 use crate::error::ResearchError;
+use crate::events::ResearchEvent;
 use crate::id::{RecordId, Time};
 use crate::profiles::{self, NotificationKind};
 
@@ -21,12 +23,33 @@ impl Projects {
         id: RecordId<Project>,
         (user, role): (&str, ProjectRole),
     ) -> Result<Project, ResearchError> {
-        let project = self.set_member(actor, id, (user, role)).await?;
-        let text = format!("You can work in the project {}", project.name);
-        let (member, _) = self.account(user)?;
-        profiles::notify(&self.records, [member], NotificationKind::Project, &text, (&id.to_string(), None))
-            .await?;
-        Ok(project)
+        if role == ProjectRole::Owner {
+            return Err(ResearchError::invalid("role", "there is one owner: change ownerId of the project"));
+        }
+        let (user_id, name) = self.account(user)?;
+        self.edit_and_announce(
+            actor,
+            id,
+            ("project.member.set", ProjectRole::Admin),
+            move |records, project| {
+                project.invitations.retain(|it| it.user_id != user_id);
+                match project.collaborators.iter_mut().find(|it| it.user_id == user_id) {
+                    Some(known) if known.role == ProjectRole::Owner => {
+                        return Err(ResearchError::Conflict(
+                            "the owner keeps its role until another member owns it".to_owned(),
+                        ));
+                    }
+                    Some(known) => known.role = role,
+                    None => project.add_member(Collaborator { user_id: user_id.clone(), name, role })?,
+                }
+                let text = format!("You can work in the project {}", project.name);
+                let about = (&*id.to_string(), None);
+                let notifications =
+                    profiles::notify(records, [user_id], NotificationKind::Project, &text, about);
+                Ok(Announcement { notifications, event: None })
+            },
+        )
+        .await
     }
 
     /// The id and the name of an account, by one of them.
@@ -34,33 +57,6 @@ impl Projects {
         let unknown = || ResearchError::invalid("userId", format!("there is no account \"{user}\""));
         let found = self.accounts.as_ref().ok_or_else(unknown)?.find_user(user).map_err(|_| unknown())?;
         Ok((found.id.to_string(), found.username))
-    }
-
-    /// Adds a member, or changes its role.
-    pub(super) async fn set_member(
-        &self,
-        actor: &Actor,
-        id: RecordId<Project>,
-        (user, role): (&str, ProjectRole),
-    ) -> Result<Project, ResearchError> {
-        if role == ProjectRole::Owner {
-            return Err(ResearchError::invalid("role", "there is one owner: change ownerId of the project"));
-        }
-        let (user_id, name) = self.account(user)?;
-        self.edit(actor, id, ("project.member.set", ProjectRole::Admin), move |project| {
-            project.invitations.retain(|it| it.user_id != user_id);
-            match project.collaborators.iter_mut().find(|it| it.user_id == user_id) {
-                Some(known) if known.role == ProjectRole::Owner => {
-                    return Err(ResearchError::Conflict(
-                        "the owner keeps its role until another member owns it".to_owned(),
-                    ));
-                }
-                Some(known) => known.role = role,
-                None => project.add_member(Collaborator { user_id, name, role })?,
-            }
-            Ok(())
-        })
-        .await
     }
 
     /// Removes a member, or withdraws an invitation. Everybody may remove themselves.
@@ -114,23 +110,21 @@ impl Projects {
         let shared_by = actor.name.clone().unwrap_or_else(|| user.clone());
         let shared =
             SharedResult { result_id: result_id.clone(), shared_by: shared_by.clone(), shared_at: now };
-        let project = self.edit(actor, id, ("result.share", ProjectRole::Editor), move |project| {
+        self.edit_and_announce(actor, id, ("result.share", ProjectRole::Editor), move |records, project| {
             project.results.retain(|it| it.result_id != shared.result_id);
             project.results.push(shared);
             let beyond = project.results.len().saturating_sub(RESULTS_MAX);
             project.results.drain(..beyond);
-            Ok(())
-        });
-        let project = project.await?;
-        let others = project.collaborators.iter().map(|it| it.user_id.clone()).filter(|it| *it != user);
-        let text = format!("{shared_by} has shared a result in {}", project.name);
-        profiles::notify(&self.records, others, NotificationKind::Result, &text, (&result_id, Some(id)))
-            .await?;
-        self.events.emit(
-            "result.shared",
-            json!({ "id": result_id, "project": id, "by": shared_by }),
-            Some(id),
-        );
-        Ok(project)
+            let others = project.collaborators.iter().map(|it| it.user_id.clone()).filter(|it| *it != user);
+            let text = format!("{shared_by} has shared a result in {}", project.name);
+            let notifications =
+                profiles::notify(records, others, NotificationKind::Result, &text, (&result_id, Some(id)));
+            let data = json!({ "id": result_id, "project": id, "by": shared_by });
+            Ok(Announcement {
+                notifications,
+                event: Some(ResearchEvent::new("result.shared", data, Some(id))),
+            })
+        })
+        .await
     }
 }

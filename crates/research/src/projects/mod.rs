@@ -3,6 +3,7 @@
 mod activity;
 mod changes;
 mod comments;
+mod edit;
 mod invitations;
 mod members;
 mod project;
@@ -21,7 +22,7 @@ pub use project::{Collaborator, Project, ProjectEdit, ProjectRole, SharedResult,
 use self::project::{of_member, of_team, public};
 use crate::actor::Actor;
 use crate::error::ResearchError;
-use crate::events::ResearchEvents;
+use crate::events::{ResearchEvent, ResearchEvents};
 use crate::id::{Record, RecordId, Time};
 use crate::profiles::{self, Profile};
 use crate::records::{self, RecordChange, RecordStore, indexed, unindexed};
@@ -135,12 +136,11 @@ impl Projects {
                 (project.id, "project.create", project.id.to_string()),
             ));
             let entry = AuditEntry::done("project.create", format!("project:{}", project.id));
-            Ok(RecordChange { entry: entry.with_change(None, Some(after)), commands, result: project })
+            let entry = entry.with_change(None, Some(after));
+            let event = edit::event("project.created", &project);
+            Ok((RecordChange { entry, commands, result: project }, vec![event]))
         };
-        let project = self.records.change(&actor.caller, plan).await?;
-        let data = json!({ "id": project.id, "name": project.name });
-        self.events.emit("project.created", data, Some(project.id));
-        Ok(project)
+        self.events.commit(&self.records, &actor.caller, plan).await
     }
 
     /// Reads a project, without what the caller's role may not see.
@@ -208,7 +208,7 @@ impl Projects {
     /// # Errors
     /// If the caller does not own it.
     pub async fn delete(&self, actor: &Actor, id: RecordId<Project>) -> Result<(), ResearchError> {
-        let known = self.needs(&self.records.view(), actor, id, ProjectRole::Owner)?;
+        self.needs(&self.records.view(), actor, id, ProjectRole::Owner)?;
         let plan = move |records: &RecordStore, view: &View| {
             let project: Project = records.get(view, id)?;
             let digits = id.digits();
@@ -242,47 +242,11 @@ impl Projects {
             let before = json!({ "name": project.name, "hypotheses": hypotheses.total });
             let entry =
                 AuditEntry::done("project.delete", format!("project:{id}")).with_change(Some(before), None);
-            Ok(RecordChange { entry, commands, result: () })
+            let mut event = ResearchEvent::new("project.deleted", json!({ "id": id }), None);
+            event.members = Some(project.collaborators.into_iter().map(|it| it.user_id).collect());
+            Ok((RecordChange { entry, commands, result: () }, vec![event]))
         };
-        self.records.change(&actor.caller, plan).await?;
-        self.events.project_deleted(id, known.collaborators.into_iter().map(|it| it.user_id).collect());
-        Ok(())
-    }
-
-    /// Changes a project as its members see it then. Without a role, `edit` itself checks whether
-    /// the caller may.
-    pub(super) async fn edit(
-        &self,
-        actor: &Actor,
-        id: RecordId<Project>,
-        (action, least): (&'static str, impl Into<Option<ProjectRole>>),
-        edit: impl FnOnce(&mut Project) -> Result<(), ResearchError> + Send + 'static,
-    ) -> Result<Project, ResearchError> {
-        let (me, who, now) = (self.clone(), actor.clone(), Time(self.records.store.now_ms()));
-        let least = least.into();
-        let plan = move |records: &RecordStore, view: &View| {
-            let before = match least {
-                Some(least) => me.needs(view, &who, id, least)?,
-                None => records.get(view, id)?,
-            };
-            let mut after = before.clone();
-            edit(&mut after)?;
-            after.drop_ended_invitations(now);
-            after.updated_at = now;
-            if after.owner_id != before.owner_id {
-                after.follow_owner(profiles::profile(records, view, &after.owner_id).as_ref());
-            }
-            let mut commands = replaced(records, &before, &after);
-            commands.extend(noted(records, view, &who, (id, action, id.to_string())));
-            let entry = AuditEntry::done(action, format!("project:{id}"));
-            let (was, is) = changes::between(&before, &after);
-            Ok(RecordChange { entry: entry.with_change(Some(was), Some(is)), commands, result: after })
-        };
-        let project = self.records.change(&actor.caller, plan).await?;
-        self.events.emit("project.updated", json!({ "id": id, "name": project.name }), Some(id));
-        let role =
-            if actor.is_admin { Some(ProjectRole::Owner) } else { project.role_of(actor.subject.as_deref()) };
-        Ok(project.seen_by(role))
+        self.events.commit(&self.records, &actor.caller, plan).await
     }
 }
 

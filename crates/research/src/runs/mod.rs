@@ -1,6 +1,7 @@
 //! Runs: algorithms on instances, measured by this server. A run is requested as a job; its worker
 //! computes the objective anew before it keeps anything, so nobody can report a result.
 
+mod events;
 mod figures;
 mod instances;
 mod leaderboard;

@@ -14,6 +14,7 @@ use crate::id::{Record, RecordId, Time};
 use crate::problems::{Instance, generated};
 use crate::records;
 use crate::solvers::{Algorithm, Budget, Found, algorithm_by_id};
+use crate::webhooks::outbox;
 use jobs::{JobContext, JobFailure, JobReply};
 use store::Command;
 
@@ -183,6 +184,8 @@ impl Runs {
             commands.push(self.records.put(run.id, run));
             commands.extend([index, &of_algorithm].map(|index| records::indexed(index, run.id)));
         }
+        commands.extend(runs.iter().filter_map(|run| outbox::put(&self.records, &run.event())));
+        commands.extend(runs.last().and_then(|run| outbox::put_leaderboard(&self.records, run)));
         let old = most.saturating_sub(runs.len());
         for id in records::newest::<Run>(&self.records.view(), index, old, usize::MAX).ids {
             commands.push(Command::delete(records::key(id).into_bytes()));

@@ -16,10 +16,12 @@ pub use work::STUDY_JOB;
 use self::work::StudyWork;
 use crate::actor::Actor;
 use crate::error::ResearchError;
+use crate::events::ResearchEvent;
 use crate::hypotheses::{Failures, Hypotheses};
 use crate::id::{RecordId, Time};
 use crate::records::{self, RecordChange, RecordStore};
 use crate::runs::Runs;
+use crate::webhooks::outbox;
 use jobs::{JobQueue, NewJob};
 use store::{Command, View};
 use universes::Universes;
@@ -85,11 +87,9 @@ impl Studies {
             let counted = records.counted(view, &author, study.id)?;
             let entry = AuditEntry::done("study.create", format!("study:{}", study.id));
             let entry = entry.with_change(None, Some(json!({ "domain": study.domain })));
-            Ok(RecordChange {
-                entry,
-                commands: vec![records.put(study.id, &study), counted, job],
-                result: study,
-            })
+            let mut commands = study.saved(records);
+            commands.extend([counted, job]);
+            Ok(RecordChange { entry, commands, result: study })
         };
         let study = self.records.change(&actor.caller, plan).await?;
         pending.committed().await?;
@@ -152,8 +152,22 @@ impl Studies {
             }
             (study.status, study.finished_at) = (StudyStatus::Cancelled, Some(now));
             let entry = AuditEntry::done("study.cancel", format!("study:{id}"));
-            Ok(RecordChange { entry, commands: vec![records.put(id, &study)], result: study })
+            Ok(RecordChange { entry, commands: study.saved(records), result: study })
         };
         self.records.change(&actor.caller, plan).await
+    }
+}
+
+impl Study {
+    pub(crate) fn event(&self) -> ResearchEvent {
+        let data = json!({ "id": self.id, "status": self.status, "progress": self.progress });
+        ResearchEvent::new("study.updated", data, None)
+    }
+
+    /// The commands that write the study and its event.
+    fn saved(&self, records: &RecordStore) -> Vec<Command> {
+        let mut commands = vec![records.put(self.id, self)];
+        commands.extend(outbox::put(records, &self.event()));
+        commands
     }
 }

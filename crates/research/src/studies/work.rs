@@ -189,6 +189,6 @@ impl Studies {
     /// Saves a study, unless it was cancelled or deleted. Returns whether it goes on.
     pub(super) async fn save(&self, study: &Study) -> Result<bool, JobFailure> {
         let goes_on = |before: &Study| before.status != StudyStatus::Cancelled;
-        Ok(self.records.replace_if(study.id, study, goes_on).await?)
+        Ok(self.records.write_if(study.id, study.saved(&self.records), goes_on).await?)
     }
 }

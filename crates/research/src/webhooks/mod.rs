@@ -3,12 +3,12 @@
 
 mod address;
 mod delivery;
+pub(crate) mod outbox;
 mod webhook;
 
 use accounts::AuditEntry;
 use serde_json::json;
 use serde_json::value::to_raw_value;
-use tokio::sync::broadcast::error::RecvError;
 
 pub use delivery::{DELIVERY_JOB, Delivery};
 pub use webhook::Webhook;
@@ -17,14 +17,13 @@ use self::delivery::{WebhookCall, deliveries_of};
 use self::webhook::{check_url, new_secret};
 use crate::actor::Actor;
 use crate::error::ResearchError;
-use crate::events::{EVENT_KINDS, ResearchEvent, ResearchEvents};
+use crate::events::EVENT_KINDS;
 use crate::id::{Record, RecordId, Time};
 use crate::options::ResearchOptions;
 use crate::projects::Projects;
 use crate::records::{self, RecordChange, RecordStore};
 use jobs::{Backoff, JobOwner, JobQueue, NewJob};
 use store::{Command, View};
-use telemetry::in_request;
 
 /// The most webhooks of one user, and of all.
 const OWN_MAX: usize = 20;
@@ -45,7 +44,6 @@ pub struct Webhooks {
     pub(crate) projects: Projects,
     pub(crate) queue: Option<JobQueue>,
     pub(crate) options: ResearchOptions,
-    pub(crate) events: ResearchEvents,
 }
 
 impl Webhooks {
@@ -201,7 +199,9 @@ impl Webhooks {
                 (known.event, known.body)
             }
         };
-        self.enqueue(&webhook, (event, body), true).await
+        let delivery = RecordId::generate();
+        self.enqueue(&webhook, delivery, (event, body), true).await?;
+        Ok(delivery)
     }
 
     /// Lists the deliveries of a webhook, newest first, and returns how many there are.
@@ -228,11 +228,12 @@ impl Webhooks {
     async fn enqueue(
         &self,
         webhook: &Webhook,
+        id: RecordId<Delivery>,
         (event, body): (String, String),
         requested: bool,
-    ) -> Result<RecordId<Delivery>, ResearchError> {
+    ) -> Result<(), ResearchError> {
         let queue = self.queue.as_ref().ok_or(ResearchError::NoJobs)?;
-        let (id, at) = (RecordId::generate(), Time(self.records.store.now_ms()));
+        let at = Time(self.records.store.now_ms());
         let (status, error, delivered, attempts, took_ms) = (None, None, false, 0, 0);
         let delivery = Delivery { id, event, body, status, error, delivered, attempts, took_ms, at };
         let payload = to_raw_value(&WebhookCall { webhook: webhook.id, delivery: id, requested });
@@ -245,26 +246,7 @@ impl Webhooks {
         let (job, pending) = queue.enqueue_in_commit(job)?;
         self.records.write(vec![self.remembered(webhook.id, &delivery), job]).await?;
         pending.committed().await?;
-        Ok(id)
-    }
-
-    /// Enqueues a delivery for each event and each webhook that wants it, until the workspace ends.
-    pub(crate) async fn run(self) {
-        let mut events = self.events.listen();
-        loop {
-            match events.recv().await {
-                Ok(event) if event.user.is_some() => {}
-                // The calls belong to the trace of the request that has caused the event.
-                Ok(event) => match event.cause {
-                    Some(cause) => in_request(cause, self.announce(&event)).await,
-                    None => self.announce(&event).await,
-                },
-                Err(RecvError::Lagged(missed)) => {
-                    tracing::error!(missed, "webhooks were not called for events: too many came at once");
-                }
-                Err(RecvError::Closed) => return,
-            }
-        }
+        Ok(())
     }
 
     /// Whether a user still has the permission to read.
@@ -273,31 +255,5 @@ impl Webhooks {
         let needed = (!self.options.everyone).then_some("research:read");
         let explained = accounts.find_user(user).and_then(|user| accounts.explain(&user, needed, None));
         explained.is_ok_and(|explained| explained.allowed)
-    }
-
-    async fn announce(&self, event: &ResearchEvent) {
-        let view = self.records.view();
-        let wants = |it: &Webhook| it.enabled && it.events.iter().any(|kind| kind == event.kind);
-        for webhook in self.all(&view).into_iter().filter(wants) {
-            let owner = Actor { subject: webhook.user_id.clone(), ..Actor::default() };
-            // Its account may be gone, and somebody else's project is none of its business.
-            if !self.may_read(webhook.user_id.as_deref()) {
-                continue;
-            }
-            let is_member =
-                |members: &Vec<String>| members.iter().any(|it| Some(it) == webhook.user_id.as_ref());
-            if event.members.as_ref().is_some_and(|members| !is_member(members)) {
-                continue;
-            }
-            if event.project.is_some_and(|project| self.projects.access(&view, &owner, project).is_err()) {
-                continue;
-            }
-            let now = Time(self.records.store.now_ms());
-            let body = json!({ "type": event.kind, "timestamp": now, "data": event.data });
-            let call = (event.kind.to_owned(), body.to_string());
-            if let Err(error) = self.enqueue(&webhook, call, false).await {
-                tracing::error!(%error, webhook = %webhook.id, event = event.kind, "a webhook is not called");
-            }
-        }
     }
 }

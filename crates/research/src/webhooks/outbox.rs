@@ -1,0 +1,188 @@
+//! The transactional outbox of webhooks. An event is written in the commit of its change, and
+//! deleted once each webhook has a delivery for it, so a crash neither loses nor doubles one.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Value as Json, json};
+use store::{Command, View};
+use telemetry::{RequestLabels, in_request};
+use tokio::sync::Notify;
+
+use super::{Webhook, Webhooks};
+use crate::error::ResearchError;
+use crate::id::{Record, RecordId, Time};
+use crate::records::{self, RecordStore};
+use crate::{Actor, Domain, Project, Research, ResearchEvent, Run};
+
+#[cfg(test)]
+#[path = "outbox_tests.rs"]
+mod tests;
+
+/// The most entries. Beyond that, events are logged as missed.
+const ENTRIES_MAX: usize = 10_000;
+
+/// Entries that one commit deletes.
+const BATCH: usize = 64;
+
+/// The pause after the store has failed.
+const RETRY: Duration = Duration::from_secs(5);
+
+/// An event that waits for its deliveries.
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) enum OutboxEntry {
+    Event(StoredEvent),
+    /// The rank of the algorithm is only known after the commit of its runs.
+    Leaderboard {
+        domain: Domain,
+        algorithm: String,
+    },
+}
+
+/// The stored form of a [`ResearchEvent`].
+#[derive(Serialize, Deserialize)]
+pub(crate) struct StoredEvent {
+    kind: String,
+    at: Time,
+    data: Json,
+    project: Option<RecordId<Project>>,
+    members: Option<Vec<String>>,
+    request: Option<String>,
+    trace: Option<String>,
+}
+
+impl Record for OutboxEntry {
+    const KIND: &'static str = "outbox";
+    const PREFIX: &'static str = "out";
+    const SEALED: bool = true;
+}
+
+/// The command that adds an event, if there are webhooks.
+pub(crate) fn put(records: &RecordStore, event: &ResearchEvent) -> Option<Command> {
+    put_entry(records, || OutboxEntry::Event(StoredEvent::new(event.clone(), records)))
+}
+
+/// The same for the change of the leaderboard that a run causes.
+pub(crate) fn put_leaderboard(records: &RecordStore, run: &Run) -> Option<Command> {
+    put_entry(records, || OutboxEntry::Leaderboard { domain: run.domain, algorithm: run.algorithm.clone() })
+}
+
+fn put_entry(records: &RecordStore, entry: impl FnOnce() -> OutboxEntry) -> Option<Command> {
+    let view = records.view();
+    if view.count(records::all::<Webhook>().as_bytes()) == 0 {
+        return None;
+    }
+    if view.count(records::all::<OutboxEntry>().as_bytes()) >= ENTRIES_MAX {
+        tracing::error!(limit = ENTRIES_MAX, "webhooks are not called for an event: the outbox is full");
+        return None;
+    }
+    Some(records.put(RecordId::generate(), &entry()))
+}
+
+impl StoredEvent {
+    fn new(
+        ResearchEvent { kind, data, project, members, cause, .. }: ResearchEvent,
+        records: &RecordStore,
+    ) -> Self {
+        let request = cause.map(|cause| String::from_utf8_lossy(&cause.id).into_owned());
+        let trace = cause.and_then(|cause| cause.trace).map(|trace| trace.to_string());
+        Self {
+            kind: kind.to_owned(),
+            at: Time(records.store.now_ms()),
+            data,
+            project,
+            members,
+            request,
+            trace,
+        }
+    }
+
+    fn cause(&self) -> Option<RequestLabels> {
+        let id = self.request.as_ref()?.as_bytes().try_into().ok()?;
+        Some(RequestLabels { id, user: None, trace: self.trace.as_ref().and_then(|it| it.parse().ok()) })
+    }
+}
+
+impl Research {
+    /// Turns entries into deliveries, for ever. `pending` is notified of new ones.
+    pub(crate) async fn relay_outbox(&self, pending: &Notify) {
+        loop {
+            match self.relay_batch().await {
+                Ok(0) => pending.notified().await,
+                Ok(_) => {}
+                Err(error) => {
+                    tracing::warn!(%error, "events wait in the outbox of webhooks");
+                    tokio::time::sleep(RETRY).await;
+                }
+            }
+        }
+    }
+
+    /// Relays the oldest entries, and returns how many there were.
+    async fn relay_batch(&self) -> Result<usize, ResearchError> {
+        let (records, prefix) = (&self.webhooks.records, records::all::<OutboxEntry>());
+        let view = records.view();
+        let ids =
+            view.prefix(prefix.as_bytes()).filter_map(|(key, _)| RecordId::of_digits(&key[prefix.len()..]));
+        let ids: Vec<RecordId<OutboxEntry>> = ids.take(BATCH).collect();
+        for (id, entry) in records.get_all(&view, &ids) {
+            let event = match entry {
+                OutboxEntry::Event(event) => event,
+                OutboxEntry::Leaderboard { domain, algorithm } => {
+                    StoredEvent::new(self.runs.leaderboard_event(domain, &algorithm), records)
+                }
+            };
+            let enqueued = self.webhooks.enqueue_all(id, &event);
+            match event.cause() {
+                // The calls belong to the trace of the request that has caused the event.
+                Some(cause) => in_request(cause, enqueued).await?,
+                None => enqueued.await?,
+            }
+        }
+        if !ids.is_empty() {
+            records
+                .write(ids.iter().map(|id| Command::delete(records::key(*id).into_bytes())).collect())
+                .await?;
+        }
+        Ok(ids.len())
+    }
+}
+
+impl Webhooks {
+    /// Enqueues the deliveries of an event that do not exist yet.
+    async fn enqueue_all(
+        &self,
+        entry: RecordId<OutboxEntry>,
+        event: &StoredEvent,
+    ) -> Result<(), ResearchError> {
+        let view = self.records.view();
+        let body = json!({ "type": event.kind, "timestamp": event.at, "data": event.data }).to_string();
+        for webhook in self.all(&view) {
+            let id = RecordId::of_pair(entry, webhook.id);
+            if !self.receives(&view, &webhook, event) || self.delivery(&view, webhook.id, id).is_ok() {
+                continue;
+            }
+            match self.enqueue(&webhook, id, (event.kind.clone(), body.clone()), false).await {
+                Ok(()) => {}
+                Err(error @ ResearchError::Store(_)) => return Err(error),
+                // The full queue of one user must not hold up the webhooks of others.
+                Err(error) => {
+                    tracing::error!(%error, webhook = %webhook.id, event = event.kind, "a webhook is not called");
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether a webhook wants an event, and its owner may see it.
+    fn receives(&self, view: &View, webhook: &Webhook, event: &StoredEvent) -> bool {
+        let owner = Actor { subject: webhook.user_id.clone(), ..Actor::default() };
+        let is_member = |members: &Vec<String>| owner.subject.as_ref().is_some_and(|it| members.contains(it));
+        webhook.enabled
+            && webhook.events.contains(&event.kind)
+            && self.may_read(owner.subject.as_deref())
+            && event.members.as_ref().is_none_or(is_member)
+            && event.project.is_none_or(|project| self.projects.access(view, &owner, project).is_ok())
+    }
+}

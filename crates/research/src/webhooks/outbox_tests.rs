@@ -1,0 +1,62 @@
+//! What a crash leaves in the outbox. No relay runs here unless a test calls it.
+
+use accounts::AuditLog;
+use jobs::JobQueue;
+use store::{Store, StoreDeps, StoreOptions};
+use tempfile::TempDir;
+
+use super::*;
+use crate::{NewHypothesis, ResearchOptions};
+
+fn open() -> (TempDir, Research) {
+    let dir = tempfile::tempdir().unwrap();
+    let options = StoreOptions { data_dir: dir.path().to_owned(), ..StoreOptions::default() };
+    let store = Store::open(&options, StoreDeps::default()).unwrap();
+    let keys = serde_json::from_value(json!("cw_0x689RpI-jtRR7oE8h_eQsKImvJapLeSbXpwF4e4=")).unwrap();
+    let options = ResearchOptions { keys, ..ResearchOptions::default() };
+    let queue = JobQueue::new(&store, &Default::default(), base::Random::from_system());
+    let audit = AuditLog::new(&store, 1_000, 0);
+    (dir, Research::open(&store, &options, &audit, None, Some(&queue), (None, None)).unwrap())
+}
+
+async fn add_webhook(research: &Research) -> RecordId<Webhook> {
+    research.webhooks.create(&Actor::default(), "https://example.com".into(), Vec::new()).await.unwrap().id
+}
+
+async fn add_hypothesis(research: &Research) {
+    let stated = NewHypothesis::new("Something secret holds", "ml");
+    research.hypotheses.create(&Actor::default(), stated).await.unwrap();
+}
+
+fn stored(research: &Research, prefix: &str) -> Vec<(Vec<u8>, store::Value)> {
+    let view = research.webhooks.records.view();
+    view.prefix(prefix.as_bytes()).map(|(key, entry)| (key.to_vec(), entry.value.clone())).collect()
+}
+
+#[tokio::test]
+async fn events_are_stored_only_for_webhooks_and_encrypted() {
+    let (_dir, research) = open();
+    add_hypothesis(&research).await;
+    add_webhook(&research).await;
+    add_hypothesis(&research).await;
+    let [(_, entry)] = &stored(&research, "research:outbox:")[..] else { panic!("expected one entry") };
+    assert!(!String::from_utf8_lossy(entry.as_bytes()).contains("secret"));
+}
+
+#[tokio::test]
+async fn an_entry_that_is_relayed_again_has_one_delivery_for_each_webhook() {
+    let (_dir, research) = open();
+    let webhooks = [add_webhook(&research).await, add_webhook(&research).await];
+    add_hypothesis(&research).await;
+    let (key, entry) = stored(&research, "research:outbox:").remove(0);
+    assert_eq!(research.relay_batch().await.unwrap(), 1);
+    let keys = stored(&research, "").len();
+    // As after a crash before its deletion.
+    research.webhooks.records.write(vec![Command::set(key, entry)]).await.unwrap();
+    assert_eq!(research.relay_batch().await.unwrap(), 1);
+    assert_eq!(stored(&research, "").len(), keys, "no more jobs");
+    let [one, other] =
+        webhooks.map(|id| research.webhooks.deliveries(&Actor::default(), id, (0, 9)).unwrap().0);
+    assert_eq!((one.len(), other.len()), (1, 1));
+    assert_ne!(one[0].id, other[0].id);
+}

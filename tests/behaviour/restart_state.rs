@@ -314,3 +314,19 @@ async fn each_webhook_gets_each_event_once() {
         assert_eq!(delivered_events(&machine.server, &webhook).await[..5], expected);
     }
 }
+
+#[tokio::test]
+async fn an_anonymous_webhook_gets_nothing_once_research_is_closed() {
+    let mut machine = Machine::start(|config| config.research.everyone = true);
+    let ann = text(&logged_in(&machine.server, "ann").await["accessToken"]);
+    let webhooks =
+        [(add_webhook(&machine.server, "").await, 0), (add_webhook(&machine.server, &ann).await, 1)];
+    machine.configure = |config| (config.research.everyone, config.auth.anonymous) = (false, Vec::new());
+    let server = &machine.crash(0).server;
+    with(server, &ann)
+        .post("/api/v1/hypotheses", json!({ "text": "Nobody reads this", "domain": "ml" }))
+        .await;
+    for (webhook, count) in webhooks {
+        assert_eq!(delivered_events(server, &webhook).await.len(), count);
+    }
+}

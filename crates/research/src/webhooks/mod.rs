@@ -249,10 +249,11 @@ impl Webhooks {
         Ok(())
     }
 
-    /// Whether a user still has the permission to read.
+    /// Whether a user, or an anonymous caller, still has the permission to read.
     fn may_read(&self, user: Option<&str>) -> bool {
-        let (Some(accounts), Some(user)) = (&self.projects.accounts, user) else { return true };
+        let Some(accounts) = &self.projects.accounts else { return self.options.everyone || user.is_some() };
         let needed = (!self.options.everyone).then_some("research:read");
+        let Some(user) = user else { return needed.is_none_or(|it| accounts.anonymous().has_permission(it)) };
         let explained = accounts.find_user(user).and_then(|user| accounts.explain(&user, needed, None));
         explained.is_ok_and(|explained| explained.allowed)
     }

@@ -236,11 +236,22 @@ impl Config {
     /// The configuration of a node that begins to lead: its own, with what was changed on the
     /// leaders before it since this node has read its file.
     pub(crate) fn as_changed_since(&self, read_ms: u64, store: &Store) -> Self {
-        let mut versions = versions_in(store);
-        let changed = versions.iter().any(|it| it.source != "start" && it.at >= read_ms);
-        // A leader that has started since may have reverted the change by its file.
-        let Some(last) = versions.pop().filter(|_| changed) else { return self.clone() };
-        self.with_values(last.values).unwrap_or_else(|error| {
+        let versions = versions_in(store);
+        let is_change = |it: &ConfigVersion| it.source != "start" && it.at >= read_ms;
+        let Some(last) = versions.last().filter(|_| versions.iter().any(is_change)) else {
+            return self.clone();
+        };
+        // A version that was deleted may have changed any option.
+        let is_incomplete = versions[0].version > 1 && versions[0].at >= read_ms;
+        let was_changed = |key: &String| {
+            versions
+                .array_windows()
+                .any(|[old, new]| is_change(new) && old.values.get(key) != new.values.get(key))
+        };
+        // A leader that has started since may have reverted a change by its file.
+        let mut values = last.values.clone();
+        values.retain(|key, _| is_incomplete || was_changed(key));
+        self.with_values(values).unwrap_or_else(|error| {
             tracing::error!(%error, "the configuration of the leader before does not fit: that of this node counts");
             self.clone()
         })

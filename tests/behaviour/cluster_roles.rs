@@ -114,6 +114,15 @@ fn a_new_leader_neither_looks_like_a_change_of_the_configuration_nor_undoes_one(
     transfer(&cluster, third);
     transfer(&cluster, second);
     assert_eq!(call(&cluster, second, "config:get", &json!({}))["connections"]["max"], 88);
+
+    // A change takes no other option of its leader along.
+    cluster.configure(&format!("{ADMINISTRATED}connections.max = 66"));
+    cluster.stop(third);
+    cluster.run(third);
+    call(&cluster, second, "config:apply", &json!({ "values": { "gateway.access_log": true } }));
+    transfer(&cluster, third);
+    let config = call(&cluster, third, "config:get", &json!({}));
+    assert_eq!(json!([config["connections"]["max"], config["gateway"]["access_log"]]), json!([66, true]));
 }
 
 #[tokio::test]

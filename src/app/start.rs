@@ -244,10 +244,7 @@ fn gateway_state(
     shared: Arc<ServerState>,
 ) -> GatewayState {
     let starlings = Starlings::start(&shared);
-    if domain.research.is_some() {
-        // A crash may have come between the removal of a member and that of its subscriptions.
-        domain.topics.recheck_namespace(&shared, "research");
-    }
+    domain.topics.recheck_restored(&shared);
     let universes_max = domain.universes.as_ref().map(|_| config.universes.universes_max);
     GatewayState::new(
         shared,

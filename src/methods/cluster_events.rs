@@ -17,7 +17,7 @@ use session::dispatch::{Context, MethodError, MethodOptions, RegistryBuilder};
 
 const CLUSTER_EVENTS: &str = "cluster:events";
 
-const MAY_SUBSCRIBE: &str = "cluster:maySubscribe";
+pub(super) const MAY_SUBSCRIBE: &str = "cluster:maySubscribe";
 
 /// The time between looks at the cluster, and the looks from one `status_update` to the next.
 const LOOK: Duration = Duration::from_millis(250);

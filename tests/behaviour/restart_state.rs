@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use helios::base::{Clock, DurationOption};
 use helios::client::{ClientOptions, Received};
 use helios::config::Config;
+use helios::dispatch::Context;
 use helios::hub::NamespaceOptions;
 use helios::jobs::TypeOptions;
 use helios::protocol::{Outgoing, RequestId};
@@ -42,7 +43,9 @@ impl Machine {
             configure(config);
         };
         let its = clock.clone();
-        let server = TestServer::start_with(set, |builder| builder.clock(its));
+        // An access rule that needs its client.
+        let may = async |ctx: Context, _: Value| Ok(ctx.starling().is_connected());
+        let server = TestServer::start_with(set, move |builder| builder.clock(its).method("app:may", may));
         Self { server, directory, clock, configure }
     }
 
@@ -328,5 +331,55 @@ async fn an_anonymous_webhook_gets_nothing_once_research_is_closed() {
         .await;
     for (webhook, count) in webhooks {
         assert_eq!(delivered_events(server, &webhook).await.len(), count);
+    }
+}
+
+fn set_rule(config: &mut Config, namespace: &str, rule: &str) {
+    let rules = NamespaceOptions { subscribe: rule.parse().unwrap(), ..NamespaceOptions::open() };
+    config.topics.namespaces.insert(namespace.into(), rules);
+}
+
+#[tokio::test]
+async fn stricter_rules_end_restored_subscriptions() {
+    let mut machine = Machine::start(|config| {
+        ["open", "users", "asks", "gone"].iter().for_each(|name| set_rule(config, name, "everyone"));
+        set_rule(config, "same", "method app:may");
+        set_rule(config, "needs", "permission");
+        config.auth.anonymous.push("topic:subscribe:needs".into());
+        config.jobs.everyone = true;
+    });
+    let mut clients = Vec::new();
+    for plain in [false, true] {
+        let options = ClientOptions { plain, ..ClientOptions::default() };
+        clients.push(MockStarling::connect_with(machine.server.ws_url(), options).await);
+    }
+    let (kept, ended) = (["open:a", "same:a"], ["asks:a", "gone:a", "jobs:events", "needs:a", "users:a"]);
+    for client in &mut clients {
+        let topics = [&kept[..], &ended].concat();
+        client.request("topic:subscribe", json!({ "topics": topics })).await.unwrap();
+    }
+    machine.configure = |config| {
+        let rules = [
+            ("open", "everyone"),
+            ("users", "users"),
+            ("needs", "permission"),
+            ("asks", "method app:may"),
+            ("same", "method app:may"),
+        ];
+        rules.iter().for_each(|(name, rule)| set_rule(config, name, rule));
+        (config.jobs.everyone, config.auth.anonymous) = (false, Vec::new());
+    };
+    machine = machine.crash(0);
+    let starlings = machine.server.starlings();
+    let sessions = starlings.filter(|_| true).into_iter().filter_map(|it| starlings.get(it.id()));
+    assert_eq!(Vec::from_iter(sessions.map(|session| session.subscriptions())), [kept, kept]);
+    assert!(machine.resume(&mut clients[0]).await);
+    let url = format!("{}?recover={}", machine.server.ws_url(), clients[1].token());
+    clients[1] =
+        MockStarling::connect_with(&url, ClientOptions { plain: true, ..ClientOptions::default() }).await;
+    for (client, ended) in clients.iter_mut().zip([&ended[1..], &ended]) {
+        for topic in ended {
+            assert_eq!(client.expect_notification("topic:ended").await["topic"], *topic);
+        }
     }
 }

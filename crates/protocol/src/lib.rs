@@ -74,6 +74,9 @@ pub const TOPIC_DRAINING: &str = "system:draining";
 /// Topic of the notification that a subscriber misses publications.
 pub const TOPIC_GAP: &str = "topic:gap";
 
+/// Notifies of a subscription that is no longer permitted.
+pub const TOPIC_ENDED: &str = "topic:ended";
+
 /// Topic of presence diffs.
 pub const TOPIC_PRESENCE: &str = "topic:presence";
 

@@ -9,8 +9,8 @@ use tokio::sync::{mpsc, oneshot};
 use super::caller::{CallerCommand, Feed, FeedEvent, FeedItem, MethodFailure};
 use super::virtual_connection::{VirtualConnection, VirtualEvent};
 use protocol::{
-    Codec, Decoded, Dialect, ErrorCode, Failure, Incoming, Notification, RequestId, Response, TOPIC_GAP,
-    TOPIC_PRESENCE,
+    Codec, Decoded, Dialect, ErrorCode, Failure, Incoming, Notification, RequestId, Response, TOPIC_ENDED,
+    TOPIC_GAP, TOPIC_PRESENCE,
 };
 
 /// The most feeds of one client.
@@ -19,9 +19,6 @@ const FEEDS_MAX: usize = 1_000;
 /// Notifications about watched keys.
 const CHANGES: &str = "kv:changes";
 const CHANGES_ENDED: &str = "kv:ended";
-
-/// Notifies of a subscription that is not permitted any more.
-const TOPIC_ENDED: &str = "topic:ended";
 
 /// The session of a client, and what it waits for.
 pub struct SessionCaller {

@@ -37,7 +37,7 @@ const ADMIN: &str = "job:admin";
 const OWN: &str = "job:own";
 
 /// The method that checks subscriptions to the topics of jobs.
-const MAY_SUBSCRIBE: &str = "jobs:mayHear";
+pub(super) const MAY_SUBSCRIBE: &str = "jobs:mayHear";
 
 /// The state that the methods share.
 #[derive(Clone, Debug)]

@@ -12,8 +12,8 @@ mod studies;
 mod topics;
 mod webhooks;
 
-pub(super) use topics::add_topics;
 pub use topics::publish_research_events;
+pub(super) use topics::{MAY_SUBSCRIBE, add_topics};
 
 use super::accounts::caller_of;
 use super::namespace::MethodNamespace;

@@ -16,7 +16,7 @@ use session::dispatch::{Context, MethodError, MethodOptions, RegistryBuilder};
 const EVENTS: &str = "research:events";
 
 /// The method that decides who may subscribe.
-const MAY_SUBSCRIBE: &str = "research:maySubscribe";
+pub(in super::super) const MAY_SUBSCRIBE: &str = "research:maySubscribe";
 
 /// The topic of a project, for callers who may read the project.
 fn topic_of(project: RecordId<Project>) -> String {

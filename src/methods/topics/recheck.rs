@@ -1,15 +1,15 @@
-//! Checks subscriptions again after the identity or the permissions of a session have changed.
+//! Checks subscriptions again after a change of the identity, the permissions or the rules.
 
 use std::sync::Arc;
 
-use serde_json::json;
-
+use super::super::{cluster_events, jobs, research};
 use super::TopicDeps;
 use super::access;
+use hub::Access;
 use session::{ServerState, Session};
 
-/// The topic that notifies a client of a subscription that was ended.
-const ENDED: &str = "topic:ended";
+/// The access methods of the server itself. They need no client, and do not wait.
+const OWN_RULES: [&str; 3] = [cluster_events::MAY_SUBSCRIBE, jobs::MAY_SUBSCRIBE, research::MAY_SUBSCRIBE];
 
 /// Ends the subscriptions that the owner of a session is no longer allowed to have.
 pub(super) fn recheck(deps: &TopicDeps, session: &Arc<Session>) {
@@ -19,9 +19,26 @@ pub(super) fn recheck(deps: &TopicDeps, session: &Arc<Session>) {
 impl TopicDeps {
     /// Ends the subscriptions of all sessions in a namespace that are no longer allowed.
     pub(crate) fn recheck_namespace(&self, server: &ServerState, namespace: &str) {
+        self.recheck_all(server, |topic| topic.split(':').next() == Some(namespace));
+    }
+
+    /// Ends the restored subscriptions that are no longer allowed: the configuration may be
+    /// stricter now, or a crash has come between a loss of access and their removal. Methods of the
+    /// application are not asked, or each fail-over would call them for all subscriptions.
+    pub(crate) fn recheck_restored(&self, server: &ServerState) {
+        self.recheck_all(server, |topic| {
+            self.hub.namespace(topic).is_none_or(|namespace| match &namespace.options().subscribe {
+                Access::Everyone => false,
+                Access::Method(name) => OWN_RULES.contains(&name.as_str()),
+                _ => true,
+            })
+        });
+    }
+
+    fn recheck_all(&self, server: &ServerState, is_affected: impl Fn(&str) -> bool) {
         for session in server.sessions() {
             let mut topics = session.subscriptions();
-            topics.retain(|topic| topic.split(':').next() == Some(namespace));
+            topics.retain(|topic| is_affected(topic));
             recheck_topics(self, &session, topics);
         }
     }
@@ -34,17 +51,15 @@ fn recheck_topics(deps: &TopicDeps, session: &Arc<Session>, topics: Vec<String>)
     let (deps, session) = (deps.clone(), Arc::clone(session));
     // Only a rule with a method of the application has to wait. All other rules are checked before
     // any other task can run.
-    let mut looking = Box::pin(async move {
+    let mut looking = Box::pin(tokio::task::unconstrained(async move {
         for topic in topics {
             if access::check_subscription(&session.starling(), &deps, &topic).await.is_err()
                 && session.unsubscribe(&topic)
             {
-                let data = json!({ "topic": topic, "reason": "permission" });
-                // A disconnected client learns it when it resumes the session.
-                let _ = session.starling().notify(ENDED, &data);
+                session.notify_subscription_ended(&topic);
             }
         }
-    });
+    }));
     let mut context = std::task::Context::from_waker(std::task::Waker::noop());
     if looking.as_mut().poll(&mut context).is_pending() {
         actix_rt::spawn(looking);

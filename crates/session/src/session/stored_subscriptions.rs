@@ -6,12 +6,20 @@ use super::Session;
 use super::subscribe_options::{SessionSubscription, StoredSubscription, boxed};
 use crate::dispatch::Peer;
 use crate::recovery::SessionChange;
+use hub::Access;
 
 impl Session {
     /// Restores a subscription of the previous process.
     pub(crate) fn restore_subscription(&self, topic: &str, written: Value) {
-        let Ok(StoredSubscription { position, options }) = serde_json::from_value(written) else { return };
+        let Ok(StoredSubscription { position, rule, options }) = serde_json::from_value(written) else {
+            return;
+        };
         let Ok(position) = position.parse() else { return };
+        if let Some(now @ Access::Method(_)) = self.subscribe_rule(topic)
+            && rule.is_some_and(|then| then != now)
+        {
+            return self.discard_subscription(topic);
+        }
         let live =
             (!self.dialect().extensions).then(|| self.begin(topic, None, &options, None).ok()).flatten();
         let live = live.map(|subscribed| {
@@ -28,6 +36,21 @@ impl Session {
         inner.get_or_insert_default().all.insert(topic, held);
     }
 
+    /// Deletes a stored subscription that the method of a new rule has not admitted. That method
+    /// may need the client, so it is asked when the client subscribes again.
+    fn discard_subscription(&self, topic: &str) {
+        self.subscriptions.0.lock().get_or_insert_default().changed.insert(topic.into());
+        self.schedule_write();
+        // Other peers miss the topic in `hello`.
+        if !self.dialect().extensions {
+            self.notify_subscription_ended(topic);
+        }
+    }
+
+    fn subscribe_rule(&self, topic: &str) -> Option<Access> {
+        self.shared.hub.namespace(topic).map(|namespace| namespace.options().subscribe.clone())
+    }
+
     /// Marks all subscriptions for persistence, because the session has become resumable.
     pub(super) fn mark_subscriptions_changed(&self) {
         if let Some(inner) = &mut *self.subscriptions.0.lock() {
@@ -41,7 +64,7 @@ impl Session {
         let Some(inner) = &mut *inner else { return Vec::new() };
         let changed = std::mem::take(&mut inner.changed);
         let change = |topic: Box<str>| {
-            let options = inner.all.get(&topic).and_then(SessionSubscription::written);
+            let options = inner.all.get(&topic).and_then(|it| it.written(self.subscribe_rule(&topic)));
             SessionChange::Subscription { topic: topic.into_string(), options }
         };
         changed.into_iter().map(change).collect()

@@ -7,7 +7,9 @@ use serde_json::{Value, json};
 use thiserror::Error;
 
 use crate::dispatch::{BoxFuture, MethodError, PublishResult};
-use hub::{Filter, Hub, Position, PositionLost, PublishError, PublishRequest, SubscribeError, Subscription};
+use hub::{
+    Access, Filter, Hub, Position, PositionLost, PublishError, PublishRequest, SubscribeError, Subscription,
+};
 use protocol::{ErrorCode, Payload};
 
 /// The options of a subscription.
@@ -50,9 +52,9 @@ impl SessionSubscription {
     }
 
     /// The subscription as it is persisted.
-    pub(super) fn written(&self) -> Option<Value> {
+    pub(super) fn written(&self, rule: Option<Access>) -> Option<Value> {
         let options = self.options.as_deref().cloned().unwrap_or_default();
-        serde_json::to_value(StoredSubscription { position: self.position.to_string(), options }).ok()
+        serde_json::to_value(StoredSubscription { position: self.position.to_string(), rule, options }).ok()
     }
 }
 
@@ -65,6 +67,8 @@ pub(super) fn boxed(options: &SubscribeOptions) -> Option<Box<SubscribeOptions>>
 #[derive(Serialize, Deserialize)]
 pub(super) struct StoredSubscription {
     pub(super) position: String,
+    /// The access rule that has admitted it. Older versions did not write it.
+    pub(super) rule: Option<Access>,
     #[serde(flatten)]
     pub(super) options: SubscribeOptions,
 }

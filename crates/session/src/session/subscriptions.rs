@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 
 use super::Session;
 use super::publication_listener::NullListener;
@@ -22,7 +22,7 @@ use crate::link::Link;
 use hub::{
     Listener, Position, PositionLost, StartedSubscription, SubscribeError, SubscribeRequest, Subscription,
 };
-use protocol::is_topic_name;
+use protocol::{TOPIC_ENDED, is_topic_name};
 
 /// All subscriptions of a session, by topic or pattern. Empty, it takes two words.
 #[derive(Debug, Default)]
@@ -190,6 +190,14 @@ impl Session {
         }
         self.schedule_write();
         true
+    }
+
+    /// Notifies the peer that it may no longer have a subscription.
+    pub fn notify_subscription_ended(&self, topic: &str) {
+        if let Some(me) = self.me() {
+            // A disconnected peer learns it when it resumes the session.
+            let _ = me.starling().notify(TOPIC_ENDED, &json!({ "topic": topic, "reason": "permission" }));
+        }
     }
 
     /// The topics and patterns of all subscriptions.

@@ -31,6 +31,10 @@ impl Forwarder for Follower {
         self.node.id
     }
 
+    fn is_lost(&self) -> bool {
+        self.node.is_lost()
+    }
+
     fn count_request(&self) {
         self.node.count_request();
     }
@@ -51,6 +55,10 @@ impl Forwarder for Follower {
 impl Forwarder for IndirectFollower {
     fn node(&self) -> u64 {
         self.0.id
+    }
+
+    fn is_lost(&self) -> bool {
+        self.0.is_lost()
     }
 
     fn count_request(&self) {

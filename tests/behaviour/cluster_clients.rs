@@ -10,6 +10,7 @@ use crate::accounts::{PASSWORD, text};
 use crate::accounts_sockets::closed;
 use crate::cluster_nodes::Cluster;
 use crate::jobs::{ask, enqueue, held};
+use crate::wait::found;
 
 /// A cluster whose nodes all serve, and a token of its administrator. A busy machine must not cause
 /// an election.
@@ -102,7 +103,7 @@ fn all_nodes_share_a_rate_limit() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_worker_without_a_token_keeps_its_lease_in_a_rolling_restart() {
+async fn a_worker_without_a_token_keeps_its_lease_when_its_node_crashes_or_stops() {
     let (mut cluster, token) = start("");
     let leader = cluster.leader();
     let (follower, staying) = ((leader + 1) % 3, (leader + 2) % 3);
@@ -112,12 +113,23 @@ async fn a_worker_without_a_token_keeps_its_lease_in_a_rolling_restart() {
     let leased =
         worker.expect(|it| matches!(it, Received::Notification { topic, .. } if topic == "jobs:lease"));
     let Received::Notification { data: lease, .. } = leased.await.unwrap() else { unreachable!() };
-    for node in [follower, leader] {
+    for (node, crashes, next) in
+        [(follower, true, follower), (follower, false, staying), (leader, false, staying)]
+    {
         tokio::spawn(async move { worker.expect(|_| false).await });
-        cluster.stop(node);
+        if crashes {
+            cluster.kill(node)
+        } else {
+            cluster.stop(node)
+        }
         cluster.run(node);
         cluster.serves(node);
-        worker = connect(&cluster, staying, &token).await;
+        worker = connect(&cluster, next, &token).await;
+        found("the old session has ended", async || {
+            let listed = ask(&mut worker, "sessions:list", json!({})).await;
+            (listed["sessions"].as_array().unwrap().len() == 1).then_some(())
+        })
+        .await;
         let again =
             ask(&mut worker, "jobs:work", json!({ "worker": "w", "concurrency": 1, "held": [held(&lease)] }))
                 .await;

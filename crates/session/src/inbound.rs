@@ -183,6 +183,9 @@ impl InboundMessages {
     /// Detaches the session after the socket was closed.
     pub(super) fn closed(&self, code: u16) {
         debug!(starling = %self.session.id(), code, "disconnected");
+        if self.link.has_lost_forwarder() {
+            self.session.mark_sent_away();
+        }
         self.session.detach(&self.link, code);
     }
 }

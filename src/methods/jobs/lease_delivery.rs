@@ -22,7 +22,7 @@ const LOST: &str = "jobs:lost";
 const MESSAGE_LEASES_MAX: usize = 100;
 const MESSAGE_BYTES_MAX: usize = 64 * 1024;
 
-/// How long the leases of a worker without a token wait for it, if a restart has disconnected it.
+/// How long the leases of a worker without a token wait for it, if its node stops or is lost.
 const RETURN: Duration = Duration::from_secs(15);
 
 /// Delivers leases to one worker.

@@ -42,6 +42,11 @@ impl ForwardingNode {
         self.link.with(|link| link.try_write_shared(self.stream, bytes))
     }
 
+    /// Whether the link to the node has ended.
+    pub fn is_lost(&self) -> bool {
+        self.link.is_broken()
+    }
+
     /// Counts a request of this client in the metrics.
     pub fn count_request(&self) {
         self.link.0.lock().metrics.requests.inc();

@@ -4,6 +4,7 @@ use std::sync::atomic::Ordering;
 use std::task::Waker;
 use std::time::Duration;
 
+use super::cluster::FORWARDER_LOST;
 use super::{CloseState, Link, NextWrite, PROBE_STEP, wake};
 use crate::heartbeat::{HeartbeatAction, Liveness, Timing};
 use crate::websocket::{Opcode, close_payload, write_frame};
@@ -82,7 +83,8 @@ impl Link {
         state.outbox.written(written);
         let (code, reason) = match std::mem::take(&mut state.closing) {
             CloseState::Open | CloseState::Deferred | CloseState::Muted | CloseState::Requested { .. } => {
-                (1006, "".into())
+                let is_lost = state.forwarder.as_ref().is_some_and(|forwarder| forwarder.is_lost());
+                (1006, if is_lost { FORWARDER_LOST } else { "" }.into())
             }
             CloseState::Sent { code, reason }
             | CloseState::Expired { code, reason }

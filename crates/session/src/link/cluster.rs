@@ -13,10 +13,16 @@ use hub::RemoteSocket;
 /// A longer message to a member of groups goes through the outbox, which writes it in parts.
 const WRITE_THROUGH_BYTES_MAX: usize = 32 * 1024;
 
+/// The reason of a disconnect that the client has not caused.
+pub(super) const FORWARDER_LOST: &str = "the node that forwarded the connection is lost";
+
 /// The node of a cluster that has the socket of a connection.
 pub trait Forwarder: Debug + Send {
     /// The id of the node.
     fn node(&self) -> u64;
+
+    /// Whether the link to the node has ended.
+    fn is_lost(&self) -> bool;
 
     /// Counts a request that the node has forwarded.
     fn count_request(&self);
@@ -58,6 +64,11 @@ impl Link {
     /// The node of a cluster that forwards the connection, if one does.
     pub(crate) fn forwarding_node(&self) -> Option<u64> {
         self.state.lock().forwarder.as_deref().map(Forwarder::node)
+    }
+
+    /// Whether the connection has ended with the node that forwarded it.
+    pub(crate) fn has_lost_forwarder(&self) -> bool {
+        matches!(&self.state.lock().closing, CloseState::Gone { code: 1006, reason } if reason == FORWARDER_LOST)
     }
 
     /// As [`hub::Listener::with_remote_socket`].

@@ -20,6 +20,10 @@ impl Forwarder for Node {
         1
     }
 
+    fn is_lost(&self) -> bool {
+        false
+    }
+
     fn count_request(&self) {}
 
     fn try_write_shared(&self, frames: &Bytes) -> bool {

@@ -7,7 +7,7 @@ use crate::shared::DrainPhase;
 /// Kept among the extensions of a session, which cost nothing until they are used.
 #[derive(Default)]
 struct Draining {
-    /// The node that forwards its connection stops, and it cannot be resumed.
+    /// The node that forwards its connection stops or is lost, and it cannot be resumed.
     sent_away: bool,
     /// One of its requests was refused. Later ones must not overtake it.
     refused: bool,
@@ -27,11 +27,11 @@ impl Session {
         })
     }
 
-    pub(super) fn mark_sent_away(&self) {
+    pub(crate) fn mark_sent_away(&self) {
         self.extensions().with(|draining: &mut Draining| draining.sent_away = !self.is_resumable());
     }
 
-    /// Whether this server stops, or the session ends because the node that forwards it does.
+    /// Whether this server stops, or the session ends with the node that forwards it.
     pub fn is_sent_away(&self) -> bool {
         self.shared.drain_phase() != DrainPhase::Running
             || self.extensions().with(|draining: &mut Draining| draining.sent_away)

@@ -8,7 +8,10 @@ import { connect, createServer } from 'node:net';
 import { afterEach, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 
+import { chromium } from 'playwright-core';
+
 import { Starling } from '../src/node.js';
+import { chromiumPath } from './chromium.js';
 import { CONFIG, Load } from './cluster-load.js';
 import { startServer, until } from './helper.js';
 import { Machines, skip } from './machines.js';
@@ -153,6 +156,35 @@ test('of two nodes that start with different clocks, the earliest possible time 
     for (const node of [1, 2]) machines.powerOn(node);
     await poll('its time is right', async () => Math.abs(Date.parse((await health()).timestamp) - Date.now()) < 60_000);
   }
+});
+
+test('an EventSource goes on after the cluster had no leader', { skip: skip || (!chromiumPath && 'no Chromium found') }, async () => {
+  const machines = await startMachines(3);
+  const staying = 1 + ((await machines.whole()) % 3);
+  const others = machines.numbers.filter((node) => node !== staying);
+  const publisher = new Starling(`ws://${machines.address(staying)}/ws`, { timeout: 0, backoffMax: 200 });
+  const browser = await chromium.launch({ executablePath: chromiumPath, args: ['--no-proxy-server'] });
+  cleanups.push(() => publisher.disconnect(), () => browser.close());
+  await publisher.connect();
+  const page = await browser.newPage();
+  // A browser drops its requests when a new network interface gets its address.
+  await poll('the page is there', () => page.goto(`http://${machines.address(staying)}/health`));
+  await page.evaluate(() => {
+    const heard = (globalThis.heard = []);
+    const events = new EventSource('/api/v1/topics/ledger:page/stream');
+    events.onmessage = ({ data }) => heard.push(JSON.parse(data).data);
+    return new Promise((resolve) => (events.onopen = resolve));
+  });
+  const hears = (all) => poll(`it has ${all}`, async () => (await page.evaluate(() => globalThis.heard.join())) === all);
+  await publisher.publish('ledger:page', 1);
+  await hears('1');
+  await Promise.all(others.map((node) => machines.end(node, 'SIGKILL')));
+  assert.equal((await page.waitForResponse(/stream/)).status(), 200);
+  const again = page.waitForRequest(/stream/);
+  others.forEach((node) => machines.powerOn(node));
+  assert.ok(await (await again).headerValue('last-event-id'));
+  await publisher.publish('ledger:page', 2);
+  await hears('1,2');
 });
 
 /** A balancer that knows nothing but TCP: each connection goes to the next node. */

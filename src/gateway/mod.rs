@@ -10,6 +10,7 @@ mod console;
 mod console_options;
 mod cors;
 mod demo_api;
+mod event_source;
 mod expect;
 mod follower;
 mod forwarded;
@@ -49,6 +50,7 @@ mod validators;
 
 pub use console::ConsolePort;
 pub use console_options::ConsoleOptions;
+pub(crate) use event_source::empty_event_stream;
 pub use forwarded::ForwardedConnections;
 pub use listen::{GatewayServer, listen};
 pub use metrics_port::MetricsPort;

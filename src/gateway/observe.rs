@@ -19,6 +19,7 @@ use serde_json::json;
 
 use super::client_address::client_address;
 use super::cors;
+use super::event_source::reported_status;
 use super::expect::BODY_BYTES_MAX;
 use super::http_connections::HttpConnection;
 use super::state::GatewayState;
@@ -62,7 +63,7 @@ pub(super) async fn observe<B: MessageBody + 'static>(
     });
     let mut response = polled.await?;
     let route = response.request().match_pattern().unwrap_or_else(|| "unknown".into());
-    let status = response.status().as_u16();
+    let status = reported_status(response.response()).as_u16();
     if let Some(socket) = response.request().conn_data::<Arc<HttpConnection>>() {
         socket.refused.store(has_body && status >= 400, Ordering::Relaxed);
     }

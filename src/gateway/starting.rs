@@ -15,6 +15,7 @@ use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 
+use super::empty_event_stream;
 use listener::{ListenError, TlsOptions};
 use store::AtlasMetrics;
 
@@ -166,7 +167,7 @@ async fn answer(mut client: impl AsyncRead + AsyncWrite + Unpin, metrics: &Atlas
         "HTTP/1.1 {status}\r\ncontent-type: application/json\r\ncontent-length: {}\r\nretry-after: 1\r\ncache-control: no-store\r\nconnection: close\r\n\r\n{body}",
         body.len()
     );
-    client.write_all(answer.as_bytes()).await?;
+    client.write_all(empty_event_stream(&head).unwrap_or(answer).as_bytes()).await?;
     client.shutdown().await
 }
 
@@ -199,6 +200,11 @@ mod tests {
                 assert!(answer.starts_with(&format!("HTTP/1.1 {status} ")), "{answer}");
                 assert!(answer.ends_with(r#"{"percent":42,"status":"starting"}"#), "{answer}");
             }
+        }
+        for (path, status) in [("/api/v1/topics/a:b/stream?since=x", "200"), ("/ready", "503")] {
+            let mut page = std::net::TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+            write!(page, "GET {path} HTTP/1.1\r\nAccept: text/event-stream\r\n\r\n").unwrap();
+            assert!(io::read_to_string(page).unwrap().starts_with(&format!("HTTP/1.1 {status} ")));
         }
         drop(starting);
         let _next = std::net::TcpStream::connect(listener.local_addr().unwrap()).unwrap();

@@ -8,7 +8,7 @@ use helios::client::{Client, ClientError, ClientOptions, ConnectError, Received}
 use helios::testing::{MockFrame, MockStarling, MockWebSocket, TestServer};
 use serde_json::json;
 
-use crate::http::get;
+use crate::http::{ask, get};
 use crate::wait::{PATIENCE, found};
 
 #[tokio::test]
@@ -97,4 +97,22 @@ async fn a_provider_can_make_the_requests_that_its_answer_needs() {
     let price = provider.request("demo:echo", &json!(7)).await.unwrap();
     provider.respond(&id, &price).await.unwrap();
     assert_eq!(caller.answer(&call).await.unwrap(), 7);
+}
+
+#[tokio::test]
+async fn an_event_source_gets_an_empty_stream_instead_of_503() {
+    let mut server = TestServer::start();
+    let mut peer = server.peer().await;
+    peer.send_request("demo:slow", Some(&json!({ "ms": 5_000 }))).await.unwrap();
+    peer.request("demo:echo", &json!(1)).await.unwrap();
+    let _drained = server.drain();
+    found("requests are refused", async || peer.request("demo:echo", &json!(1)).await.err()).await;
+    for path in ["/api/v1/topics/demo:a/stream", "/api/v1/topics/demo:*/stream"] {
+        assert_eq!(get(&server, path).await.0, 503);
+        let (status, _, body) = ask(&server, "GET", path, &[("accept", "text/event-stream")]).await;
+        assert_eq!((status, &*body), (200, ": the server is unavailable, try again\n"));
+    }
+    let metrics = get(&server, "/metrics").await.2;
+    let is_refusals = |line: &str| line.contains("/stream") && line.contains("503") && line.ends_with(" 4");
+    assert!(metrics.lines().any(is_refusals), "{metrics}");
 }

@@ -9,12 +9,12 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, ReadBuf};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf, sink};
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 
 /// How long a client may take to end its side once the leader has ended the other.
-pub(crate) const FAREWELL: Duration = Duration::from_secs(2);
+const FAREWELL: Duration = Duration::from_secs(2);
 
 /// How long one side may accept nothing. The leader has its own rules for slow readers, but cannot
 /// end a connection whose other half is stuck here.
@@ -40,6 +40,21 @@ enum Conversation {
     Answered(Instant),
     /// Only the leader can tell.
     WebSocket,
+}
+
+/// Answers the beginning of what a client has sent, and ends its connection.
+pub(crate) async fn refuse(
+    client: &mut (impl AsyncRead + AsyncWrite + Unpin),
+    answer: impl FnOnce(&[u8]) -> String,
+) -> io::Result<()> {
+    let mut request = Vec::with_capacity(8 * 1024);
+    // A silent client is answered too.
+    drop(timeout(PAUSE, client.read_buf(&mut request)).await);
+    client.write_all(answer(&request).as_bytes()).await?;
+    client.shutdown().await?;
+    // With a request unread, the client might see a reset instead of the refusal.
+    drop(timeout(FAREWELL, tokio::io::copy(client, &mut sink())).await);
+    Ok(())
 }
 
 /// Forwards everything until the leader ends the connection, or the client does and has its

@@ -12,7 +12,7 @@ use std::time::Duration;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::metrics::RaftServerMetrics;
 use store::Tenure;
-use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, copy, sink};
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::{Mutex, Semaphore, broadcast};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_util::sync::CancellationToken;
@@ -21,7 +21,7 @@ use crate::lease::LeaderLease;
 use crate::multiplex::{LinkDriver, MultiplexedLink, carry_to_leader};
 use crate::node::RaftNode;
 use crate::options::FollowerWrites;
-use crate::pipe::{self, FAREWELL};
+use crate::pipe;
 use crate::raft_types::{Member, RaftTypes};
 use crate::tcp::{Dialer, Stream, exchange};
 use crate::wire::{ClientPort, Departure, NodeRequest, NodeResponse};
@@ -200,7 +200,7 @@ impl Relay {
 
     /// Forwards a client to a port of the leader until either side ends the connection. Returns its
     /// stream if this node leads now. After `closing`, it ends once the client has its answer.
-    /// `refusal` is what the client is sent if there is no leader.
+    /// `refusal` answers the first bytes of the client if there is no leader.
     ///
     /// # Errors
     /// If the connection fails.
@@ -209,7 +209,7 @@ impl Relay {
         (mut client, address): (S, SocketAddr),
         port: ClientPort,
         closing: &CancellationToken,
-        refusal: impl Fn(&io::Error) -> String + Send,
+        refusal: impl Fn(&io::Error, &[u8]) -> String + Send,
     ) -> io::Result<Option<S>> {
         let (deadline, mut pause) = (Instant::now() + LEADER_WAIT, RETRY_MIN);
         loop {
@@ -237,10 +237,7 @@ impl Relay {
                 Err(error)
                     if Instant::now() >= deadline || closing.is_cancelled() || self.node.is_frozen() =>
                 {
-                    client.write_all(refusal(&error).as_bytes()).await?;
-                    client.shutdown().await?;
-                    // With a request unread, the client might see a reset instead of the refusal.
-                    drop(timeout(FAREWELL, copy(&mut client, &mut sink())).await);
+                    pipe::refuse(&mut client, move |request| refusal(&error, request)).await?;
                     return Ok(None);
                 }
                 Err(_) => {

@@ -18,6 +18,7 @@ use super::connection_limit::ConnectionLimit;
 use super::port_relay::refusal;
 use crate::app::shutdown::reconnect_window;
 use crate::gateway::GatewayOptions;
+use crate::gateway::empty_event_stream;
 
 /// How long a TLS handshake may take.
 const HANDSHAKE: Duration = Duration::from_secs(10);
@@ -121,7 +122,9 @@ impl Clients {
             None => Box::new(stream),
             Some(tls) => Box::new(timeout(HANDSHAKE, tls.accept(stream)).await??),
         };
-        let refusal = |error: &io::Error| refusal(port, error);
+        let refusal = |error: &io::Error, request: &[u8]| {
+            empty_event_stream(request).unwrap_or_else(|| refusal(port, error))
+        };
         match self.relay.forward((stream, address), port, &self.end, refusal).await? {
             Some(stream) => {
                 let client = Forwarded { stream, client: address, port, via: None };

@@ -40,7 +40,7 @@ impl ClientRelay for PortRelay {
         address: SocketAddr,
         closing: &'a CancellationToken,
     ) -> Forwarding<'a> {
-        let refusal = |error: &io::Error| refusal(ClientPort::Store, error);
+        let refusal = |error: &io::Error, _: &[u8]| refusal(ClientPort::Store, error);
         self.relay.forward((client, address), ClientPort::Store, closing, refusal).boxed()
     }
 

@@ -13,6 +13,7 @@ use tokio::time::timeout;
 
 use super::answer::{AnswerFormat, call_error, execute};
 use super::page;
+use crate::gateway::event_source::EVENTS;
 use crate::gateway::payload::{self, PayloadReadError};
 use crate::gateway::rest::{QUIET, begin_long_poll, disconnected};
 use crate::gateway::state::GatewayState;
@@ -23,8 +24,6 @@ use session::{Caller, SessionCaller};
 
 /// The longest body.
 const BODY_BYTES_MAX: usize = 1 << 20;
-
-const EVENTS: &str = "text/event-stream";
 
 /// A request in the query of a URL: objects are texts there.
 #[derive(Deserialize)]

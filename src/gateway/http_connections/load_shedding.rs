@@ -12,6 +12,7 @@ use serde_json::json;
 
 use super::memory::{MeteredBody, REQUEST_BYTES};
 use super::{HttpConnection, MemoryReservation};
+use crate::gateway::event_source::replace_unavailable;
 
 /// Paths that are also answered in reserved slots.
 const ALWAYS_ANSWERED: [&str; 5] = ["/health", "/livez", "/ready", "/readyz", "/metrics"];
@@ -43,6 +44,7 @@ pub(in super::super) async fn shed_load<B: MessageBody + 'static>(
     {
         response = response.into_response(too_many());
     }
+    response = replace_unavailable(response);
     if reserved {
         response.response_mut().head_mut().set_connection_type(ConnectionType::Close);
     }

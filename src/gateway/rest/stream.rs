@@ -13,9 +13,7 @@ use tokio::sync::mpsc;
 
 use super::answer::RestError;
 use super::request::RestRequest;
-
-/// The content type of the stream.
-pub(super) const EVENTS: &str = "text/event-stream";
+pub(super) use crate::gateway::event_source::EVENTS;
 
 /// A server-sent event.
 #[derive(JsonSchema)]

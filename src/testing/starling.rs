@@ -1,5 +1,4 @@
-//! A client for tests of applications: sends requests, waits for messages, and cuts its connection
-//! on request.
+//! A client for tests of applications: sends requests, waits for messages, cuts its connection.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -271,8 +270,9 @@ impl MockStarling {
     /// Reconnects and resumes the session with the state token and the current position.
     ///
     /// # Panics
-    /// If the server refuses the connection.
+    /// If the server refuses the connection, or the client is [`ClientOptions::plain`].
     pub async fn resume(&mut self) -> Resumed {
+        assert!(!self.options.plain, "a plain client resumes by `?recover=` and its token in the URL");
         let position = Some(self.position);
         let instance = Some(self.instance.clone());
         self.attempt += 1;

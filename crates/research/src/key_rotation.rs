@@ -6,6 +6,7 @@ use store::{Command, Condition, Expiry, Value};
 use crate::cipher::Cipher;
 use crate::error::ResearchError;
 use crate::records::{RecordStore, all};
+use crate::webhooks::outbox::OutboxEntry;
 use crate::{Delivery, Hypothesis, RecordedFailure, Research, Study, Webhook};
 
 /// Records that are looked at before others have their turn, and changed in one commit at most.
@@ -61,6 +62,7 @@ impl RecordStore {
             all::<Study>(),
             all::<Webhook>(),
             all::<Delivery>(),
+            all::<OutboxEntry>(),
         ];
         let Some(cipher) = &self.cipher else { return (Vec::new(), 0, None) };
         let (view, now_ms, mut commands, mut lost) = (self.view(), self.store.now_ms(), Vec::new(), 0);

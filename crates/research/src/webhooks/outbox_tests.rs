@@ -60,3 +60,16 @@ async fn an_entry_that_is_relayed_again_has_one_delivery_for_each_webhook() {
     assert_eq!((one.len(), other.len()), (1, 1));
     assert_ne!(one[0].id, other[0].id);
 }
+
+#[tokio::test]
+async fn an_entry_from_before_the_first_key_is_encrypted_too() {
+    let (_dir, research) = open();
+    add_webhook(&research).await;
+    let plain = RecordStore { cipher: None, ..research.webhooks.records.clone() };
+    let event = ResearchEvent::new("hypothesis.created", json!("secret"), None);
+    plain.write(Vec::from_iter(put(&plain, &event))).await.unwrap();
+    let is_readable = || stored(&research, "research:outbox:")[0].1.as_bytes().starts_with(b"{");
+    assert!(is_readable());
+    research.clone().rotate_keys().await;
+    assert!(!is_readable());
+}

@@ -9,7 +9,7 @@ use actix_web::http::header::{ACCEPT, CACHE_CONTROL};
 /// The content type of server-sent events.
 pub(super) const EVENTS: &str = "text/event-stream";
 
-/// A comment. An empty line after it could reset the id of the client's last event.
+/// The empty stream: an SSE comment. A blank line after it could reset the `Last-Event-ID`.
 const BODY: &str = ": the server is unavailable, try again\n";
 
 /// Marks a response that stands for a 503.
@@ -31,8 +31,8 @@ pub(super) fn replace_unavailable(response: ServiceResponse) -> ServiceResponse 
     response.into_response(empty.body(BODY))
 }
 
-/// The same where no HTTP server runs: the whole response, if `head` is the request of an
-/// `EventSource`. It has no data, so a page of any origin may read it.
+/// The empty stream as a raw response, for ports without an HTTP server; `None` unless `head` is
+/// the request of an `EventSource`. It has no data, so a page of any origin may read it.
 pub(crate) fn empty_event_stream(head: &[u8]) -> Option<String> {
     let mut headers = [httparse::EMPTY_HEADER; 96];
     let mut request = httparse::Request::new(&mut headers);
@@ -59,7 +59,7 @@ pub(super) fn reported_status<B>(response: &HttpResponse<B>) -> StatusCode {
     }
 }
 
-/// Only the streams of topics and studies count: they are meant to be opened again.
+/// Whether an `EventSource` requests the stream of a topic or a study, which it can open again.
 fn is_event_source(method: &str, path: &str, accept: Option<&str>) -> bool {
     method == "GET" && path.ends_with("/stream") && accept == Some(EVENTS)
 }

@@ -35,7 +35,7 @@ impl<T> RecordId<T> {
         Self(Uuid::from_u128(u128::from(ms & 0xFFFF_FFFF_FFFF) << 80), PhantomData)
     }
 
-    /// The id of what belongs to two records: always the same, and sorted like the first one.
+    /// Derives an id from two others, for use as an idempotency key. It sorts like `first`.
     pub(crate) fn of_pair<A, B>(first: RecordId<A>, second: RecordId<B>) -> Self {
         // The last 32 bits are random.
         Self(Uuid::from_u128(first.0.as_u128() ^ (second.0.as_u128() & 0xFFFF_FFFF)), PhantomData)

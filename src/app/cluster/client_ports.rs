@@ -17,8 +17,7 @@ use tokio_util::task::TaskTracker;
 use super::connection_limit::ConnectionLimit;
 use super::port_relay::refusal;
 use crate::app::shutdown::reconnect_window;
-use crate::gateway::GatewayOptions;
-use crate::gateway::empty_event_stream;
+use crate::gateway::{GatewayOptions, empty_event_stream};
 
 /// How long a TLS handshake may take.
 const HANDSHAKE: Duration = Duration::from_secs(10);

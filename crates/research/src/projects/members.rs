@@ -9,6 +9,7 @@ use crate::error::ResearchError;
 use crate::events::ResearchEvent;
 use crate::id::{RecordId, Time};
 use crate::profiles::{self, NotificationKind};
+use crate::records::RecordStore;
 
 const RESULTS_MAX: usize = 1_000;
 
@@ -27,29 +28,23 @@ impl Projects {
             return Err(ResearchError::invalid("role", "there is one owner: change ownerId of the project"));
         }
         let (user_id, name) = self.account(user)?;
-        self.edit_and_announce(
-            actor,
-            id,
-            ("project.member.set", ProjectRole::Admin),
-            move |records, project| {
-                project.invitations.retain(|it| it.user_id != user_id);
-                match project.collaborators.iter_mut().find(|it| it.user_id == user_id) {
-                    Some(known) if known.role == ProjectRole::Owner => {
-                        return Err(ResearchError::Conflict(
-                            "the owner keeps its role until another member owns it".to_owned(),
-                        ));
-                    }
-                    Some(known) => known.role = role,
-                    None => project.add_member(Collaborator { user_id: user_id.clone(), name, role })?,
+        let add = move |records: &RecordStore, project: &mut Project| {
+            project.invitations.retain(|it| it.user_id != user_id);
+            match project.collaborators.iter_mut().find(|it| it.user_id == user_id) {
+                Some(known) if known.role == ProjectRole::Owner => {
+                    return Err(ResearchError::Conflict(
+                        "the owner keeps its role until another member owns it".to_owned(),
+                    ));
                 }
-                let text = format!("You can work in the project {}", project.name);
-                let about = (&*id.to_string(), None);
-                let notifications =
-                    profiles::notify(records, [user_id], NotificationKind::Project, &text, about);
-                Ok(Announcement { notifications, event: None })
-            },
-        )
-        .await
+                Some(known) => known.role = role,
+                None => project.add_member(Collaborator { user_id: user_id.clone(), name, role })?,
+            }
+            let text = format!("You can work in the project {}", project.name);
+            let about = (&*id.to_string(), None);
+            let notifications = profiles::notify(records, [user_id], NotificationKind::Project, &text, about);
+            Ok(Announcement { notifications, event: None })
+        };
+        self.edit_and_announce(actor, id, ("project.member.set", ProjectRole::Admin), add).await
     }
 
     /// The id and the name of an account, by one of them.

@@ -19,7 +19,7 @@ use crate::{Actor, Domain, Project, Research, ResearchEvent, Run};
 #[path = "outbox_tests.rs"]
 mod tests;
 
-/// The most entries. Beyond that, events are logged as missed.
+/// The capacity of the outbox. Further events are dropped and logged.
 const ENTRIES_MAX: usize = 10_000;
 
 /// Entries that one commit deletes.
@@ -63,7 +63,7 @@ pub(crate) fn put(records: &RecordStore, event: &ResearchEvent) -> Option<Comman
     put_entry(records, || OutboxEntry::Event(StoredEvent::new(event.clone(), records)))
 }
 
-/// The same for the change of the leaderboard that a run causes.
+/// The command that adds the leaderboard event of a run, if there are webhooks.
 pub(crate) fn put_leaderboard(records: &RecordStore, run: &Run) -> Option<Command> {
     put_entry(records, || OutboxEntry::Leaderboard { domain: run.domain, algorithm: run.algorithm.clone() })
 }

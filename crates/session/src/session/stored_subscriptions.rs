@@ -41,7 +41,7 @@ impl Session {
     fn discard_subscription(&self, topic: &str) {
         self.subscriptions.0.lock().get_or_insert_default().changed.insert(topic.into());
         self.schedule_write();
-        // Other peers miss the topic in `hello`.
+        // A peer with extensions subscribes again, because `hello` does not list the topic.
         if !self.dialect().extensions {
             self.notify_subscription_ended(topic);
         }

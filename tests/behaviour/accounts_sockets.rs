@@ -88,10 +88,13 @@ async fn a_session_does_not_change_hands() {
     assert_eq!(peer.request("auth:me", &json!({})).await.unwrap()["username"], "bob");
 }
 
+/// Tokens expire at a whole second, so this leaves at least two seconds to use one.
+const SHORT_LIFETIME: DurationOption = DurationOption::secs(3);
+
 #[tokio::test]
 async fn a_token_that_ends_is_reported_and_refreshed_without_a_reconnect() {
     let server = server_with(|config| {
-        config.auth.access_lifetime = DurationOption::secs(1);
+        config.auth.access_lifetime = SHORT_LIFETIME;
         config.auth.grace = DurationOption::secs(30);
     });
     let given = logged_in(&server, "ann").await;
@@ -111,7 +114,7 @@ async fn a_token_that_ends_is_reported_and_refreshed_without_a_reconnect() {
 #[tokio::test]
 async fn a_token_that_ends_and_is_not_replaced_closes_the_socket_and_keeps_the_session() {
     let server = server_with(|config| {
-        config.auth.access_lifetime = DurationOption::secs(1);
+        config.auth.access_lifetime = SHORT_LIFETIME;
         config.auth.grace = DurationOption::secs(1);
     });
     let given = logged_in(&server, "ann").await;
@@ -138,7 +141,7 @@ async fn a_token_that_ends_and_is_not_replaced_closes_the_socket_and_keeps_the_s
 #[tokio::test]
 async fn plain_peers_are_closed_when_their_token_ends() {
     let server = server_with(|config| {
-        config.auth.access_lifetime = DurationOption::secs(2);
+        config.auth.access_lifetime = SHORT_LIFETIME;
         config.auth.grace = DurationOption::secs(0);
     });
     let token = text(&logged_in(&server, "ann").await["accessToken"]);

@@ -91,7 +91,7 @@ async fn a_silent_connection_is_closed_if_that_is_configured() {
     let server = TestServer::start_with(
         |config| {
             config.atlas.listen = "127.0.0.1:0".into();
-            config.atlas.idle_timeout = DurationOption::millis(50);
+            config.atlas.idle_timeout = DurationOption::secs(2);
         },
         |builder| builder,
     );

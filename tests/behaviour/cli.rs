@@ -187,7 +187,7 @@ async fn the_demo_opens_what_its_examples_need_and_nothing_else() {
 async fn sigterm_finishes_requests_and_a_second_signal_ends_at_once() {
     let mut process = Process::start("sigterm", &["serve", "--demo"]);
     let mut peer = Client::connect(&process.url, &ClientOptions::default()).await.unwrap();
-    let slow = peer.send_request("demo:slow", Some(&json!({"ms": 400, "value": "kept"}))).await.unwrap();
+    let slow = peer.send_request("demo:slow", Some(&json!({"ms": 2_000, "value": "kept"}))).await.unwrap();
     peer.request("demo:echo", &json!(1)).await.unwrap();
     process.signal("-TERM");
     assert_eq!(peer.answer(&slow).await.unwrap(), json!("kept"));

@@ -137,7 +137,9 @@ async fn members_of_a_group_still_choose_what_they_get() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_slow_reader_on_a_follower_is_closed_and_the_others_on_its_link_miss_nothing() {
-    let cluster = Cluster::start("serve", NEWS);
+    // On a busy machine, a missing pong would close it first.
+    let cluster =
+        Cluster::start("serve", &NEWS.replace("[connections]", "[connections]\nping_interval = \"10m\""));
     let leader = cluster.leader();
     let url = cluster.url((leader + 1) % 3);
     cluster.serves((leader + 1) % 3);

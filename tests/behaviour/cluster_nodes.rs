@@ -145,6 +145,7 @@ impl Cluster {
             .env("HELIOS__ATLAS__LISTEN", &member.clients)
             .env("HELIOS__GATEWAY__LISTEN", &member.web)
             .env("HELIOS__TELEMETRY__LISTEN", &member.metrics)
+            .env("HELIOS__AUTH__BCRYPT_COST", "4")
             .env("HELIOS_ADMIN_USER", "admin")
             .env("HELIOS_ADMIN_PASSWORD", ADMIN_PASSWORD)
             .envs(member.environment.clone())

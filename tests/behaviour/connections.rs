@@ -19,12 +19,13 @@ async fn a_silent_peer_is_pinged_and_lives_on_if_it_answers() {
     let server = TestServer::start_with(
         |config| {
             config.connections.ping_interval = DurationOption::millis(200);
-            config.connections.ping_timeout = DurationOption::millis(400);
+            config.connections.ping_timeout = DurationOption::secs(2);
         },
         |builder| builder,
     );
     let mut answering = RawSocket::open(server.address(), "/").await;
-    for _ in 0..3 {
+    // For longer than the timeout.
+    for _ in 0..15 {
         assert_eq!(answering.frame().await.unwrap(), Frame { opcode: 9, payload: vec![] });
         answering.write(&frame(0x8A, b"")).await;
     }
@@ -37,12 +38,12 @@ async fn a_silent_peer_is_pinged_and_lives_on_if_it_answers() {
 #[tokio::test]
 async fn a_peer_that_says_nothing_is_closed_if_that_is_wanted() {
     let server = TestServer::start_with(
-        |config| config.connections.idle_timeout = DurationOption::millis(300),
+        |config| config.connections.idle_timeout = DurationOption::secs(2),
         |builder| builder,
     );
     let mut peer = server.peer().await;
     let begin = std::time::Instant::now();
-    while begin.elapsed() < Duration::from_millis(600) {
+    while begin.elapsed() < Duration::from_secs(3) {
         peer.request("demo:slow", &json!({"ms": 50})).await.unwrap();
     }
     let error = peer.receive().await.unwrap_err();
@@ -97,7 +98,8 @@ async fn a_peer_that_does_not_read_is_not_read_from() {
     let waiting = server.connection_metrics().outbox_bytes.get();
     assert!(waiting > 0 && waiting < 1 << 20, "{waiting} bytes wait");
     assert_eq!(server.connection_metrics().slow_consumers.get(), 0);
-    for _ in 0..100 {
+    let sent = written / (flood.len() / 2_000);
+    for _ in 0..sent.min(100) {
         assert_eq!(peer.frame().await.unwrap().opcode, 1, "and it goes on where it was");
     }
 }

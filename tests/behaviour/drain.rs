@@ -9,22 +9,20 @@ use helios::testing::{MockFrame, MockStarling, MockWebSocket, TestServer};
 use serde_json::json;
 
 use crate::http::{ask, get};
-use crate::wait::{PATIENCE, found};
+use crate::wait::{PATIENCE, found, gated_server};
 
 #[tokio::test]
 async fn peers_are_told_requests_are_finished_and_everybody_is_closed() {
-    let mut server = TestServer::start_with(
-        |config| config.gateway.drain_window = DurationOption::millis(700),
-        |builder| builder,
-    );
+    let (mut server, gate) = gated_server(|config| config.gateway.drain_window = DurationOption::millis(700));
     let (mut ours, mut existing) = (server.peer().await, server.plain_peer().await);
-    let slow = existing.send_request("demo:slow", Some(&json!({"ms": 600, "value": "done"}))).await.unwrap();
+    let slow = existing.send_request("gated:echo", Some(&json!("done"))).await.unwrap();
     existing.request("demo:echo", &json!(1)).await.unwrap();
     let drained = server.drain();
 
     let Received::Notification { topic, data, .. } = ours.receive().await.unwrap() else { panic!() };
     assert_eq!(topic, "system:draining");
     assert!(data["reconnect_after_ms"].as_u64().unwrap() <= 700, "{data}");
+    assert_eq!(ours.request("demo:echo", &json!(2)).await.unwrap(), json!(2), "still served");
     assert_eq!(get(&server, "/ready").await.0, 503);
     assert_eq!(get(&server, "/health").await.0, 200);
     match Client::connect(server.ws_url(), &ClientOptions::default()).await {
@@ -33,8 +31,8 @@ async fn peers_are_told_requests_are_finished_and_everybody_is_closed() {
         }
         other => panic!("{other:?}"),
     }
-    assert_eq!(ours.request("demo:echo", &json!(2)).await.unwrap(), json!(2), "still served");
 
+    gate.add_permits(1);
     assert_eq!(existing.answer(&slow).await.unwrap(), json!("done"), "an accepted request is answered");
     for peer in [&mut ours, &mut existing] {
         assert!(matches!(peer.receive().await.unwrap_err(), ClientError::Closed(Some(1012))));
@@ -101,9 +99,9 @@ async fn a_provider_can_make_the_requests_that_its_answer_needs() {
 
 #[tokio::test]
 async fn an_event_source_gets_an_empty_stream_instead_of_503() {
-    let mut server = TestServer::start();
+    let (mut server, gate) = gated_server(|config| config.gateway.drain_timeout = DurationOption::secs(60));
     let mut peer = server.peer().await;
-    peer.send_request("demo:slow", Some(&json!({ "ms": 5_000 }))).await.unwrap();
+    peer.send_request("gated:echo", Some(&json!(1))).await.unwrap();
     peer.request("demo:echo", &json!(1)).await.unwrap();
     let _drained = server.drain();
     found("requests are refused", async || peer.request("demo:echo", &json!(1)).await.err()).await;
@@ -115,4 +113,5 @@ async fn an_event_source_gets_an_empty_stream_instead_of_503() {
     let metrics = get(&server, "/metrics").await.2;
     let is_refusals = |line: &str| line.contains("/stream") && line.contains("503") && line.ends_with(" 4");
     assert!(metrics.lines().any(is_refusals), "{metrics}");
+    gate.add_permits(1);
 }

@@ -23,7 +23,7 @@ async fn a_job_that_takes_its_workers_down_waits_between_its_attempts() {
     let mut worker = MockStarling::connect(server.ws_url()).await;
     worker.request("jobs:work", json!({ "worker": "w", "concurrency": 1 })).await.unwrap();
     let id = enqueue(&mut boss, "a", json!({ "maxAttempts": 3 })).await;
-    until("it is leased", || server.store().view().count(b"queue:leased:") == 1).await;
+    worker.expect_notification("jobs:lease").await;
     worker.request("starling:end", Value::Null).await.unwrap();
     worker.cut();
     let waiting = async || {
@@ -33,7 +33,7 @@ async fn a_job_that_takes_its_workers_down_waits_between_its_attempts() {
     let lost = found("its worker is gone", waiting).await;
     assert_eq!(lost["error"], "its worker is gone", "{lost}");
     assert!(lost["runAt"].is_u64(), "it is not tried again at once: {lost}");
-    assert_eq!(server.metrics().group::<helios::jobs::JobMetrics>().failed.get(), 1);
+    until("it is counted", || server.metrics().group::<helios::jobs::JobMetrics>().failed.get() == 1).await;
 }
 
 #[tokio::test]
@@ -103,7 +103,7 @@ async fn why_a_job_was_called_off_is_kept_and_bounded() {
 async fn a_worker_with_a_login_works_on_when_its_token_ends() {
     let server = server_with(|config| {
         (config.auth.access_lifetime, config.auth.grace) =
-            (DurationOption::secs(2), DurationOption::millis(0));
+            (DurationOption::secs(5), DurationOption::millis(0));
     });
     let file = tempfile::NamedTempFile::new().unwrap();
     let path = file.path().to_str().unwrap().to_owned();

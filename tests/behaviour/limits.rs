@@ -6,7 +6,7 @@ use helios::client::{Client, ClientOptions, ConnectError};
 use helios::config::Config;
 use helios::testing::{MockStarling, TestServer};
 
-use crate::wait::{found, until};
+use crate::wait::until;
 
 fn limited(configure: impl FnOnce(&mut Config)) -> TestServer {
     TestServer::start_with(configure, |builder| builder)
@@ -76,36 +76,29 @@ async fn one_address_takes_no_more_than_its_share() {
 
 #[tokio::test]
 async fn connections_come_no_faster_than_allowed() {
-    let server = limited(|config| config.connections.per_second = 2);
-    let mut peers = vec![server.peer().await, server.peer().await];
-    let mut refusals = 0;
-    let third = async || match Client::connect(server.ws_url(), &ClientOptions::default()).await {
-        Ok(peer) => Some(peer),
-        Err(ConnectError::Refused { status, headers, .. }) => {
-            assert_eq!(status.as_u16(), 429);
-            assert_eq!(headers["retry-after"], "1");
-            refusals += 1;
-            None
-        }
-        Err(other) => panic!("{other:?}"),
-    };
-    peers.push(found("there is room again", third).await);
-    assert!(refusals > 0);
-    assert_eq!(count(&server, "rate"), refusals);
+    let clock = helios::base::Clock::manual(1_795_000_000_000);
+    let its = clock.clone();
+    let server = TestServer::start_with(|it| it.connections.per_second = 2, |builder| builder.clock(its));
+    let _peers = [server.peer().await, server.peer().await];
+    let (status, after, _) = refused(&server).await;
+    assert_eq!((status, after.as_deref(), count(&server, "rate")), (429, Some("1"), 1));
+    clock.advance_ms(500);
+    server.peer().await;
 }
 
 #[tokio::test]
 async fn a_handshake_that_takes_too_long_is_given_up() {
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    // Before the start: the deadline comes from a clock that actix updates twice a second.
+    let begin = std::time::Instant::now();
     let server =
-        limited(|config| config.connections.handshake_timeout = helios::base::DurationOption::millis(300));
+        limited(|config| config.connections.handshake_timeout = helios::base::DurationOption::secs(2));
     let mut stream = tokio::net::TcpStream::connect(server.address()).await.unwrap();
     stream.write_all(b"GET /ws HTTP/1.1\r\nHost: localhost\r\nUpgrade: web").await.unwrap();
-    let begin = std::time::Instant::now();
     let mut answer = Vec::new();
     tokio::time::timeout(crate::wait::PATIENCE, stream.read_to_end(&mut answer)).await.unwrap().unwrap();
     let text = String::from_utf8_lossy(&answer);
     assert!(text.starts_with("HTTP/1.1 408"), "{text}");
-    assert!(begin.elapsed() >= std::time::Duration::from_millis(250));
+    assert!(begin.elapsed() >= Duration::from_secs(2));
     assert_eq!(server.starlings().count(), 0);
 }

@@ -8,6 +8,7 @@ use helios::testing::TestServer;
 use serde_json::{Value, json};
 
 use crate::raw::{RawSocket, frame};
+use crate::wait::gated_server;
 
 const ID: &str = "E996F0D2-4115-4a64-b77f-e4ae77b0808c";
 
@@ -188,15 +189,16 @@ async fn big(_: Context, bytes: usize) -> Result<String, MethodError> {
 
 #[tokio::test]
 async fn unanswered_requests_are_bounded() {
-    let server = TestServer::start_with(|config| config.connections.requests_max = 3, |builder| builder);
+    let (server, gate) = gated_server(|config| config.connections.requests_max = 3);
     let mut peer = server.plain_peer().await;
     let mut ids = Vec::new();
     for _ in 0..4 {
-        ids.push(peer.send_request("demo:slow", Some(&json!({"ms": 300, "value": 1}))).await.unwrap());
+        ids.push(peer.send_request("gated:echo", Some(&json!(1))).await.unwrap());
     }
     let Received::Response { id, result: Err(error), .. } = peer.receive().await.unwrap() else { panic!() };
     assert_eq!((id, error.code.as_str()), (ids[3].to_string(), "REQUEST_LIMIT_EXCEEDED"));
     assert_eq!(error.details, json!({"limit": 3}));
+    gate.add_permits(3);
     for id in &ids[..3] {
         assert_eq!(peer.answer(id).await.unwrap(), json!(1));
     }

@@ -19,7 +19,7 @@ use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 
 use crate::rest::with;
-use crate::wait::until;
+use crate::wait::{gated_server, until};
 
 fn server(build: impl FnOnce(HeliosBuilder) -> HeliosBuilder + Send + 'static) -> TestServer {
     TestServer::start_with(|_| {}, build)
@@ -253,18 +253,12 @@ async fn a_caller_over_http_is_told_that_a_method_needs_a_session() {
 
 #[tokio::test]
 async fn calls_run_side_by_side_and_answers_come_as_they_are_done() {
-    let server = TestServer::start();
+    let (server, gate) = gated_server(|_| {});
     let mut peer = server.peer().await;
-    let slow = peer.send_request("demo:slow", Some(&json!({"ms": 200, "value": "slow"}))).await.unwrap();
-    let fast = peer.send_request("demo:slow", Some(&json!({"ms": 1, "value": "fast"}))).await.unwrap();
-    let order: Vec<String> = [peer.receive().await.unwrap(), peer.receive().await.unwrap()]
-        .into_iter()
-        .map(|received| match received {
-            Received::Response { id, .. } => id,
-            other => panic!("{other:?}"),
-        })
-        .collect();
-    assert_eq!(order, [fast.to_string(), slow.to_string()]);
+    let slow = peer.send_request("gated:echo", Some(&json!("slow"))).await.unwrap();
+    assert_eq!(peer.request("demo:slow", &json!({"ms": 1, "value": "fast"})).await.unwrap(), "fast");
+    gate.add_permits(1);
+    assert_eq!(peer.answer(&slow).await.unwrap(), "slow");
 }
 
 #[tokio::test]

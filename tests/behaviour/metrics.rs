@@ -63,13 +63,11 @@ async fn every_metric_moves() {
     ] {
         peer.send_text(envelope(&rest)).await.unwrap();
     }
-    let slow = peer.send_request("demo:slow", Some(&json!({"ms": 300}))).await.unwrap();
-    until("it runs", || server.connection_metrics().in_flight.get() == 1).await;
-    assert_eq!(page(&server).await["helios_requests_in_flight"], 1.0);
-    peer.answer(&slow).await.unwrap();
     let call = peer.send_request("demo:callme", Some(&json!({"method": "a:b"}))).await.unwrap();
     let received = peer.expect(|it| matches!(it, helios::client::Received::Request { .. })).await.unwrap();
     let helios::client::Received::Request { id: called, .. } = received else { panic!() };
+    until("it runs", || server.connection_metrics().in_flight.get() == 1).await;
+    assert_eq!(page(&server).await["helios_requests_in_flight"], 1.0);
     peer.respond(&called, &json!(1)).await.unwrap();
     peer.answer(&call).await.unwrap();
     RawSocket::refused(server.address(), &crate::raw::handshake("/metrics", "")).await;

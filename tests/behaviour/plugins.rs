@@ -218,7 +218,11 @@ fn build_example() -> PathBuf {
     assert!(built.status.success(), "{}", String::from_utf8_lossy(&built.stderr));
     let plugins = target.join("plugins");
     std::fs::create_dir_all(plugins.join("lab")).unwrap();
-    std::fs::copy(source.join("plugin.json"), plugins.join("lab/plugin.json")).unwrap();
+    let mut manifest: Value =
+        serde_json::from_slice(&std::fs::read(source.join("plugin.json")).unwrap()).unwrap();
+    // The interpreter is slow without optimization.
+    manifest["decision_timeout_ms"] = json!(5_000);
+    std::fs::write(plugins.join("lab/plugin.json"), manifest.to_string()).unwrap();
     let module = target.join("wasm32-unknown-unknown/release/lab.wasm");
     std::fs::copy(module, plugins.join("lab/plugin.wasm")).unwrap();
     plugins

@@ -14,7 +14,7 @@ fn by_id() -> TestServer {
     TestServer::start_with(
         |config| {
             config.connections.proxy = ProxyMode::ById;
-            config.connections.proxy_timeout = DurationOption::millis(400);
+            config.connections.proxy_timeout = DurationOption::secs(2);
         },
         |builder| builder,
     )

@@ -191,7 +191,9 @@ async fn a_user_has_room_for_so_many_records_and_gets_it_back() {
 
 #[tokio::test]
 async fn a_study_that_is_deleted_while_it_runs_does_not_come_back() {
-    let server = open();
+    // Its experiments take eight seconds.
+    let server =
+        TestServer::start_with(|it| it.research.budget = DurationOption::millis(100), |builder| builder);
     let mut peer = server.peer().await;
     let ask = json!({ "topic": "better tables", "domain": "nas", "numHypotheses": 20 });
     let study = peer.request("research:startStudy", &ask).await.unwrap();

@@ -13,7 +13,7 @@ use helios::testing::{MockStarling, TestProxy, TestServer};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 
-use crate::wait::{slow_disk, until};
+use crate::wait::{gated_server, slow_disk, until};
 
 /// The options of a peer that shows a token.
 fn showing(token: &str, way: TokenPlacement, plain: bool) -> ClientOptions {
@@ -54,17 +54,18 @@ fn failure(error: ClientError) -> CallFailure {
 
 #[tokio::test]
 async fn an_existing_client_comes_back_by_its_url_and_gets_what_it_missed() {
-    let server = TestServer::start();
+    let (server, gate) = gated_server(|_| {});
     let mut peer = server.plain_peer().await;
     let token = token(&mut peer).await;
     let id = only(&server).id();
-    peer.send_request("demo:slow", Some(&json!({"ms": 150, "value": "late"}))).await.unwrap();
+    peer.send_request("gated:echo", Some(&json!("late"))).await.unwrap();
     until("it runs", || server.connection_metrics().in_flight.get() == 1).await;
     drop(peer);
     away(&server).await;
     for n in 0..3 {
         only(&server).notify("news", &n).unwrap();
     }
+    gate.add_permits(1);
     until("it has run", || server.connection_metrics().in_flight.get() == 0).await;
     let mut peer = server.connect(&showing(&token, TokenPlacement::Url, true)).await;
     for n in 0..3 {
@@ -257,10 +258,10 @@ async fn two_tabs_with_one_token_are_distinguished() {
         let resume = Resume { token: ann.token().to_owned(), instance, ..Resume::default() };
         let options = ClientOptions { resume: Some(resume), ..ClientOptions::default() };
         // The first tab is there and answers pings, so the second one does not get its session.
-        let (mut second, _) = tokio::join!(server.connect(&options), async {
-            let _ = tokio::time::timeout(Duration::from_millis(500), ann.peer().expect(|_| false)).await;
-        });
-        let (_, hello) = next(&mut second).await;
+        let (_, hello) = tokio::select! {
+            hello = async { next(&mut server.connect(&options).await).await } => hello,
+            ended = ann.peer().expect(|_| false) => panic!("{ended:?}"),
+        };
         assert_eq!(hello["recovery"]["reason"], "in_use");
         assert_eq!(ann.request("demo:echo", json!(1)).await.unwrap(), 1);
     }
@@ -430,11 +431,11 @@ async fn a_request_that_comes_again_runs_once() {
         ann.peer().send_text(request(id, 0)).await.unwrap();
         assert_eq!(answer(&mut ann, id).await, 1, "the first answer again");
         let slow = "11111111-2222-4333-8444-666666666666";
-        ann.peer().send_text(request(slow, 200)).await.unwrap();
+        ann.peer().send_text(request(slow, 2_000)).await.unwrap();
         until("it runs", || runs.load(Ordering::SeqCst) == 2).await;
         ann.cut();
         ann.resume().await;
-        ann.peer().send_text(request(slow, 200)).await.unwrap();
+        ann.peer().send_text(request(slow, 2_000)).await.unwrap();
         assert_eq!(answer(&mut ann, slow).await, 2, "it joins the one that runs");
         assert_eq!(runs.load(Ordering::SeqCst), 2, "durable: {durable}");
         let repeats = server.metrics().group::<helios::session::SessionMetrics>().repeats.clone();
@@ -553,7 +554,7 @@ async fn the_life_of_a_session_is_reported_once_for_each_event() {
     let seen: Arc<Mutex<Vec<String>>> = Arc::default();
     let reported = Arc::clone(&seen);
     let server = TestServer::start_with(
-        |config| config.sessions.disconnection_ttl = DurationOption::millis(200),
+        |config| config.sessions.disconnection_ttl = DurationOption::secs(2),
         move |builder| {
             builder.on_session(move |_, event| {
                 let detail = match event {
@@ -603,7 +604,9 @@ async fn sessions_beyond_the_limit_do_not_wait() {
     for _ in 0..3 {
         peers.push(MockStarling::connect(server.ws_url()).await);
     }
-    for peer in &mut peers {
+    let waiting = server.metrics().group::<helios::session::SessionMetrics>().disconnected.clone();
+    for (before, peer) in (0..).zip(&mut peers) {
+        until("the others wait", || waiting.get() == before).await;
         peer.cut();
     }
     until("one has ended", || server.starlings().filter(|_| true).len() == 2).await;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
-use helios::base::{ByteSize, DurationOption};
+use helios::base::{ByteSize, Clock, DurationOption};
 use helios::client::{Client, ClientError, ClientOptions, PublicationDetails, Received};
 use helios::dispatch::{Context, MethodError};
 use helios::hub::{Access, NamespaceOptions, SlowPolicy};
@@ -549,7 +549,7 @@ async fn length_rate_and_number_are_bounded() {
             config.topics.namespaces.insert("tight".into(), rules);
             config.topics.subscriptions_max = 2;
         },
-        |builder| builder,
+        |builder| builder.clock(Clock::manual(1_795_000_000_000)),
     );
     let mut ann = server.peer().await;
     let params = |length: usize| json!({ "topic": "tight:a", "data": "x".repeat(length) });
@@ -778,7 +778,7 @@ async fn looking_at_a_topic_does_not_make_one() {
 
 #[tokio::test]
 async fn history_ends_with_its_age_and_idle_topics_are_forgotten() {
-    let rules = NamespaceOptions { history_age: DurationOption::millis(300), ..NamespaceOptions::open() };
+    let rules = NamespaceOptions { history_age: DurationOption::secs(2), ..NamespaceOptions::open() };
     let server = TestServer::start_with(
         |config| {
             config.topics.namespaces.insert("brief".into(), rules);

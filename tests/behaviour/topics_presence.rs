@@ -107,7 +107,7 @@ async fn a_reload_is_no_leave() {
 
 #[tokio::test]
 async fn who_was_cut_and_comes_back_was_there_all_the_time() {
-    let server = server(DurationOption::millis(500));
+    let server = server(DurationOption::secs(2));
     let mut ann = user(&server, "ann").await;
     enter(&mut ann, "room:a").await;
     difference(&mut ann).await;

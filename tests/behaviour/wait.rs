@@ -5,8 +5,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
+use helios::config::Config;
+use helios::dispatch::Context;
 use helios::store::{Command, ReadOp, StoreWork};
 use helios::testing::TestServer;
+use serde_json::Value;
+use tokio::sync::Semaphore;
 
 /// The longest that any condition may take to come true.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
@@ -47,4 +51,18 @@ pub(crate) async fn slow_disk(server: &TestServer) -> mpsc::Sender<()> {
     std::thread::spawn(move || store.run_all_blocking(vec![StoreWork::One(Command::Read(read))]));
     until("the writer is held", || held.load(Ordering::SeqCst)).await;
     release
+}
+
+/// A server with the method `gated:echo`. Each call waits until the test adds a permit.
+pub(crate) fn gated_server(configure: impl FnOnce(&mut Config)) -> (TestServer, Arc<Semaphore>) {
+    let gate = Arc::new(Semaphore::new(0));
+    let permits = Arc::clone(&gate);
+    let echo = move |_: Context, value: Value| {
+        let permit = Arc::clone(&permits).acquire_owned();
+        async move {
+            permit.await.unwrap().forget();
+            Ok(value)
+        }
+    };
+    (TestServer::start_with(configure, |builder| builder.method("gated:echo", echo)), gate)
 }

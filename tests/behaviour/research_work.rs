@@ -1,6 +1,9 @@
 //! Long work of the research workspace: files in the background, studies with a universe of their
 //! own, benchmarks; and what it does with many records.
 
+use std::collections::HashSet;
+
+use futures_util::future::join_all;
 use helios::base::DurationOption;
 use helios::client::{Client, ClientOptions};
 use helios::config::Config;
@@ -118,11 +121,15 @@ async fn a_benchmark_that_is_asked_for_twice_runs_once() {
         assert_eq!(status, 202, "{answer}");
         answer["data"]["jobs"].clone()
     };
-    let first = asked(&ann).await;
-    assert_eq!(
-        (first.as_array().unwrap().len(), &asked(&ann).await, &asked(&root).await),
-        (3, &first, &first)
-    );
+    let mut jobs = HashSet::new();
+    // Also while its jobs finish.
+    found("nothing is missing", async || {
+        let answers = join_all([&ann, &root].repeat(4).into_iter().map(|token| asked(token))).await;
+        jobs.extend(answers.iter().flat_map(|ids| ids.as_array().unwrap()).map(text));
+        answers.contains(&json!([])).then_some(())
+    })
+    .await;
+    assert_eq!(jobs.len(), 3);
     // It runs every algorithm, which says nothing of what Ann works with.
     let http = with(&server, &ann);
     assert_eq!(http.patch("/api/v1/users/me/profile", json!({ "domains": ["nas"] })).await.0, 200);

@@ -1,6 +1,7 @@
 //! Runs: algorithms on instances, measured by this server. A run is requested as a job; its worker
 //! computes the objective anew before it keeps anything, so nobody can report a result.
 
+mod benchmark;
 mod events;
 mod figures;
 mod instances;
@@ -29,14 +30,12 @@ pub(crate) use {leaderboard::leaderboard_tests::measured_runs, work::insert_runs
 
 use self::run::quality;
 use crate::actor::Actor;
-use crate::domains::Domain;
 use crate::error::ResearchError;
 use crate::id::RecordId;
 use crate::metrics::ResearchMetrics;
 use crate::options::ResearchOptions;
-use crate::problems::names;
 use crate::records::{self, RecordStore};
-use crate::solvers::{ALGORITHMS, Budget, algorithm_by_id};
+use crate::solvers::{Budget, algorithm_by_id};
 use jobs::{Deduplication, JobId, JobOwner, JobQueue, NewJob};
 use store::{Command, Value, View};
 
@@ -89,36 +88,6 @@ impl Runs {
         self.enqueue(actor, &work, None).await
     }
 
-    /// Requests what is missing for a complete leaderboard of a domain: each algorithm on each
-    /// instance, with ten seeds and the same budget. Returns the jobs; what waits already is not
-    /// queued again.
-    ///
-    /// # Errors
-    /// If there is no queue, or it is full.
-    pub async fn benchmark(&self, actor: &Actor, domain: Domain) -> Result<Vec<JobId>, ResearchError> {
-        let (board, machine) = (self.board(), work::machine());
-        let mut jobs = Vec::new();
-        self.note(actor, "benchmark.request", format!("domain:{}", domain.as_str()), json!({})).await?;
-        for (instance, _) in names().filter(|(_, of)| *of == domain) {
-            let kind = self.instance(&self.records.view(), instance)?.kind();
-            for algorithm in ALGORITHMS.iter().filter(|it| it.solves.contains(&kind)) {
-                if let Some((first, last)) = board.missing_seeds(algorithm.id, instance, &machine) {
-                    let request = RunRequest {
-                        algorithm: algorithm.id.to_owned(),
-                        instance: instance.to_owned(),
-                        seed: first,
-                        runs: last - first + 1,
-                        budget: None,
-                    };
-                    let id = format!("{} {instance} {first} {last}", algorithm.id);
-                    let dedup = Deduplication { id, lifetime_ms: None, reject: false, release: true };
-                    jobs.push(self.enqueue(actor, &self.checked(actor, request)?, Some(dedup)).await?);
-                }
-            }
-        }
-        Ok(jobs)
-    }
-
     /// Writes a line of the audit log.
     async fn note(
         &self,
@@ -166,11 +135,13 @@ impl Runs {
         Ok(work::Measurement { request, budget, by: actor.name.clone() })
     }
 
+    /// Enqueues the job of a measurement. That of a benchmark comes with its deduplication, and
+    /// with a command that aborts the commit if it is no longer needed.
     async fn enqueue(
         &self,
         actor: &Actor,
         work: &work::Measurement,
-        dedup: Option<Deduplication>,
+        once: Option<(Deduplication, Command)>,
     ) -> Result<JobId, ResearchError> {
         let queue = self.queue.as_ref().ok_or(ResearchError::NoJobs)?;
         let id = RecordId::generate();
@@ -178,6 +149,7 @@ impl Runs {
         let payload = payload.map_err(|error| ResearchError::invalid("request", error))?;
         let kind = RUN_JOB.parse().map_err(|error| ResearchError::invalid("type", error))?;
         let owner = JobOwner { subject: actor.subject.clone(), grants: actor.grants.clone() };
+        let (dedup, guard) = once.unzip();
         // Jobs are compared with those of the same name: a benchmark is the same whoever asks for
         // it.
         let benchmark = dedup.is_some();
@@ -188,7 +160,7 @@ impl Runs {
         // none.
         let until = self.records.store.now_ms() + REQUESTS_KEPT_MS;
         let request = self.records.put_until(records::key(id), work, until);
-        let mut commands = vec![request, job];
+        let mut commands: Vec<_> = guard.into_iter().chain([request, job]).collect();
         // A benchmark runs every algorithm: it says nothing of what its caller works with.
         if let Some(subject) = actor.subject.as_ref().filter(|_| !benchmark) {
             let used = records::index("algorithms-of", &records::name(subject));

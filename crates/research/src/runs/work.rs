@@ -165,9 +165,7 @@ impl Runs {
         });
         let can_count = generated(&instance.name).is_some() && budget == self.standard_budget();
         let index = match can_count {
-            true => {
-                format!("{STANDARD_RUNS}{}:", records::name(&format!("{} {}", algorithm.id, instance.name)))
-            }
+            true => standard_index(algorithm.id, &instance.name),
             false => records::index("runs-other", &records::name(algorithm.id)),
         };
         let mut effects =
@@ -193,6 +191,11 @@ impl Runs {
         }
         commands
     }
+}
+
+/// The part of [`STANDARD_RUNS`] with the runs of an algorithm on an instance.
+pub(super) fn standard_index(algorithm: &str, instance: &str) -> String {
+    format!("{STANDARD_RUNS}{}:", records::name(&format!("{algorithm} {instance}")))
 }
 
 /// The processor and how many there are: times from different machines are not compared.

@@ -309,3 +309,17 @@ async fn the_log_has_the_beginning_and_the_end_of_each_examination() {
         assert!(lines.to_string().contains("hypothesis_id"), "{lines}");
     }
 }
+
+#[tokio::test]
+async fn a_full_queue_is_named_as_the_reason() {
+    let server = TestServer::start_with(|config| config.jobs.waiting_max = 1, |builder| builder);
+    let mut peer = server.peer().await;
+    peer.request("jobs:enqueue", &json!({ "type": "waits" })).await.unwrap();
+    for (method, params) in [
+        ("research:run", json!({ "algorithm": "pagerank", "instance": "ranking-500" })),
+        ("research:startStudy", json!({ "topic": "better tables", "domain": "nas" })),
+        ("research:startExport", json!({ "kind": "hypotheses", "format": "csv" })),
+    ] {
+        assert_eq!(refused(&mut peer, method, params).await.0, "QUEUE_FULL", "{method}");
+    }
+}

@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use accounts::{AuditCaller, AuditEntry, AuditLog};
 use base64::Engine;
+use jobs::{Enqueued, PendingTransaction};
 use store::{AtomicCommit, Command, CommitOutcome, Expiry, Store, Transaction, Value, View};
 use tokio::sync::oneshot;
 
@@ -106,6 +107,18 @@ fn created_by<T: Record>(owner: Option<&str>) -> String {
 /// The command that no longer counts a record.
 pub(crate) fn uncounted<T: Record>(owner: Option<&str>, id: RecordId<T>) -> Command {
     unindexed(&created_by::<T>(owner), id)
+}
+
+/// Completes a job that was part of a commit. If the job has aborted it, its reason is the error.
+pub(crate) async fn enqueued<T>(
+    commit: Result<T, ResearchError>,
+    job: PendingTransaction<Enqueued>,
+) -> Result<(T, Enqueued), ResearchError> {
+    match commit {
+        Ok(result) => Ok((result, job.committed().await?)),
+        Err(error @ ResearchError::Full(_)) => Err(job.abort_reason().map_or(error, ResearchError::Queue)),
+        Err(error) => Err(error),
+    }
 }
 
 impl RecordStore {

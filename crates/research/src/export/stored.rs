@@ -168,10 +168,9 @@ impl StoredExports {
         let still = Transaction::new(move |view| has_room(view, &prefix).ok().map(|()| Vec::new()));
         let commands =
             vec![Command::Transact(still), records.put_until(records::key(id), &order, until), listed, job];
-        if let Err(error) = records.write(commands).await {
+        if let Err(error) = records::enqueued(records.write(commands).await, pending).await {
             return Err(has_room(&records.view(), &own).err().unwrap_or(error));
         }
-        pending.committed().await?;
         Ok(file)
     }
 

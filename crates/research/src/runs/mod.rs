@@ -167,8 +167,7 @@ impl Runs {
             let key = format!("{used}{}", records::name(&work.request.algorithm));
             commands.push(Command::set(key.into_bytes(), Value::bytes(&b""[..])));
         }
-        self.records.write(commands).await?;
-        let made = pending.committed().await?;
+        let ((), made) = records::enqueued(self.records.write(commands).await, pending).await?;
         if made.duplicate {
             self.records.write(vec![Command::delete(records::key(id).into_bytes())]).await?;
         }

@@ -91,8 +91,7 @@ impl Studies {
             commands.extend([counted, job]);
             Ok(RecordChange { entry, commands, result: study })
         };
-        let study = self.records.change(&actor.caller, plan).await?;
-        pending.committed().await?;
+        let (study, _) = records::enqueued(self.records.change(&actor.caller, plan).await, pending).await?;
         Ok(study)
     }
 

@@ -244,9 +244,8 @@ impl Webhooks {
         let (max_attempts, backoff) = (Some(ATTEMPTS), Some(BACKOFF));
         let job = NewJob { max_attempts, backoff, owner, ..NewJob::new(kind, payload) };
         let (job, pending) = queue.enqueue_in_commit(job)?;
-        self.records.write(vec![self.remembered(webhook.id, &delivery), job]).await?;
-        pending.committed().await?;
-        Ok(())
+        let written = self.records.write(vec![self.remembered(webhook.id, &delivery), job]).await;
+        records::enqueued(written, pending).await.map(drop)
     }
 
     /// Whether a user, or an anonymous caller, still has the permission to read.

@@ -35,6 +35,10 @@ mod records;
 mod runs;
 mod solvers;
 mod studies;
+#[cfg(test)]
+mod test_races;
+#[cfg(test)]
+mod test_workspace;
 mod webhooks;
 
 use std::sync::Arc;

@@ -143,6 +143,24 @@ pub(crate) fn notify(
     users.into_iter().map(one).collect()
 }
 
+impl Profile {
+    fn apply(&mut self, edit: ProfileEdit) {
+        if let Some(name) = edit.name {
+            self.name = name;
+        }
+        if let Some(organization) = edit.organization {
+            self.organization = organization;
+        }
+        if let Some(domains) = edit.domains {
+            let all = DOMAINS.iter().map(|about| about.domain);
+            self.domains = all.filter(|domain| domains.contains(domain)).collect();
+        }
+        self.email = edit.email.or(self.email.take());
+        self.profile_image = edit.profile_image.or(self.profile_image.take());
+        self.bio = edit.bio.or(self.bio.take());
+    }
+}
+
 /// The users of the workspace. Clones share them.
 #[derive(Clone, Debug)]
 pub struct Profiles {
@@ -206,17 +224,10 @@ impl Profiles {
         {
             return Err(ResearchError::invalid(field, format!("has more than {TEXT_MAX} bytes")));
         }
-        let mut profile = self.profile(&Actor { is_admin: true, ..actor.clone() }, &user)?;
-        profile.name = edit.name.unwrap_or(profile.name);
-        profile.organization = edit.organization.unwrap_or(profile.organization);
-        if let Some(domains) = edit.domains {
-            let all = DOMAINS.iter().map(|about| about.domain);
-            profile.domains = all.filter(|domain| domains.contains(domain)).collect();
-        }
-        profile.email = edit.email.or(profile.email);
-        profile.profile_image = edit.profile_image.or(profile.profile_image);
-        profile.bio = edit.bio.or(profile.bio);
+        let me = self.clone();
         let plan = move |records: &RecordStore, view: &View| {
+            let mut profile = me.profile(&Actor { is_admin: true, ..Actor::default() }, &user)?;
+            profile.apply(edit);
             let mut commands = projects::follow_owner(records, view, &profile);
             commands.push(records.put_at(profile_key(&profile.id), &profile));
             let after = json!({ "organization": profile.organization, "domains": profile.domains });

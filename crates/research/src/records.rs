@@ -245,7 +245,8 @@ impl RecordStore {
     }
 
     /// Commits a change together with its audit record. `plan` sees the current version of the
-    /// store, and no other change of research comes between.
+    /// store, and no other audited change comes between, so permissions are checked there.
+    /// [`Self::write`] can come between.
     pub(crate) async fn change<T: Send + 'static>(
         &self,
         caller: &AuditCaller,

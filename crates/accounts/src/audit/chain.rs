@@ -92,7 +92,7 @@ impl AuditLog {
     }
 
     /// Locks the log: no record is written until the guard is dropped.
-    pub(super) async fn write_lock(&self) -> OwnedMutexGuard<()> {
+    pub async fn write_lock(&self) -> OwnedMutexGuard<()> {
         Arc::clone(&self.write_lock).lock_owned().await
     }
 

@@ -144,7 +144,7 @@ impl Hypotheses {
         let created =
             is_new.then(|| ResearchEvent::new("hypothesis.created", json!(hypothesis), hypothesis.project));
         let events = created.into_iter().chain(observed::validation_event(&hypothesis)).collect();
-        let (kept, author) = (hypothesis.clone(), actor.clone());
+        let (kept, author, projects) = (hypothesis.clone(), actor.clone(), self.projects.clone());
         let saved = self.events.commit(&self.records, &actor.caller, move |records, view| {
             let action = if is_new { "hypothesis.create" } else { "hypothesis.validate" };
             let mut commands = vec![records.put(kept.id, &kept)];
@@ -157,6 +157,7 @@ impl Hypotheses {
             }
             commands.extend(validation_of(records, &kept));
             if let Some(project) = kept.project {
+                projects.needs(view, &author, project, ProjectRole::Editor)?;
                 commands.extend(noted(records, view, &author, (project, action, kept.id.to_string())));
             }
             // Not the text: it may be encrypted where it is stored.
@@ -247,6 +248,25 @@ impl Hypotheses {
     /// # Errors
     /// If there is none, or it belongs to somebody else.
     pub async fn delete(&self, actor: &Actor, id: RecordId<Hypothesis>) -> Result<(), ResearchError> {
+        let (me, who) = (self.clone(), actor.clone());
+        let plan = move |records: &RecordStore, view: &View| {
+            let Hypothesis { domain, project, owner_id, .. } = me.deletable(&who, id)?;
+            let mut commands = vec![Command::delete(records::key(id).into_bytes())];
+            commands.extend(index_of(domain, project).iter().map(|index| records::unindexed(index, id)));
+            commands.push(records::uncounted(owner_id.as_deref(), id));
+            if let Some(project) = project {
+                let action = (project, "hypothesis.delete", id.to_string());
+                commands.extend(noted(records, view, &who, action));
+            }
+            let entry = AuditEntry::done("hypothesis.delete", format!("hypothesis:{id}"));
+            let event = ResearchEvent::new("hypothesis.deleted", json!({ "id": id }), project);
+            Ok((RecordChange { entry, commands, result: () }, vec![event]))
+        };
+        self.events.commit(&self.records, &actor.caller, plan).await
+    }
+
+    /// Reads a hypothesis that the caller may delete.
+    fn deletable(&self, actor: &Actor, id: RecordId<Hypothesis>) -> Result<Hypothesis, ResearchError> {
         let hypothesis = self.get(actor, id)?;
         let is_own = actor.owns(hypothesis.owner_id.as_ref());
         match hypothesis.project {
@@ -259,21 +279,7 @@ impl Hypotheses {
             }
             _ => {}
         }
-        let (project, who) = (hypothesis.project, actor.clone());
-        let (indexes, owner) = (index_of(hypothesis.domain, project), hypothesis.owner_id);
-        let plan = move |records: &RecordStore, view: &View| {
-            let mut commands = vec![Command::delete(records::key(id).into_bytes())];
-            commands.extend(indexes.iter().map(|index| records::unindexed(index, id)));
-            commands.push(records::uncounted(owner.as_deref(), id));
-            if let Some(project) = project {
-                let action = (project, "hypothesis.delete", id.to_string());
-                commands.extend(noted(records, view, &who, action));
-            }
-            let entry = AuditEntry::done("hypothesis.delete", format!("hypothesis:{id}"));
-            let event = ResearchEvent::new("hypothesis.deleted", json!({ "id": id }), project);
-            Ok((RecordChange { entry, commands, result: () }, vec![event]))
-        };
-        self.events.commit(&self.records, &actor.caller, plan).await
+        Ok(hypothesis)
     }
 }
 

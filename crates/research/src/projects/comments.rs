@@ -115,14 +115,12 @@ impl Comments {
     ) -> Result<Comment, ResearchError> {
         let (records, user) = (&self.projects.records, actor.user()?.to_owned());
         let view = records.view();
-        let about = self.projects.needs(&view, actor, project, ProjectRole::Viewer)?;
+        self.projects.needs(&view, actor, project, ProjectRole::Viewer)?;
         let mut recipients = mentioned(self.projects.accounts.as_ref(), content);
         if let Some(parent) = parent_id {
             let answered = thread(records, &view, parent, project)?;
             recipients.push(answered.user_id);
         }
-        // A user who cannot see the project learns nothing of it.
-        recipients.retain(|it| *it != user && about.role_of(Some(it)).is_some());
         recipients.sort_unstable();
         recipients.dedup();
         let comment = Comment {
@@ -137,9 +135,12 @@ impl Comments {
             reactions: BTreeMap::new(),
             deleted: false,
         };
-        let text = format!("{} has commented in {}", comment.name, about.name);
-        let who = actor.clone();
+        let (projects, who) = (self.projects.clone(), actor.clone());
         let plan = move |records: &RecordStore, view: &View| {
+            let current = projects.needs(view, &who, project, ProjectRole::Viewer)?;
+            // A user who cannot see the project learns nothing of it.
+            recipients.retain(|it| *it != comment.user_id && current.role_of(Some(it)).is_some());
+            let text = format!("{} has commented in {}", comment.name, current.name);
             let mut commands =
                 vec![records.put(comment.id, &comment), indexed(&index_of(project), comment.id)];
             commands.extend(noted(records, view, &who, (project, "comment.create", comment.id.to_string())));

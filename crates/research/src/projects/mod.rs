@@ -97,7 +97,6 @@ impl Projects {
     /// If the caller is anonymous, or a value is invalid.
     pub async fn create(&self, actor: &Actor, new: ProjectEdit) -> Result<Project, ResearchError> {
         let (user, now) = (actor.user()?.to_owned(), Time(self.records.store.now_ms()));
-        let view = self.records.view();
         let name = actor.name.clone().unwrap_or_else(|| user.clone());
         let owner = Collaborator { user_id: user.clone(), name, role: ProjectRole::Owner };
         let mut project = Project {
@@ -117,7 +116,6 @@ impl Projects {
             visibility: Visibility::Private,
             internal_notes: None,
         };
-        project.follow_owner(profiles::profile(&self.records, &view, &project.owner_id).as_ref());
         project.apply(ProjectEdit {
             name: Some(new.name.clone().unwrap_or_default()),
             owner_id: None,
@@ -125,6 +123,7 @@ impl Projects {
         })?;
         let author = actor.clone();
         let plan = move |records: &RecordStore, view: &View| {
+            project.follow_owner(profiles::profile(records, view, &project.owner_id).as_ref());
             let mut commands =
                 vec![records.put(project.id, &project), records.counted(view, &author, project.id)?];
             commands.extend(project.indexes().iter().map(|index| indexed(index, project.id)));
@@ -208,9 +207,9 @@ impl Projects {
     /// # Errors
     /// If the caller does not own it.
     pub async fn delete(&self, actor: &Actor, id: RecordId<Project>) -> Result<(), ResearchError> {
-        self.needs(&self.records.view(), actor, id, ProjectRole::Owner)?;
+        let (me, who) = (self.clone(), actor.clone());
         let plan = move |records: &RecordStore, view: &View| {
-            let project: Project = records.get(view, id)?;
+            let project = me.needs(view, &who, id, ProjectRole::Owner)?;
             let digits = id.digits();
             let mut commands: Vec<Command> =
                 project.indexes().iter().map(|index| unindexed(index, id)).collect();

@@ -187,7 +187,9 @@ impl Studies {
     }
 
     /// Saves a study, unless it was cancelled or deleted. Returns whether it goes on.
-    pub(super) async fn save(&self, study: &Study) -> Result<bool, JobFailure> {
+    pub(crate) async fn save(&self, study: &Study) -> Result<bool, JobFailure> {
+        // Not between the plan of a cancellation and its commit, which would overwrite this.
+        let _lock = self.records.audit.write_lock().await;
         let goes_on = |before: &Study| before.status != StudyStatus::Cancelled;
         Ok(self.records.write_if(study.id, study.saved(&self.records), goes_on).await?)
     }

@@ -16,7 +16,7 @@ use crate::error::ResearchError;
 use crate::id::{Record, RecordId, Time};
 use crate::records;
 use jobs::{JobContext, JobFailure, JobReply};
-use store::{Command, View};
+use store::{Command, Transaction, View};
 use telemetry::{TraceContext, trace_state_of};
 
 /// The type of the jobs that call webhooks.
@@ -182,9 +182,13 @@ impl Webhooks {
         known.ok_or_else(|| ResearchError::NotFound(Delivery::KIND, id.to_string()))
     }
 
+    /// The command that writes a delivery, unless its webhook is deleted by then.
     pub(super) fn remembered(&self, webhook: RecordId<Webhook>, delivery: &Delivery) -> Command {
         let key = format!("{}{}", deliveries_of(webhook), delivery.id.digits());
-        self.records.put_until(key, delivery, delivery.at.0 + KEPT_MS)
+        let put = self.records.put_until(key, delivery, delivery.at.0 + KEPT_MS);
+        let if_present = move |view: &View| view.get(records::key(webhook).as_bytes()).map(|_| put);
+        let write = Transaction::new(move |view| Some(Vec::from_iter(if_present(view))));
+        Command::Transact(write.holding(delivery.body.len()))
     }
 }
 

@@ -23,7 +23,7 @@ use crate::options::ResearchOptions;
 use crate::projects::Projects;
 use crate::records::{self, RecordChange, RecordStore};
 use jobs::{Backoff, JobOwner, JobQueue, NewJob};
-use store::{Command, View};
+use store::{Command, Transaction, View};
 
 /// The most webhooks of one user, and of all.
 const OWN_MAX: usize = 20;
@@ -164,8 +164,12 @@ impl Webhooks {
         let (me, who) = (self.clone(), actor.clone());
         let plan = move |_: &RecordStore, view: &View| {
             me.own(view, &who, id)?;
-            let mut commands = vec![Command::delete(records::key(id).into_bytes())];
-            commands.extend(view.prefix(deliveries_of(id).as_bytes()).map(|(key, _)| Command::delete(key)));
+            // Listed in the commit: workers write deliveries at any time.
+            let deliveries = Transaction::new(move |view| {
+                Some(view.prefix(deliveries_of(id).as_bytes()).map(|(key, _)| Command::delete(key)).collect())
+            });
+            let commands =
+                vec![Command::delete(records::key(id).into_bytes()), Command::Transact(deliveries)];
             Ok(RecordChange {
                 entry: AuditEntry::done("webhook.delete", format!("webhook:{id}")),
                 commands,

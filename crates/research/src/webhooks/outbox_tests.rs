@@ -1,23 +1,8 @@
 //! What a crash leaves in the outbox. No relay runs here unless a test calls it.
 
-use accounts::AuditLog;
-use jobs::JobQueue;
-use store::{Store, StoreDeps, StoreOptions};
-use tempfile::TempDir;
-
 use super::*;
-use crate::{NewHypothesis, ResearchOptions};
-
-fn open() -> (TempDir, Research) {
-    let dir = tempfile::tempdir().unwrap();
-    let options = StoreOptions { data_dir: dir.path().to_owned(), ..StoreOptions::default() };
-    let store = Store::open(&options, StoreDeps::default()).unwrap();
-    let keys = serde_json::from_value(json!("cw_0x689RpI-jtRR7oE8h_eQsKImvJapLeSbXpwF4e4=")).unwrap();
-    let options = ResearchOptions { keys, everyone: true, ..ResearchOptions::default() };
-    let queue = JobQueue::new(&store, &Default::default(), base::Random::from_system());
-    let audit = AuditLog::new(&store, 1_000, 0);
-    (dir, Research::open(&store, &options, &audit, None, Some(&queue), (None, None)).unwrap())
-}
+use crate::NewHypothesis;
+use crate::test_workspace::open;
 
 async fn add_webhook(research: &Research) -> RecordId<Webhook> {
     research.webhooks.create(&Actor::default(), "https://example.com".into(), Vec::new()).await.unwrap().id

@@ -62,11 +62,11 @@ impl Webhooks {
             let problem = format!("\"{unknown}\" is no event: use {}", EVENT_KINDS.join(", "));
             return Err(ResearchError::invalid("events", problem));
         }
-        let all = || EVENT_KINDS.map(str::to_owned).to_vec();
+        let is_wanted = |kind: &String| events.is_empty() || events.contains(kind);
         let webhook = Webhook {
             id: RecordId::generate(),
             url,
-            events: if events.is_empty() { all() } else { events },
+            events: EVENT_KINDS.map(str::to_owned).into_iter().filter(is_wanted).collect(),
             secret: Some(new_secret()),
             old_secrets: Vec::new(),
             enabled: true,

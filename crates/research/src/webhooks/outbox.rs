@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 use store::{Command, View};
@@ -22,7 +23,7 @@ mod tests;
 /// The capacity of the outbox. Further events are dropped and logged.
 const ENTRIES_MAX: usize = 10_000;
 
-/// Entries that one commit deletes.
+/// Entries that one commit deletes, and deliveries that are written at once (group commit).
 const BATCH: usize = 64;
 
 /// The pause after the store has failed.
@@ -126,6 +127,10 @@ impl Research {
         let ids =
             view.prefix(prefix.as_bytes()).filter_map(|(key, _)| RecordId::of_digits(&key[prefix.len()..]));
         let ids: Vec<RecordId<OutboxEntry>> = ids.take(BATCH).collect();
+        if ids.is_empty() {
+            return Ok(0);
+        }
+        let webhooks = self.webhooks.all(&view);
         for (id, entry) in records.get_all(&view, &ids) {
             let event = match entry {
                 OutboxEntry::Event(event) => event,
@@ -133,18 +138,16 @@ impl Research {
                     StoredEvent::new(self.runs.leaderboard_event(domain, &algorithm), records)
                 }
             };
-            let enqueued = self.webhooks.enqueue_all(id, &event);
+            let enqueued = self.webhooks.enqueue_all(&webhooks, id, &event);
             match event.cause() {
                 // The calls belong to the trace of the request that has caused the event.
                 Some(cause) => in_request(cause, enqueued).await?,
                 None => enqueued.await?,
             }
+            // An event without deliveries awaits nothing.
+            tokio::task::yield_now().await;
         }
-        if !ids.is_empty() {
-            records
-                .write(ids.iter().map(|id| Command::delete(records::key(*id).into_bytes())).collect())
-                .await?;
-        }
+        records.write(ids.iter().map(|id| Command::delete(records::key(*id).into_bytes())).collect()).await?;
         Ok(ids.len())
     }
 }
@@ -153,22 +156,28 @@ impl Webhooks {
     /// Enqueues the deliveries of an event that do not exist yet.
     async fn enqueue_all(
         &self,
+        webhooks: &[Webhook],
         entry: RecordId<OutboxEntry>,
         event: &StoredEvent,
     ) -> Result<(), ResearchError> {
         let view = self.records.view();
         let body = json!({ "type": event.kind, "timestamp": event.at, "data": event.data }).to_string();
-        for webhook in self.all(&view) {
-            let id = RecordId::of_pair(entry, webhook.id);
-            if !self.receives(&view, &webhook, event) || self.delivery(&view, webhook.id, id).is_ok() {
-                continue;
-            }
-            match self.enqueue(&webhook, id, (event.kind.clone(), body.clone()), false).await {
-                Ok(()) => {}
-                Err(error @ ResearchError::Store(_)) => return Err(error),
-                // The full queue of one user must not hold up the webhooks of others.
-                Err(error) => {
-                    tracing::error!(%error, webhook = %webhook.id, event = event.kind, "a webhook is not called");
+        let is_due = |(webhook, id): &(&Webhook, _)| {
+            self.receives(&view, webhook, event) && self.delivery(&view, webhook.id, *id).is_err()
+        };
+        let due: Vec<_> =
+            webhooks.iter().map(|it| (it, RecordId::of_pair(entry, it.id))).filter(is_due).collect();
+        for batch in due.chunks(BATCH) {
+            let writes =
+                batch.iter().map(|(it, id)| self.enqueue(it, *id, (event.kind.clone(), body.clone()), false));
+            for (written, (webhook, _)) in join_all(writes).await.into_iter().zip(batch) {
+                match written {
+                    Ok(()) => {}
+                    Err(error @ ResearchError::Store(_)) => return Err(error),
+                    // The full queue of one user must not hold up the webhooks of others.
+                    Err(error) => {
+                        tracing::error!(%error, webhook = %webhook.id, event = event.kind, "a webhook is not called");
+                    }
                 }
             }
         }

@@ -58,3 +58,11 @@ async fn an_entry_from_before_the_first_key_is_encrypted_too() {
     research.clone().rotate_keys().await;
     assert!(!is_readable());
 }
+
+#[tokio::test]
+async fn a_webhook_stores_each_kind_of_event_once() {
+    let (_dir, research) = open();
+    let (url, events) = ("https://example.com".to_owned(), vec!["project.deleted".to_owned(); 3]);
+    let webhook = research.webhooks.create(&Actor::default(), url, events).await.unwrap();
+    assert_eq!(webhook.events, ["project.deleted"]);
+}

@@ -9,6 +9,7 @@
 
 mod accounts;
 mod accounts_edges;
+mod accounts_races;
 mod accounts_sockets;
 mod api;
 mod atlas_doors;

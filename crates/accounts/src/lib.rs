@@ -10,7 +10,7 @@ mod ring;
 
 pub use accounts::{
     AccountOptions, Accounts, ApiKey, ApiKeySummary, GrantedBy, LoginResult, NewUser, OpenAccountsError,
-    PermissionExplanation, Role, User, UserSummary,
+    PermissionExplanation, Requirement, Role, User, UserSummary,
 };
 pub use audit::{
     AuditCaller, AuditEntry, AuditLog, AuditRecord, AuditVerification, AuditVerifyError,

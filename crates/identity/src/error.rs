@@ -72,6 +72,9 @@ pub enum AccountError {
     /// The token or the API key is invalid.
     #[error("{0}")]
     Refused(AuthenticationError),
+    /// The caller lacks this permission.
+    #[error("the permission {0} is missing")]
+    PermissionDenied(String),
     /// There is no such user, role or key.
     #[error("there is no such {0}")]
     NotFound(&'static str),

@@ -6,7 +6,7 @@ use crate::api::{
     self, ApiKeys, DONE, Deleted, Done, OneUser, Revoked, UserAndRole, UserRoles, Users, UsersCreateParams,
     UsersListParams, UsersRevokeKeyParams, UsersRevokeTokenParams, UsersSetPasswordParams, UsersUpdateParams,
 };
-use accounts::{ApiKey, NewUser, UserSummary};
+use accounts::{ApiKey, NewUser, Requirement, UserSummary};
 use session::dispatch::{Context, MethodError, MethodOptions};
 
 pub(super) fn add(to: &mut AccountMethods<'_>) {
@@ -72,29 +72,29 @@ async fn create(
 ) -> Result<UserSummary, MethodError> {
     let default = || Some(deps.accounts.options().default_role.clone()).filter(|role| !role.is_empty());
     let roles = params.roles.unwrap_or_else(|| default().into_iter().collect());
-    deps.check_can_grant_roles(&ctx, &roles)?;
+    let accounts = deps.authorized(&ctx, roles.iter().cloned().map(Requirement::Role))?;
     let new = NewUser { name: params.username, password: params.password, roles };
-    let user = deps.accounts.create_user(&caller_of(&ctx), new).await?;
+    let user = accounts.create_user(&caller_of(&ctx), new).await?;
     deps.about(&user)
 }
 
 async fn delete(ctx: Context, deps: AccountDeps, params: OneUser) -> Result<Deleted, MethodError> {
     let user = deps.user(&params.user)?;
-    deps.check_can_manage(&ctx, &user)?;
-    deps.accounts.delete_user(&caller_of(&ctx), user.id).await?;
+    let accounts = deps.authorized(&ctx, [Requirement::User(user.id)])?;
+    accounts.delete_user(&caller_of(&ctx), user.id).await?;
     Ok(Deleted { deleted: true })
 }
 
 async fn disable(ctx: Context, deps: AccountDeps, params: OneUser) -> Result<UserSummary, MethodError> {
     let user = deps.user(&params.user)?;
-    deps.check_can_manage(&ctx, &user)?;
-    deps.about(&deps.accounts.set_disabled(&caller_of(&ctx), user.id, true).await?)
+    let accounts = deps.authorized(&ctx, [Requirement::User(user.id)])?;
+    deps.about(&accounts.set_disabled(&caller_of(&ctx), user.id, true).await?)
 }
 
 async fn enable(ctx: Context, deps: AccountDeps, params: OneUser) -> Result<UserSummary, MethodError> {
     let user = deps.user(&params.user)?;
-    deps.check_can_manage(&ctx, &user)?;
-    deps.about(&deps.accounts.set_disabled(&caller_of(&ctx), user.id, false).await?)
+    let accounts = deps.authorized(&ctx, [Requirement::User(user.id)])?;
+    deps.about(&accounts.set_disabled(&caller_of(&ctx), user.id, false).await?)
 }
 
 async fn set_password(
@@ -103,8 +103,8 @@ async fn set_password(
     params: UsersSetPasswordParams,
 ) -> Result<UserSummary, MethodError> {
     let user = deps.user(&params.user)?;
-    deps.check_can_manage(&ctx, &user)?;
-    deps.about(&deps.accounts.set_password(&caller_of(&ctx), user.id, &params.password).await?)
+    let accounts = deps.authorized(&ctx, [Requirement::User(user.id)])?;
+    deps.about(&accounts.set_password(&caller_of(&ctx), user.id, &params.password).await?)
 }
 
 async fn update(
@@ -117,15 +117,15 @@ async fn update(
     if disabled.is_none() && password.is_none() {
         return deps.about(&user);
     }
-    deps.check_can_manage(&ctx, &user)?;
-    let changed = deps.accounts.update_user(&caller_of(&ctx), user.id, disabled, password.as_deref()).await?;
+    let accounts = deps.authorized(&ctx, [Requirement::User(user.id)])?;
+    let changed = accounts.update_user(&caller_of(&ctx), user.id, disabled, password.as_deref()).await?;
     deps.about(&changed)
 }
 
 async fn logout(ctx: Context, deps: AccountDeps, params: OneUser) -> Result<Done, MethodError> {
     let user = deps.user(&params.user)?;
-    deps.check_can_manage(&ctx, &user)?;
-    deps.accounts.logout_everywhere(&caller_of(&ctx), user.id).await?;
+    let accounts = deps.authorized(&ctx, [Requirement::User(user.id)])?;
+    accounts.logout_everywhere(&caller_of(&ctx), user.id).await?;
     Ok(DONE)
 }
 
@@ -136,8 +136,8 @@ async fn revoke_token(
 ) -> Result<Done, MethodError> {
     let jti = params.jti.parse().map_err(|_| MethodError::invalid(["/jti: is not the id of a token"]))?;
     let user = deps.user(&params.user)?;
-    deps.check_can_manage(&ctx, &user)?;
-    deps.accounts.revoke_token(&caller_of(&ctx), user.id, jti).await?;
+    let accounts = deps.authorized(&ctx, [Requirement::User(user.id)])?;
+    accounts.revoke_token(&caller_of(&ctx), user.id, jti).await?;
     Ok(DONE)
 }
 
@@ -152,15 +152,15 @@ async fn revoke_api_key(
     params: UsersRevokeKeyParams,
 ) -> Result<Revoked, MethodError> {
     let user = deps.user(&params.user)?;
-    deps.check_can_manage(&ctx, &user)?;
-    deps.accounts.revoke_api_key(&caller_of(&ctx), user.id, key_id(&params.id)?).await?;
+    let accounts = deps.authorized(&ctx, [Requirement::User(user.id)])?;
+    accounts.revoke_api_key(&caller_of(&ctx), user.id, key_id(&params.id)?).await?;
     Ok(Revoked { revoked: true })
 }
 
 async fn assign_role(ctx: Context, deps: AccountDeps, params: UserAndRole) -> Result<UserRoles, MethodError> {
     let user = deps.user(&params.user)?;
-    deps.check_can_grant_roles(&ctx, std::slice::from_ref(&params.role))?;
-    let roles = deps.accounts.assign_role(&caller_of(&ctx), user.id, &params.role).await?;
+    let accounts = deps.authorized(&ctx, [Requirement::Role(params.role.clone())])?;
+    let roles = accounts.assign_role(&caller_of(&ctx), user.id, &params.role).await?;
     Ok(UserRoles { roles })
 }
 
@@ -170,7 +170,7 @@ async fn unassign_role(
     params: UserAndRole,
 ) -> Result<UserRoles, MethodError> {
     let user = deps.user(&params.user)?;
-    deps.check_can_manage(&ctx, &user)?;
-    let roles = deps.accounts.unassign_role(&caller_of(&ctx), user.id, &params.role).await?;
+    let accounts = deps.authorized(&ctx, [Requirement::User(user.id)])?;
+    let roles = accounts.unassign_role(&caller_of(&ctx), user.id, &params.role).await?;
     Ok(UserRoles { roles })
 }

@@ -25,12 +25,12 @@ async fn create_api_key(
     deps: AccountDeps,
     params: AuthCreateKeyParams,
 ) -> Result<NewApiKey, MethodError> {
-    let user = login_of(&ctx)?.user;
+    let (accounts, user) = (deps.authorized(&ctx, [])?, login_of(&ctx)?.user);
     if params.ttl_ms == Some(0) {
         return Err(MethodError::invalid(["/ttlMs: must be more than 0"]));
     }
     let AuthCreateKeyParams { name, scopes, ttl_ms } = params;
-    let (key, text) = deps.accounts.create_api_key(&caller_of(&ctx), user, &name, scopes, ttl_ms).await?;
+    let (key, text) = accounts.create_api_key(&caller_of(&ctx), user, &name, scopes, ttl_ms).await?;
     Ok(NewApiKey { about: key.about(), key: text })
 }
 
@@ -49,7 +49,7 @@ async fn revoke_api_key(
     deps: AccountDeps,
     params: AuthRevokeKeyParams,
 ) -> Result<Revoked, MethodError> {
-    let user = login_of(&ctx)?.user;
-    deps.accounts.revoke_api_key(&caller_of(&ctx), user, key_id(&params.id)?).await?;
+    let (accounts, user) = (deps.authorized(&ctx, [])?, login_of(&ctx)?.user);
+    accounts.revoke_api_key(&caller_of(&ctx), user, key_id(&params.id)?).await?;
     Ok(Revoked { revoked: true })
 }

@@ -17,7 +17,7 @@ use serde::de::DeserializeOwned;
 use self::credential_queues::CredentialQueues;
 use super::namespace::Register;
 use crate::api::Signature;
-use accounts::{Accounts, AuditCaller, AuditEntry, User, UserSummary};
+use accounts::{Accounts, AuditCaller, AuditEntry, Requirement, User, UserSummary};
 use identity::{Account, Proof};
 use protocol::ErrorCode;
 use session::dispatch::{Context, IntoReply, MethodError, MethodOptions, RegistryBuilder};
@@ -27,6 +27,8 @@ use session::dispatch::{Context, IntoReply, MethodError, MethodOptions, Registry
 struct AccountDeps {
     accounts: Accounts,
     credentials: Arc<CredentialQueues>,
+    /// The permission of the method that has these dependencies.
+    permission: Option<&'static str>,
 }
 
 /// Registers methods that share their dependencies and their permission.
@@ -46,13 +48,13 @@ impl AccountMethods<'_> {
     {
         let mut options = options.with_schema_of::<P>().with_secret_payload();
         options.permission = self.permission.map(str::to_owned);
-        let deps = self.deps.clone();
+        let deps = AccountDeps { permission: self.permission, ..self.deps.clone() };
         self.to.handle(signature, options, move |ctx: Context, params: P| run(ctx, deps.clone(), params));
     }
 }
 
 pub(super) fn add(to: &mut RegistryBuilder, accounts: &Accounts) {
-    let deps = AccountDeps { accounts: accounts.clone(), credentials: Arc::default() };
+    let deps = AccountDeps { accounts: accounts.clone(), credentials: Arc::default(), permission: None };
     let mut space = AccountMethods { to, deps: &deps, permission: None };
     auth::add(&mut space);
     keys::add(&mut space);
@@ -98,31 +100,15 @@ fn login_of(ctx: &Context) -> Result<Account, MethodError> {
     }
 }
 
-/// Checks that the caller has all these permissions itself, so that it can grant them to others.
-fn check_can_grant(ctx: &Context, permissions: &[String]) -> Result<(), MethodError> {
-    let principal = ctx.principal();
-    match permissions.iter().find(|permission| !principal.covers(permission)) {
-        Some(missing) => Err(MethodError::permission(missing)),
-        None => Ok(()),
-    }
-}
-
 impl AccountDeps {
-    /// Checks that the caller has all permissions of these roles. Nobody can grant permissions that
-    /// they do not have, to themselves or to others.
-    fn check_can_grant_roles(&self, ctx: &Context, roles: &[String]) -> Result<(), MethodError> {
-        for role in roles {
-            check_can_grant(ctx, &self.accounts.role(role)?.permissions)?;
-        }
-        Ok(())
-    }
-
-    /// Checks that the caller may change the account of a user: only if that user has no more
-    /// permissions than the caller.
-    fn check_can_manage(&self, ctx: &Context, user: &User) -> Result<(), MethodError> {
-        let roles = self.accounts.roles_of(user.id)?;
-        let known = roles.into_iter().filter(|role| self.accounts.role(role).is_ok());
-        self.check_can_grant_roles(ctx, &known.collect::<Vec<_>>())
+    /// The accounts, for a change that needs the permission of the method and `more`.
+    fn authorized(
+        &self,
+        ctx: &Context,
+        more: impl IntoIterator<Item = Requirement>,
+    ) -> Result<Accounts, MethodError> {
+        let of_method = self.permission.map(|it| Requirement::Permission(it.to_owned()));
+        Ok(self.accounts.on_behalf_of(&ctx.principal(), of_method.into_iter().chain(more).collect())?)
     }
 
     /// Finds a user by name or id.

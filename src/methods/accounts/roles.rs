@@ -1,8 +1,8 @@
 //! `roles:*`: roles and the permissions they grant.
 
-use super::{AccountDeps, AccountMethods, caller_of, check_can_grant};
+use super::{AccountDeps, AccountMethods, caller_of};
 use crate::api::{self, Deleted, EmptyParams, OneRole, Roles, RolesSetParams};
-use accounts::Role;
+use accounts::{Requirement, Role};
 use session::dispatch::{Context, MethodError, MethodOptions};
 
 pub(super) fn add(to: &mut AccountMethods<'_>) {
@@ -25,16 +25,14 @@ async fn get(_: Context, deps: AccountDeps, params: OneRole) -> Result<Role, Met
 
 async fn set(ctx: Context, deps: AccountDeps, params: RolesSetParams) -> Result<Role, MethodError> {
     let RolesSetParams { name, permissions, description } = params;
-    check_can_grant(&ctx, &permissions)?;
-    if let Ok(before) = deps.accounts.role(&name) {
-        check_can_grant(&ctx, &before.permissions)?;
-    }
+    let granted = permissions.iter().cloned().map(Requirement::Permission);
+    let accounts = deps.authorized(&ctx, granted.chain([Requirement::Role(name.clone())]))?;
     let role = Role { name, permissions, description: description.unwrap_or_default() };
-    Ok(deps.accounts.set_role(&caller_of(&ctx), role).await?)
+    Ok(accounts.set_role(&caller_of(&ctx), role).await?)
 }
 
 async fn delete(ctx: Context, deps: AccountDeps, params: OneRole) -> Result<Deleted, MethodError> {
-    deps.check_can_grant_roles(&ctx, std::slice::from_ref(&params.name))?;
-    deps.accounts.delete_role(&caller_of(&ctx), &params.name).await?;
+    let accounts = deps.authorized(&ctx, [Requirement::Role(params.name.clone())])?;
+    accounts.delete_role(&caller_of(&ctx), &params.name).await?;
     Ok(Deleted { deleted: true })
 }

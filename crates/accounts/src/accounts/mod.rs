@@ -8,6 +8,7 @@
 //! current version of the store: there is no cache that could be stale.
 
 mod authentication;
+mod authorization;
 mod changes;
 mod error;
 mod explain;
@@ -32,6 +33,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use tokio::sync::{oneshot, watch};
 
+pub use authorization::Requirement;
 pub use error::OpenAccountsError;
 pub use explain::{GrantedBy, PermissionExplanation};
 use identity::AccountError;
@@ -41,6 +43,7 @@ pub use options::AccountOptions;
 pub use records::{ApiKey, ApiKeySummary, Role, User, UserSummary};
 pub use users::NewUser;
 
+use self::authorization::Authorization;
 use self::hasher::PasswordHasher;
 use self::setup::SetupCode;
 use self::throttle::LoginThrottle;
@@ -51,7 +54,7 @@ use store::{AtomicCommit, Command, CommitOutcome, Store, View};
 
 /// The accounts of a server. Clones share them.
 #[derive(Clone, Debug)]
-pub struct Accounts(Arc<Inner>);
+pub struct Accounts(Arc<Inner>, Option<Arc<Authorization>>);
 
 #[derive(Debug)]
 struct Inner {
@@ -84,7 +87,7 @@ impl Accounts {
         options: &AccountOptions,
     ) -> Result<Self, OpenAccountsError> {
         let hasher = PasswordHasher::start(options.hash_threads, options.hash_queue, options.bcrypt_cost);
-        let accounts = Self(Arc::new(Inner {
+        let inner = Inner {
             store: store.clone(),
             ring: ring.clone(),
             hasher: hasher.map_err(OpenAccountsError::Threads)?,
@@ -95,7 +98,8 @@ impl Accounts {
             setup: SetupCode::default(),
             shared: Mutex::default(),
             notified_revision: watch::Sender::new(u64::MAX),
-        }));
+        };
+        let accounts = Self(Arc::new(inner), None);
         match accounts.write_built_in_roles().await {
             Ok(()) => {}
             // Existing users can continue; the roles are written at the next start.
@@ -156,6 +160,7 @@ impl Accounts {
     ) -> Result<T, AccountError> {
         let (me, (sender, given)) = (self.clone(), oneshot::channel());
         let plan = move |view: &View| {
+            me.check_authorization()?;
             let PlannedChange { entry, commands, result } = plan(&me, view)?;
             // The caller may have stopped waiting; the change is committed all the same.
             let _ = sender.send((result, commands.is_empty()));

@@ -167,7 +167,11 @@ impl Accounts {
             return Err(AccountError::Conflict(text));
         }
         // Users lose the role first, in batches; then it is deleted.
-        while !self.unassign_batch(caller, name.to_owned()).await? {}
+        let mut accounts = self.clone();
+        while !accounts.unassign_batch(caller, name.to_owned()).await? {
+            // The caller may have lost the role with this batch.
+            accounts.drop_authorization();
+        }
         Ok(())
     }
 
@@ -190,9 +194,9 @@ impl Accounts {
                 }
             }
             let (taken, last) = (commands.len(), commands.len() < UNASSIGN_BATCH);
-            if last {
-                commands.push(Command::delete(role_key(&name)));
-            }
+            // Its remaining holders lose its permissions at once.
+            let key = role_key(&name);
+            commands.push(if last { Command::delete(key) } else { put(key, &nothing(&before)) });
             let before = json!({ "role": before, "takenFrom": taken });
             let entry =
                 AuditEntry::done("role.delete", format!("role:{name}")).with_change(Some(before), None);

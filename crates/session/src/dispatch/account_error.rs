@@ -29,6 +29,7 @@ impl From<AccountError> for MethodError {
                 Self::of(ErrorCode::Unauthenticated, format!("The credentials are not valid: {reason}"))
                     .with_details(&json!({ "reason": reason }))
             }
+            AccountError::PermissionDenied(permission) => Self::permission(&permission),
             AccountError::NotFound(what) => Self::of(ErrorCode::NotFound, format!("There is no such {what}"))
                 .with_details(&json!({ "what": what })),
             AccountError::Conflict(_) => Self::of(ErrorCode::Conflict, text),

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::server::ServerArgs;
 use base::DurationOption;
-use client::{Client, ClientOptions, Received};
+use client::{ClientOptions, Received};
 use protocol::is_method_name;
 
 /// Calls a method of a running server and prints the result.
@@ -44,7 +44,7 @@ pub(super) fn run(args: &CallArgs) -> anyhow::Result<ExitCode> {
 async fn call(args: &CallArgs, payload: Option<Value>) -> anyhow::Result<ExitCode> {
     let options = args.server.options(args.timeout.get()).await?;
     let options = ClientOptions { msgpack: args.msgpack, ..options };
-    let mut peer = Client::connect(&args.server.url, &options).await?;
+    let mut peer = super::urls::connect(&args.server.url, &options).await?;
     let asked = peer.send_request(&args.method, payload.as_ref()).await?.to_string();
     let code = loop {
         match peer.receive().await? {

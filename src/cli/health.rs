@@ -84,7 +84,7 @@ pub(super) fn own_url(config: &Config) -> String {
 /// The HTTP address for a URL that may be that of WebSockets: HELIOS_URL is the same for all
 /// commands.
 pub(super) fn http_url(url: &str) -> String {
-    let url = url.trim_end_matches('/').trim_end_matches("/ws");
+    let url = super::urls::first(url).trim_end_matches('/').trim_end_matches("/ws");
     match url.strip_prefix("ws") {
         Some(rest) => format!("http{rest}"),
         None => url.to_owned(),
@@ -107,6 +107,7 @@ mod tests {
     #[test]
     fn the_url_of_websockets_will_do() {
         assert_eq!(http_url("ws://127.0.0.1:8080/ws"), "http://127.0.0.1:8080");
+        assert_eq!(http_url("ws://a/ws,ws://b/ws"), "http://a");
         assert_eq!(http_url("wss://a.example/ws"), "https://a.example");
         assert_eq!(http_url("http://127.0.0.1:9100/"), "http://127.0.0.1:9100");
     }

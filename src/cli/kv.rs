@@ -78,8 +78,7 @@ enum Command {
 
 pub(super) fn run(args: KvArgs) -> anyhow::Result<ExitCode> {
     actix_rt::System::new().block_on(async {
-        let options = args.server.options(Duration::from_secs(30)).await?;
-        let mut peer = Client::connect(&args.server.url, &options).await?;
+        let mut peer = args.server.connect(Duration::from_secs(30)).await?;
         let code = work(args.command, &mut peer).await?;
         // The result is already printed: a server that does not complete the close handshake is no
         // failure.

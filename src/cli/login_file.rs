@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use tokio_tungstenite::tungstenite::http::Uri;
 
 use super::typed::TypedCalls;
+use super::urls;
 use crate::api::{self, AuthRefreshParams, Tokens};
 use base::Clock;
 use client::{Client, ClientOptions, Credential};
@@ -51,9 +52,10 @@ impl Login {
 
 /// Returns where the login for a server is saved by default: in the user's configuration directory,
 /// one file for each scheme, host and port, so that a token is never sent to another server. `None`
-/// if the URL is invalid or there is no home directory.
+/// if the URL is invalid or there is no home directory. The nodes of a list share the login of the
+/// first.
 pub(super) fn default_path(url: &str) -> Option<PathBuf> {
-    let url: Uri = url.parse().ok()?;
+    let url: Uri = urls::first(url).parse().ok()?;
     let server = format!("{}_{}.json", url.scheme_str()?, url.authority()?.as_str().to_ascii_lowercase());
     let name = server.replace(|it: char| !it.is_ascii_alphanumeric() && !".-".contains(it), "_");
     let own = |name: &str| std::env::var_os(name).filter(|path| !path.is_empty()).map(PathBuf::from);
@@ -122,7 +124,7 @@ pub(super) async fn access_token(
     let mut file = LockedLoginFile::open(path).await?;
     let mut login = file.read(path)?;
     if login.renewal_due_in().is_zero() {
-        let mut peer = Client::connect(url, &ClientOptions { credential: None, ..options.clone() }).await?;
+        let mut peer = urls::connect(url, &ClientOptions { credential: None, ..options.clone() }).await?;
         login = refresh_tokens(&mut peer, &login).await?;
         file.write(&login).with_context(|| format!("{} cannot be written", path.display()))?;
     }

@@ -51,6 +51,7 @@ mod top_screen;
 mod topics;
 mod typed;
 mod universe;
+mod urls;
 mod version;
 mod worker;
 

@@ -12,15 +12,16 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tokio_tungstenite::tungstenite::Error as SocketError;
 
-use super::login_file;
 use super::typed::{TypedCalls, print_json, read};
+use super::{login_file, urls};
 use crate::api::{MethodRequest, PageParams, Signature};
 use client::{CallFailure, Client, ClientError, ClientOptions, ConnectError, Credential, Received};
 
 /// How to reach a running server.
 #[derive(Args, Debug)]
 pub(super) struct ServerArgs {
-    /// The WebSocket URL of the server.
+    /// The WebSocket URL of the server, or those of several nodes of one cluster, separated by
+    /// commas: they are tried in order.
     #[arg(
         long,
         value_name = "URL",
@@ -88,6 +89,11 @@ impl ServerArgs {
         Ok(options)
     }
 
+    /// Connects with the current credentials; `timeout` is the longest wait for an answer.
+    pub(super) async fn connect(&self, timeout: Duration) -> anyhow::Result<Client> {
+        Ok(urls::connect(&self.url, &self.options(timeout).await?).await?)
+    }
+
     fn anonymous_options(&self, timeout: Duration) -> ClientOptions {
         ClientOptions { ca: self.ca.clone(), timeout, ..ClientOptions::default() }
     }
@@ -146,7 +152,7 @@ impl ServerArgs {
     /// topic, one per line, until one says that it has ended.
     pub(super) fn follow(&self, request: MethodRequest<Value>, topic: &str) -> anyhow::Result<ExitCode> {
         block_on(async {
-            let mut peer = Client::connect(&self.url, &self.options(SILENCE).await?).await?;
+            let mut peer = self.connect(SILENCE).await?;
             peer.call(request).await?;
             loop {
                 let Received::Notification { topic: of, data, .. } = peer.receive().await? else { continue };
@@ -166,7 +172,7 @@ impl ServerArgs {
                 true => self.anonymous_options(ANSWER_TIMEOUT),
                 false => self.options(ANSWER_TIMEOUT).await?,
             };
-            let mut peer = Client::connect(&self.url, &options).await?;
+            let mut peer = urls::connect(&self.url, &options).await?;
             let answer = peer.call(request).await;
             let _ = tokio::time::timeout(Duration::from_secs(1), peer.close()).await;
             match answer {
@@ -206,8 +212,7 @@ pub(super) const SILENCE: Duration = Duration::from_secs(365 * 86_400);
 
 /// Whether the server rejects the credentials, so that a retry would fail too.
 pub(super) fn is_unauthorized(error: &anyhow::Error) -> bool {
-    let refused = error.downcast_ref::<ConnectError>();
-    matches!(refused, Some(ConnectError::Refused { status, .. }) if status.as_u16() == 401)
+    error.downcast_ref().is_some_and(urls::is_unauthorized)
 }
 
 /// What the server has answered, if it has refused a call.

@@ -8,7 +8,6 @@ use clap::Args;
 use super::server::ServerArgs;
 use super::typed::{TypedCalls, parse, print_json, print_json_lines};
 use crate::api::{self, LogsListParams, MetricsHistoryParams};
-use client::Client;
 
 /// Prints the health of a running server and the size of its data, as JSON. Needs the permission
 /// admin:metrics.
@@ -59,7 +58,7 @@ pub(super) fn run(args: &StatusArgs) -> anyhow::Result<ExitCode> {
 
 pub(super) fn logs(args: &LogsArgs) -> anyhow::Result<ExitCode> {
     actix_rt::System::new().block_on(async {
-        let mut peer = Client::connect(&args.server.url, &args.server.options(TIMEOUT).await?).await?;
+        let mut peer = args.server.connect(TIMEOUT).await?;
         let mut params =
             LogsListParams { after: 0, contains: args.contains.clone(), limit: Some(args.lines) };
         loop {

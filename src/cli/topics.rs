@@ -9,7 +9,7 @@ use anyhow::{Context, bail};
 use clap::Args;
 use serde_json::{Value, json};
 
-use super::server::{SILENCE, ServerArgs};
+use super::server::{SILENCE, ServerArgs, is_unauthorized};
 use super::typed::{TypedCalls, print_json_lines};
 use crate::api::{self, TopicListParams, TopicPublishParams, TopicSubscribe, TopicSubscribeParams};
 use base::DurationOption;
@@ -103,8 +103,7 @@ pub(super) fn run_sub(args: SubArgs) -> anyhow::Result<ExitCode> {
 }
 
 async fn subscribe(mut args: SubArgs) -> anyhow::Result<ExitCode> {
-    let options = args.server.options(SILENCE).await?;
-    let mut peer = Client::connect(&args.server.url, &options).await?;
+    let mut peer = args.server.connect(SILENCE).await?;
     loop {
         match listen(&mut peer, &mut args).await? {
             Ended::Enough => return Ok(ExitCode::SUCCESS),
@@ -117,8 +116,10 @@ async fn subscribe(mut args: SubArgs) -> anyhow::Result<ExitCode> {
         }
         peer = loop {
             tokio::time::sleep(RETRY).await;
-            if let Ok(peer) = Client::connect(&args.server.url, &options).await {
-                break peer;
+            match args.server.connect(SILENCE).await {
+                Ok(peer) => break peer,
+                Err(error) if is_unauthorized(&error) => return Err(error),
+                Err(error) => err!("{error:#}"),
             }
         };
     }
@@ -194,7 +195,7 @@ fn read(text: &str) -> anyhow::Result<Value> {
 async fn publish(args: &PubArgs, data: Option<Value>) -> anyhow::Result<ExitCode> {
     // Without data the connection waits for lines of input, which may take any time.
     let limit = if data.is_some() { args.timeout.get() } else { SILENCE };
-    let mut peer = Client::connect(&args.server.url, &args.server.options(limit).await?).await?;
+    let mut peer = args.server.connect(limit).await?;
     let tags: Tags = args.tags.iter().cloned().collect();
     let one = |data| {
         api::TOPIC_PUBLISH.with(&TopicPublishParams::new(args.topic.clone(), data, tags.clone())).untyped()

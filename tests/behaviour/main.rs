@@ -25,6 +25,7 @@ mod cli_universe;
 mod client_cases;
 mod cluster;
 mod cluster_audit;
+mod cluster_cli;
 mod cluster_client_urls;
 mod cluster_clients;
 mod cluster_events;

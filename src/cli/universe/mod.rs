@@ -58,8 +58,7 @@ pub(super) fn run(args: UniverseArgs) -> anyhow::Result<ExitCode> {
 
 fn connected(args: UniverseArgs) -> anyhow::Result<ExitCode> {
     actix_rt::System::new().block_on(async {
-        let options = args.server.options(Duration::from_secs(60)).await?;
-        let mut peer = Client::connect(&args.server.url, &options).await?;
+        let mut peer = args.server.connect(Duration::from_secs(60)).await?;
         let code = work(args.command, &mut peer).await?;
         // The result is already printed: a server that does not complete the close handshake is no
         // failure.

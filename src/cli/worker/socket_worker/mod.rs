@@ -14,10 +14,10 @@ use self::outcome::send_outcome;
 use super::handlers::{HandlerError, HandlerOutput, Handlers};
 use crate::api::{self, HeldLease, JobShape, JobsExtendParams, JobsWorkParams};
 use crate::app::Signals;
-use crate::cli::login_file;
 use crate::cli::serve::SIGNALS;
 use crate::cli::server::{SILENCE, ServerArgs, is_unauthorized};
 use crate::cli::typed::{TypedCalls, read};
+use crate::cli::{login_file, urls};
 use client::{Client, ClientError, Received};
 use jobs::{JobId, JobType, LeaseToken};
 use protocol::ErrorCode;
@@ -126,7 +126,7 @@ impl SocketWorker {
 
     async fn connect(&mut self) -> anyhow::Result<Client> {
         let options = self.server.options(SILENCE).await?;
-        let connected = tokio::time::timeout(QUIET, Client::connect(&self.server.url, &options)).await;
+        let connected = tokio::time::timeout(QUIET, urls::connect(&self.server.url, &options)).await;
         let mut peer = connected.map_err(|_| ClientError::Timeout(QUIET))??;
         let params = JobsWorkParams {
             worker: self.name.clone(),

@@ -2,16 +2,19 @@
 
 use std::io::Write;
 use std::net::TcpListener;
-use std::process::{Child, Stdio};
+use std::process::{Child, Command, Stdio};
 
 use helios::base::DurationOption;
+use helios::client::Client;
 use helios::testing::TestServer;
 use serde_json::json;
+use tempfile::TempDir;
 
 use crate::accounts::server_with;
 use crate::cli::helios;
-use crate::jobs::ask;
-use crate::wait::{found, until};
+use crate::cluster_clients::{connect, start};
+use crate::jobs::{ask, enqueue, job, workers};
+use crate::wait::{found, slow_disk, until};
 
 /// A command that is killed with the test.
 struct Running(Child);
@@ -19,6 +22,10 @@ struct Running(Child);
 impl Running {
     fn start(url: &str, arguments: &[&str]) -> Self {
         Self(helios(arguments).env("HELIOS_URL", url).stdin(Stdio::piped()).spawn().unwrap())
+    }
+
+    fn terminate(&self) {
+        assert!(Command::new("kill").arg(self.0.id().to_string()).status().unwrap().success());
     }
 
     async fn succeeds(&mut self) -> bool {
@@ -30,6 +37,16 @@ impl Drop for Running {
     fn drop(&mut self) {
         let _ = (self.0.kill(), self.0.wait());
     }
+}
+
+/// Starts a shell job, which runs until its directory is dropped.
+async fn running_job(peer: &mut Client) -> (String, TempDir) {
+    let directory = tempfile::tempdir().unwrap();
+    let marker = directory.path().join("running");
+    let command = format!("touch {0}; while [ -e {0} ]; do sleep 0.05; done", marker.display());
+    let id = enqueue(peer, "shell", json!({ "payload": { "command": command } })).await;
+    until("it runs", || marker.exists()).await;
+    (id, directory)
 }
 
 #[test]
@@ -56,4 +73,37 @@ async fn a_subscriber_reconnects_with_a_renewed_login() {
     }
     ask(&mut server.peer().await, "topic:publish", json!({ "topic": "demo:a", "data": 1 })).await;
     assert!(subscriber.succeeds().await);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_worker_that_stops_reports_to_another_node_if_its_own_crashes() {
+    let (mut cluster, token) = start("");
+    let leader = cluster.leader();
+    let follower = (leader + 1) % 3;
+    let urls = [follower, leader].map(|node| cluster.url(node)).join(",");
+    let mut worker = Running::start(&urls, &["worker", "--shell", "--credential", &token]);
+    let mut admin = connect(&cluster, leader, &token).await;
+    let (id, running) = running_job(&mut admin).await;
+    worker.terminate();
+    found("it takes no more", async || {
+        (workers(&ask(&mut admin, "jobs:stats", json!({})).await)[0]["concurrency"] == 0).then_some(())
+    })
+    .await;
+    cluster.kill(follower);
+    drop(running);
+    assert!(worker.succeeds().await);
+    let done = job(&mut admin, &id).await;
+    assert_eq!((&done["status"], &done["attempts"]), (&json!("DONE"), &json!(1)));
+}
+
+#[tokio::test]
+async fn a_worker_stops_although_the_server_does_not_answer() {
+    let server = TestServer::start();
+    let mut worker = Running::start(server.ws_url(), &["worker", "--shell", "--grace", "50ms"]);
+    let (_, running) = running_job(&mut server.peer().await).await;
+    let _disk = slow_disk(&server).await;
+    drop(running);
+    until("its outcome waits", || server.connection_metrics().in_flight.get() == 1).await;
+    worker.terminate();
+    assert!(!worker.succeeds().await);
 }

@@ -14,14 +14,14 @@ use crate::wait::found;
 
 /// A cluster whose nodes all serve, and a token of its administrator. A busy machine must not cause
 /// an election.
-fn start(config: &str) -> (Cluster, String) {
+pub(crate) fn start(config: &str) -> (Cluster, String) {
     let cluster = Cluster::start("serve", &format!("cluster.election_timeout = \"2s\"\n{config}"));
     let token = cluster.login(cluster.leader());
     (0..3).for_each(|node| cluster.serves(node));
     (cluster, token)
 }
 
-async fn connect(cluster: &Cluster, node: usize, token: &str) -> Client {
+pub(crate) async fn connect(cluster: &Cluster, node: usize, token: &str) -> Client {
     let options = ClientOptions { credential: Some(Credential(token.to_owned())), ..Default::default() };
     Client::connect(&cluster.url(node), &options).await.unwrap()
 }

@@ -89,6 +89,8 @@ pub(super) fn run(args: WorkerArgs) -> anyhow::Result<ExitCode> {
     let types = types.iter().map(|kind| kind.parse()).collect::<Result<_, _>>()?;
     let socket_worker = SocketWorker::new(name, types, args.concurrency, handlers, args.server);
     let (every, grace): (Duration, Duration) = (args.poll_interval.get(), args.grace.get());
-    runtime.block_on(socket_worker.work(every, grace))?;
-    Ok(ExitCode::SUCCESS)
+    let stopped = runtime.block_on(socket_worker.work(every, grace));
+    // A blocking thread may still wait for a request or for the lock of the login file.
+    runtime.shutdown_timeout(Duration::from_secs(1));
+    stopped.map(|()| ExitCode::SUCCESS)
 }

@@ -9,12 +9,11 @@ use std::time::{Duration, Instant};
 use anyhow::Context;
 use tokio::sync::mpsc;
 use tokio::task::AbortHandle;
+use tokio_util::sync::CancellationToken;
 
 use self::outcome::send_outcome;
 use super::handlers::{HandlerError, HandlerOutput, Handlers};
 use crate::api::{self, HeldLease, JobShape, JobsExtendParams, JobsWorkParams};
-use crate::app::Signals;
-use crate::cli::serve::SIGNALS;
 use crate::cli::server::{SILENCE, ServerArgs, is_unauthorized};
 use crate::cli::typed::{TypedCalls, read};
 use crate::cli::{login_file, urls};
@@ -81,23 +80,16 @@ impl SocketWorker {
         Self { name, types, concurrency, handlers, server, running, ended, unreported: Vec::new() }
     }
 
-    /// Runs jobs until a signal stops the worker.
-    pub(super) async fn work(mut self, retry: Duration, grace: Duration) -> anyhow::Result<()> {
-        let mut signals = Signals::new().context(SIGNALS)?;
+    /// Runs jobs until `stopping` is cancelled. Returns the connection, if there is one then.
+    async fn run(&mut self, retry: Duration, stopping: &CancellationToken) -> anyhow::Result<Option<Client>> {
         let mut refused = false;
         loop {
-            let connected = tokio::select! {
-                connected = self.connect() => connected,
-                signal = signals.stop() => { err!("{signal}: stopping"); return Ok(()) }
-            };
+            let Some(connected) = stopping.run_until_cancelled(self.connect()).await else { return Ok(None) };
             match connected {
                 Ok(mut peer) => {
                     refused = false;
-                    match self.serve(&mut peer, &mut signals).await {
-                        Ok(signal) => {
-                            err!("{signal}: stopping");
-                            return self.stop(peer, grace).await;
-                        }
+                    match self.serve(&mut peer, stopping).await {
+                        Ok(()) => return Ok(Some(peer)),
                         Err(error) => err!("the connection is lost: {error}"),
                     }
                 }
@@ -117,10 +109,7 @@ impl SocketWorker {
                     Err(error) => err!("the server cannot be reached: {error:#}"),
                 },
             }
-            tokio::select! {
-                () = tokio::time::sleep(retry) => {}
-                signal = signals.stop() => { err!("{signal}: stopping"); return Ok(()) }
-            }
+            stopping.run_until_cancelled(tokio::time::sleep(retry)).await;
         }
     }
 
@@ -141,8 +130,8 @@ impl SocketWorker {
         Ok(peer)
     }
 
-    /// Runs jobs over one connection until it is lost, or until a signal, which is returned.
-    async fn serve(&mut self, peer: &mut Client, signals: &mut Signals) -> Result<&'static str, ClientError> {
+    /// Runs jobs over one connection until it is lost, or `stopping` is cancelled.
+    async fn serve(&mut self, peer: &mut Client, stopping: &CancellationToken) -> Result<(), ClientError> {
         while let Some(ended) = self.unreported.pop() {
             self.report(peer, ended).await?;
         }
@@ -168,7 +157,7 @@ impl SocketWorker {
                     let answer = tokio::time::timeout(QUIET, peer.call(api::SYSTEM_PING.without_params().untyped())).await;
                     answer.map_err(|_| ClientError::Timeout(QUIET))??;
                 }
-                signal = signals.stop() => return Ok(signal),
+                () = stopping.cancelled() => return Ok(()),
             }
         }
     }

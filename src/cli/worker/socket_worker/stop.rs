@@ -1,46 +1,118 @@
 //! Graceful shutdown of a worker.
 
+use std::cell::Cell;
 use std::time::Duration;
 
-use super::SocketWorker;
-use crate::api::{self, JobsRestParams};
-use crate::cli::typed::TypedCalls;
-use client::{Client, ClientError};
+use anyhow::{Context, bail};
+use tokio::time::{Instant, sleep, sleep_until};
+use tokio_util::sync::CancellationToken;
 
-/// The delay before an outcome is reported again that the server could not take, when the worker
-/// stops.
+use super::{SocketWorker, after};
+use crate::api::{self, JobShape, JobsRestParams};
+use crate::app::Signals;
+use crate::cli::serve::SIGNALS;
+use crate::cli::typed::{TypedCalls, read};
+use client::{Client, ClientError, Received};
+
+/// The delay before a worker that stops reconnects, or repeats a report.
 const AGAIN: Duration = Duration::from_millis(500);
 
+/// How long after the grace period the server may take to release the remaining jobs.
+const RELEASE: Duration = Duration::from_secs(5);
+
 impl SocketWorker {
-    /// Graceful shutdown: lets running jobs finish for `grace`, and releases the rest.
-    pub(super) async fn stop(mut self, mut peer: Client, grace: Duration) -> anyhow::Result<()> {
+    /// Runs jobs until a signal. Then lets running jobs finish for `grace`, and releases the rest.
+    pub(in crate::cli::worker) async fn work(
+        mut self,
+        retry: Duration,
+        grace: Duration,
+    ) -> anyhow::Result<()> {
+        let mut signals = Signals::new().context(SIGNALS)?;
+        let (stopping, until) = (CancellationToken::new(), Cell::new(Instant::now()));
+        let overdue = async {
+            let signal = signals.stop().await;
+            err!("{signal}: stopping");
+            until.set(after(grace));
+            stopping.cancel();
+            sleep_until(until.get() + RELEASE).await;
+        };
+        let work = async {
+            let peer = self.run(retry, &stopping).await?;
+            self.stop(peer, until.get()).await;
+            Ok(())
+        };
+        tokio::select! {
+            stopped = work => stopped,
+            () = overdue => bail!("the server does not answer: unreported jobs run again when their leases end"),
+        }
+    }
+
+    /// Reconnects as often as it takes to report or release all jobs.
+    async fn stop(&mut self, mut peer: Option<Client>, until: Instant) {
+        loop {
+            if let Some(peer) = peer.take()
+                && let Err(error) = self.finish(peer, until).await
+            {
+                err!("the connection is lost: {error}");
+            }
+            if self.running.is_empty() {
+                return;
+            }
+            sleep(AGAIN).await;
+            // No room for new jobs, unless a lease was lost meanwhile.
+            self.concurrency = self.running.len();
+            peer = self
+                .connect()
+                .await
+                .inspect_err(|error| err!("the server cannot be reached: {error:#}"))
+                .ok();
+        }
+    }
+
+    /// Handles a message, but releases a new job instead of starting it.
+    async fn decline(&mut self, peer: &mut Client, received: Received) -> Result<(), ClientError> {
+        match received {
+            Received::Notification { topic, data, .. } if topic == "jobs:lease" => {
+                if let Some(lease) = read(&data).ok().as_ref().and_then(JobShape::held_lease) {
+                    let request = api::JOBS_RELEASE.with(&lease);
+                    peer.send_request(request.method, Some(&request.payload)).await?;
+                }
+            }
+            other => self.handle_message(other),
+        }
+        Ok(())
+    }
+
+    /// Reports the jobs that finish in time, and releases the others.
+    async fn finish(&mut self, mut peer: Client, until: Instant) -> Result<(), ClientError> {
         let worker = self.name.clone();
         let rest = |finish| api::JOBS_REST.with(&JobsRestParams { worker: worker.clone(), finish }).untyped();
         peer.call(rest(true)).await?;
-        let until = tokio::time::Instant::now() + grace;
         while !self.running.is_empty() {
+            // There is room: they were taken out before.
+            self.unreported.drain(..).for_each(|ended| drop(self.ended.0.try_send(ended)));
             let due = self.next_extension();
             tokio::select! {
-                received = peer.receive() => self.handle_message(received?),
+                // A job that has finished is reported rather than released.
+                biased;
+                () = sleep_until(due) => self.extend(&mut peer, false).await?,
                 Some(ended) = self.ended.1.recv() => match self.report(&mut peer, ended).await {
+                    Err(ClientError::Failed(_)) if Instant::now() >= until => break,
                     Err(ClientError::Failed(failure)) => {
                         err!("{failure}");
-                        tokio::time::sleep(AGAIN).await;
-                        // There is room for what was just taken out.
-                        self.unreported.drain(..).for_each(|ended| drop(self.ended.0.try_send(ended)));
+                        sleep(AGAIN).await;
                     }
                     reported => reported?,
                 },
-                () = tokio::time::sleep_until(due) => self.extend(&mut peer, false).await?,
-                () = tokio::time::sleep_until(until) => break,
+                () = sleep_until(until) => break,
+                received = peer.receive() => self.decline(&mut peer, received?).await?,
             }
         }
-        let left = self.running.len();
-        self.running.drain().for_each(|(_, running)| running.task.abort());
+        self.running.values().for_each(|running| running.task.abort());
         // Lets the runtime drop the aborted tasks, so that no released job still runs here.
         tokio::task::yield_now().await;
         peer.call(rest(false)).await?;
-        if left > 0 {
+        if let left @ 1.. = self.running.drain().count() {
             err!("{left} jobs were released");
         }
         Ok(())

@@ -51,9 +51,8 @@ impl Login {
 }
 
 /// Returns where the login for a server is saved by default: in the user's configuration directory,
-/// one file for each scheme, host and port, so that a token is never sent to another server. `None`
-/// if the URL is invalid or there is no home directory. The nodes of a list share the login of the
-/// first.
+/// one file for each scheme, host and port, so that a token is only sent to that server, and to
+/// those that follow it in a list. `None` if the URL is invalid or there is no home directory.
 pub(super) fn default_path(url: &str) -> Option<PathBuf> {
     let url: Uri = urls::first(url).parse().ok()?;
     let server = format!("{}_{}.json", url.scheme_str()?, url.authority()?.as_str().to_ascii_lowercase());

@@ -16,6 +16,7 @@ use super::typed::{TypedCalls, print_json, read};
 use super::{login_file, urls};
 use crate::api::{MethodRequest, PageParams, Signature};
 use client::{CallFailure, Client, ClientError, ClientOptions, ConnectError, Credential, Received};
+use protocol::ErrorCode;
 
 /// How to reach a running server.
 #[derive(Args, Debug)]
@@ -213,6 +214,16 @@ pub(super) const SILENCE: Duration = Duration::from_secs(365 * 86_400);
 /// Whether the server rejects the credentials, so that a retry would fail too.
 pub(super) fn is_unauthorized(error: &anyhow::Error) -> bool {
     error.downcast_ref().is_some_and(urls::is_unauthorized)
+}
+
+/// Whether the server may accept the same request later.
+pub(super) fn is_temporary(code: &str) -> bool {
+    ErrorCode::ALL.iter().any(|known| known.as_str() == code && known.retryable())
+}
+
+/// Whether the server has rejected the credentials or a call, and would do so again.
+pub(super) fn is_permanent(error: &anyhow::Error) -> bool {
+    is_unauthorized(error) || failure(error).is_some_and(|failure| !is_temporary(&failure.code))
 }
 
 /// What the server has answered, if it has refused a call.

@@ -11,7 +11,7 @@ use super::offline_store;
 use super::typed::{TypedCalls, print_json, time};
 use crate::api::{self, TokenKeys};
 use accounts::KeyRing;
-use client::{Client, ClientOptions, Credential};
+use client::{ClientOptions, Credential};
 
 /// Lists and rotates the keys that sign state tokens (the tokens for session resumption).
 ///
@@ -87,7 +87,7 @@ async fn keys(target: Target, rotate: bool) -> anyhow::Result<TokenKeys> {
         let credential = target.credential.clone().map(Credential);
         let options =
             ClientOptions { timeout: Duration::from_secs(10), credential, ..ClientOptions::default() };
-        let mut peer = Client::connect(url, &options).await?;
+        let mut peer = super::urls::connect(url, &options).await?;
         if rotate {
             peer.call(api::TOKEN_ROTATE.without_params().untyped()).await?;
         }

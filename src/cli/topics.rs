@@ -9,7 +9,7 @@ use anyhow::{Context, bail};
 use clap::Args;
 use serde_json::{Value, json};
 
-use super::server::{SILENCE, ServerArgs, is_unauthorized};
+use super::server::{SILENCE, ServerArgs, is_permanent};
 use super::typed::{TypedCalls, print_json_lines};
 use crate::api::{self, TopicListParams, TopicPublishParams, TopicSubscribe, TopicSubscribeParams};
 use base::DurationOption;
@@ -118,7 +118,7 @@ async fn subscribe(mut args: SubArgs) -> anyhow::Result<ExitCode> {
             tokio::time::sleep(RETRY).await;
             match args.server.connect(SILENCE).await {
                 Ok(peer) => break peer,
-                Err(error) if is_unauthorized(&error) => return Err(error),
+                Err(error) if is_permanent(&error) => return Err(error),
                 Err(error) => err!("{error:#}"),
             }
         };

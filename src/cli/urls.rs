@@ -4,30 +4,38 @@ use std::time::Duration;
 
 use client::{Client, ClientOptions, ConnectError};
 
-/// How long a node may take for the handshake before the next one is tried.
+/// How long each of several nodes may take for the handshake.
 const DIAL_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// The same if there is no other node.
+const SINGLE_DIAL_TIMEOUT: Duration = Duration::from_secs(30);
+
+fn split(urls: &str) -> impl Iterator<Item = &str> {
+    urls.split(',').map(str::trim).filter(|url| !url.is_empty())
+}
 
 /// The first URL of a list.
 pub(super) fn first(urls: &str) -> &str {
-    urls.split_once(',').map_or(urls, |(first, _)| first).trim()
+    split(urls).next().unwrap_or(urls)
 }
 
 /// Connects to the first node that accepts (fail-over).
 ///
 /// # Errors
 /// With the error of the last node, or of one that rejects the credentials.
-pub(super) async fn connect(mut urls: &str, options: &ClientOptions) -> Result<Client, ConnectError> {
-    while let Some((url, rest)) = urls.split_once(',') {
-        let attempt = tokio::time::timeout(DIAL_TIMEOUT, Client::connect(url.trim(), options)).await;
-        match attempt.unwrap_or(Err(ConnectError::Timeout(DIAL_TIMEOUT))) {
-            Err(error) if !is_unauthorized(&error) => {
-                err!("{:#}; trying {}", anyhow::Error::new(error), first(rest));
+pub(super) async fn connect(urls: &str, options: &ClientOptions) -> Result<Client, ConnectError> {
+    let timeout = if split(urls).count() > 1 { DIAL_TIMEOUT } else { SINGLE_DIAL_TIMEOUT };
+    let (mut url, mut others) = (first(urls), split(urls).skip(1));
+    loop {
+        let attempt = tokio::time::timeout(timeout, Client::connect(url, options)).await;
+        match (attempt.unwrap_or(Err(ConnectError::Timeout(timeout))), others.next()) {
+            (Err(error), Some(next)) if !is_unauthorized(&error) => {
+                err!("{error}; trying {next}");
+                url = next;
             }
-            decided => return decided,
+            (decided, _) => return decided,
         }
-        urls = rest;
     }
-    Client::connect(urls.trim(), options).await
 }
 
 /// Whether the credentials were rejected, as they would be by every node.

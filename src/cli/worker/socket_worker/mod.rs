@@ -14,12 +14,11 @@ use tokio_util::sync::CancellationToken;
 use self::outcome::send_outcome;
 use super::handlers::{HandlerError, HandlerOutput, Handlers};
 use crate::api::{self, HeldLease, JobShape, JobsExtendParams, JobsWorkParams};
-use crate::cli::server::{SILENCE, ServerArgs, is_unauthorized};
+use crate::cli::login_file;
+use crate::cli::server::{SILENCE, ServerArgs, is_temporary, is_unauthorized};
 use crate::cli::typed::{TypedCalls, read};
-use crate::cli::{login_file, urls};
 use client::{Client, ClientError, Received};
 use jobs::{JobId, JobType, LeaseToken};
-use protocol::ErrorCode;
 
 /// The shortest time between two renewals of a login.
 const RENEW_SOONEST: Duration = Duration::from_secs(1);
@@ -35,11 +34,6 @@ const LEASE_LOST: &str = "LEASE_LOST";
 
 const UNAUTHORIZED: &str = "the server does not accept the credentials of this worker: log in with `helios auth login \
                             NAME`, or use an API key (helios key create)";
-
-/// Whether the server may accept the same request later.
-fn is_temporary(code: &str) -> bool {
-    ErrorCode::ALL.iter().any(|known| known.as_str() == code && known.retryable())
-}
 
 fn after(time: Duration) -> tokio::time::Instant {
     tokio::time::Instant::now() + time
@@ -114,9 +108,7 @@ impl SocketWorker {
     }
 
     async fn connect(&mut self) -> anyhow::Result<Client> {
-        let options = self.server.options(SILENCE).await?;
-        let connected = tokio::time::timeout(QUIET, urls::connect(&self.server.url, &options)).await;
-        let mut peer = connected.map_err(|_| ClientError::Timeout(QUIET))??;
+        let mut peer = self.server.connect(SILENCE).await?;
         let params = JobsWorkParams {
             worker: self.name.clone(),
             types: self.types.clone(),

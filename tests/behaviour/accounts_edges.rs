@@ -267,3 +267,11 @@ async fn records_that_cannot_be_read_stop_no_start() {
     let state = crate::universes::ask(&mut peer, "universe:get", json!({ "universe": id })).await;
     assert_eq!(state["state"], json!({ "a": 1 }));
 }
+
+#[tokio::test]
+async fn a_new_user_has_a_bounded_number_of_roles() {
+    let server = server();
+    let new = json!({ "username": "ann", "password": PASSWORD, "roles": vec!["user"; 65] });
+    let (status, answer) = with(&server, &admin(&server).await).post("/admin/users", new).await;
+    assert_eq!((status, &answer["error"]["details"]["limit"]), (409, &json!(64)));
+}

@@ -6,6 +6,7 @@ use uuid::Uuid;
 use super::hasher::PasswordMatch;
 use super::known_networks::KnownNetworks;
 use super::records::{LoginRecord, User, put, read, roles_of_key, user_key, username_key};
+use super::roles::ROLES_MAX;
 use super::validation::{fold_name, name_problem, password_problem};
 use super::{Accounts, NewUser, PlannedChange, secret};
 use crate::audit::{AuditCaller, AuditEntry};
@@ -106,6 +107,9 @@ impl Accounts {
 
     /// Checks that the name is free and that the roles exist.
     fn check_new(&self, view: &View, name: &str, roles: &[String]) -> Result<(), AccountError> {
+        if roles.len() > ROLES_MAX {
+            return Err(AccountError::TooMany { what: "roles of a user", limit: ROLES_MAX });
+        }
         for role in roles {
             self.role_in(view, role)?.ok_or(AccountError::NotFound("role"))?;
         }

@@ -36,7 +36,7 @@ const BUILT_IN: [(&str, &[&str], &str); 3] = [
 
 /// The most grants of a role, the most roles of a user, and the longest description, in characters.
 const GRANTS_MAX: usize = 256;
-const ROLES_MAX: usize = 64;
+pub(super) const ROLES_MAX: usize = 64;
 const ALL_ROLES_MAX: usize = 1_000;
 const DESCRIPTION_MAX: usize = 256;
 

@@ -32,7 +32,7 @@ trap 'kill $without $with 2>/dev/null; rm -rf "$data"' EXIT
 until (exec 3<>/dev/tcp/127.0.0.1/9301) 2>/dev/null && (exec 3<>/dev/tcp/127.0.0.1/9302) 2>/dev/null; do sleep 0.05; done
 
 export HELIOS_URL=ws://127.0.0.1:9302/ws
-token=$(printf 'root password\n' | "$target/helios" auth login root)
+token=$(printf 'root password\n' | "$target/helios" auth login root --print-token)
 load() { taskset -c 1 "$LOADGEN" rpc --proto starling --method demo:echo --payload 64 --warmup 1 --seconds 4 "$@" 2>/dev/null; }
 field() { python3 -c 'import json,sys; print(json.load(sys.stdin)[sys.argv[1]])' "$1"; }
 median() { sort -n | awk '{v[NR]=$1} END {print v[int((NR+1)/2)]}'; }

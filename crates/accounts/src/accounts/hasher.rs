@@ -61,9 +61,9 @@ impl std::fmt::Debug for Shared {
 /// The bytes of a password that bcrypt uses. It ignores the rest.
 const PASSWORD_MAX: usize = 72;
 
-/// The nice value of the threads: all others have a higher priority.
+/// The nice value of the threads: they get a tenth of a core that another thread keeps busy.
 #[cfg(target_os = "linux")]
-const NICE: i32 = 15;
+const NICE: i32 = 10;
 
 /// The result of verifying a password.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

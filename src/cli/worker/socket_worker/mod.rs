@@ -7,13 +7,14 @@ use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
+use serde::de::DeserializeOwned;
 use tokio::sync::mpsc;
 use tokio::task::AbortHandle;
 use tokio_util::sync::CancellationToken;
 
 use self::outcome::send_outcome;
 use super::handlers::{HandlerError, HandlerOutput, Handlers};
-use crate::api::{self, HeldLease, JobShape, JobsExtendParams, JobsWorkParams};
+use crate::api::{self, HeldLease, JobShape, JobsExtendParams, JobsWorkParams, MethodRequest};
 use crate::cli::login_file;
 use crate::cli::server::{SILENCE, ServerArgs, is_temporary, is_unauthorized};
 use crate::cli::typed::{TypedCalls, read};
@@ -26,14 +27,25 @@ const RENEW_SOONEST: Duration = Duration::from_secs(1);
 /// The delay before a retry when a login cannot be renewed.
 const RENEW_AGAIN: Duration = Duration::from_secs(10);
 
-/// After this time without a sign, the server is asked for one: a network can be gone silently.
-const QUIET: Duration = Duration::from_secs(30);
+/// The time between heartbeats: a node or a network can be gone silently.
+const HEARTBEAT: Duration = Duration::from_secs(10);
+
+/// How long an answer may take before the connection counts as lost. The server gives up a call
+/// after 30 s by default, and says so.
+const ANSWER_MAX: Duration = Duration::from_secs(35);
 
 /// The error code for a lease that has expired or belongs to another worker.
 const LEASE_LOST: &str = "LEASE_LOST";
 
 const UNAUTHORIZED: &str = "the server does not accept the credentials of this worker: log in with `helios auth login \
                             NAME`, or use an API key (helios key create)";
+
+/// Makes a call that the server must answer within [`ANSWER_MAX`].
+async fn call<A: DeserializeOwned>(peer: &mut Client, request: MethodRequest<A>) -> Result<A, ClientError> {
+    tokio::time::timeout(ANSWER_MAX, peer.call(request))
+        .await
+        .unwrap_or(Err(ClientError::Timeout(ANSWER_MAX)))
+}
 
 fn after(time: Duration) -> tokio::time::Instant {
     tokio::time::Instant::now() + time
@@ -116,7 +128,7 @@ impl SocketWorker {
             held: self.running.iter().map(|(id, it)| HeldLease { id: *id, lease_token: it.token }).collect(),
             together: false,
         };
-        for id in peer.call(api::JOBS_WORK.with(&params)).await?.lost {
+        for id in call(&mut peer, api::JOBS_WORK.with(&params)).await?.lost {
             self.abort_job(id);
         }
         Ok(peer)
@@ -128,7 +140,7 @@ impl SocketWorker {
             self.report(peer, ended).await?;
         }
         let login = self.server.login_file();
-        let mut renewal = None;
+        let (mut renewal, mut heartbeat) = (None, after(HEARTBEAT));
         if let Some(file) = &login {
             renewal = login_file::renewal_due_in(file).await.ok().map(after);
         }
@@ -145,9 +157,12 @@ impl SocketWorker {
                 }
                 Some(ended) = self.ended.1.recv() => self.report(peer, ended).await?,
                 () = tokio::time::sleep_until(due) => self.extend(peer, false).await?,
-                () = tokio::time::sleep(QUIET) => {
-                    let answer = tokio::time::timeout(QUIET, peer.call(api::SYSTEM_PING.without_params().untyped())).await;
-                    answer.map_err(|_| ClientError::Timeout(QUIET))??;
+                () = tokio::time::sleep_until(heartbeat) => {
+                    match call(peer, api::SYSTEM_PING.without_params().untyped()).await {
+                        // A refusal is a sign of life too.
+                        Ok(_) | Err(ClientError::Failed(_)) => heartbeat = after(HEARTBEAT),
+                        Err(error) => return Err(error),
+                    }
                 }
                 () = stopping.cancelled() => return Ok(()),
             }

@@ -3,8 +3,8 @@
 use serde_json::Value;
 
 use super::super::handlers::{HandlerError, HandlerOutput};
+use super::call;
 use crate::api::{self, HeldLease, JobsAckParams, JobsNackParams};
-use crate::cli::typed::TypedCalls;
 use client::{Client, ClientError};
 
 /// Makes the call that the handler has asked for, if any, and reports the outcome. An answered call
@@ -20,15 +20,15 @@ pub(super) async fn send_outcome(
     };
     let output = match done {
         Ok(output) => output,
-        Err(error) => return peer.call(nack(error.reason.clone(), error.permanent)).await,
+        Err(error) => return call(peer, nack(error.reason.clone(), error.permanent)).await,
     };
     if let Some((method, payload)) = &output.call {
         match peer.request(method, payload).await {
             Ok(result) => (output.result, output.call) = (result, None),
-            Err(ClientError::Failed(failure)) => return peer.call(nack(failure.to_string(), false)).await,
+            Err(ClientError::Failed(failure)) => return call(peer, nack(failure.to_string(), false)).await,
             Err(error) => return Err(error),
         }
     }
     let (result, effects) = (Some(output.result.clone()), output.effects.clone());
-    peer.call(api::JOBS_ACK.with(&JobsAckParams { id, lease_token, result, effects }).untyped()).await
+    call(peer, api::JOBS_ACK.with(&JobsAckParams { id, lease_token, result, effects }).untyped()).await
 }

@@ -5,7 +5,7 @@ use helios::client::{Client, ClientOptions};
 use helios::testing::{MockFrame, MockStarling, MockWebSocket};
 use serde_json::{Value, json};
 
-use crate::cluster_nodes::Cluster;
+use crate::cluster_nodes::{Cluster, LATE_ELECTIONS};
 
 pub(crate) const TOPICS: &str = "
 atlas.topics = [\"channels:a\"]
@@ -66,7 +66,7 @@ async fn volatile_topics_go_on_after_a_stop() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn of_a_long_history_the_newest_publications_are_handed_over() {
-    let mut cluster = Cluster::start("serve", TOPICS);
+    let mut cluster = Cluster::start("serve", &format!("{LATE_ELECTIONS}{TOPICS}"));
     let leader = cluster.leader();
     let (follower, data) = ((leader + 1) % 3, |number| json!(format!("{number:050000}")));
     let mut early = absent_subscriber(&cluster, follower, &["chat:a"]).await;
@@ -180,7 +180,7 @@ async fn the_only_node_of_a_cluster_keeps_nobody_waiting_and_reports_a_gap() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_slow_client_without_positions_holds_nobody_up_and_gets_each_publication_once() {
     let limits = "connections.outbox_bytes_max = \"64MiB\"\nsessions.buffer_bytes_max = \"64MiB\"";
-    let mut cluster = Cluster::start("serve", &format!("{limits}{TOPICS}"));
+    let mut cluster = Cluster::start("serve", &format!("{LATE_ELECTIONS}{limits}{TOPICS}"));
     let leader = cluster.leader();
     let (follower, data) = ((leader + 1) % 3, |number| json!(format!("{number:050000}")));
     cluster.serves(leader);

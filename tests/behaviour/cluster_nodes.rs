@@ -16,6 +16,10 @@ use serde_json::{Value, json};
 use crate::http::agent;
 use crate::wait::PATIENCE;
 
+/// For tests with large writes, which take longer than the default election timeout in a debug
+/// build on a busy machine.
+pub(crate) const LATE_ELECTIONS: &str = "cluster.election_timeout = \"3s\"\n";
+
 /// A node and where it lives.
 pub(crate) struct Member {
     pub(crate) name: String,

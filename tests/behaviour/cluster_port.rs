@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use crate::cluster_nodes::{Cluster, ask, wait_for};
+use crate::cluster_nodes::{Cluster, LATE_ELECTIONS, ask, wait_for};
 use crate::wait::PATIENCE;
 
 /// One JSON line, and its answer.
@@ -61,8 +61,8 @@ fn a_follower_answers_reads_from_what_it_has_if_it_is_asked_to() {
 
 #[test]
 fn a_crowd_that_does_nothing_leaves_a_node_its_files() {
-    let config = "[kv]\neveryone = true\n[cluster]\nlog_bytes_max = \"1MiB\"\n";
-    let cluster = Cluster::start_limited("serve", config, Some(256));
+    let config = format!("{LATE_ELECTIONS}kv.everyone = true\ncluster.log_bytes_max = \"1MiB\"");
+    let cluster = Cluster::start_limited("serve", &config, Some(256));
     let leader = cluster.leader();
     cluster.ask(leader, "SET k 0");
     let mut client = TcpStream::connect(&cluster.members[leader].clients).unwrap();

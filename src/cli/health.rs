@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
-use anyhow::bail;
+use anyhow::{Context, bail};
 use clap::Args;
 
 use super::serve::{ServeArgs, ServeProfile};
@@ -52,7 +52,7 @@ pub(super) fn run(args: &HealthArgs) -> anyhow::Result<ExitCode> {
 }
 
 fn ask((url, is_own): (&str, bool), timeout: Duration) -> anyhow::Result<()> {
-    let mut answer = agent(is_own, timeout).get(url).call()?;
+    let mut answer = agent(is_own, timeout).get(url).call().with_context(|| format!("cannot reach {url}"))?;
     let text = answer.body_mut().read_to_string().unwrap_or_default();
     if !answer.status().is_success() {
         bail!("{url} answers {}: {text}", answer.status());

@@ -7,7 +7,7 @@ use client::{Client, ClientOptions, ConnectError};
 /// How long each of several nodes may take for the handshake.
 const DIAL_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// The same if there is no other node.
+/// How long the handshake may take if there is only one URL.
 const SINGLE_DIAL_TIMEOUT: Duration = Duration::from_secs(30);
 
 fn split(urls: &str) -> impl Iterator<Item = &str> {
@@ -30,7 +30,7 @@ pub(super) async fn connect(urls: &str, options: &ClientOptions) -> Result<Clien
         let attempt = tokio::time::timeout(timeout, Client::connect(url, options)).await;
         match (attempt.unwrap_or(Err(ConnectError::Timeout(timeout))), others.next()) {
             (Err(error), Some(next)) if !is_unauthorized(&error) => {
-                err!("{error}; trying {next}");
+                err!("cannot connect to {url}: {}; trying {next}", anyhow::Error::new(error).root_cause());
                 url = next;
             }
             (decided, _) => return decided,

@@ -172,20 +172,21 @@ async fn a_waiting_job_of_an_earlier_version_counts_against_the_share_until_it_r
     assert_eq!(server.store().view().count(b"queue:waiting:"), 0);
 }
 
-/// Leases in a second, as they are acknowledged one by one. The fastest round counts, because
-/// other tests disturb the rest.
+/// Leases in a second, as they are acknowledged one by one. The median round counts, because
+/// other tests delay some.
 async fn leases_of(server: &TestServer, types: usize) -> f64 {
     let mut peer = server.peer().await;
     enqueue_types(&mut peer, types).await;
-    let mut fastest = f64::MAX;
+    let mut rounds = Vec::new();
     for _ in 0..200 {
         let started = Instant::now();
         let lease = ask(&mut peer, "jobs:lease", json!({ "worker": "w" })).await["jobs"][0].clone();
         let held = json!({ "id": lease["id"], "leaseToken": lease["leaseToken"] });
         assert_eq!(ask(&mut peer, "jobs:ack", held).await["status"], "DONE");
-        fastest = fastest.min(started.elapsed().as_secs_f64());
+        rounds.push(started.elapsed());
     }
-    1.0 / fastest
+    rounds.sort();
+    1.0 / rounds[rounds.len() / 2].as_secs_f64()
 }
 
 /// One job of each of so many types.

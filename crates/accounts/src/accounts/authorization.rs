@@ -1,5 +1,5 @@
 //! Authorization of a change at the time of its commit. A change can wait long for a password hash
-//! or the disk, and its caller may lose the right to it meanwhile (time of check to time of use).
+//! or the disk, and its caller may lose the right to it meanwhile (a TOCTOU race).
 
 use std::sync::Arc;
 
@@ -13,9 +13,9 @@ use super::Accounts;
 pub enum Requirement {
     /// This permission, which may end with a wildcard.
     Permission(String),
-    /// Those of the role with this name, if it exists.
+    /// The permissions of the role with this name, if it exists.
     Role(String),
-    /// Those of all roles of this user.
+    /// The permissions of all roles of this user.
     User(UserId),
 }
 

@@ -194,7 +194,7 @@ impl Accounts {
                 }
             }
             let (taken, last) = (commands.len(), commands.len() < UNASSIGN_BATCH);
-            // Its remaining holders lose its permissions at once.
+            // The role is emptied, so that it grants nothing to the users of later batches.
             let key = role_key(&name);
             commands.push(if last { Command::delete(key) } else { put(key, &nothing(&before)) });
             let before = json!({ "role": before, "takenFrom": taken });

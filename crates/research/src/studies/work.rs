@@ -188,7 +188,7 @@ impl Studies {
 
     /// Saves a study, unless it was cancelled or deleted. Returns whether it goes on.
     pub(crate) async fn save(&self, study: &Study) -> Result<bool, JobFailure> {
-        // Not between the plan of a cancellation and its commit, which would overwrite this.
+        // A cancellation reads and writes the study under this lock: no update is lost.
         let _lock = self.records.audit.write_lock().await;
         let goes_on = |before: &Study| before.status != StudyStatus::Cancelled;
         Ok(self.records.write_if(study.id, study.saved(&self.records), goes_on).await?)

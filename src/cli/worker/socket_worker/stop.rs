@@ -89,7 +89,7 @@ impl SocketWorker {
         let rest = |finish| api::JOBS_REST.with(&JobsRestParams { worker: worker.clone(), finish }).untyped();
         peer.call(rest(true)).await?;
         while !self.running.is_empty() {
-            // There is room: they were taken out before.
+            // The channel has room, because these outcomes came from it.
             self.unreported.drain(..).for_each(|ended| drop(self.ended.0.try_send(ended)));
             let due = self.next_extension();
             tokio::select! {

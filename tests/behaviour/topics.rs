@@ -732,6 +732,34 @@ async fn a_caller_that_loses_a_right_while_a_rule_is_asked_does_not_stay_subscri
 }
 
 #[tokio::test]
+async fn a_slow_access_method_does_not_delay_the_revocation_of_other_subscriptions() {
+    let rules =
+        |rule: &str| NamespaceOptions { subscribe: rule.parse().unwrap(), ..NamespaceOptions::open() };
+    let namespaces = [("chat".into(), rules("method chat:may")), ("secret".into(), rules("users"))];
+    let server = TestServer::start_with(
+        |config| config.topics.namespaces.extend(namespaces),
+        |builder| {
+            builder
+                .identify(|handshake| named(handshake.query("user"), None))
+                .method("chat:may", async |ctx: Context, _: Value| match ctx.principal().name().is_some() {
+                    true => Ok::<bool, MethodError>(true),
+                    false => std::future::pending().await,
+                })
+                .method("chat:logout", async |ctx: Context, _: Value| {
+                    ctx.starling().replace_principal(&ctx.starling().principal(), Principal::anonymous());
+                    Ok::<bool, MethodError>(true)
+                })
+        },
+    );
+    let mut ann = user(&server, "ann", "").await;
+    for topic in ["chat:a", "secret:a", "chat:b"] {
+        subscribe(&mut ann, topic).await;
+    }
+    ann.request("chat:logout", &json!({})).await.unwrap();
+    until("it is ended", || server.hub().subscribers("secret:a") == 0).await;
+}
+
+#[tokio::test]
 async fn what_was_asked_last_about_a_topic_counts() {
     let rules =
         NamespaceOptions { subscribe: "method chat:may".parse().unwrap(), ..NamespaceOptions::open() };

@@ -26,13 +26,17 @@ impl TopicDeps {
     /// stricter now, or a crash has come between a loss of access and their removal. Methods of the
     /// application are not asked, or each fail-over would call them for all subscriptions.
     pub(crate) fn recheck_restored(&self, server: &ServerState) {
-        self.recheck_all(server, |topic| {
-            self.hub.namespace(topic).is_none_or(|namespace| match &namespace.options().subscribe {
-                Access::Everyone => false,
-                Access::Method(name) => OWN_RULES.contains(&name.as_str()),
-                _ => true,
-            })
-        });
+        let is_open = |topic: &str| {
+            self.hub.namespace(topic).is_some_and(|it| it.options().subscribe == Access::Everyone)
+        };
+        self.recheck_all(server, |topic| !is_open(topic) && !self.asks_application(topic));
+    }
+
+    /// Whether a method of the application decides who may subscribe.
+    fn asks_application(&self, topic: &str) -> bool {
+        self.hub.namespace(topic).is_some_and(|namespace| {
+            matches!(&namespace.options().subscribe, Access::Method(name) if !OWN_RULES.contains(&name.as_str()))
+        })
     }
 
     fn recheck_all(&self, server: &ServerState, is_affected: impl Fn(&str) -> bool) {
@@ -44,13 +48,14 @@ impl TopicDeps {
     }
 }
 
-fn recheck_topics(deps: &TopicDeps, session: &Arc<Session>, topics: Vec<String>) {
+fn recheck_topics(deps: &TopicDeps, session: &Arc<Session>, mut topics: Vec<String>) {
     if topics.is_empty() {
         return;
     }
     let (deps, session) = (deps.clone(), Arc::clone(session));
-    // Only a rule with a method of the application has to wait. All other rules are checked before
-    // any other task can run.
+    // Only a rule with a method of the application has to wait. All other rules are checked first,
+    // before any other task can run.
+    topics.sort_by_cached_key(|topic| deps.asks_application(topic));
     let mut looking = Box::pin(tokio::task::unconstrained(async move {
         for topic in topics {
             if access::check_subscription(&session.starling(), &deps, &topic).await.is_err()

@@ -100,12 +100,14 @@ async fn what_is_wrong_is_named_and_changes_nothing() {
         ("routes/x", json!({ "backend_pool": ["app"], "path": "/x" }), "'path' was unexpected"),
         ("backends/x", json!({ "address": "nonsense" }), "is not a host and a port"),
         ("backends/x", json!({}), "address"),
+        ("backends/x", json!({ "address": "a:1", "tls": { "ca": "/missing.pem" } }), "/missing.pem"),
         ("backends/a%20b", json!({ "address": "a:1" }), "must have 1 to 64 letters"),
     ] {
         let (status, answer) = root.put(&format!("/admin/proxy/{path}"), body.clone()).await;
         assert_eq!(status, 400, "{path} {body}: {answer}");
         assert!(answer.to_string().contains(expected), "{expected} is not in {answer}");
     }
+    assert_eq!(root.put("/admin/proxy/routes/all", json!({ "backend_pool": ["app"] })).await.0, 200);
     let (status, used) = root.delete("/admin/proxy/backends/app").await;
     assert!(status == 400 && used.to_string().contains("routes.all.backend_pool"), "{status} {used}");
     assert_eq!(root.delete("/admin/proxy/backends/gone").await.0, 404);

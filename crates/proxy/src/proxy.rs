@@ -176,6 +176,15 @@ impl Proxy {
         self.shared.table.load().config.routes.get(id).cloned()
     }
 
+    /// Validates a configuration as [`Proxy::apply`] would, with the TLS files of new backends.
+    ///
+    /// # Errors
+    /// With all problems, if it is not valid.
+    pub fn check(&self, config: &ProxyConfig) -> Result<(), InvalidConfig> {
+        config.validate()?;
+        connectors(config, &self.shared.table.load()).map(drop)
+    }
+
     /// Replaces the configuration. The next request sees it; running requests are finished as they
     /// began. What is known about unchanged backends is kept. The first call opens the proxy, even
     /// if its configuration is refused: then requests are answered with 404.
@@ -222,29 +231,15 @@ impl Proxy {
         config: &ProxyConfig,
         before: &RoutingTable,
     ) -> Result<(Endpoints, Vec<Arc<BackendEndpoint>>), InvalidConfig> {
-        let (mut endpoints, mut new, mut problems) = (Endpoints::new(), Vec::new(), Vec::new());
-        for (id, backend) in &config.backends {
-            let known = before.endpoints.get(id).filter(|endpoint| endpoint.server.same_server(backend));
-            if let Some(endpoint) = known {
-                endpoints.insert(id.clone(), Arc::clone(endpoint));
-                continue;
-            }
-            match self.endpoint(id, backend, before.endpoints.is_empty()) {
-                Ok(endpoint) => {
-                    let endpoint = Arc::new(endpoint);
-                    new.push(Arc::clone(&endpoint));
-                    endpoints.insert(id.clone(), endpoint);
-                }
-                Err(text) => {
-                    problems.push(ProxyConfigProblem {
-                        record: format!("backends.{id}"),
-                        field: "tls",
-                        text,
-                    });
-                }
-            }
+        let (mut endpoints, mut new) = (before.endpoints.clone(), Vec::new());
+        endpoints.retain(|id, _| config.backends.contains_key(id));
+        for (id, connector) in connectors(config, before)? {
+            let endpoint =
+                Arc::new(self.endpoint(id, &config.backends[id], connector, before.endpoints.is_empty()));
+            new.push(Arc::clone(&endpoint));
+            endpoints.insert(id.to_owned(), endpoint);
         }
-        if problems.is_empty() { Ok((endpoints, new)) } else { Err(InvalidConfig(problems)) }
+        Ok((endpoints, new))
     }
 
     /// Puts a new table in place and retires the endpoints that are not in it.
@@ -264,11 +259,11 @@ impl Proxy {
         }
     }
 
-    fn endpoint(&self, id: &str, backend: &Backend, warm: bool) -> Result<BackendEndpoint, String> {
-        let (shared, connector) = (&self.shared, Connector::new(backend)?);
+    fn endpoint(&self, id: &str, backend: &Backend, connector: Connector, warm: bool) -> BackendEndpoint {
+        let shared = &self.shared;
         let (idle, metrics) = (IdleConnections::new(self.workers), shared.metrics.backend(id));
         let failures = (&shared.options.failures, warm);
-        Ok(BackendEndpoint::new((id, backend), failures, connector, idle, metrics, &shared.generation))
+        BackendEndpoint::new((id, backend), failures, connector, idle, metrics, &shared.generation)
     }
 
     /// Shuts down gracefully: accepts no new connections, and finishes running requests for as long
@@ -301,6 +296,23 @@ impl Drop for Proxy {
             let _ = thread.join();
         }
     }
+}
+
+/// Connectors for the backends that have no endpoint yet, by their ids.
+fn connectors<'a>(
+    of: &'a ProxyConfig,
+    table: &RoutingTable,
+) -> Result<Vec<(&'a str, Connector)>, InvalidConfig> {
+    let (mut made, mut problems) = (Vec::new(), Vec::new());
+    let is_new = |id, backend| table.endpoints.get(id).is_none_or(|it| !it.server.same_server(backend));
+    let problem = |id, text| ProxyConfigProblem { record: format!("backends.{id}"), field: "tls", text };
+    for (id, backend) in of.backends.iter().filter(|(id, backend)| is_new(*id, *backend)) {
+        match Connector::new(backend) {
+            Ok(connector) => made.push((id.as_str(), connector)),
+            Err(text) => problems.push(problem(id, text)),
+        }
+    }
+    if problems.is_empty() { Ok(made) } else { Err(InvalidConfig(problems)) }
 }
 
 fn spawn(name: String, work: impl FnOnce() + Send + 'static) -> Result<JoinHandle<()>, ProxyStartError> {

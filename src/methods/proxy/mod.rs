@@ -75,7 +75,7 @@ impl ProxyDeps {
         let mut planned = self.records.stored()?;
         let before = about(&planned);
         edit(&mut planned);
-        planned.validate().map_err(|error| invalid(&error))?;
+        self.records.proxy().check(&planned).map_err(|error| invalid(&error))?;
         // Recorded first, so that nothing happens without an entry in the audit log.
         let of = |value: Json| Some(value).filter(|value| !value.is_null());
         audit(self.accounts.as_ref(), ctx, entry.with_change(of(before), of(after))).await?;

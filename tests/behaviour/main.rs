@@ -56,6 +56,7 @@ mod http_memory;
 mod in_memory;
 mod jobs;
 mod jobs_owners;
+mod jobs_registration;
 mod jobs_rest;
 mod jobs_together;
 mod jobs_workers;

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde::Serialize;
 use serde_json::json;
+use tokio_util::sync::CancellationToken;
 
 use super::work::WorkerNames;
 use super::{JobDeps, WORK};
@@ -32,6 +33,8 @@ pub(super) struct LeaseDelivery {
     pub(super) worker: String,
     /// Whether the worker accepts several leases in one message.
     pub(super) together: bool,
+    /// Cancelled when the page that has registered the worker is gone.
+    pub(super) page_ended: CancellationToken,
 }
 
 /// Several leases in one message.
@@ -49,7 +52,7 @@ impl LeaseDelivery {
         self.ctx.answer_sent().await;
         let starling = self.ctx.starling();
         let client = starling.server().session(starling.id());
-        let (ended, mut presence) = (starling.page_ended(), starling.presence());
+        let mut presence = starling.presence();
         // The session may have lost its connection before it got the response.
         session.set_away(!*presence.borrow_and_update());
         let gone = loop {
@@ -63,7 +66,7 @@ impl LeaseDelivery {
                 },
                 // The worker has let a lease expire: it gets no more until it sends a heartbeat.
                 () = starling.confirm_alive(), if session.is_silent() => session.record_heartbeat(),
-                () = ended.cancelled() => break true,
+                () = self.page_ended.cancelled() => break true,
             }
         };
         if gone {

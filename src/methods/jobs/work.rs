@@ -2,9 +2,11 @@
 //! for jobs (`jobs:lease`).
 
 use std::collections::HashSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::json;
+use tokio::sync::{Mutex, OwnedMutexGuard};
 
 use super::super::namespace::MethodNamespace;
 use super::ack::answer;
@@ -44,8 +46,18 @@ pub(super) fn add(jobs: &mut MethodNamespace<'_, JobDeps>) {
 #[derive(Default)]
 pub(super) struct WorkerNames(pub(super) HashSet<String>);
 
+/// Serializes `jobs:work` and `jobs:rest` of a session: a registration waits for the store.
+#[derive(Default)]
+struct RegistrationLock(Arc<Mutex<()>>);
+
+async fn lock_registrations(ctx: &Context) -> OwnedMutexGuard<()> {
+    ctx.starling().extensions().with(|lock: &mut RegistrationLock| Arc::clone(&lock.0)).lock_owned().await
+}
+
 async fn work(ctx: Context, deps: JobDeps, params: JobsWorkParams) -> Result<JobWorker, MethodError> {
     let JobsWorkParams { worker, types, concurrency, held, together } = params;
+    let page_ended = ctx.starling().page_ended();
+    let _lock = lock_registrations(&ctx).await;
     let full = ctx
         .starling()
         .extensions()
@@ -63,12 +75,13 @@ async fn work(ctx: Context, deps: JobDeps, params: JobsWorkParams) -> Result<Job
     let session = answer(deps.queue.register_worker(request).await)?;
     ctx.starling().extensions().with(|workers: &mut WorkerNames| workers.0.insert(worker.clone()));
     let answer = JobWorker { worker: worker.clone(), lost: session.lost().to_vec() };
-    actix_rt::spawn(LeaseDelivery { ctx, deps, worker, together }.run(session));
+    actix_rt::spawn(LeaseDelivery { ctx, deps, worker, together, page_ended }.run(session));
     Ok(answer)
 }
 
 async fn rest(ctx: Context, deps: JobDeps, params: JobsRestParams) -> Result<JobsRunning, MethodError> {
     let by = ctx.principal().name().map(str::to_owned);
+    let _lock = lock_registrations(&ctx).await;
     if !params.finish {
         ctx.starling().extensions().with(|workers: &mut WorkerNames| workers.0.remove(&params.worker));
     }

@@ -1,0 +1,41 @@
+//! Requests that arrive while the registration of a worker waits for the disk.
+
+use helios::client::Client;
+use helios::testing::TestServer;
+use serde_json::{Value, json};
+
+use crate::jobs::{ask, workers};
+use crate::wait::slow_disk;
+
+/// Sends all requests before the store handles the first. Returns the answers of those that
+/// succeed.
+async fn pipelined(server: &TestServer, peer: &mut Client, requests: &[(&str, Value)]) -> Vec<Value> {
+    let (disk, mut ids, mut answers) = (slow_disk(server).await, Vec::new(), Vec::new());
+    for (method, params) in requests {
+        ids.push(peer.send_request(method, Some(params)).await.unwrap());
+    }
+    ask(peer, "demo:echo", json!(1)).await;
+    drop(disk);
+    for id in ids {
+        answers.extend(peer.answer(&id).await);
+    }
+    answers
+}
+
+#[tokio::test]
+async fn a_stop_does_not_overtake_the_registration() {
+    let server = TestServer::start();
+    let mut peer = server.peer().await;
+    let requests =
+        [("jobs:work", json!({ "worker": "w", "concurrency": 1 })), ("jobs:rest", json!({ "worker": "w" }))];
+    assert_eq!(pipelined(&server, &mut peer, &requests).await.len(), 2);
+    assert_eq!(workers(&ask(&mut peer, "jobs:stats", json!({})).await), json!([]));
+}
+
+#[tokio::test]
+async fn concurrent_registrations_count_against_the_limit_of_a_session() {
+    let server = TestServer::start();
+    let work = |number| ("jobs:work", json!({ "worker": format!("w{number}"), "concurrency": 1 }));
+    let requests: Vec<_> = (0..20).map(work).collect();
+    assert_eq!(pipelined(&server, &mut server.peer().await, &requests).await.len(), 16);
+}

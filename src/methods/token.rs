@@ -22,7 +22,7 @@ pub(super) fn add(to: &mut RegistryBuilder, ring: &KeyRing, accounts: Option<&Ac
     });
     let (keys, accounts) = (ring.clone(), accounts.cloned());
     let about = "Rotates the signing key of state tokens. Existing tokens stay valid until they expire.";
-    to.handle(api::TOKEN_ROTATE, options(about), move |ctx: Context, _: AnyParams| {
+    to.handle(api::TOKEN_ROTATE, options(about).run_to_completion(), move |ctx: Context, _: AnyParams| {
         let (keys, accounts) = (keys.clone(), accounts.clone());
         async move {
             match keys.rotate().await {

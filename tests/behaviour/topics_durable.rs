@@ -1,13 +1,18 @@
 //! Histories that outlive the process, and commits that publish.
 
 use std::path::Path;
+use std::sync::Arc;
 
+use helios::base::DurationOption;
 use helios::client::{Client, ClientError, ClientOptions, Received};
+use helios::dispatch::{Context, MethodOptions};
 use helios::hub::NamespaceOptions;
 use helios::testing::{MockStarling, TestServer};
 use serde_json::{Value, json};
 
+use crate::jobs::refused;
 use crate::restarts::Server;
+use crate::wait::{PATIENCE, found};
 
 /// `helios serve` with a durable namespace.
 fn start(directory: &Path) -> Server {
@@ -221,4 +226,37 @@ async fn a_position_from_after_a_backup_is_of_another_history_once_it_is_restore
     let params = json!({ "topic": "chat:a", "since": seen });
     let reported = ann.request("topic:subscribe", &params).await.unwrap();
     assert_eq!(reported["recovered"], false, "{reported}");
+}
+
+#[tokio::test]
+async fn a_commit_does_not_begin_after_its_timeout() {
+    let gate = Arc::new(tokio::sync::Notify::new());
+    let opened = Arc::clone(&gate);
+    let may = move |_: Context, _: Value| {
+        let opened = Arc::clone(&opened);
+        async move {
+            opened.notified().await;
+            Ok(true)
+        }
+    };
+    let patient = MethodOptions::default().with_timeout(PATIENCE);
+    let server = TestServer::start_with(
+        |config| {
+            let publish = "method chat:may".parse().unwrap();
+            config.topics.namespaces.insert(
+                "chat".into(),
+                NamespaceOptions { durable: true, publish, ..NamespaceOptions::open() },
+            );
+            (config.methods.timeout, config.methods.concurrency) = (DurationOption::secs(1), 1);
+        },
+        |builder| builder.method_with("chat:may", patient, may),
+    );
+    let mut peer = server.peer().await;
+    let set = |key| json!({ "op": "set", "key": key, "value": 1 });
+    let late = json!({ "operations": [set("late"), { "op": "publish", "topic": "chat:a", "data": 1 }] });
+    assert_eq!(refused(&mut peer, "kv:commit", late).await.0, "REQUEST_TIMEOUT");
+    gate.notify_one();
+    let next = json!({ "operations": [set("next")] });
+    found("the first call has ended", async || peer.request("kv:commit", &next).await.ok()).await;
+    assert_eq!(peer.request("kv:get", &json!({ "key": "late" })).await.unwrap(), Value::Null);
 }

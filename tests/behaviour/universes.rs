@@ -563,3 +563,17 @@ async fn damaged_histories_take_nothing_else_down() {
         }
     }
 }
+
+#[tokio::test]
+async fn a_change_that_commits_after_its_timeout_has_its_event() {
+    let timeout = helios::base::DurationOption::secs(2);
+    let server = TestServer::start_with(|config| config.methods.timeout = timeout, |builder| builder);
+    let (mut peer, mut watcher) = (server.peer().await, MockStarling::connect(server.ws_url()).await);
+    let id = create(&mut peer, json!({})).await;
+    watcher.request("universes:subscribe", json!(null)).await.unwrap();
+    let disk = crate::wait::slow_disk(&server).await;
+    let update = json!({ "universe": id, "updates": { "a": 1 } });
+    assert_eq!(crate::jobs::refused(&mut peer, "universe:update", update).await.0, "REQUEST_TIMEOUT");
+    drop(disk);
+    assert_eq!(watcher.expect_publication("universe:operation").await["operation"], "update");
+}

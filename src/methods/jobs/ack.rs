@@ -17,10 +17,10 @@ use session::dispatch::{Context, MethodError, MethodOptions};
 
 pub(super) fn add(jobs: &mut MethodNamespace<'_, JobDeps>) {
     let about = MethodOptions::described;
-    jobs.method(api::JOBS_ACK, WORK, about("Acknowledges a completed job."), ack);
+    jobs.method(api::JOBS_ACK, WORK, about("Acknowledges a completed job.").run_to_completion(), ack);
     let text =
         "Acknowledges several completed jobs, each independent of the others. Returns a result for each.";
-    jobs.method(api::JOBS_ACK_EACH, WORK, about(text), ack_each);
+    jobs.method(api::JOBS_ACK_EACH, WORK, about(text).run_to_completion(), ack_each);
     jobs.method(api::JOBS_NACK, WORK, about("Reports a failed attempt at a job."), nack);
     jobs.method(api::JOBS_RELEASE, WORK, about("Releases a job unprocessed, for another worker."), release);
     jobs.method(api::JOBS_EXTEND, WORK, about("Renews a lease."), extend);
@@ -51,6 +51,7 @@ async fn ack_each(
             .meant(&ctx, &deps)
             .await
             .map_or_else(|error| (Err(error), Following::default()), |(ack, following)| (Ok(ack), following));
+        ctx.check_deadline()?;
         acks.push(ack);
         with.push(pending);
     }

@@ -76,9 +76,9 @@ pub(super) fn add(to: &mut RegistryBuilder, deps: &JobDeps) {
     let about = MethodOptions::described;
     let mut jobs = MethodNamespace { to, deps, everyone: deps.queue.options().everyone };
     let text = "Enqueues a background job, which survives a restart of the server.";
-    jobs.method(api::JOBS_ENQUEUE, CREATE, about(text), enqueue::enqueue);
+    jobs.method(api::JOBS_ENQUEUE, CREATE, about(text).run_to_completion(), enqueue::enqueue);
     let text = "Enqueues several jobs, each independent of the others. Returns a result for each.";
-    jobs.method(api::JOBS_ENQUEUE_EACH, CREATE, about(text), enqueue::enqueue_each);
+    jobs.method(api::JOBS_ENQUEUE_EACH, CREATE, about(text).run_to_completion(), enqueue::enqueue_each);
     let text = "Returns a job with its progress.";
     jobs.method(api::JOBS_GET, VIEW, about(text).read_only().or_own(OWN), queries::get);
     let text = "Lists jobs, by status and type.";

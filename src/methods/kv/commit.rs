@@ -182,6 +182,7 @@ async fn commands(
         if matches!(target, KvTarget::Main(_)) {
             all_shown.extend(guard::before_write(commit_deps.plugins, ctx, &mut command, now_ms).await?);
         }
+        ctx.check_deadline()?;
         commands.push(command);
         pendings.extend(pending.map(|pending| (index, pending)));
     }

@@ -45,18 +45,19 @@ pub(super) fn add(
     let deps = KvDeps { store, universes, everyone, rules, plugins };
     let mut kv = MethodNamespace { to, deps: &deps, everyone };
     let about = MethodOptions::described;
+    let writes = |text| about(text).run_to_completion();
     let watches_max = options.watches_max;
     kv.method(api::KV_GET, READ, about("Returns the value of a key.").read_only(), read::get);
     kv.method(api::KV_TTL, READ, about("Returns the time to live of a key.").read_only(), read::ttl);
     kv.method(api::KV_SCAN, READ, about("Lists the keys with a prefix, in order.").read_only(), read::scan);
     let text = "Lists what follows a prefix in the names of keys, up to the next colon: folders and keys.";
     kv.method(api::KV_FOLDERS, READ, about(text).read_only(), read::folders);
-    kv.method(api::KV_SET, WRITE, about("Sets the value of a key."), write::set);
-    kv.method(api::KV_DELETE, DELETE, about("Deletes a key."), write::delete);
-    kv.method(api::KV_INCREMENT, WRITE, about("Adds to an integer value."), write::increment);
+    kv.method(api::KV_SET, WRITE, writes("Sets the value of a key."), write::set);
+    kv.method(api::KV_DELETE, DELETE, writes("Deletes a key."), write::delete);
+    kv.method(api::KV_INCREMENT, WRITE, writes("Adds to an integer value."), write::increment);
     let publish_deps = (topics.clone(), jobs.cloned());
     let text = "Changes several keys atomically, if all given conditions hold.";
-    kv.method(api::KV_COMMIT, WRITE, about(text), move |ctx, deps, params| {
+    kv.method(api::KV_COMMIT, WRITE, writes(text), move |ctx, deps, params| {
         commit::commit(ctx, deps, publish_deps.clone(), params)
     });
     let text = "Notifies the session of every change below a prefix, without gaps.";

@@ -66,6 +66,7 @@ impl KvDeps {
     ) -> Result<CommandOutcome, MethodError> {
         let KvTarget::Main(store) = target else { return target.run(command).await };
         let shown = guard::before_write(&self.plugins, ctx, &mut command, store.now_ms()).await?;
+        ctx.check_deadline()?;
         let outcome = target.run(command).await;
         shown.iter().for_each(|shown| self.plugins.command_executed(shown, outcome.is_ok()));
         outcome

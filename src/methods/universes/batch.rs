@@ -24,6 +24,7 @@ pub(super) async fn batch(
     }
     let mut results = Vec::with_capacity(count);
     for operation in params.operations {
+        ctx.check_deadline()?;
         let done = match serde_json::from_value::<UniverseOperateParams>(operation) {
             Ok(operation) => operate(ctx.clone(), deps.clone(), operation).await,
             Err(error) => Err(MethodError::invalid([error])),

@@ -160,7 +160,7 @@ pub(super) fn add(to: &mut RegistryBuilder, universes: &Universes, kv: &KvOption
     topics.guard(events::is_topic, move |principal| everyone || principal.has_permission(READ));
     let mut open = MethodNamespace { to, deps: &deps, everyone };
     let reads = |text| MethodOptions::described(text).read_only();
-    let writes = MethodOptions::described;
+    let writes = |text| MethodOptions::described(text).run_to_completion();
     open.method(
         api::UNIVERSE_CREATE,
         WRITE,
@@ -222,7 +222,7 @@ pub(super) fn add(to: &mut RegistryBuilder, universes: &Universes, kv: &KvOption
     open.method(
         api::UNIVERSE_BENCHMARK,
         READ,
-        writes("Runs the benchmark of universes on this server.").idempotent(),
+        MethodOptions::described("Runs the benchmark of universes on this server.").idempotent(),
         benchmark::benchmark,
     );
     open.method(
@@ -249,13 +249,13 @@ pub(super) fn add(to: &mut RegistryBuilder, universes: &Universes, kv: &KvOption
     closed.method(
         api::UNIVERSE_GC,
         ADMIN,
-        writes("Deletes unreferenced objects and old history."),
+        MethodOptions::described("Deletes unreferenced objects and old history."),
         history::gc,
     );
     closed.method(
         api::UNIVERSE_MATERIALIZE,
         ADMIN,
-        writes("Writes a state to the disk of the server as files."),
+        MethodOptions::described("Writes a state to the disk of the server as files."),
         history::materialize,
     );
 }

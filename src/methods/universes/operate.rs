@@ -75,15 +75,23 @@ impl OperationRunner<'_> {
             "branch" => self.branch(read(params)?).await,
             "update" => self.update(read(params)?).await,
             "merge" => self.merge(read(params)?).await,
-            "analyze" => self.analyze(&read(params)?).await,
+            "analyze" => self.until_deadline(self.analyze(&read(params)?)).await,
             "commit" => self.commit(read(params)?).await,
             "restore" => self.restore(read(params)?).await,
-            "diff" => self.diff(read(params)?).await,
-            "materialize" => self.materialize(read(params)?).await,
+            "diff" => self.until_deadline(self.diff(read(params)?)).await,
+            "materialize" => self.until_deadline(self.materialize(read(params)?)).await,
             other => {
                 Err(MethodError::invalid([format!("/operation: \"{other}\" is unknown: use {OPERATIONS}")]))
             }
         }
+    }
+
+    /// Drops an operation that commits nothing at the deadline, so that it leaves its queue.
+    async fn until_deadline<T>(
+        &self,
+        work: impl Future<Output = Result<T, MethodError>>,
+    ) -> Result<T, MethodError> {
+        tokio::time::timeout(self.ctx.remaining(), work).await.map_err(|_| ErrorCode::RequestTimeout)?
     }
 
     async fn snapshot(&self, params: Snapshot) -> Result<OperationResult, MethodError> {

@@ -1,20 +1,19 @@
 //! The path of every call: look up the method, check permissions and limits, run the handler with a
 //! deadline, answer once, record metrics.
 
-use std::any::Any;
 use std::future::Future;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context as TaskContext, Poll, Waker};
 use std::time::Instant;
 
 use futures_util::FutureExt;
+use tokio::sync::Semaphore;
 
-use super::BoxFuture;
 use super::context::Context;
 use super::error::MethodError;
 use super::events;
+use super::handler_future::{CatchPanic, InScope, Outcome};
 use super::limits::{RateLimiter, Transport};
 use super::registry::MethodId;
 use super::reply::Reply;
@@ -27,7 +26,9 @@ use telemetry::{EndedSpan, Metrics, RequestLabels, Span, SpanKind, enter_request
 /// The answer to a call.
 pub type MethodResult = Result<Reply, MethodError>;
 
-type Outcome = Result<MethodResult, Box<dyn Any + Send>>;
+/// Places for handlers that go on after their deadline. They no longer count against the limits of
+/// their callers, so a stalled disk would pile them up.
+static OVERDUE: Semaphore = Semaphore::const_new(1_024);
 
 /// A call that was admitted and can run.
 #[derive(Debug)]
@@ -153,12 +154,20 @@ impl Call {
                 answer(self.finish(outcome), &self.context);
             }
             Poll::Pending => {
-                let work = InScope { labels, work, span };
+                let mut work = InScope { labels, work, span };
                 actix_rt::spawn(async move {
                     let listed = ListedCall::new(self.context.starling(), self.context.running(self.started));
-                    let outcome = self.wait(work).await;
+                    let result = self.wait(&mut work).await;
+                    let goes_on =
+                        result.is_none() && self.context.method_entry().options().runs_to_completion;
+                    let overdue = goes_on.then_some(work);
                     drop(listed);
-                    answer(self.finish(outcome), &self.context);
+                    answer(self.finish(result.unwrap_or_else(|| Err(self.timeout_error()))), &self.context);
+                    if let Some(work) = overdue
+                        && let Ok(_place) = OVERDUE.try_acquire()
+                    {
+                        drop(self.catch_panic(work.await));
+                    }
                 });
             }
         }
@@ -205,9 +214,9 @@ impl Call {
         self.context.method_entry().admits(&now)
     }
 
-    /// Waits for the handler until the deadline. Cancels the context when nobody waits for the
+    /// Waits for the handler; `None` at the deadline. Cancels the context when nobody waits for the
     /// answer any more.
-    async fn wait(&self, work: impl Future<Output = Outcome>) -> MethodResult {
+    async fn wait(&self, work: impl Future<Output = Outcome>) -> Option<MethodResult> {
         let ended = self.context.starling().ended();
         let deadline = tokio::time::sleep_until(self.context.deadline().into());
         tokio::pin!(work, deadline);
@@ -215,12 +224,10 @@ impl Call {
         loop {
             tokio::select! {
                 biased;
-                outcome = &mut work => return self.catch_panic(outcome),
+                outcome = &mut work => return Some(self.catch_panic(outcome)),
                 () = &mut deadline => {
                     self.context.cancel();
-                    let ms = self.context.method_entry().timeout().as_millis();
-                    let text = format!("Method execution timed out after {ms}ms");
-                    return Err(MethodError::of(ErrorCode::RequestTimeout, text));
+                    return None;
                 }
                 () = ended.cancelled(), if !gone => {
                     gone = true;
@@ -228,6 +235,11 @@ impl Call {
                 }
             }
         }
+    }
+
+    fn timeout_error(&self) -> MethodError {
+        let ms = self.context.method_entry().timeout().as_millis();
+        MethodError::of(ErrorCode::RequestTimeout, format!("Method execution timed out after {ms}ms"))
     }
 
     fn catch_panic(&self, outcome: Outcome) -> MethodResult {
@@ -271,38 +283,5 @@ impl Call {
 impl Drop for Call {
     fn drop(&mut self) {
         self.context.method_entry().leave();
-    }
-}
-
-/// Catches panics of a handler and returns them as outcomes.
-struct CatchPanic(BoxFuture<MethodResult>);
-
-impl Future for CatchPanic {
-    type Output = Outcome;
-
-    fn poll(mut self: Pin<&mut Self>, cx: &mut TaskContext<'_>) -> Poll<Outcome> {
-        match catch_unwind(AssertUnwindSafe(|| self.0.as_mut().poll(cx))) {
-            Ok(Poll::Ready(answer)) => Poll::Ready(Ok(answer)),
-            Ok(Poll::Pending) => Poll::Pending,
-            Err(panic) => Poll::Ready(Err(panic)),
-        }
-    }
-}
-
-/// Polls a handler inside the scope of its request, so that its log lines name it.
-struct InScope<F> {
-    labels: RequestLabels,
-    work: F,
-    span: tracing::Span,
-}
-
-impl<F: Future + Unpin> Future for InScope<F> {
-    type Output = F::Output;
-
-    fn poll(mut self: Pin<&mut Self>, cx: &mut TaskContext<'_>) -> Poll<F::Output> {
-        let this = &mut *self;
-        let _entered = this.span.enter();
-        let _scope = enter_request(this.labels);
-        this.work.poll_unpin(cx)
     }
 }

@@ -16,7 +16,7 @@ use super::running_calls::RunningCall;
 use super::send_error::SendError;
 use super::starling::Starling;
 use identity::Principal;
-use protocol::{Outgoing, Payload, Raw, RequestId, is_topic_name};
+use protocol::{ErrorCode, Outgoing, Payload, Raw, RequestId, is_topic_name};
 
 /// The context of one request. Clones refer to the same request.
 #[derive(Clone, Debug)]
@@ -91,6 +91,15 @@ impl Context {
     /// Returns the time until the deadline.
     pub fn remaining(&self) -> Duration {
         self.0.deadline.saturating_duration_since(Instant::now())
+    }
+
+    /// Keeps a handler that runs to completion from beginning a write after its deadline: the
+    /// caller may have made a newer one.
+    ///
+    /// # Errors
+    /// With `REQUEST_TIMEOUT` if the deadline has passed.
+    pub fn check_deadline(&self) -> Result<(), MethodError> {
+        if self.remaining().is_zero() { Err(ErrorCode::RequestTimeout.into()) } else { Ok(()) }
     }
 
     /// Waits until the answer is no longer wanted.

@@ -45,6 +45,11 @@ pub struct MethodOptions {
     pub idempotent: bool,
     /// The method changes nothing.
     pub read_only: bool,
+    /// The handler is not cancellation-safe, for example because it commits and then publishes. At
+    /// its time limit the caller gets `REQUEST_TIMEOUT`, but the handler goes on, unless 1,024
+    /// others in the process already do. It still counts for `concurrency`; a shutdown does not
+    /// wait for it.
+    pub runs_to_completion: bool,
     /// The handler validates the payload itself; the schema is only listed.
     pub validates_itself: bool,
     /// One sentence for people.
@@ -114,6 +119,13 @@ impl MethodOptions {
     #[must_use]
     pub fn read_only(mut self) -> Self {
         (self.read_only, self.idempotent) = (true, true);
+        self
+    }
+
+    /// Lets the handler go on after its time limit.
+    #[must_use]
+    pub fn run_to_completion(mut self) -> Self {
+        self.runs_to_completion = true;
         self
     }
 

@@ -12,6 +12,7 @@ mod error;
 mod events;
 mod extensions;
 mod handler;
+mod handler_future;
 mod limits;
 mod method;
 mod method_options;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use accounts::{Accounts, AuditEntry};
 use serde_json::json;
+use tokio::sync::Mutex;
 
 use super::accounts::audit;
 use super::errors;
@@ -29,6 +30,8 @@ struct MetricDeps {
     metrics: Arc<Metrics>,
     store: Store,
     accounts: Option<Accounts>,
+    /// Held while a definition changes, so that the store and the registry agree.
+    changing: Arc<Mutex<()>>,
 }
 
 pub(super) fn add(
@@ -37,10 +40,15 @@ pub(super) fn add(
     store: &Store,
     accounts: Option<&Accounts>,
 ) {
-    let deps = MetricDeps { metrics: Arc::clone(metrics), store: store.clone(), accounts: accounts.cloned() };
+    let deps = MetricDeps {
+        metrics: Arc::clone(metrics),
+        store: store.clone(),
+        accounts: accounts.cloned(),
+        changing: Arc::default(),
+    };
     deps.load();
     let mut space = MethodNamespace { to, deps: &deps, everyone: false };
-    let about = |text: &str| MethodOptions::described(text).idempotent();
+    let about = |text: &str| MethodOptions::described(text).idempotent().run_to_completion();
     let text = "Lists the custom metrics.";
     space.method(api::METRICS_DEFINITIONS, PERMISSION, about(text).read_only(), definitions);
     space.method(api::METRICS_DEFINE, PERMISSION, about("Defines a custom metric."), define);
@@ -64,9 +72,13 @@ async fn define(ctx: Context, deps: MetricDeps, metric: CustomMetric) -> Result<
     let stored = Value::json(json!(metric).to_string().into_bytes());
     let entry = AuditEntry::done("metric.define", format!("metric:{}", metric.name));
     let entry = entry.with_change(None, Some(json!(metric)));
+    let _changing = deps.changing.lock().await;
     deps.metrics.custom().define(metric).map_err(|error| errors::custom_metric(&error))?;
-    audit(deps.accounts.as_ref(), &ctx, entry).await?;
-    deps.write(Command::set(key.into_bytes(), stored)).await
+    let written = async {
+        audit(deps.accounts.as_ref(), &ctx, entry).await?;
+        deps.write(Command::set(key.into_bytes(), stored)).await
+    };
+    written.await.inspect_err(|_| deps.load())
 }
 
 async fn remove(
@@ -74,14 +86,13 @@ async fn remove(
     deps: MetricDeps,
     MetricsRemoveParams { name }: MetricsRemoveParams,
 ) -> Result<Done, MethodError> {
-    let custom = deps.metrics.custom();
+    let (custom, _changing) = (deps.metrics.custom(), deps.changing.lock().await);
     if !custom.list().iter().any(|metric| metric.name == name) {
         return Err(errors::custom_metric(&CustomMetricError::Unknown(name)));
     }
     audit(deps.accounts.as_ref(), &ctx, AuditEntry::done("metric.remove", format!("metric:{name}"))).await?;
     deps.write(Command::delete(format!("{DEFINITIONS}{name}").into_bytes())).await?;
-    // Another call may have removed it meanwhile.
-    let _ = custom.remove(&name);
+    custom.remove(&name).map_err(|error| errors::custom_metric(&error))?;
     Ok(DONE)
 }
 
@@ -97,24 +108,25 @@ async fn reset(
 
 async fn record(_: Context, deps: MetricDeps, params: MetricsRecordParams) -> Result<Done, MethodError> {
     let MetricsRecordParams { name, labels, value } = params;
-    let custom = deps.metrics.custom();
-    let mut recorded = custom.record(&name, &labels, value);
-    if matches!(recorded, Err(CustomMetricError::Unknown(_))) {
-        // Another node may have defined it.
-        deps.load();
-        recorded = custom.record(&name, &labels, value);
-    }
-    recorded.map_err(|error| errors::custom_metric(&error))?;
+    deps.metrics.custom().record(&name, &labels, value).map_err(|error| errors::custom_metric(&error))?;
     Ok(DONE)
 }
 
 impl MetricDeps {
-    /// Defines the metrics that the store knows.
+    /// Makes the definitions those of the store. A node keeps its registry while others lead.
     fn load(&self) {
-        for (key, entry) in self.store.view().prefix(DEFINITIONS.as_bytes()) {
+        let (view, custom) = (self.store.view(), self.metrics.custom());
+        for metric in custom.list() {
+            let stored = view.get(format!("{DEFINITIONS}{}", metric.name).as_bytes());
+            let stored =
+                stored.and_then(|entry| serde_json::from_slice::<CustomMetric>(entry.value.as_bytes()).ok());
+            if stored.as_ref() != Some(&metric) {
+                drop(custom.remove(&metric.name));
+            }
+        }
+        for (key, entry) in view.prefix(DEFINITIONS.as_bytes()) {
             let read = serde_json::from_slice(entry.value.as_bytes()).map_err(|error| error.to_string());
-            let defined = read
-                .and_then(|metric| self.metrics.custom().define(metric).map_err(|error| error.to_string()));
+            let defined = read.and_then(|metric| custom.define(metric).map_err(|error| error.to_string()));
             if let Err(error) = defined {
                 let key = String::from_utf8_lossy(key);
                 tracing::warn!(%key, error, "a custom metric cannot be defined");

@@ -137,3 +137,29 @@ async fn a_worker_without_a_token_keeps_its_lease_when_its_node_crashes_or_stops
     }
     ask(&mut worker, "jobs:ack", held(&lease)).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_node_that_leads_again_has_the_current_custom_metrics() {
+    let (cluster, token) = start("");
+    let first = cluster.leader();
+    let lead = async |node: usize| {
+        cluster.admin(cluster.leader(), &["transfer", &cluster.members[node].name]).unwrap();
+        cluster.serves(node);
+        connect(&cluster, node, &token).await
+    };
+    let metric =
+        |name, help| json!({ "name": name, "type": "gauge", "help": help, "labels": [], "buckets": [] });
+    let mut peer = connect(&cluster, first, &token).await;
+    for name in ["changed", "removed"] {
+        ask(&mut peer, "metrics:define", metric(name, "Old")).await;
+    }
+    drop(peer);
+    let mut peer = lead((first + 1) % 3).await;
+    for name in ["changed", "removed"] {
+        ask(&mut peer, "metrics:remove", json!({ "name": name })).await;
+    }
+    ask(&mut peer, "metrics:define", metric("changed", "New")).await;
+    drop(peer);
+    let defined = ask(&mut lead(first).await, "metrics:definitions", json!({})).await;
+    assert_eq!(defined["metrics"], json!([metric("changed", "New")]));
+}

@@ -408,3 +408,20 @@ async fn an_application_has_metrics_of_its_own() {
     assert_eq!(ask("DELETE", "", json!({ "name": "orders_total" })).await, 200);
     assert_eq!(ask("PUT", "", json!({ "name": "orders_total" })).await, 404);
 }
+
+#[tokio::test]
+async fn a_metric_that_is_defined_during_its_removal_stays() {
+    let server = crate::accounts::server_with(|_| {});
+    let mut peer = crate::accounts::peer_of(&server, &crate::accounts::admin(&server).await).await;
+    let metric = json!({ "name": "carts", "type": "gauge", "help": "Carts" });
+    peer.request("metrics:define", &metric).await.unwrap();
+    let disk = crate::wait::slow_disk(&server).await;
+    let removed = peer.send_request("metrics:remove", Some(&json!({ "name": "carts" }))).await.unwrap();
+    let defined = peer.send_request("metrics:define", Some(&metric)).await.unwrap();
+    peer.request("demo:echo", &json!(1)).await.unwrap();
+    drop(disk);
+    for id in [removed, defined] {
+        peer.answer(&id).await.unwrap();
+    }
+    assert_eq!(peer.request("metrics:definitions", &json!({})).await.unwrap()["metrics"][0]["name"], "carts");
+}

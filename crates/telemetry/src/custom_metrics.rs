@@ -1,10 +1,11 @@
 //! Custom metrics: counters, gauges and histograms that an application defines while the server
 //! runs.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use parking_lot::Mutex;
-use prometheus::core::Collector;
+use prometheus::core::{Collector, Desc};
+use prometheus::proto::MetricFamily;
 use prometheus::{CounterVec, GaugeVec, HistogramOpts, HistogramVec, Opts, Registry};
 
 use super::custom_metric::{CustomMetric, CustomMetricError, CustomMetricKind, TEXT_BYTES_MAX};
@@ -37,6 +38,10 @@ enum MetricValues {
     Histogram(HistogramVec),
 }
 
+/// Registers a metric by its name alone. The registry remembers labels and help texts for ever, and
+/// would refuse other ones after a removal.
+struct NamedCollector(Desc, MetricValues);
+
 impl CustomMetrics {
     pub(super) fn new(registry: &Registry) -> Self {
         Self { registry: registry.clone(), metrics: Mutex::default() }
@@ -62,7 +67,7 @@ impl CustomMetrics {
         }
         let values = MetricValues::new(&definition)?;
         let taken = |_| CustomMetricError::Taken(definition.name.clone());
-        self.registry.register(values.collector()).map_err(taken)?;
+        self.registry.register(values.collector(&definition.name)?).map_err(taken)?;
         let series = HashSet::new();
         metrics.insert(definition.name.clone(), DefinedMetric { definition, values, series });
         Ok(())
@@ -91,7 +96,7 @@ impl CustomMetrics {
         let removed = self.metrics.lock().remove(name);
         let metric = removed.ok_or_else(|| CustomMetricError::Unknown(name.to_owned()))?;
         // It was registered when it was defined.
-        let _ = self.registry.unregister(metric.values.collector());
+        let _ = self.registry.unregister(metric.values.collector(name)?);
         Ok(())
     }
 
@@ -126,12 +131,11 @@ impl MetricValues {
         made.map_err(|error| CustomMetricError::Invalid("name", error.to_string()))
     }
 
-    fn collector(&self) -> Box<dyn Collector> {
-        match self {
-            Self::Counter(values) => Box::new(values.clone()),
-            Self::Gauge(values) => Box::new(values.clone()),
-            Self::Histogram(values) => Box::new(values.clone()),
-        }
+    fn collector(&self, name: &str) -> Result<Box<dyn Collector>, CustomMetricError> {
+        let description = Desc::new(name.to_owned(), name.to_owned(), Vec::new(), HashMap::new());
+        let description =
+            description.map_err(|error| CustomMetricError::Invalid("name", error.to_string()))?;
+        Ok(Box::new(NamedCollector(description, self.clone())))
     }
 
     fn reset(&self) {
@@ -148,6 +152,20 @@ impl MetricValues {
             Self::Counter(values) => values.with_label_values(labels).inc_by(value),
             Self::Gauge(values) => values.with_label_values(labels).set(value),
             Self::Histogram(values) => values.with_label_values(labels).observe(value),
+        }
+    }
+}
+
+impl Collector for NamedCollector {
+    fn desc(&self) -> Vec<&Desc> {
+        vec![&self.0]
+    }
+
+    fn collect(&self) -> Vec<MetricFamily> {
+        match &self.1 {
+            MetricValues::Counter(values) => values.collect(),
+            MetricValues::Gauge(values) => values.collect(),
+            MetricValues::Histogram(values) => values.collect(),
         }
     }
 }

@@ -137,7 +137,8 @@ impl Metrics {
         group.expect("a group is stored under its own type")
     }
 
-    /// The metrics that the application defines while the server runs.
+    /// The metrics that the application defines with `metrics:define`. A server may remove
+    /// those that are not in its store: for metrics in Rust, use [`Metrics::registry`].
     pub fn custom(&self) -> &CustomMetrics {
         &self.custom
     }

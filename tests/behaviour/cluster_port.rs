@@ -107,3 +107,19 @@ fn peers_are_listed_added_and_removed() {
         (peers.len() == 3 && leaders == 1).then_some(())
     });
 }
+
+#[test]
+fn a_leader_that_is_cut_off_disconnects_its_subscribers() {
+    let cluster = Cluster::start("atlas", "");
+    let leader = cluster.leader();
+    assert_eq!(cluster.ask(leader, "SET k 1"), "+OK");
+    let mut subscriber = TcpStream::connect(&cluster.members[leader].clients).unwrap();
+    subscriber.set_read_timeout(Some(PATIENCE)).unwrap();
+    subscriber.write_all(b"SUBSCRIBE news\r\n").unwrap();
+    let mut lines = BufReader::new(subscriber).lines().map(Result::unwrap);
+    assert!(lines.any(|line| line == ":1"));
+    (1..3).for_each(|after| cluster.signal((leader + after) % 3, "-STOP"));
+    assert_eq!(lines.next(), None);
+    let answer = ask(&cluster.members[leader].clients, "PUBLISH news hello").unwrap();
+    assert!(answer.starts_with("-CLUSTERDOWN"), "{answer}");
+}

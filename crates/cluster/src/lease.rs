@@ -73,14 +73,25 @@ impl RaftNode {
 
     /// For how long no other node can be elected, if this one leads in `term`.
     fn lease_left(&self, term: u64) -> Option<Duration> {
+        self.lease_duration().checked_sub(self.majority_silence(term)?)
+    }
+
+    /// Whether this node is the leader of a term, and its lease has been over for `grace`. Raft
+    /// does not make it step down: it hears of no later term.
+    pub(crate) fn is_partitioned(&self, grace: Duration) -> bool {
+        let silence = self.leading_term().and_then(|term| self.majority_silence(term));
+        silence.is_some_and(|silence| silence > self.lease_duration() + grace)
+    }
+
+    /// How long ago a majority has answered this node, if it leads in `term`.
+    fn majority_silence(&self, term: u64) -> Option<Duration> {
         let metrics = self.raft.metrics();
         let now = metrics.borrow_watched();
         if !now.state.is_leader() || now.current_term != term {
             return None;
         }
         let is_alone = now.membership_config.voter_ids().count() < 2;
-        let silence = if is_alone { Duration::ZERO } else { now.last_quorum_acked.as_ref()?.elapsed() };
-        self.lease_duration().checked_sub(silence)
+        Some(if is_alone { Duration::ZERO } else { now.last_quorum_acked.as_ref()?.elapsed() })
     }
 
     /// A follower votes for nobody for so long after it has heard its leader.

@@ -91,7 +91,7 @@ impl Relay {
     /// Whether this node serves clients itself at the moment: because it leads, or because of its
     /// options.
     pub fn serves_here(&self) -> bool {
-        (self.node.replica.leads() && !self.node.is_frozen())
+        (self.node.replica.leads() && !self.node.is_frozen() && !self.node.is_partitioned(LEADER_WAIT))
             || self.node.options.writes == FollowerWrites::Refuse
     }
 

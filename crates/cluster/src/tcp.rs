@@ -66,6 +66,7 @@ impl Dialer {
             return Err(io::Error::other("too many clients are connected to this node"));
         }
         stream.set_nodelay(true)?;
+        listener::set_keepalive(&stream)?;
         let mut stream: Box<dyn Stream> = match &self.tls {
             None => Box::new(stream),
             Some(tls) => Box::new(tls.connect(tls::node_name(), stream).await?),

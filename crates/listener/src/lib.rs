@@ -8,8 +8,10 @@ mod tls;
 
 use std::io;
 use std::net::{SocketAddr, TcpListener};
+use std::os::fd::AsFd;
+use std::time::Duration;
 
-use socket2::{Domain, Socket, Type};
+use socket2::{Domain, SockRef, Socket, TcpKeepalive, Type};
 use thiserror::Error;
 
 pub use certificates::CertificateStore;
@@ -44,7 +46,32 @@ pub enum ListenError {
 pub fn bind(address: SocketAddr, backlog: u32) -> io::Result<TcpListener> {
     let socket = Socket::new(Domain::for_address(address), Type::STREAM, Some(socket2::Protocol::TCP))?;
     socket.set_reuse_address(true)?;
+    // Accepted connections inherit it.
+    set_keepalive(&socket)?;
     socket.bind(&address.into())?;
     socket.listen(i32::try_from(backlog).unwrap_or(i32::MAX))?;
     Ok(socket.into())
+}
+
+/// Turns TCP keepalive on: an idle connection to a vanished peer fails after about three minutes,
+/// and a firewall does not forget a quiet one.
+///
+/// # Errors
+/// If the system does not allow it.
+pub fn set_keepalive(socket: &impl AsFd) -> io::Result<()> {
+    let probes =
+        TcpKeepalive::new().with_time(Duration::from_secs(60)).with_interval(Duration::from_secs(15));
+    SockRef::from(socket).set_tcp_keepalive(&probes)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn accepted_connections_have_keepalive() {
+        let listener = bind(([127, 0, 0, 1], 0).into(), 1).unwrap();
+        let _client = std::net::TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+        assert!(SockRef::from(&listener.accept().unwrap().0).keepalive().unwrap());
+    }
 }

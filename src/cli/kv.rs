@@ -7,7 +7,7 @@ use anyhow::{Context, bail};
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 
-use super::server::ServerArgs;
+use super::server::{GIVE_UP_AFTER, ServerArgs};
 use super::typed::{TypedCalls, print_json, print_json_lines};
 use crate::api::{
     self, Encoding, KvDeleteParams, KvEntry, KvFoldersParams, KvScanParams, KvSetParams, KvWatchParams,
@@ -158,13 +158,9 @@ async fn watch(peer: &mut Client, prefix: String, from: Option<String>) -> anyho
     if let cursor @ Some(_) = started.cursor.flatten() {
         scan(peer, KvScanParams { prefix, cursor, limit: PAGE, ..Default::default() }).await?;
     }
+    peer.start_heartbeat(GIVE_UP_AFTER);
     loop {
-        // A timeout only means that nothing has changed.
-        let received = match peer.receive().await {
-            Err(client::ClientError::Timeout(_)) => continue,
-            received => received?,
-        };
-        match received {
+        match peer.receive().await? {
             // Progress notifications without changes are not printed.
             Received::Notification { topic, data, .. }
                 if topic == "kv:changes" && data["changes"] == json!([]) => {}

@@ -95,6 +95,13 @@ impl ServerArgs {
         Ok(urls::connect(&self.url, &self.options(timeout).await?).await?)
     }
 
+    /// Connects for a command that waits for any time, unless the server is silent for `silence`.
+    pub(super) async fn connect_with_heartbeat(&self, silence: Duration) -> anyhow::Result<Client> {
+        let mut peer = self.connect(ANSWER_TIMEOUT).await?;
+        peer.start_heartbeat(silence);
+        Ok(peer)
+    }
+
     fn anonymous_options(&self, timeout: Duration) -> ClientOptions {
         ClientOptions { ca: self.ca.clone(), timeout, ..ClientOptions::default() }
     }
@@ -153,7 +160,7 @@ impl ServerArgs {
     /// topic, one per line, until one says that it has ended.
     pub(super) fn follow(&self, request: MethodRequest<Value>, topic: &str) -> anyhow::Result<ExitCode> {
         block_on(async {
-            let mut peer = self.connect(SILENCE).await?;
+            let mut peer = self.connect_with_heartbeat(GIVE_UP_AFTER).await?;
             peer.call(request).await?;
             loop {
                 let Received::Notification { topic: of, data, .. } = peer.receive().await? else { continue };
@@ -208,8 +215,12 @@ const UNREADABLE: &str = "the answer cannot be read; is the server of another ve
 /// The longest wait for an answer. Hashing a password alone takes a noticeable time.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The longest wait for something that may never happen: one year.
-pub(super) const SILENCE: Duration = Duration::from_secs(365 * 86_400);
+/// The silence after which a command reconnects. The leases of a worker wait 20 s if its follower
+/// goes silent.
+pub(super) const RECONNECT_AFTER: Duration = Duration::from_secs(10);
+
+/// The silence after which a command that does not reconnect fails.
+pub(super) const GIVE_UP_AFTER: Duration = Duration::from_secs(60);
 
 /// Whether the server rejects the credentials, so that a retry would fail too.
 pub(super) fn is_unauthorized(error: &anyhow::Error) -> bool {

@@ -9,7 +9,7 @@ use anyhow::{Context, bail};
 use clap::Args;
 use serde_json::{Value, json};
 
-use super::server::{SILENCE, ServerArgs, is_permanent};
+use super::server::{GIVE_UP_AFTER, RECONNECT_AFTER, ServerArgs, is_permanent};
 use super::typed::{TypedCalls, print_json_lines};
 use crate::api::{self, TopicListParams, TopicPublishParams, TopicSubscribe, TopicSubscribeParams};
 use base::DurationOption;
@@ -103,7 +103,7 @@ pub(super) fn run_sub(args: SubArgs) -> anyhow::Result<ExitCode> {
 }
 
 async fn subscribe(mut args: SubArgs) -> anyhow::Result<ExitCode> {
-    let mut peer = args.server.connect(SILENCE).await?;
+    let mut peer = args.server.connect_with_heartbeat(RECONNECT_AFTER).await?;
     loop {
         match listen(&mut peer, &mut args).await? {
             Ended::Enough => return Ok(ExitCode::SUCCESS),
@@ -116,7 +116,7 @@ async fn subscribe(mut args: SubArgs) -> anyhow::Result<ExitCode> {
         }
         peer = loop {
             tokio::time::sleep(RETRY).await;
-            match args.server.connect(SILENCE).await {
+            match args.server.connect_with_heartbeat(RECONNECT_AFTER).await {
                 Ok(peer) => break peer,
                 Err(error) if is_permanent(&error) => return Err(error),
                 Err(error) => err!("{error:#}"),
@@ -193,9 +193,7 @@ fn read(text: &str) -> anyhow::Result<Value> {
 }
 
 async fn publish(args: &PubArgs, data: Option<Value>) -> anyhow::Result<ExitCode> {
-    // Without data the connection waits for lines of input, which may take any time.
-    let limit = if data.is_some() { args.timeout.get() } else { SILENCE };
-    let mut peer = args.server.connect(limit).await?;
+    let mut peer = args.server.connect(args.timeout.get()).await?;
     let tags: Tags = args.tags.iter().cloned().collect();
     let one = |data| {
         api::TOPIC_PUBLISH.with(&TopicPublishParams::new(args.topic.clone(), data, tags.clone())).untyped()
@@ -204,6 +202,8 @@ async fn publish(args: &PubArgs, data: Option<Value>) -> anyhow::Result<ExitCode
         out!("{}", peer.call(one(data)).await?);
         return Ok(ExitCode::SUCCESS);
     }
+    // The next line of input may take any time.
+    peer.start_heartbeat(GIVE_UP_AFTER);
     let (sender, mut lines) = tokio::sync::mpsc::channel(1);
     std::thread::spawn(move || {
         let mut lines = std::io::stdin().lock().lines();

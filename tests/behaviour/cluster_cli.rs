@@ -107,3 +107,27 @@ async fn a_worker_stops_although_the_server_does_not_answer() {
     worker.terminate();
     assert!(!worker.succeeds().await);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_worker_and_a_subscriber_leave_a_frozen_node_and_lose_nothing() {
+    let (cluster, token) = start("demo.enabled = true");
+    let leader = cluster.leader();
+    let follower = (leader + 1) % 3;
+    let urls = [follower, leader].map(|node| cluster.url(node)).join(",");
+    let mut admin = connect(&cluster, leader, &token).await;
+    let publication = json!({ "topic": "demo:a", "data": 1 });
+    let _worker = Running::start(&urls, &["worker", "--shell", "--credential", &token]);
+    let mut subscriber = Running::start(&urls, &["sub", "demo:a", "--count", "1", "--credential", &token]);
+    found("it subscribes", async || {
+        let stats = ask(&mut admin, "topic:stats", json!({ "topic": "demo:a" })).await;
+        (stats["subscribers"] == 1).then_some(())
+    })
+    .await;
+    let (id, running) = running_job(&mut admin).await;
+    cluster.signal(follower, "-STOP");
+    drop(running);
+    ask(&mut admin, "topic:publish", publication).await;
+    assert!(subscriber.succeeds().await);
+    let is_done = async || Some(job(&mut admin, &id).await).filter(|job| job["status"] == "DONE");
+    assert_eq!(found("it is done", is_done).await["attempts"], 1);
+}

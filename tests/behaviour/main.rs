@@ -23,6 +23,7 @@ mod cli_accounts;
 mod cli_store;
 mod cli_universe;
 mod client_cases;
+mod client_heartbeat;
 mod cluster;
 mod cluster_audit;
 mod cluster_cli;

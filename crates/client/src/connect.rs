@@ -10,19 +10,21 @@ use rustls::pki_types::pem;
 use thiserror::Error;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
-use tokio_tungstenite::tungstenite::client::IntoClientRequest;
+use tokio_tungstenite::tungstenite::client::{IntoClientRequest, uri_mode};
 use tokio_tungstenite::tungstenite::http::header::{
     AUTHORIZATION, HeaderName, ORIGIN, SEC_WEBSOCKET_PROTOCOL,
 };
-use tokio_tungstenite::tungstenite::http::{HeaderMap, HeaderValue, StatusCode};
+use tokio_tungstenite::tungstenite::http::{HeaderMap, HeaderValue, StatusCode, Uri};
 use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
+use tokio_tungstenite::tungstenite::stream::Mode;
 use tokio_tungstenite::tungstenite::{self};
-use tokio_tungstenite::{Connector, MaybeTlsStream, WebSocketStream, connect_async_tls_with_config};
+use tokio_tungstenite::{Connector, MaybeTlsStream, WebSocketStream, client_async_tls_with_config};
 
+use super::heartbeat::WatchedStream;
 use super::{ClientError, authority};
 use protocol::{Dialect, SUBPROTOCOL_JSON, SUBPROTOCOL_MSGPACK, SUBPROTOCOL_RESUME};
 
-pub(super) type Socket = WebSocketStream<MaybeTlsStream<TcpStream>>;
+pub(super) type Socket = WebSocketStream<MaybeTlsStream<WatchedStream>>;
 
 /// The library zeroes its read buffer before each read. Its default of 128 KiB is more than a
 /// gigabyte for 10,000 clients.
@@ -212,12 +214,22 @@ pub(super) async fn connect(url: &str, options: &ClientOptions) -> Result<(Socke
     }
     let connector = options.ca.as_deref().map(trusting).transpose()?;
     let config = WebSocketConfig::default().read_buffer_size(READ_BYTES);
-    let connecting = connect_async_tls_with_config(request, Some(config), true, connector);
+    let connecting = async {
+        let stream = dial(request.uri()).await?;
+        client_async_tls_with_config(request, stream, Some(config), connector).await
+    };
     let connected = timeout(options.timeout, connecting).await;
     let (socket, answer) =
         connected.map_err(|_| ConnectError::Timeout(options.timeout))?.map_err(unreachable)?;
     let chosen = answer.headers().get(SEC_WEBSOCKET_PROTOCOL).and_then(|name| name.to_str().ok());
     Ok((socket, chosen.and_then(Dialect::of_subprotocol).unwrap_or(Dialect::LEGACY)))
+}
+
+async fn dial(uri: &Uri) -> Result<WatchedStream, tungstenite::Error> {
+    let port = uri.port_u16().unwrap_or(if matches!(uri_mode(uri)?, Mode::Tls) { 443 } else { 80 });
+    let tcp = TcpStream::connect(format!("{}:{port}", uri.host().unwrap_or_default())).await?;
+    tcp.set_nodelay(true)?;
+    Ok(WatchedStream::new(tcp))
 }
 
 /// Sets a header. Values that are not valid in a header are left out, and the server reports them

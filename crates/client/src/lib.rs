@@ -5,25 +5,29 @@
 
 mod authority;
 mod connect;
+mod error;
+mod heartbeat;
 mod received;
 
 use std::collections::VecDeque;
+use std::future::poll_fn;
+use std::task::{Context, Poll};
 use std::time::Duration;
 
 use futures_util::{SinkExt, StreamExt};
 use serde_json::{Value, json};
-use thiserror::Error;
 use tokio::time::timeout;
-use tokio_tungstenite::tungstenite::{self, Message};
+use tokio_tungstenite::tungstenite::Message;
 
 pub use connect::{ClientOptions, ConnectError, Credential, Resume, TokenPlacement};
+pub use error::ClientError;
 pub use received::{CallFailure, PublicationDetails, Received};
 
 use self::connect::Socket;
+use self::heartbeat::Heartbeat;
 use base::Clock;
 use protocol::{
-    Codec, Dialect, EncodeError, Failure, Outgoing, Payload, PayloadError, RequestId, TOPIC_ACK,
-    TOPIC_RESUME, is_about_connection,
+    Codec, Dialect, Failure, Outgoing, Payload, RequestId, TOPIC_ACK, TOPIC_RESUME, is_about_connection,
 };
 
 /// A connection to a server.
@@ -35,39 +39,11 @@ pub struct Client {
     /// Messages that arrived while a specific one was awaited.
     waiting: VecDeque<Received>,
     limit: Duration,
+    heartbeat: Option<Heartbeat>,
     /// Application messages received over this connection.
     received: u64,
     /// Application messages sent over this connection.
     sent: u64,
-}
-
-/// Why an operation failed.
-#[derive(Debug, Error)]
-pub enum ClientError {
-    /// The server answered with an error.
-    #[error("{0}")]
-    Failed(CallFailure),
-    /// The connection is closed; with the close code, if there was one.
-    #[error("the connection is closed ({0:?})")]
-    Closed(Option<u16>),
-    /// No message arrived in time.
-    #[error("no message arrived within {0:?}")]
-    Timeout(Duration),
-    /// The socket has failed.
-    #[error("the connection failed")]
-    Socket(#[source] Box<tungstenite::Error>),
-    /// A value cannot be encoded.
-    #[error(transparent)]
-    Payload(#[from] PayloadError),
-    /// A message cannot be encoded.
-    #[error(transparent)]
-    Encode(#[from] EncodeError),
-}
-
-impl From<tungstenite::Error> for ClientError {
-    fn from(error: tungstenite::Error) -> Self {
-        Self::Socket(Box::new(error))
-    }
 }
 
 impl Client {
@@ -77,8 +53,8 @@ impl Client {
     /// If the server cannot be reached or rejects the handshake.
     pub async fn connect(url: &str, options: &ClientOptions) -> Result<Self, ConnectError> {
         let (socket, dialect) = connect::connect(url, options).await?;
-        let (clock, limit) = (Clock::default(), options.timeout);
-        let mut peer = Self { socket, dialect, clock, waiting: VecDeque::new(), limit, received: 0, sent: 0 };
+        let (clock, limit, waiting) = (Clock::default(), options.timeout, VecDeque::new());
+        let mut peer = Self { socket, dialect, clock, waiting, limit, heartbeat: None, received: 0, sent: 0 };
         if let Some(resume) = options.resume.as_ref().filter(|resume| resume.way == TokenPlacement::Message) {
             let Resume { token, position, instance, attempt, topics, access_token, .. } = resume;
             let data = json!({
@@ -89,6 +65,12 @@ impl Client {
             sent.map_err(|error| ConnectError::Resume(Box::new(error)))?;
         }
         Ok(peer)
+    }
+
+    /// Replaces [`ClientOptions::timeout`] with a heartbeat: a wait may take any time while the
+    /// server answers pings, and ends with [`ClientError::Timeout`] if it is silent for `timeout`.
+    pub fn start_heartbeat(&mut self, timeout: Duration) {
+        (self.limit, self.heartbeat) = (Duration::MAX, Some(Heartbeat::new(timeout)));
     }
 
     /// Calls a method and waits for the answer. Other messages stay queued for [`Client::receive`].
@@ -239,7 +221,7 @@ impl Client {
     /// # Errors
     /// If the connection is closed.
     pub async fn send_text(&mut self, text: impl Into<String>) -> Result<(), ClientError> {
-        Ok(self.socket.send(Message::text(text.into())).await?)
+        self.send_frame(Message::text(text.into())).await
     }
 
     /// Sends a binary frame unchanged.
@@ -247,7 +229,7 @@ impl Client {
     /// # Errors
     /// If the connection is closed.
     pub async fn send_binary(&mut self, bytes: Vec<u8>) -> Result<(), ClientError> {
-        Ok(self.socket.send(Message::binary(bytes)).await?)
+        self.send_frame(Message::binary(bytes)).await
     }
 
     /// Closes the connection and waits for the closing handshake.
@@ -265,6 +247,24 @@ impl Client {
         }
     }
 
+    async fn send_frame(&mut self, frame: Message) -> Result<(), ClientError> {
+        self.watched(Socket::poll_ready_unpin).await??;
+        self.socket.start_send_unpin(frame)?;
+        Ok(self.watched(Socket::poll_flush_unpin).await??)
+    }
+
+    /// Polls the socket until it is ready, or the heartbeat times out.
+    async fn watched<T>(
+        &mut self,
+        poll: fn(&mut Socket, &mut Context<'_>) -> Poll<T>,
+    ) -> Result<T, ClientError> {
+        poll_fn(|cx| match (poll(&mut self.socket, cx), &mut self.heartbeat) {
+            (Poll::Pending, Some(heartbeat)) => heartbeat.poll_timeout(&mut self.socket, cx).map(Err),
+            (polled, _) => polled.map(Ok),
+        })
+        .await
+    }
+
     fn counted(&mut self, received: Received) -> Received {
         let about = match &received {
             Received::Notification { topic, published, .. } => {
@@ -279,9 +279,9 @@ impl Client {
 
     async fn next(&mut self) -> Result<Received, ClientError> {
         loop {
-            let message = timeout(self.limit, self.socket.next())
+            let message = timeout(self.limit, self.watched(Socket::poll_next_unpin))
                 .await
-                .map_err(|_| ClientError::Timeout(self.limit))?
+                .map_err(|_| ClientError::Timeout(self.limit))??
                 .ok_or(ClientError::Closed(None))??;
             match message {
                 Message::Text(text) => {

@@ -33,7 +33,7 @@ pub(super) struct WorkerArgs {
     /// Accepts only jobs of this type; may be repeated.
     #[arg(long = "type", value_name = "TYPE")]
     types: Vec<String>,
-    /// How long to wait before reconnecting to the server. Jobs are pushed, so nothing is polled.
+    /// How long to wait after a failed attempt to connect. Jobs are pushed, so nothing is polled.
     #[arg(long, value_name = "SPAN", default_value = "5s")]
     poll_interval: DurationOption,
     /// Graceful shutdown: how long running jobs may take to finish.

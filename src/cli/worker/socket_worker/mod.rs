@@ -16,7 +16,7 @@ use self::outcome::send_outcome;
 use super::handlers::{HandlerError, HandlerOutput, Handlers};
 use crate::api::{self, HeldLease, JobShape, JobsExtendParams, JobsWorkParams, MethodRequest};
 use crate::cli::login_file;
-use crate::cli::server::{SILENCE, ServerArgs, is_temporary, is_unauthorized};
+use crate::cli::server::{RECONNECT_AFTER, ServerArgs, is_temporary, is_unauthorized};
 use crate::cli::typed::{TypedCalls, read};
 use client::{Client, ClientError, Received};
 use jobs::{JobId, JobType, LeaseToken};
@@ -27,8 +27,11 @@ const RENEW_SOONEST: Duration = Duration::from_secs(1);
 /// The delay before a retry when a login cannot be renewed.
 const RENEW_AGAIN: Duration = Duration::from_secs(10);
 
-/// The time between heartbeats: a node or a network can be gone silently.
-const HEARTBEAT: Duration = Duration::from_secs(10);
+/// The delay before the first attempt to reconnect, and before a report is repeated.
+const AGAIN: Duration = Duration::from_millis(500);
+
+/// The delay of a timer that has nothing to wait for.
+const NEVER: Duration = Duration::from_secs(365 * 86_400);
 
 /// How long an answer may take before the connection counts as lost. The server gives up a call
 /// after 30 s by default, and says so.
@@ -91,6 +94,7 @@ impl SocketWorker {
         let mut refused = false;
         loop {
             let Some(connected) = stopping.run_until_cancelled(self.connect()).await else { return Ok(None) };
+            let delay = if connected.is_ok() { retry.min(AGAIN) } else { retry };
             match connected {
                 Ok(mut peer) => {
                     refused = false;
@@ -115,12 +119,12 @@ impl SocketWorker {
                     Err(error) => err!("the server cannot be reached: {error:#}"),
                 },
             }
-            stopping.run_until_cancelled(tokio::time::sleep(retry)).await;
+            stopping.run_until_cancelled(tokio::time::sleep(delay)).await;
         }
     }
 
     async fn connect(&mut self) -> anyhow::Result<Client> {
-        let mut peer = self.server.connect(SILENCE).await?;
+        let mut peer = self.server.connect_with_heartbeat(RECONNECT_AFTER).await?;
         let params = JobsWorkParams {
             worker: self.name.clone(),
             types: self.types.clone(),
@@ -140,7 +144,7 @@ impl SocketWorker {
             self.report(peer, ended).await?;
         }
         let login = self.server.login_file();
-        let (mut renewal, mut heartbeat) = (None, after(HEARTBEAT));
+        let mut renewal = None;
         if let Some(file) = &login {
             renewal = login_file::renewal_due_in(file).await.ok().map(after);
         }
@@ -148,7 +152,7 @@ impl SocketWorker {
             let due = self.next_extension();
             tokio::select! {
                 received = peer.receive() => self.handle_message(received?),
-                () = tokio::time::sleep_until(renewal.unwrap_or_else(|| after(SILENCE))) => {
+                () = tokio::time::sleep_until(renewal.unwrap_or_else(|| after(NEVER))) => {
                     if let Some(file) = &login {
                         let lasts = login_file::renew(file, peer).await;
                         let lasts = lasts.inspect_err(|error| err!("{error:#}"));
@@ -157,13 +161,6 @@ impl SocketWorker {
                 }
                 Some(ended) = self.ended.1.recv() => self.report(peer, ended).await?,
                 () = tokio::time::sleep_until(due) => self.extend(peer, false).await?,
-                () = tokio::time::sleep_until(heartbeat) => {
-                    match call(peer, api::SYSTEM_PING.without_params().untyped()).await {
-                        // A refusal is a sign of life too.
-                        Ok(_) | Err(ClientError::Failed(_)) => heartbeat = after(HEARTBEAT),
-                        Err(error) => return Err(error),
-                    }
-                }
                 () = stopping.cancelled() => return Ok(()),
             }
         }
@@ -258,7 +255,7 @@ impl SocketWorker {
     /// When the next lease has to be renewed.
     fn next_extension(&self) -> tokio::time::Instant {
         let due = self.running.values().map(|running| running.extended + running.every).min();
-        due.map_or_else(|| after(SILENCE), tokio::time::Instant::from_std)
+        due.map_or_else(|| after(NEVER), tokio::time::Instant::from_std)
     }
 
     /// Renews the leases that are due, or all of them.

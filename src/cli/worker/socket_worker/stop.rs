@@ -7,15 +7,12 @@ use anyhow::{Context, bail};
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 
-use super::{SocketWorker, after};
+use super::{AGAIN, SocketWorker, after};
 use crate::api::{self, JobShape, JobsRestParams};
 use crate::app::Signals;
 use crate::cli::serve::SIGNALS;
 use crate::cli::typed::{TypedCalls, read};
 use client::{Client, ClientError, Received};
-
-/// The delay before a worker that stops reconnects, or repeats a report.
-const AGAIN: Duration = Duration::from_millis(500);
 
 /// How long after the grace period the server may take to release the remaining jobs.
 const RELEASE: Duration = Duration::from_secs(5);

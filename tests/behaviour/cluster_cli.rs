@@ -10,7 +10,7 @@ use helios::testing::TestServer;
 use serde_json::json;
 use tempfile::TempDir;
 
-use crate::accounts::server_with;
+use crate::accounts::{admin, peer_of, server_with};
 use crate::cli::helios;
 use crate::cluster_clients::{connect, start};
 use crate::jobs::{ask, enqueue, job, workers};
@@ -130,4 +130,22 @@ async fn a_worker_and_a_subscriber_leave_a_frozen_node_and_lose_nothing() {
     assert!(subscriber.succeeds().await);
     let is_done = async || Some(job(&mut admin, &id).await).filter(|job| job["status"] == "DONE");
     assert_eq!(found("it is done", is_done).await["attempts"], 1);
+}
+
+#[tokio::test]
+async fn a_worker_keeps_its_leases_while_the_server_defers_an_outcome() {
+    let server = server_with(|config| {
+        let policy = json!({ "methods": ["jobs:ack"], "capacity": 1, "refill": 1, "per": "2s" });
+        config.limits.enabled = true;
+        config.limits.policies = [("acks".into(), serde_json::from_value(policy).unwrap())].into();
+    });
+    let token = admin(&server).await;
+    let mut peer = peer_of(&server, &token).await;
+    let _worker = Running::start(server.ws_url(), &["worker", "--shell", "--credential", &token]);
+    let (first, second) = (running_job(&mut peer).await, running_job(&mut peer).await);
+    for id in [first, second].map(|(id, _running)| id) {
+        let is_done = async || Some(job(&mut peer, &id).await).filter(|job| job["status"] == "DONE");
+        assert_eq!(found("it is done", is_done).await["attempts"], 1);
+    }
+    assert!(server.connection_metrics().rate_limited.with_label_values(&["acks"]).get() > 0);
 }

@@ -27,8 +27,11 @@ const RENEW_SOONEST: Duration = Duration::from_secs(1);
 /// The delay before a retry when a login cannot be renewed.
 const RENEW_AGAIN: Duration = Duration::from_secs(10);
 
-/// The delay before the first attempt to reconnect, and before a report is repeated.
+/// The delay before the first attempt to reconnect.
 const AGAIN: Duration = Duration::from_millis(500);
+
+/// The delay before a report is repeated that the server could not take.
+const REPORT_AGAIN: Duration = Duration::from_secs(1);
 
 /// The delay of a timer that has nothing to wait for.
 const NEVER: Duration = Duration::from_secs(365 * 86_400);
@@ -73,8 +76,6 @@ pub(super) struct SocketWorker {
     server: ServerArgs,
     running: HashMap<JobId, Running>,
     ended: (mpsc::Sender<FinishedJob>, mpsc::Receiver<FinishedJob>),
-    /// Outcomes that could not be reported yet, because the connection was lost.
-    unreported: Vec<FinishedJob>,
 }
 
 impl SocketWorker {
@@ -86,7 +87,7 @@ impl SocketWorker {
         server: ServerArgs,
     ) -> Self {
         let (running, ended) = (HashMap::new(), mpsc::channel(1_024));
-        Self { name, types, concurrency, handlers, server, running, ended, unreported: Vec::new() }
+        Self { name, types, concurrency, handlers, server, running, ended }
     }
 
     /// Runs jobs until `stopping` is cancelled. Returns the connection, if there is one then.
@@ -140,9 +141,6 @@ impl SocketWorker {
 
     /// Runs jobs over one connection until it is lost, or `stopping` is cancelled.
     async fn serve(&mut self, peer: &mut Client, stopping: &CancellationToken) -> Result<(), ClientError> {
-        while let Some(ended) = self.unreported.pop() {
-            self.report(peer, ended).await?;
-        }
         let login = self.server.login_file();
         let mut renewal = None;
         if let Some(file) = &login {
@@ -217,7 +215,7 @@ impl SocketWorker {
         if done.as_ref().is_ok_and(|output| output.call.is_some()) {
             // The call may take long, and no lease is renewed in the meantime.
             if let Err(error) = self.extend(peer, true).await {
-                self.unreported.push((lease, done));
+                self.report_later((lease, done), Duration::ZERO);
                 return Err(error);
             }
         }
@@ -225,11 +223,11 @@ impl SocketWorker {
             Ok(_) => {}
             // The lease has expired, or another worker holds it.
             Err(ClientError::Failed(failure)) if failure.code == LEASE_LOST => err!("{id}: {failure}"),
-            // The server cannot take it now, but the next connection may be accepted: the work is
-            // done.
+            // The connection stays: closing it would end all leases.
             Err(ClientError::Failed(failure)) if is_temporary(&failure.code) => {
-                self.unreported.push((lease, done));
-                return Err(ClientError::Failed(failure));
+                err!("{id}: {failure}");
+                self.report_later((lease, done), REPORT_AGAIN);
+                return Ok(());
             }
             // The server rejects the result, and would do so again: the job fails with the reason.
             Err(ClientError::Failed(failure)) if done.is_ok() => {
@@ -244,12 +242,22 @@ impl SocketWorker {
             }
             Err(ClientError::Failed(failure)) => err!("{id}: {failure}"),
             Err(error) => {
-                self.unreported.push((lease, done));
+                self.report_later((lease, done), Duration::ZERO);
                 return Err(error);
             }
         }
         self.running.remove(&id);
         Ok(())
+    }
+
+    /// Queues an outcome again after `delay`. Its lease is renewed meanwhile.
+    fn report_later(&self, finished: FinishedJob, delay: Duration) {
+        let ended = self.ended.0.clone();
+        tokio::spawn(async move {
+            tokio::time::sleep(delay).await;
+            // If the receiver is gone, the worker has stopped and released the job.
+            let _ = ended.send(finished).await;
+        });
     }
 
     /// When the next lease has to be renewed.

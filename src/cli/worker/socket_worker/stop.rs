@@ -86,21 +86,19 @@ impl SocketWorker {
         let rest = |finish| api::JOBS_REST.with(&JobsRestParams { worker: worker.clone(), finish }).untyped();
         peer.call(rest(true)).await?;
         while !self.running.is_empty() {
-            // The channel has room, because these outcomes came from it.
-            self.unreported.drain(..).for_each(|ended| drop(self.ended.0.try_send(ended)));
             let due = self.next_extension();
             tokio::select! {
                 // A job that has finished is reported rather than released.
                 biased;
                 () = sleep_until(due) => self.extend(&mut peer, false).await?,
-                Some(ended) = self.ended.1.recv() => match self.report(&mut peer, ended).await {
-                    Err(ClientError::Failed(_)) if Instant::now() >= until => break,
-                    Err(ClientError::Failed(failure)) => {
-                        err!("{failure}");
-                        sleep(AGAIN).await;
+                Some(ended) = self.ended.1.recv() => {
+                    let id = ended.0.id;
+                    self.report(&mut peer, ended).await?;
+                    // Refused outcomes come back, and would keep the timer from its turn.
+                    if self.running.contains_key(&id) && Instant::now() >= until {
+                        break;
                     }
-                    reported => reported?,
-                },
+                }
                 () = sleep_until(until) => break,
                 received = peer.receive() => self.decline(&mut peer, received?).await?,
             }

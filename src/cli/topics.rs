@@ -9,7 +9,7 @@ use anyhow::{Context, bail};
 use clap::Args;
 use serde_json::{Value, json};
 
-use super::server::{GIVE_UP_AFTER, RECONNECT_AFTER, ServerArgs, is_permanent};
+use super::server::{GIVE_UP_AFTER, RECONNECT_AFTER, ServerArgs, is_permanent, is_temporary};
 use super::typed::{TypedCalls, print_json_lines};
 use crate::api::{self, TopicListParams, TopicPublishParams, TopicSubscribe, TopicSubscribeParams};
 use base::DurationOption;
@@ -107,12 +107,10 @@ async fn subscribe(mut args: SubArgs) -> anyhow::Result<ExitCode> {
     loop {
         match listen(&mut peer, &mut args).await? {
             Ended::Enough => return Ok(ExitCode::SUCCESS),
-            Ended::Lost if args.topic.contains('*') => {
-                err!(
-                    "the connection is lost; reconnecting. A pattern has no position: publications until then are missed"
-                );
+            Ended::Lost(reason) if args.topic.contains('*') => {
+                err!("{reason}; reconnecting. A pattern has no position: publications until then are missed");
             }
-            Ended::Lost => err!("the connection is lost; reconnecting"),
+            Ended::Lost(reason) => err!("{reason}; reconnecting"),
         }
         peer = loop {
             tokio::time::sleep(RETRY).await;
@@ -128,8 +126,11 @@ async fn subscribe(mut args: SubArgs) -> anyhow::Result<ExitCode> {
 /// Why listening ended.
 enum Ended {
     Enough,
-    Lost,
+    /// The subscription is lost, for this reason.
+    Lost(String),
 }
+
+const CONNECTION_LOST: &str = "the connection is lost";
 
 async fn listen(peer: &mut Client, args: &mut SubArgs) -> anyhow::Result<Ended> {
     let (topic, since, filter) = (Some(args.topic.clone()), args.since.clone(), Some(filter(&args.tags)));
@@ -137,8 +138,11 @@ async fn listen(peer: &mut Client, args: &mut SubArgs) -> anyhow::Result<Ended> 
     let answer = match peer.call(api::TOPIC_SUBSCRIBE.with(&params)).await {
         Ok(TopicSubscribe::One(answer)) => answer,
         Ok(TopicSubscribe::Several(_)) => bail!("the server has answered with several subscriptions"),
+        Err(ClientError::Failed(failure)) if is_temporary(&failure.code) => {
+            return Ok(Ended::Lost(failure.to_string()));
+        }
         Err(error @ (ClientError::Failed(_) | ClientError::Payload(_))) => return Err(error.into()),
-        Err(_) => return Ok(Ended::Lost),
+        Err(_) => return Ok(Ended::Lost(CONNECTION_LOST.into())),
     };
     if answer.recovered == Some(false) {
         err!("publications were missed: {}", answer.reason.as_deref().unwrap_or("unknown"));
@@ -152,10 +156,14 @@ async fn listen(peer: &mut Client, args: &mut SubArgs) -> anyhow::Result<Ended> 
         let (topic, data, published) = match peer.receive().await {
             Ok(Received::Notification { topic, data, published, .. }) => (topic, data, published),
             Ok(_) => continue,
-            Err(_) => return Ok(Ended::Lost),
+            Err(_) => return Ok(Ended::Lost(CONNECTION_LOST.into())),
         };
         if topic == protocol::TOPIC_GAP {
             err!("publications were missed: {}", data["missed"]);
+        }
+        // A renewed login may be allowed to subscribe; otherwise the server says why not.
+        if topic == protocol::TOPIC_ENDED {
+            return Ok(Ended::Lost("the server has ended the subscription".into()));
         }
         let Some(place) = published else { continue };
         let mut line = json!({ "topic": topic, "position": place.position, "data": data });

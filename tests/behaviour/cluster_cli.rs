@@ -7,10 +7,10 @@ use std::process::{Child, Command, Stdio};
 use helios::base::DurationOption;
 use helios::client::Client;
 use helios::testing::TestServer;
-use serde_json::json;
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::accounts::{admin, peer_of, server_with};
+use crate::accounts::{admin, logged_in, peer_of, server_with, text};
 use crate::cli::helios;
 use crate::cluster_clients::{connect, start};
 use crate::jobs::{ask, enqueue, job, workers};
@@ -148,4 +148,23 @@ async fn a_worker_keeps_its_leases_while_the_server_defers_an_outcome() {
         assert_eq!(found("it is done", is_done).await["attempts"], 1);
     }
     assert!(server.connection_metrics().rate_limited.with_label_values(&["acks"]).get() > 0);
+}
+
+#[tokio::test]
+async fn a_subscriber_fails_when_it_loses_its_permission() {
+    let server = server_with(|config| {
+        let news = serde_json::from_value(json!({ "subscribe": "permission" })).unwrap();
+        config.topics.namespaces.insert("news".into(), news);
+    });
+    let token = text(&logged_in(&server, "ann").await["accessToken"]);
+    let root = admin(&server).await;
+    let roles = async |method, path: &str, body: Option<&Value>| {
+        let path = format!("/admin/users/ann/roles{path}");
+        assert_eq!(crate::rest::call(&server, method, &path, &root, body, &[]).await.status, 200);
+    };
+    roles("POST", "", Some(&json!({ "role": "admin" }))).await;
+    let mut subscriber = Running::start(server.ws_url(), &["sub", "news:a", "--credential", &token]);
+    until("it subscribes", || server.hub().subscribers("news:a") == 1).await;
+    roles("DELETE", "/admin", None).await;
+    assert!(!subscriber.succeeds().await);
 }

@@ -1,6 +1,6 @@
 //! Commands that outlast a node or a connection.
 
-use std::io::Write;
+use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
 use std::process::{Child, Command, Stdio};
 
@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::accounts::{admin, logged_in, peer_of, server_with, text};
-use crate::cli::helios;
+use crate::cli::{Process, helios};
 use crate::cluster_clients::{connect, start};
 use crate::jobs::{ask, enqueue, job, workers};
 use crate::wait::{found, slow_disk, until};
@@ -47,6 +47,11 @@ async fn running_job(peer: &mut Client) -> (String, TempDir) {
     let id = enqueue(peer, "shell", json!({ "payload": { "command": command } })).await;
     until("it runs", || marker.exists()).await;
     (id, directory)
+}
+
+async fn attempts_when_done(peer: &mut Client, id: &str) -> Value {
+    let is_done = async || Some(job(peer, id).await).filter(|job| job["status"] == "DONE");
+    found("it is done", is_done).await["attempts"].take()
 }
 
 #[test]
@@ -97,6 +102,21 @@ async fn a_worker_that_stops_reports_to_another_node_if_its_own_crashes() {
 }
 
 #[tokio::test]
+async fn a_worker_keeps_its_leases_through_a_pause_of_its_only_server() {
+    let server = Process::with_variables("paused", &[("HELIOS__JOBS__EVERYONE", "true")]);
+    let mut worker =
+        Running(helios(&["worker", "--shell", "--url", &server.url]).stderr(Stdio::piped()).spawn().unwrap());
+    let mut peer = Client::connect(&server.url, &Default::default()).await.unwrap();
+    let (id, running) = running_job(&mut peer).await;
+    server.signal("-STOP");
+    let mut log = BufReader::new(worker.0.stderr.take().unwrap()).lines();
+    assert!(log.any(|line| line.unwrap().contains("the connection is lost")));
+    server.signal("-CONT");
+    drop(running);
+    assert_eq!(attempts_when_done(&mut peer, &id).await, 1);
+}
+
+#[tokio::test]
 async fn a_worker_stops_although_the_server_does_not_answer() {
     let server = TestServer::start();
     let mut worker = Running::start(server.ws_url(), &["worker", "--shell", "--grace", "50ms"]);
@@ -126,10 +146,13 @@ async fn a_worker_and_a_subscriber_leave_a_frozen_node_and_lose_nothing() {
     let (id, running) = running_job(&mut admin).await;
     cluster.signal(follower, "-STOP");
     drop(running);
+    found("the leader has given up the follower", async || {
+        (workers(&ask(&mut admin, "jobs:stats", json!({})).await)[0]["away"] == true).then_some(())
+    })
+    .await;
     ask(&mut admin, "topic:publish", publication).await;
     assert!(subscriber.succeeds().await);
-    let is_done = async || Some(job(&mut admin, &id).await).filter(|job| job["status"] == "DONE");
-    assert_eq!(found("it is done", is_done).await["attempts"], 1);
+    assert_eq!(attempts_when_done(&mut admin, &id).await, 1);
 }
 
 #[tokio::test]
@@ -144,8 +167,7 @@ async fn a_worker_keeps_its_leases_while_the_server_defers_an_outcome() {
     let _worker = Running::start(server.ws_url(), &["worker", "--shell", "--credential", &token]);
     let (first, second) = (running_job(&mut peer).await, running_job(&mut peer).await);
     for id in [first, second].map(|(id, _running)| id) {
-        let is_done = async || Some(job(&mut peer, &id).await).filter(|job| job["status"] == "DONE");
-        assert_eq!(found("it is done", is_done).await["attempts"], 1);
+        assert_eq!(attempts_when_done(&mut peer, &id).await, 1);
     }
     assert!(server.connection_metrics().rate_limited.with_label_values(&["acks"]).get() > 0);
 }

@@ -76,6 +76,9 @@ pub(super) struct SocketWorker {
     server: ServerArgs,
     running: HashMap<JobId, Running>,
     ended: (mpsc::Sender<FinishedJob>, mpsc::Receiver<FinishedJob>),
+    /// A connection that has timed out. It stays open until the next one has taken the leases over:
+    /// a server that was only paused would end them with it.
+    silent: Option<Client>,
 }
 
 impl SocketWorker {
@@ -87,7 +90,7 @@ impl SocketWorker {
         server: ServerArgs,
     ) -> Self {
         let (running, ended) = (HashMap::new(), mpsc::channel(1_024));
-        Self { name, types, concurrency, handlers, server, running, ended }
+        Self { name, types, concurrency, handlers, server, running, ended, silent: None }
     }
 
     /// Runs jobs until `stopping` is cancelled. Returns the connection, if there is one then.
@@ -101,7 +104,7 @@ impl SocketWorker {
                     refused = false;
                     match self.serve(&mut peer, stopping).await {
                         Ok(()) => return Ok(Some(peer)),
-                        Err(error) => err!("the connection is lost: {error}"),
+                        Err(error) => self.leave(peer, &error),
                     }
                 }
                 Err(error) => match error.downcast::<ClientError>() {
@@ -136,7 +139,13 @@ impl SocketWorker {
         for id in call(&mut peer, api::JOBS_WORK.with(&params)).await?.lost {
             self.abort_job(id);
         }
+        self.silent = None;
         Ok(peer)
+    }
+
+    fn leave(&mut self, peer: Client, error: &ClientError) {
+        err!("the connection is lost: {error}");
+        self.silent = matches!(error, ClientError::Timeout(_)).then_some(peer);
     }
 
     /// Runs jobs over one connection until it is lost, or `stopping` is cancelled.

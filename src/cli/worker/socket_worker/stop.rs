@@ -47,10 +47,10 @@ impl SocketWorker {
     /// Reconnects as often as it takes to report or release all jobs.
     async fn stop(&mut self, mut peer: Option<Client>, until: Instant) {
         loop {
-            if let Some(peer) = peer.take()
-                && let Err(error) = self.finish(peer, until).await
+            if let Some(mut peer) = peer.take()
+                && let Err(error) = self.finish(&mut peer, until).await
             {
-                err!("the connection is lost: {error}");
+                self.leave(peer, &error);
             }
             if self.running.is_empty() {
                 return;
@@ -81,7 +81,7 @@ impl SocketWorker {
     }
 
     /// Reports the jobs that finish in time, and releases the others.
-    async fn finish(&mut self, mut peer: Client, until: Instant) -> Result<(), ClientError> {
+    async fn finish(&mut self, peer: &mut Client, until: Instant) -> Result<(), ClientError> {
         let worker = self.name.clone();
         let rest = |finish| api::JOBS_REST.with(&JobsRestParams { worker: worker.clone(), finish }).untyped();
         peer.call(rest(true)).await?;
@@ -90,17 +90,17 @@ impl SocketWorker {
             tokio::select! {
                 // A job that has finished is reported rather than released.
                 biased;
-                () = sleep_until(due) => self.extend(&mut peer, false).await?,
+                () = sleep_until(due) => self.extend(peer, false).await?,
                 Some(ended) = self.ended.1.recv() => {
                     let id = ended.0.id;
-                    self.report(&mut peer, ended).await?;
+                    self.report(peer, ended).await?;
                     // Refused outcomes come back, and would keep the timer from its turn.
                     if self.running.contains_key(&id) && Instant::now() >= until {
                         break;
                     }
                 }
                 () = sleep_until(until) => break,
-                received = peer.receive() => self.decline(&mut peer, received?).await?,
+                received = peer.receive() => self.decline(peer, received?).await?,
             }
         }
         self.running.values().for_each(|running| running.task.abort());

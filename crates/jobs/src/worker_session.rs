@@ -76,15 +76,17 @@ impl JobQueue {
         // Searched outside of the transaction, because there may be many leases.
         let left = if is_new { self.left_by(&request.worker, request.by.as_deref()) } else { Vec::new() };
         let asked = request.held.clone();
-        let lost = self.transact(move |step| Ok(step.resume(&asked, &left))).await?;
+        let mut lost = self.transact(move |step| Ok(step.resume(&asked, &left))).await?;
         let (sink, messages) = mpsc::unbounded_channel();
         let (number, left) = {
             let mut table = self.0.workers.table.lock();
             // Under the lock, so that a lease that ends from now on finds its slot.
             let view = self.store().view();
-            let named =
-                request.held.iter().filter(|(id, token)| !lost.contains(id) && is_leased(&view, *id, *token));
-            let held = named.map(|(id, token)| (*token, *id)).collect();
+            let renewed = request.held.iter().filter(|(id, _)| !lost.contains(id));
+            let (valid, ended): (Vec<_>, Vec<_>) =
+                renewed.copied().partition(|(id, token)| is_leased(&view, *id, *token));
+            lost.extend(ended.into_iter().map(|(id, _)| id));
+            let held = valid.into_iter().map(|(id, token)| (token, id)).collect();
             table.take_over(WorkerEntry { request, held, away: false, silent: false, once: false, sink })?
         };
         let session = WorkerSession { number, queue: self.clone(), messages, lost };

@@ -225,6 +225,26 @@ fn a_job_that_is_called_off_before_its_lease_is_handed_over_takes_no_slot() {
     });
 }
 
+#[test]
+fn a_lease_that_ends_during_a_takeover_is_reported_as_lost() {
+    let mut run = Run::new(1);
+    let queue = run.open();
+    run.rt.block_on(async {
+        let id = queue.enqueue(any_job("t")).await.unwrap().id;
+        let held = vec![(id, queue.lease(request("w"), Duration::ZERO).await.unwrap()[0].token)];
+        let mut takeover = Box::pin(queue.register_worker(WorkerRegistration { held, ..request("w") }));
+        // Holds the writer, so that the takeover has to wait.
+        let (release, released) = std::sync::mpsc::channel::<()>();
+        let hold = ReadOp::new(move |_| released.recv().map(|()| Vec::new()).unwrap_or_default());
+        let mut hold = Box::pin(queue.store().run(Command::Read(hold)));
+        let cx = &mut Context::from_waker(Waker::noop());
+        assert!(hold.as_mut().poll(cx).is_pending() && takeover.as_mut().poll(cx).is_pending());
+        drop(release);
+        queue.cancel(id, None).await.unwrap();
+        assert_eq!(takeover.await.unwrap().lost(), [id]);
+    });
+}
+
 struct Errors(Arc<AtomicUsize>);
 
 impl<S: tracing::Subscriber> tracing_subscriber::Layer<S> for Errors {

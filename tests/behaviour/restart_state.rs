@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use helios::base::{Clock, DurationOption};
-use helios::client::{ClientOptions, Received};
+use helios::client::{ClientOptions, Credential, Received};
 use helios::config::Config;
 use helios::dispatch::Context;
 use helios::hub::NamespaceOptions;
@@ -382,4 +382,18 @@ async fn stricter_rules_end_restored_subscriptions() {
             assert_eq!(client.expect_notification("topic:ended").await["topic"], *topic);
         }
     }
+}
+
+#[tokio::test]
+async fn restored_sessions_lose_what_accounts_granted_if_those_are_disabled() {
+    let mut machine = Machine::start(|config| config.auth.anonymous.push("admin:sessions".into()));
+    let token = text(&logged_in(&machine.server, "ann").await["accessToken"]);
+    let options = ClientOptions { credential: Some(Credential(token)), ..Default::default() };
+    let _ann = MockStarling::connect_with(machine.server.ws_url(), options).await;
+    let mut stranger = MockStarling::connect(machine.server.ws_url()).await;
+    machine.configure = |config| config.auth.enabled = false;
+    machine = machine.crash(0);
+    assert!(machine.resume(&mut stranger).await);
+    stranger.request("sessions:list", json!({})).await.unwrap_err();
+    assert!(machine.server.starlings().filter(|it| it.principal().name().is_some()).is_empty());
 }

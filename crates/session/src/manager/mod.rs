@@ -95,10 +95,7 @@ impl Starlings {
             let session = Session::from_record(&self.shared, id, record);
             self.shared.table.write().insert(Arc::clone(&session));
             session.wait_for_resume();
-            // `auth.anonymous` may have changed. Accounts follow their changes in the store.
-            if session.starling().principal().name().is_none() {
-                session.renew_principal();
-            }
+            session.recheck_restored_principal();
         }
         for (id, topic, written) in storage.subscriptions() {
             if let Some(session) = self.get(id) {

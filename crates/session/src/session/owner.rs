@@ -55,6 +55,20 @@ impl Session {
         true
     }
 
+    /// Applies `auth.anonymous` and `auth.enabled`, which may have changed, to a restored session.
+    /// Accounts follow their changes in the store.
+    pub(crate) fn recheck_restored_principal(self: &Arc<Self>) {
+        let (mine, hooks) = (self.principal(), &self.shared.hooks);
+        if mine.name().is_none() {
+            self.renew_principal();
+        }
+        let has_hooks = hooks.identify.is_some() || hooks.connect.is_some();
+        let has_anonymous_grants = mine.name().is_none() && !mine.permissions().is_empty() && !has_hooks;
+        if self.shared.accounts.is_none() && (mine.account().is_some() || has_anonymous_grants) {
+            self.exchange(&mine, Principal::anonymous());
+        }
+    }
+
     /// Updates the principal after a change of its account. Revoked credentials end the session.
     pub(crate) fn renew_principal(self: &Arc<Self>) {
         let Some(accounts) = &self.shared.accounts else { return };

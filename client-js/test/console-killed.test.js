@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 
+import { Starling } from '../src/node.js';
 import { ADMIN, VIEWS, login, openBrowser, openPage, options, startFor } from './console-browser.js';
 import { until } from './helper.js';
 
@@ -51,4 +52,28 @@ test('every view waits for a server that was killed, and goes on', options, asyn
     assert.deepEqual(page.problems, [], view);
     await page.context().close();
   }
+});
+
+test('a watch of frames ends with its server, also if the watched client is back first', options, async (t) => {
+  const data = ['--data-dir', `${process.env.TMPDIR ?? '/tmp'}/helios-watched-${process.pid}`];
+  const server = await startFor(t, data, ADMIN);
+  const watched = new Starling(server.url);
+  t.after(() => watched.disconnect());
+  await watched.connect();
+  const page = await openPage(browser, server.http);
+  await login(page);
+  await page.view(`sessions/${watched.session.id}`);
+  await page.press('Watch the frames');
+  await page.locator('.about', { hasText: 'Nothing was said' }).waitFor();
+  server.signal('SIGKILL');
+  await server.exited;
+  await page.context().setOffline(true);
+  await startFor(t, data, { ...ADMIN, LISTEN: `127.0.0.1:${server.port}` });
+  await until('the client is back', () => watched.state === 'connected');
+  await page.context().setOffline(false);
+  await page.press('Watch the frames');
+  await page.locator('.about', { hasText: 'Nothing was said' }).waitFor();
+  await watched.request('demo:echo', 'again');
+  await page.locator('.lines li', { hasText: 'again' }).first().waitFor();
+  await page.context().close();
 });

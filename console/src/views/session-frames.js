@@ -14,12 +14,14 @@ export function SessionFrames({ id }) {
   const [frames, setFrames] = useState(null);
   useEffect(() => {
     let number = 0;
-    const stop = client.on('sessions:frame', (frame) => {
-      if (frame.session !== id) return;
-      setFrames((before) => before && [{ ...frame, at: Date.now(), number: (number += 1) }, ...before].slice(0, KEPT));
-    });
+    const add = (frame) => setFrames((before) => before && [{ ...frame, at: Date.now(), number: (number += 1) }, ...before].slice(0, KEPT));
+    const stops = [
+      client.on('sessions:frame', (frame) => frame.session === id && add(frame)),
+      // A watch outlives neither the server nor the session of this page.
+      client.events.on('recovered', ({ restarted, same }) => (restarted || !same) && add({ ended: true })),
+    ];
     return () => {
-      stop();
+      for (const stop of stops) stop();
       call('sessions:endFrames').catch(() => {});
     };
   }, [id]);

@@ -33,6 +33,7 @@ function useTopic(topic) {
     try {
       const subscription = client.subscribe(topic, (data, publication) => add({ ...publication, data }));
       subscription.ready.catch((refused) => live && setError(refused));
+      subscription.on('error', (ended) => live && setError(ended));
       subscription.on('gap', ({ missed, reason }) => add({ gap: t.gap(missed, reason) }));
       return () => {
         live = false;

@@ -45,7 +45,12 @@ async fn a_subscriber_learns_of_lost_nodes_and_of_the_fail_over_that_has_cut_it_
     cluster.kill(lost);
     while event(&mut admin, "peer_change").await != change("unreachable") {}
     cluster.run(lost);
-    assert_eq!(event(&mut admin, "peer_change").await, change("reachable"));
+    // The promotion of another node at the start may be reported only now.
+    let mut next = Value::Null;
+    while next["name"] != name {
+        next = event(&mut admin, "peer_change").await;
+    }
+    assert_eq!(next, change("reachable"));
 
     admin.cut();
     cluster.kill(leader);

@@ -24,7 +24,7 @@ const PING_AFTER: u32 = 3;
 pub(super) struct Heartbeat {
     ticks: Interval,
     silent_ticks: u32,
-    /// That of the stream at the last tick.
+    /// The progress of the stream at the last tick.
     progress: u64,
 }
 
@@ -55,7 +55,7 @@ impl Heartbeat {
                 return Poll::Ready(ClientError::Timeout(self.ticks.period() * TICKS));
             }
             if self.silent_ticks >= PING_AFTER && socket.poll_ready_unpin(cx).is_ready() {
-                // A ping that cannot be sent is not answered.
+                // If the ping cannot be sent, the timeout reports the failure.
                 let _ = socket.start_send_unpin(Message::Ping(Default::default()));
                 let _ = socket.poll_flush_unpin(cx);
             }

@@ -76,7 +76,7 @@ impl RaftNode {
         self.lease_duration().checked_sub(self.majority_silence(term)?)
     }
 
-    /// Whether this node is the leader of a term, and its lease has been over for `grace`. Raft
+    /// Whether this node is a leader in a network partition: its lease ended `grace` ago. Raft
     /// does not make it step down: it hears of no later term.
     pub(crate) fn is_partitioned(&self, grace: Duration) -> bool {
         let silence = self.leading_term().and_then(|term| self.majority_silence(term));

@@ -57,8 +57,8 @@ enum Command {
     },
     /// Verifies every byte of a backup.
     Verify {
-        /// The backup; or its name alone, such as backup-20261224T063000Z, and the server verifies
-        /// it.
+        /// The backup; or its name alone, such as backup-20261224T063000Z-5d1e07c4, and the server
+        /// verifies it.
         backup: String,
         #[command(flatten)]
         server: ServerArgs,

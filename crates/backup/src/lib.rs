@@ -23,7 +23,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use self::parts::PartStore;
-use base::Clock;
+use base::{Clock, Random};
 use store::Store;
 use store::tools::{self, Backup, ToolError};
 
@@ -56,7 +56,8 @@ pub struct NewBackup {
     pub problem: Option<ToolError>,
 }
 
-/// The beginning of the names of backups. The time follows, so that they are in order.
+/// The beginning of the names of backups. The time follows, so that they are in order, and then
+/// a random part, so that two processes never write to the same one. Version 0.2.0 has none.
 const NAME: &str = "backup-";
 
 /// How long what an interrupted attempt has left stays: another process may be at work on it.
@@ -64,7 +65,10 @@ const LEFT_OVER: Duration = Duration::from_secs(24 * 3_600);
 
 /// When a backup of this name was made. Others were not made by [`Backups::create`].
 fn time_of(name: &str) -> Option<Timestamp> {
-    let time = jiff::civil::DateTime::strptime("%Y%m%dT%H%M%SZ", name.strip_prefix(NAME)?).ok()?;
+    let rest = name.strip_prefix(NAME)?;
+    let is_random = |part: &str| part.len() == 8 && part.bytes().all(|byte| byte.is_ascii_hexdigit());
+    let time = rest.split_once('-').filter(|(_, part)| is_random(part)).map_or(rest, |(time, _)| time);
+    let time = jiff::civil::DateTime::strptime("%Y%m%dT%H%M%SZ", time).ok()?;
     time.to_zoned(jiff::tz::TimeZone::UTC).ok().map(|time| time.timestamp())
 }
 
@@ -96,8 +100,7 @@ impl Backups {
         staging: &Path,
         clock: &Clock,
     ) -> Result<NewBackup, BackupError> {
-        let name =
-            self.unused_name(Timestamp::from_millisecond(clock.now_ms() as i64).unwrap_or_default())?;
+        let name = self.new_name(Timestamp::from_millisecond(clock.now_ms() as i64).unwrap_or_default())?;
         let make = |to: &Path| -> Result<Option<ToolError>, BackupError> {
             // An interrupted attempt may have left something.
             let _ = fs::remove_dir_all(to);
@@ -125,23 +128,17 @@ impl Backups {
         made.map(|problem| NewBackup { name, problem })
     }
 
-    /// The name of a backup that is made now. If there is one of the same second, or somebody is
-    /// making it, it is that of the next second.
-    fn unused_name(&self, now: Timestamp) -> Result<String, BackupError> {
-        let mut taken = self.list()?;
-        if let Place::Parts(parts) = &self.0 {
-            taken.extend(parts.incomplete()?);
+    /// The name of a backup that is made now. If there is one of the same second, it has the next
+    /// second, so that it counts as newer.
+    fn new_name(&self, now: Timestamp) -> Result<String, BackupError> {
+        let taken: Vec<i64> =
+            self.list()?.iter().filter_map(|name| Some(time_of(name)?.as_second())).collect();
+        let mut at = now;
+        while taken.contains(&at.as_second()) {
+            at += Duration::from_secs(1);
         }
-        let started = |name: &str| match &self.0 {
-            Place::Directory(directory) => directory.join(format!(".{name}")).exists(),
-            Place::Parts(_) => false,
-        };
-        let mut seconds = (0..).map(|after| now + Duration::from_secs(after));
-        let name = seconds.find_map(|at| {
-            let name = format!("{NAME}{}", at.strftime("%Y%m%dT%H%M%SZ"));
-            (!taken.contains(&name) && !started(&name)).then_some(name)
-        });
-        Ok(name.expect("the seconds do not end"))
+        let random = Random::from_system().next_u64() as u32;
+        Ok(format!("{NAME}{}-{random:08x}", at.strftime("%Y%m%dT%H%M%SZ")))
     }
 
     /// Returns the names of all complete backups that [`Backups::create`] has made, the oldest
@@ -246,7 +243,10 @@ mod tests {
     #[test]
     fn the_name_of_a_backup_says_when_it_was_made() {
         assert_eq!(time_of("backup-20261224T063000Z").unwrap().to_string(), "2026-12-24T06:30:00Z");
-        assert_eq!(time_of("backup-monday"), None);
+        assert_eq!(time_of("backup-20261224T063000Z-09af09af"), time_of("backup-20261224T063000Z"));
+        for other in ["backup-monday", "backup-20261224T063000Z-kept", "backup-20261224T063000Z-/../../a"] {
+            assert_eq!(time_of(other), None);
+        }
     }
 
     #[test]
@@ -276,6 +276,34 @@ mod tests {
             || backups.create(&BackupSource::Store(store.clone()), home.path(), store.clock()).unwrap().name;
         let made = [create(), create(), create()];
         assert_eq!(backups.list().unwrap(), made);
+    }
+
+    #[test]
+    fn backups_that_begin_at_the_same_time_are_all_intact() {
+        let home = tempfile::tempdir().unwrap();
+        let options = store::StoreOptions { data_dir: home.path().join("data"), ..Default::default() };
+        let source = BackupSource::Store(Store::open(&options, store::StoreDeps::default()).unwrap());
+        for key in ["", "a long secret of mine"] {
+            let to = home.path().join(format!("to-{}", key.len())).display().to_string();
+            let backups =
+                Backups::open(&BackupOptions { to, key: key.into(), ..Default::default() }).unwrap();
+            let (clock, start) = (Clock::manual(1_795_000_000_000), std::sync::Barrier::new(4));
+            std::thread::scope(|threads| {
+                for number in 0..4 {
+                    let staging = home.path().join(format!("staging-{number}"));
+                    let (backups, source, clock, start) = (&backups, &source, &clock, &start);
+                    threads.spawn(move || {
+                        start.wait();
+                        backups.create(source, &staging, clock).unwrap();
+                    });
+                }
+            });
+            let names = backups.list().unwrap();
+            assert_eq!(names.len(), 4, "{names:?}");
+            for name in names {
+                backups.verify(&name, &home.path().join("staging")).unwrap();
+            }
+        }
     }
 
     #[test]

@@ -204,6 +204,15 @@ groups:
           summary: "{{ $value }} nodes of the cluster do not answer"
           runbook: "helios cluster status names them. Bring them back or replace them: the next failure may leave no majority."
 
+      - alert: HeliosReplicationLag
+        expr: raft_peer_lag_entries > 1000 and raft_peer_healthy == 1
+        for: 5m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "{{ $labels.peer_id }} answers, but is {{ $value }} entries behind the leader"
+          runbook: "Check its disk and its network. Until it has caught up, do not restart another node: writes would wait for it."
+
       - alert: HeliosNoMajority
         expr: min by (job) (raft_cluster_unhealthy_peers - raft_cluster_healthy_peers) > 0
         for: 1m

@@ -6,7 +6,7 @@ use helios::protocol::TOPIC_PRESENCE;
 use helios::testing::{MockStarling, TestProxy};
 use serde_json::json;
 
-use crate::cluster_nodes::{Cluster, ask, wait_for};
+use crate::cluster_nodes::{Cluster, LATE_ELECTIONS, ask, wait_for};
 use crate::http::agent;
 use crate::wait::PATIENCE;
 
@@ -22,7 +22,7 @@ publish = \"everyone\"
 
 impl Cluster {
     /// Puts a proxy before the port on which each node listens for the others.
-    async fn add_cables(&mut self) -> Vec<TestProxy> {
+    pub(crate) async fn add_cables(&mut self) -> Vec<TestProxy> {
         let mut cables = Vec::new();
         for member in &mut self.members {
             let cable = TestProxy::to(&member.address).await;
@@ -34,9 +34,13 @@ impl Cluster {
 
     /// A metric of one node; 0 if it has none yet.
     pub(crate) fn metric(&self, number: usize, name: &str) -> u64 {
+        self.reported_metric(number, name).unwrap_or(0)
+    }
+
+    fn reported_metric(&self, number: usize, name: &str) -> Option<u64> {
         let page = format!("http://{}/metrics", self.members[number].metrics);
         let page = agent().get(page).call().unwrap().body_mut().read_to_string().unwrap();
-        page.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' ')?.parse().ok()).unwrap_or(0)
+        page.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' ')?.parse().ok())
     }
 }
 
@@ -262,6 +266,29 @@ async fn a_write_is_replicated_although_connecting_and_sending_it_take_longer_th
     let set = format!("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$200000\r\n{}", "x".repeat(200_000));
     let leader = &cluster.members[cluster.leader()].clients;
     wait_for("the write is answered", || ask(leader, &set).ok().filter(|answer| answer.starts_with("+OK")));
+}
+
+#[test]
+fn the_leader_reports_how_many_entries_a_follower_lacks() {
+    let mut cluster = Cluster::start("atlas", LATE_ELECTIONS);
+    let leader = cluster.leader();
+    let (away, staying) = ((leader + 1) % 3, (leader + 2) % 3);
+    let name = |node: usize| format!("raft_peer_lag_entries{{peer_id=\"node-{}\"}}", node + 1);
+    let lag = |cluster: &Cluster, node: usize| cluster.reported_metric(leader, &name(node));
+    wait_for("it has all entries", || (lag(&cluster, away) == Some(0)).then_some(()));
+    cluster.kill(away);
+    for _ in 0..10 {
+        cluster.ask(leader, "INCR writes");
+    }
+    wait_for("it lags", || {
+        (lag(&cluster, away) >= Some(10) && lag(&cluster, staying) == Some(0)).then_some(())
+    });
+    cluster.run(away);
+    wait_for("it has caught up", || (lag(&cluster, away) == Some(0)).then_some(()));
+    let own = format!("raft_node_lag_entries{{node_id=\"node-{}\"}}", away + 1);
+    wait_for("it has applied them", || (cluster.reported_metric(away, &own) == Some(0)).then_some(()));
+    cluster.admin(leader, &["transfer"]).unwrap();
+    wait_for("a follower reports on no other", || lag(&cluster, away).is_none().then_some(()));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -192,6 +192,17 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'raft_peer_lag_entries{job="helios",instance="a",peer_id="slow"}', values: '5000x20'}
+      - {series: 'raft_peer_healthy{job="helios",instance="a",peer_id="slow"}', values: '1x20'}
+      - {series: 'raft_peer_lag_entries{job="helios",instance="a",peer_id="dead"}', values: '5000x20'}
+      - {series: 'raft_peer_healthy{job="helios",instance="a",peer_id="dead"}', values: '0x20'}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="HeliosReplicationLag",alertstate="firing"})
+        eval_time: 15m
+        exp_samples: [{labels: "{}", value: 1}]
+
+  - interval: 1m
+    input_series:
       - {series: 'raft_cluster_unhealthy_peers{job="helios",instance="a"}', values: '2x10'}
       - {series: 'raft_cluster_healthy_peers{job="helios",instance="a"}', values: '0x10'}
     promql_expr_test:

@@ -129,11 +129,7 @@ impl RaftNode {
                 address,
                 is_leader: id == self.id(),
             }),
-            indices: LogIndices {
-                last_log: now.last_log_index,
-                commit_index: now.cluster_committed.or(now.local_committed).map(|at| at.index),
-                applied_index: now.last_applied.map(|at| at.index),
-            },
+            indices: self.indices(),
             majority: self.has_majority(),
             level: self.level(),
             peers,
@@ -143,6 +139,15 @@ impl RaftNode {
                 term: meta.at.term,
             }),
             tls: ClusterTlsStatus { enabled: tls, verify_peer: tls },
+        }
+    }
+
+    pub(crate) fn indices(&self) -> LogIndices {
+        let now = self.metrics();
+        LogIndices {
+            last_log: now.last_log_index,
+            commit_index: now.cluster_committed.or(now.local_committed).map(|at| at.index),
+            applied_index: now.last_applied.map(|at| at.index),
         }
     }
 

@@ -21,6 +21,7 @@ impl RaftNode {
         loop {
             tokio::time::sleep(HOUSEKEEPING).await;
             self.count_time();
+            self.measure_lag();
             self.replica.give_up_after(self.options.commit_timeout.get());
             self.resume();
             self.log.write_committed();
@@ -38,6 +39,12 @@ impl RaftNode {
         let members: Vec<_> =
             now.membership_config.membership().nodes().map(|(_, member)| member.name.clone()).collect();
         self.statistics.tick(RaftState { state: now.state, term: now.current_term, purged }, &members);
+    }
+
+    fn measure_lag(&self) {
+        let mut followers = if self.raft.is_leader() { self.peers() } else { Vec::new() };
+        followers.retain(|peer| peer.id != self.id());
+        self.statistics.update_lag(&self.indices(), &followers);
     }
 
     /// Apart from the maintenance, which must go on during a disk stall.

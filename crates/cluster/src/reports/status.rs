@@ -3,6 +3,10 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// The committed entries that a node may lack and still be ready. A rolling restart must wait for
+/// one that lacks more: until then it does not count for a majority.
+const LAG_MAX: u64 = 1_000;
+
 /// A node, and what it knows of the others.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, JsonSchema)]
 pub struct ClusterStatus {
@@ -59,6 +63,28 @@ pub struct LogIndices {
     pub commit_index: Option<u64>,
     /// The last entry that is in the store.
     pub applied_index: Option<u64>,
+}
+
+impl ClusterStatus {
+    /// Why this node does not count for the cluster now, or has no recent state; `None` if it has.
+    pub fn problem(&self) -> Option<&'static str> {
+        let votes = self.peers.iter().any(|peer| peer.id == self.node.id && peer.votes);
+        if self.leader.is_none() || !self.majority {
+            Some("no leader")
+        } else if self.indices.lag_of(self.indices.applied_index) > LAG_MAX {
+            Some("catching up")
+        } else {
+            (!votes).then_some("not a voter")
+        }
+    }
+}
+
+impl LogIndices {
+    /// The replication lag of a node that has the entries up to `index`: the committed ones that
+    /// it lacks.
+    pub fn lag_of(&self, index: Option<u64>) -> u64 {
+        self.commit_index.unwrap_or(0).saturating_sub(index.unwrap_or(0))
+    }
 }
 
 /// A member of a cluster.

@@ -12,6 +12,7 @@ use store::SnapshotMeta;
 use super::contacts::Contacts;
 use super::snapshots::{SnapshotHistory, SnapshotKind};
 use super::uptime::Uptime;
+use crate::reports::{ClusterPeer, LogIndices};
 
 /// From 0.5 ms to 1 s.
 const LATENCY: [f64; 11] = [0.000_5, 0.001, 0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0];
@@ -48,6 +49,8 @@ pub(super) struct ClusterMetrics {
     healthy: GaugeVec,
     silence: GaugeVec,
     failures: GaugeVec,
+    peer_lag: GaugeVec,
+    node_lag: Gauge,
     healthy_peers: IntGauge,
     unhealthy_peers: IntGauge,
     node: Vec<Gauge>,
@@ -104,6 +107,12 @@ impl ClusterMetrics {
             healthy: gauges("raft_peer_healthy", "Whether a node answers", &["peer_id"])?,
             silence: gauges("raft_peer_last_contact_seconds", "Time since its last answer", &["peer_id"])?,
             failures: gauges("raft_peer_consecutive_errors", "Failures in a row", &["peer_id"])?,
+            peer_lag: gauges(
+                "raft_peer_lag_entries",
+                "Replication lag: committed entries that a follower lacks, on the leader",
+                &["peer_id"],
+            )?,
+            node_lag: of_node("raft_node_lag_entries", "Committed entries that this node has not applied")?,
             healthy_peers: register(
                 to,
                 IntGauge::new("raft_cluster_healthy_peers", "Other nodes that answer")?,
@@ -200,10 +209,22 @@ impl ClusterMetrics {
         }
     }
 
+    /// Sets the replication lag of this node, and of its followers if it leads. One that has not
+    /// answered this leader yet, or needs a snapshot, counts as having no entries.
+    pub(super) fn update_lag(&self, indices: &LogIndices, followers: &[ClusterPeer]) {
+        self.node_lag.set(indices.lag_of(indices.applied_index) as f64);
+        if followers.is_empty() {
+            self.peer_lag.reset();
+        }
+        for peer in followers {
+            self.peer_lag.with_label_values(&[&peer.name]).set(indices.lag_of(peer.match_index) as f64);
+        }
+    }
+
     /// Removes a node that has left the cluster.
     pub(super) fn forget(&self, peer: &str) {
         // Those that were never set are not there.
-        [&self.healthy, &self.silence, &self.failures]
+        [&self.healthy, &self.silence, &self.failures, &self.peer_lag]
             .into_iter()
             .for_each(|gauge| drop(gauge.remove_label_values(&[peer])));
     }

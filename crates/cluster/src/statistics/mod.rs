@@ -22,7 +22,7 @@ use self::metrics::ClusterMetrics;
 use self::snapshots::SnapshotHistory;
 pub(crate) use self::snapshots::SnapshotKind;
 use self::uptime::Uptime;
-use crate::reports::{LatencyReport, SnapshotReport, UptimeReport};
+use crate::reports::{ClusterPeer, LatencyReport, LogIndices, SnapshotReport, UptimeReport};
 
 /// What a node remembers about itself and the others.
 #[derive(Debug)]
@@ -84,6 +84,11 @@ impl Statistics {
         uptime.tick(state, now_ms, passed.as_millis() as u64);
         self.metrics.update(&uptime, &self.contacts.lock(), &self.snapshots.lock(), now_ms);
         self.metrics.compacted(state.purged);
+    }
+
+    /// Updates the metrics of the replication lag, of this node and of those that follow it.
+    pub(crate) fn update_lag(&self, indices: &LogIndices, followers: &[ClusterPeer]) {
+        self.metrics.update_lag(indices, followers);
     }
 
     /// Returns what to save for the next start.

@@ -15,7 +15,7 @@ use super::health::{disk_problem, metrics_page, store_health};
 use super::options::GatewayOptions;
 use super::origin_policy::{OriginPolicy, authority, unknown_host};
 use cluster::Administrator;
-use cluster::reports::{ClusterStatus, LogIndices};
+use cluster::reports::ClusterStatus;
 use listener::{ListenError, TlsOptions};
 use store::Store;
 use telemetry::TelemetryOptions;
@@ -25,10 +25,6 @@ const CONNECTIONS_MAX: usize = 1_000;
 
 /// How long a client may take to send its request: idle connections must not keep a monitor out.
 const REQUEST: Duration = Duration::from_secs(1);
-
-/// The committed entries that a node may lack and still be ready. A rolling restart must wait for
-/// one that lacks more: until then it does not count for a majority.
-const LAG_MAX: u64 = 1_000;
 
 /// The open port. It closes when this is dropped.
 #[derive(Debug)]
@@ -138,35 +134,7 @@ impl Observed {
     fn problem(&self) -> Option<&'static str> {
         disk_problem(&self.store).or_else(|| {
             let node = self.administrator.as_ref()?;
-            cluster_problem(&node.status()).or(node.lacks_link().then_some("no link to the leader"))
+            node.status().problem().or(node.lacks_link().then_some("no link to the leader"))
         })
-    }
-}
-
-/// Why clients cannot use a node with this status.
-fn cluster_problem(status: &ClusterStatus) -> Option<&'static str> {
-    if status.leader.is_none() || !status.majority {
-        return Some("no leader");
-    }
-    let LogIndices { commit_index, applied_index, .. } = status.indices;
-    (commit_index.unwrap_or(0).saturating_sub(applied_index.unwrap_or(0)) > LAG_MAX).then_some("catching up")
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_node_is_ready_once_it_has_caught_up() {
-        let status = |applied: u64| ClusterStatus {
-            leader: Some(cluster::reports::ClusterLeader::default()),
-            majority: true,
-            indices: LogIndices { last_log: None, commit_index: Some(5_000), applied_index: Some(applied) },
-            ..ClusterStatus::default()
-        };
-        assert_eq!(
-            (cluster_problem(&status(10)), cluster_problem(&status(4_990))),
-            (Some("catching up"), None)
-        );
     }
 }

@@ -71,7 +71,10 @@ pub async fn run_schedule<Patience: Future<Output = Duration>>(
             () = tokio::time::sleep(wait) => {}
             () = store.ended() => return,
         }
-        let patience = patience().await;
+        let patience = tokio::select! {
+            patience = patience() => patience,
+            () = store.ended() => return,
+        };
         // Others may be about to make the first one.
         let started = started.get_or_insert_with(Instant::now);
         if let Some(left) = patience.checked_sub(started.elapsed()).filter(|left| !left.is_zero()) {

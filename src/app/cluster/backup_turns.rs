@@ -17,22 +17,7 @@ pub(crate) async fn run_backup_turns(
     nodes: usize,
 ) {
     let step = options.every.get() / 4;
-    let patience = move || {
-        let administrator = administrator.clone();
-        async move {
-            let mut known = None;
-            for _ in 0..LOOKS {
-                let status = administrator.status();
-                known = place(&status);
-                // At the beginning, the first node leads itself alone, and the others follow soon.
-                if known.is_some() && status.peers.len() >= nodes {
-                    break;
-                }
-                tokio::time::sleep(LOOK_AGAIN).await;
-            }
-            step * known.unwrap_or(LAST)
-        }
-    };
+    let patience = || async { step * wait_for_place(&administrator, nodes).await };
     backup::run_schedule(options, store, patience).await;
 }
 
@@ -40,16 +25,26 @@ pub(crate) async fn run_backup_turns(
 const LOOKS: usize = 20;
 const LOOK_AGAIN: Duration = Duration::from_millis(500);
 
-/// The place of a node if nobody does.
-const LAST: u32 = 4;
+/// Waits as long as this node is cut off or behind: its stale backups would count as new, and
+/// displace the good ones.
+async fn wait_for_place(administrator: &Administrator, nodes: usize) -> u32 {
+    let mut looks = 0;
+    loop {
+        let status = administrator.status();
+        // At the beginning, the first node leads itself alone, and the others follow soon.
+        if status.problem().is_none() && (status.peers.len() >= nodes || looks >= LOOKS) {
+            return place(&status);
+        }
+        looks += 1;
+        tokio::time::sleep(LOOK_AGAIN).await;
+    }
+}
 
-/// The place of this node in the queue: followers by their ids, then the leader. `None` while
-/// nobody leads.
-fn place(status: &ClusterStatus) -> Option<u32> {
-    status.peers.iter().find(|peer| peer.leads)?;
+/// The place of this node in the queue: followers by their ids, then the leader.
+fn place(status: &ClusterStatus) -> u32 {
     let order = |peer: &ClusterPeer| (peer.leads, peer.id);
     let mine = status.peers.iter().find(|peer| peer.id == status.node.id).map(order);
-    Some(status.peers.iter().filter(|peer| Some(order(peer)) < mine).count() as u32)
+    status.peers.iter().filter(|peer| Some(order(peer)) < mine).count() as u32
 }
 
 #[cfg(test)]
@@ -58,14 +53,12 @@ mod tests {
 
     #[test]
     fn followers_come_before_the_leader() {
-        let mut status = ClusterStatus::default();
-        assert_eq!(place(&status), None);
-        status.peers =
-            (1..=3).map(|id| ClusterPeer { id, leads: id == 1, ..ClusterPeer::default() }).collect();
+        let peers = (1..=3).map(|id| ClusterPeer { id, leads: id == 1, ..ClusterPeer::default() }).collect();
+        let mut status = ClusterStatus { peers, ..ClusterStatus::default() };
         let places = [2, 3, 1].map(|id| {
             status.node.id = id;
             place(&status)
         });
-        assert_eq!(places, [0, 1, 2].map(Some));
+        assert_eq!(places, [0, 1, 2]);
     }
 }

@@ -127,3 +127,22 @@ pub struct ClusterTlsStatus {
     /// Whether both sides show a certificate.
     pub verify_peer: bool,
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_node_is_ready_once_it_has_caught_up_and_votes() {
+        let status = |applied: u64, votes: bool| ClusterStatus {
+            leader: Some(ClusterLeader::default()),
+            majority: true,
+            indices: LogIndices { last_log: None, commit_index: Some(5_000), applied_index: Some(applied) },
+            peers: vec![ClusterPeer { votes, ..ClusterPeer::default() }],
+            ..ClusterStatus::default()
+        };
+        assert_eq!(status(10, true).problem(), Some("catching up"));
+        assert_eq!(status(4_990, false).problem(), Some("not a voter"));
+        assert_eq!(status(4_990, true).problem(), None);
+    }
+}

@@ -6,6 +6,7 @@ use openraft::{ChangeMembers, Instant};
 use serde::Serialize;
 
 use crate::admin_request::AdminRequest;
+use crate::administrator::AdminError;
 use crate::handler::error;
 use crate::node::RaftNode;
 use crate::raft_types::Member;
@@ -47,11 +48,20 @@ impl RaftNode {
     }
 
     /// Finds a node by its name or id.
-    pub(crate) fn find(&self, name: &str) -> Result<(u64, Member), String> {
-        let now = self.server_metrics();
-        let mut nodes = now.membership_config.membership().nodes();
-        let found = nodes.find(|(id, member)| member.name == name || id.to_string() == name);
-        found.map(|(id, member)| (*id, member.clone())).ok_or_else(|| format!("no node is named {name}"))
+    pub(crate) fn find(&self, name: &str) -> Result<ClusterPeer, AdminError> {
+        let mut found = self.peers();
+        found.retain(|peer| peer.name == name || peer.id.to_string() == name);
+        match <[ClusterPeer; 1]>::try_from(found) {
+            Ok([peer]) => Ok(peer),
+            Err(found) if found.is_empty() => Err(AdminError::Unknown(name.to_owned())),
+            Err(found) => {
+                let ids = Vec::from_iter(found.iter().map(|peer| peer.id.to_string())).join(", ");
+                let text = format!(
+                    "several nodes are named {name}, because one replaces another: use its id ({ids})"
+                );
+                Err(AdminError::Refused(text))
+            }
+        }
     }
 
     /// Invites a new node. It joins by itself, which may take a while.
@@ -75,14 +85,14 @@ impl RaftNode {
     }
 
     async fn promote(&self, name: &str) -> Result<NodePromoted, String> {
-        let (id, member) = self.find(name)?;
+        let ClusterPeer { id, name, .. } = self.find(name).map_err(|error| error.to_string())?;
         let _changing = self.changing.lock().await;
         let changed = self.change(ChangeMembers::AddVoterIds(BTreeSet::from([id])), true).await;
-        changed.map(|()| NodePromoted { node: member.name, votes: true }).map_err(|error| error.to_string())
+        changed.map(|()| NodePromoted { node: name, votes: true }).map_err(|error| error.to_string())
     }
 
     async fn remove(&self, name: &str) -> Result<NodeRemoved, String> {
-        let (id, member) = self.find(name)?;
+        let ClusterPeer { id, name, .. } = self.find(name).map_err(|error| error.to_string())?;
         let _changing = self.changing.lock().await;
         let now = self.metrics().membership_config;
         let mut voters = now.voter_ids();
@@ -95,7 +105,7 @@ impl RaftNode {
             false => ChangeMembers::RemoveNodes(BTreeSet::from([id])),
         };
         let changed = self.change(change, false).await;
-        changed.map(|()| NodeRemoved { removed: member.name }).map_err(|error| error.to_string())
+        changed.map(|()| NodeRemoved { removed: name }).map_err(|error| error.to_string())
     }
 
     pub(crate) async fn transfer(&self, name: Option<&str>) -> Result<LeaderTransferred, String> {

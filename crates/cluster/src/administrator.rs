@@ -121,7 +121,7 @@ impl RaftNode {
     async fn administer_at(&self, name: Option<&str>, request: AdminRequest) -> Result<Value, AdminError> {
         let other = match name.filter(|name| *name != self.member.name) {
             None => None,
-            Some(name) => Some(self.find(name).map_err(|_| AdminError::Unknown(name.to_owned()))?.1.address),
+            Some(name) => Some(self.find(name)?.address),
         };
         let mut address = other;
         for _ in 0..REDIRECTS_MAX {

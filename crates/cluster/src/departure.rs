@@ -21,7 +21,8 @@ impl RaftNode {
     pub(crate) fn client_url(&self) -> Option<String> {
         let unable = self.draining.load(Ordering::Relaxed)
             || self.lacks_link.load(Ordering::Relaxed)
-            || self.replica.is_disk_stalled();
+            || self.replica.is_disk_stalled()
+            || !self.has_majority();
         let url = &self.options.client_url;
         (!url.is_empty() && !unable && self.leader().is_some()).then(|| url.clone())
     }

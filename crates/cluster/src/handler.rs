@@ -1,5 +1,7 @@
 //! Answers the requests of other nodes.
 
+use std::sync::atomic::Ordering;
+
 use bytes::Bytes;
 use openraft::errors::RaftError;
 use openraft::raft::{
@@ -44,6 +46,7 @@ impl RaftNode {
     pub(crate) async fn handle(&self, request: NodeRequest, bytes: Bytes) -> NodeResponse {
         match request {
             NodeRequest::Hello { node, .. } if node.is_some_and(|node| node != self.id()) => {
+                self.has_predecessor.store(true, Ordering::Relaxed);
                 error("this is a new node: the one that had its address has lost its data")
             }
             NodeRequest::Hello { version, .. } => NodeResponse::Hello { version: version.min(VERSION) },

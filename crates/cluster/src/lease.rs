@@ -90,7 +90,8 @@ impl RaftNode {
         if !now.state.is_leader() || now.current_term != term {
             return None;
         }
-        let is_alone = now.membership_config.voter_ids().count() < 2;
+        // A leader that removes itself is no voter, but leads until that is committed.
+        let is_alone = now.membership_config.voter_ids().all(|id| id == self.id());
         Some(if is_alone { Duration::ZERO } else { now.last_quorum_acked.as_ref()?.elapsed() })
     }
 

@@ -6,12 +6,14 @@
 //!
 //! Reading order: `options`, `raft_types`, `log_storage`, `state_machine` (what the consensus works
 //! on), `wire`, `append_stream`, `network`, `handler` (between nodes), `node`, `lease`, `proposer`,
-//! `members`, `admin`, `transfer`, `maintenance`, `clock_skew`, `disk_stall`, `statistics`; `tcp`,
-//! `server`, `relay`, `multiplex`, `departure`, `rpc`, `cluster_node` (sockets and threads).
+//! `members`, `admission`, `admin`, `transfer`, `maintenance`, `clock_skew`, `disk_stall`,
+//! `statistics`; `tcp`, `server`, `relay`, `multiplex`, `departure`, `rpc`, `cluster_node` (sockets
+//! and threads).
 
 mod admin;
 mod admin_request;
 mod administrator;
+mod admission;
 mod append_stream;
 mod certificates;
 mod clock_skew;

@@ -1,40 +1,31 @@
-//! Who belongs to the cluster: how it begins, and how nodes join and leave it.
+//! Who belongs to the cluster: how it begins (bootstrap), and how a node asks to join it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use openraft::errors::{ClientWriteError, RaftError};
-use openraft::{ChangeMembers, Instant, Membership};
+use openraft::Membership;
 
 use crate::admin_request::AdminRequest;
 use crate::error::ClusterError;
 use crate::handler::error;
 use crate::network::{Dial, NodeLink};
 use crate::node::RaftNode;
-use crate::raft_types::{Member, RaftTypes};
+use crate::raft_types::Member;
 use crate::wire::{Description, NodeRequest, NodeResponse};
 
 /// Time between attempts to find the others.
 const RETRY: Duration = Duration::from_millis(250);
 
 /// How long another node may take to answer.
-const ANSWER: Duration = Duration::from_secs(2);
+pub(crate) const ANSWER: Duration = Duration::from_secs(2);
 
 /// How long it may take to write a snapshot.
 const SNAPSHOT: Duration = Duration::from_secs(600);
-
-/// A node that has not answered for so long may be replaced by another one of its name.
-const LOST: Duration = Duration::from_secs(2);
-
-/// A new node votes once it lacks no more than so many entries.
-const LAG_MAX: u64 = 100;
-
-type Change = ChangeMembers<u64, Member>;
-type Changed = Result<(), RaftError<RaftTypes, ClientWriteError<RaftTypes>>>;
 
 /// Asks the node at an address.
 pub(crate) type AskAnyone =
@@ -117,8 +108,24 @@ impl RaftNode {
                 false => format!("it waits for {first} to begin the cluster"),
             });
         }
+        if let Some(reason) = self.risk_of_split_brain(known.is_empty()) {
+            return Some(reason.to_owned());
+        }
         // All nodes are new: one begins, and the others join it.
         self.begin().await.err()
+    }
+
+    /// Why this node may be the replacement of a member of a running cluster. If it knows no others
+    /// to ask, it gives them the time of an election to call.
+    fn risk_of_split_brain(&self, knows_nobody: bool) -> Option<&'static str> {
+        if self.has_predecessor.load(Ordering::Relaxed) {
+            return Some(
+                "a cluster calls the node that had this address before: start this one with --join ADDRESS, \
+                or start it again when that cluster has stopped",
+            );
+        }
+        let is_early = self.started.elapsed() < 5 * self.options.election_timeout.get();
+        (knows_nobody && is_early).then_some("it begins one in a moment, unless a running cluster calls it")
     }
 
     pub(crate) async fn ask(&self, address: &str, request: NodeRequest) -> io::Result<NodeResponse> {
@@ -210,88 +217,6 @@ impl RaftNode {
         let now = self.server_metrics();
         let leader = now.current_leader?;
         now.membership_config.membership().get_node(&leader).map(|member| (leader, member.clone()))
-    }
-
-    /// Gives another node a place: first it only receives the log, then it votes. It asks until it
-    /// does, so each call is one step.
-    pub(crate) async fn admit(&self, node: u64, member: Member) -> NodeResponse {
-        if !self.raft.is_leader() {
-            let leader = self.leader().map(|(_, member)| member.address);
-            return NodeResponse::Error { text: "another node leads the cluster".to_owned(), leader };
-        }
-        let _changing = self.changing.lock().await;
-        let changed = match self.next_step(node, &member).await {
-            Ok(Some((change, retain))) => self.change(change, retain).await,
-            Ok(None) => Ok(()),
-            Err(problem) => return error(problem),
-        };
-        changed.map_or_else(error, |()| NodeResponse::Done(true.into()))
-    }
-
-    async fn next_step(&self, node: u64, member: &Member) -> Result<Option<(Change, bool)>, String> {
-        if self.log.state().purged.is_none() {
-            // With a snapshot a new node gets the id of the history, and data from before the
-            // cluster.
-            if self.replica.snapshot_file().is_none() {
-                self.take_snapshot().await.map_err(|error| error.to_string())?;
-            }
-            let snapshot = self.replica.snapshot_file().map_or(0, |file| file.meta.at.index);
-            self.raft.trigger().purge_log(snapshot).await.map_err(|error| error.to_string())?;
-            let purged = self.raft.wait(Some(ANSWER));
-            purged.metrics(|now| now.purged.is_some(), "a purge").await.map_err(|error| error.to_string())?;
-        }
-        let now = self.metrics();
-        let membership = now.membership_config.membership();
-        let replicated = now.replication.as_ref().and_then(|all| all.get(&node)).copied().flatten();
-        let is_close = |at: u64| at + LAG_MAX >= now.last_log_index.unwrap_or(0);
-        let same_name = membership.nodes().find(|(id, other)| **id != node && other.name == member.name);
-        let lives = |id: &u64| {
-            let contact = now.heartbeat.as_ref().and_then(|all| all.get(id)).copied().flatten();
-            *id == self.id() || contact.is_some_and(|contact| contact.elapsed() < LOST)
-        };
-        if let Some((old, _)) = same_name.filter(|(old, _)| lives(old)) {
-            let known = membership.get_node(old).map_or("", |known| &known.address);
-            return Err(format!(
-                "another node is named {}, at {known}: each node needs its own name",
-                member.name
-            ));
-        }
-        if member.level < self.level() {
-            return Err(format!("{} runs an older version than the cluster already needs", member.name));
-        }
-        Ok(match membership.get_node(&node) {
-            None => Some((ChangeMembers::AddNodes(BTreeMap::from([(node, member.clone())])), true)),
-            Some(known) if known != member => {
-                Some((ChangeMembers::SetNodes(BTreeMap::from([(node, member.clone())])), true))
-            }
-            Some(_) if membership.voter_ids().any(|id| id == node) => None,
-            Some(_) if replicated.is_some_and(|at| is_close(at.index)) => {
-                let vote = ChangeMembers::AddVoterIds(BTreeSet::from([node]));
-                // A node of the same name has lost its disk: its place is taken.
-                let replace = same_name.map(|(old, _)| ChangeMembers::RemoveVoters(BTreeSet::from([*old])));
-                Some((ChangeMembers::Batch([vote].into_iter().chain(replace).collect()), false))
-            }
-            Some(_) => None,
-        })
-    }
-
-    /// Finishes a change of the voters whose leader failed between its two steps.
-    pub(crate) async fn finish_change(self: Arc<Self>) {
-        let now = self.server_metrics();
-        let halfway = now.committed_membership_config.membership().get_joint_config().len() > 1;
-        if halfway
-            && self.raft.is_leader()
-            && let Ok(_changing) = self.changing.try_lock()
-        {
-            // If it fails, the next attempt follows.
-            let _ = self.change(ChangeMembers::AddVoterIds(BTreeSet::new()), false).await;
-        }
-    }
-
-    /// Changes the members, in two steps if voters change (joint consensus).
-    pub(crate) async fn change(&self, change: Change, retain: bool) -> Changed {
-        tracing::info!(?change, "the members of the cluster change");
-        self.raft.change_membership(change, retain).await.map(drop)
     }
 }
 

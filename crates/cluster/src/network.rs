@@ -1,6 +1,7 @@
 //! Requests of the consensus library to other nodes. How they get there is up to a [`Dial`]: over
 //! TCP, or in a simulation.
 
+use std::collections::BTreeMap;
 use std::future::Future;
 use std::io::{self, Read};
 use std::sync::Arc;
@@ -17,6 +18,7 @@ use openraft::raft::{
 };
 use openraft::type_config::alias::{SnapshotOf, VoteOf};
 use openraft::{OptionalSend, raft};
+use parking_lot::Mutex;
 use store::{FlushMode, SnapshotFile, encode_entries};
 use tokio::time::Instant;
 
@@ -60,35 +62,48 @@ pub(crate) trait NodeLink: Send + Sync + 'static {
     ) -> impl Future<Output = io::Result<(NodeResponse, Bytes)>> + Send;
 }
 
+/// The current members. Openraft keeps its way to a node when the address of that node changes.
+pub(crate) type CurrentMembers = Arc<Mutex<BTreeMap<u64, Member>>>;
+
 /// Makes the ways to other nodes.
 pub(crate) struct Network<D> {
     pub(crate) node: u64,
     pub(crate) dial: Arc<D>,
+    pub(crate) members: CurrentMembers,
     pub(crate) mode: FlushMode,
     pub(crate) statistics: Arc<Statistics>,
 }
 
 /// The way to one node.
-pub(crate) struct RaftPeer<L> {
-    node: u64,
+pub(crate) struct RaftPeer<D: Dial> {
+    network: Arc<Network<D>>,
     target: u64,
-    link: L,
-    mode: FlushMode,
-    name: String,
-    statistics: Arc<Statistics>,
+    /// The node, at the address that `link` leads to.
+    member: Member,
+    link: D::Link,
 }
 
-impl<D: Dial> RaftNetworkFactory<RaftTypes> for Network<D> {
-    type Network = RaftPeer<D::Link>;
+impl<D: Dial> RaftNetworkFactory<RaftTypes> for Arc<Network<D>> {
+    type Network = RaftPeer<D>;
 
     async fn new_client(&mut self, target: u64, member: &Member) -> Self::Network {
         let link = self.dial.dial(Some(target), &member.address);
-        let (name, statistics) = (member.name.clone(), Arc::clone(&self.statistics));
-        RaftPeer { node: self.node, target, link, mode: self.mode, name, statistics }
+        RaftPeer { network: Arc::clone(self), target, member: member.clone(), link }
     }
 }
 
-impl<L: NodeLink> RaftPeer<L> {
+impl<D: Dial> RaftPeer<D> {
+    /// The link to the current address of the node.
+    fn link(&mut self) -> &mut D::Link {
+        if let Some(member) = self.network.members.lock().get(&self.target)
+            && member.address != self.member.address
+        {
+            self.link = self.network.dial.dial(Some(self.target), &member.address);
+            self.member = member.clone();
+        }
+        &mut self.link
+    }
+
     async fn call(
         &mut self,
         action: RPCTypes,
@@ -101,7 +116,7 @@ impl<L: NodeLink> RaftPeer<L> {
             length => FLUSH_TIMEOUT + transmission_time(length),
         };
         let (timeout, began) = (option.soft_ttl() + for_entries, Instant::now());
-        let answered = tokio::time::timeout(timeout, self.link.call(request, bytes)).await;
+        let answered = tokio::time::timeout(timeout, self.link().call(request, bytes)).await;
         let kind = if action == RPCTypes::AppendEntries {
             RequestKind::AppendEntries
         } else {
@@ -111,12 +126,12 @@ impl<L: NodeLink> RaftPeer<L> {
         match answered {
             Ok(Ok((response, _))) => Ok(response),
             Ok(Err(error)) => Err(unreachable(&error)),
-            Err(_) => Err(Timeout { action, id: self.node, target: self.target, timeout }.into()),
+            Err(_) => Err(Timeout { action, id: self.network.node, target: self.target, timeout }.into()),
         }
     }
 
     fn count(&self, kind: RequestKind, began: Instant, answered: bool) {
-        self.statistics.called(&self.name, kind, answered.then(|| began.elapsed()));
+        self.network.statistics.called(&self.member.name, kind, answered.then(|| began.elapsed()));
     }
 
     async fn ask_vote(
@@ -141,7 +156,8 @@ impl<L: NodeLink> RaftPeer<L> {
         file: SnapshotFile,
     ) -> io::Result<VoteOf<RaftTypes>> {
         let meta = Box::new(file.meta.clone());
-        let (length, mut reader) = blocking(self.mode, move || Ok((file.length()?, file.open()?))).await?;
+        let (length, mut reader) =
+            blocking(self.network.mode, move || Ok((file.length()?, file.open()?))).await?;
         let (mut offset, mut piece) = (None, Vec::new());
         loop {
             let begins = offset.unwrap_or(0);
@@ -150,12 +166,13 @@ impl<L: NodeLink> RaftPeer<L> {
             // After the last piece, the other node verifies and loads the snapshot: 10 MB in a
             // second.
             let limit = PIECE_TIMEOUT + Duration::from_millis(length / 10_000);
-            let call = self.link.call(request, std::mem::take(&mut piece));
+            let call = self.link().call(request, std::mem::take(&mut piece));
             match tokio::time::timeout(limit, call).await??.0 {
                 NodeResponse::SnapshotInstalled { vote } => return Ok(raft_vote(vote)),
                 NodeResponse::SnapshotReceived { offset: next } => {
                     let skipped = if offset.replace(next).is_none() { next } else { 0 };
-                    (reader, piece) = blocking(self.mode, move || read_piece(reader, skipped)).await?;
+                    (reader, piece) =
+                        blocking(self.network.mode, move || read_piece(reader, skipped)).await?;
                 }
                 other => return Err(io::Error::other(format!("{other:?}"))),
             }
@@ -186,7 +203,7 @@ fn unexpected(response: NodeResponse) -> RPCError<RaftTypes> {
 /// What becomes of the entries that are sent to a follower.
 type Responses<'s> = BoxStream<'s, Result<StreamAppendResult<RaftTypes>, RPCError<RaftTypes>>>;
 
-impl<L: NodeLink> RaftNetworkV2<RaftTypes> for RaftPeer<L> {
+impl<D: Dial> RaftNetworkV2<RaftTypes> for RaftPeer<D> {
     type SnapshotData = SnapshotFile;
 
     async fn append_entries(

@@ -20,7 +20,7 @@ use crate::handler::ArrivingSnapshot;
 use crate::log_storage::LogStorage;
 use crate::maintenance::STATISTICS;
 use crate::members::{AskAnyone, ask_anyone};
-use crate::network::{Dial, Network};
+use crate::network::{CurrentMembers, Dial, Network};
 use crate::options::{ClusterOptions, FollowerWrites, ReadConsistency};
 use crate::raft_types::{Member, RaftTypes};
 use crate::rpc::NodeCall;
@@ -45,6 +45,8 @@ pub(crate) struct RaftNode {
     pub(crate) changing: tokio::sync::Mutex<()>,
     /// When the leader was last heard.
     pub(crate) heard: Mutex<Option<Instant>>,
+    /// Whether a caller has expected another node at this address.
+    pub(crate) has_predecessor: AtomicBool,
     /// Whether attempts to open a link to the current leader have failed for a while.
     pub(crate) lacks_link: AtomicBool,
     /// When it started, and what time that was once a majority of the clocks has agreed.
@@ -107,8 +109,14 @@ impl RaftNode {
         let (registry, clock) = (store.metrics().registry(), store.clock().clone());
         let statistics = Statistics::new(&member.name, registry, clock, replica.read_note(STATISTICS));
         let statistics = Arc::new(statistics.map_err(|error| ClusterError::Raft(error.to_string()))?);
-        let network =
-            Network { node: id, dial: Arc::clone(&dial), mode, statistics: Arc::clone(&statistics) };
+        let members = CurrentMembers::default();
+        let network = Arc::new(Network {
+            node: id,
+            dial: Arc::clone(&dial),
+            members: Arc::clone(&members),
+            mode,
+            statistics: Arc::clone(&statistics),
+        });
         let machine = StateMachine { replica: replica.clone(), mode, statistics: Arc::clone(&statistics) };
         if let Some(file) = replica.snapshot_file() {
             machine.count(SnapshotKind::Restored, Some(&file), Instant::now());
@@ -127,6 +135,7 @@ impl RaftNode {
             arriving,
             changing,
             heard: Mutex::default(),
+            has_predecessor: AtomicBool::new(false),
             lacks_link: AtomicBool::new(false),
             started: Instant::now(),
             agreed_start_ms: OnceLock::new(),
@@ -146,7 +155,7 @@ impl RaftNode {
             node.stop().await;
             return Err(error);
         }
-        node.spawn(Arc::clone(&node).follow_leader());
+        node.spawn(Arc::clone(&node).follow_leader(members));
         node.spawn(Arc::clone(&node).propose());
         node.spawn(Arc::clone(&node).confirm_reads());
         node.spawn(Arc::clone(&node).run_maintenance());
@@ -200,13 +209,14 @@ impl RaftNode {
         self.replica.close();
     }
 
-    /// Tells the store who leads.
-    async fn follow_leader(self: Arc<Self>) {
+    /// Tells the store who leads, and the network where the members are.
+    async fn follow_leader(self: Arc<Self>, members: CurrentMembers) {
         let (mut changes, mut known) = (self.raft.server_metrics(), None);
         loop {
             let (elected, leader) = {
                 let now = changes.borrow_watched().clone();
                 let membership = now.membership_config.membership();
+                *members.lock() = membership.nodes().map(|(id, member)| (*id, member.clone())).collect();
                 let member = now.current_leader.and_then(|leader| membership.get_node(&leader));
                 // Clients that are forwarded need no address.
                 let redirect_to = member.filter(|_| self.options.writes == FollowerWrites::Refuse);

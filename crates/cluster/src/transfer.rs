@@ -80,7 +80,7 @@ impl RaftNode {
             let best = voters.filter(|peer| peer.id != self.id()).max_by_key(rank);
             return best.ok_or_else(|| "there is no other node that votes".to_owned());
         };
-        let (id, _) = self.find(name)?;
+        let id = self.find(name).map_err(|error| error.to_string())?.id;
         let peer = voters.find(|peer| peer.id == id);
         let peer = peer.ok_or_else(|| format!("{name} cannot lead: it does not vote yet"))?;
         match self.ask(&peer.address, NodeRequest::Describe).await {

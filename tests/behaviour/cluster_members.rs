@@ -1,0 +1,94 @@
+//! Nodes that move, lose their disk, or are removed while they run.
+
+use std::path::Path;
+
+use helios::store::{Store, StoreDeps, StoreOptions};
+use serde_json::Value;
+
+use crate::cluster_nodes::{Cluster, addresses, ask, wait_for};
+
+/// Waits until a node has applied what the leader has committed now.
+fn catches_up(cluster: &Cluster, node: usize, leader: usize) {
+    let index = |node, name: &str| cluster.admin(node, &["status"])?["indices"][name].as_u64();
+    let committed = index(leader, "commit_index").unwrap();
+    wait_for("it has the entries", || index(node, "applied_index").filter(|applied| *applied >= committed));
+}
+
+#[test]
+fn a_follower_that_returns_at_another_address_gets_the_log_from_the_same_leader() {
+    let mut cluster = Cluster::start("atlas", "cluster.election_timeout = \"2s\"");
+    let leader = cluster.leader();
+    for moving in [(leader + 1) % 3, (leader + 2) % 3] {
+        cluster.stop(moving);
+        let ([address], member) = (addresses(), &mut cluster.members[moving]);
+        (member.address, member.advertised) = (address.clone(), address);
+        cluster.run(moving);
+        cluster.ask(leader, "INCR moves");
+        catches_up(&cluster, moving, leader);
+    }
+    assert_eq!(cluster.leader(), leader);
+}
+
+#[test]
+fn the_first_node_of_a_grown_cluster_begins_no_second_one_on_an_empty_disk() {
+    let mut cluster = Cluster::planned("atlas", "");
+    let (first, other) = (cluster.members[0].address.clone(), cluster.members[1].address.clone());
+    let alone = ["--raft-peers", &format!("node-1:{first}")];
+    cluster.run_with(0, &alone);
+    (1..3).for_each(|node| cluster.run_with(node, &["--join", &first]));
+    cluster.leader();
+    cluster.ask(0, "SET kept value");
+    cluster.kill(0);
+    std::fs::remove_dir_all(&cluster.members[0].directory).unwrap();
+    cluster.run_with(0, &alone);
+    // A node waits 5 s for a leader, which is longer than it waits to begin.
+    let refused = ask(&cluster.members[0].clients, "GET kept").unwrap();
+    assert!(refused.starts_with("-CLUSTERDOWN"), "{refused}");
+    cluster.stop(0);
+    cluster.run_with(0, &[alone[0], alone[1], "--join", &other]);
+    assert_eq!(cluster.ask(0, "GET kept"), "$5 value");
+}
+
+#[test]
+fn a_node_that_is_removed_while_it_runs_refuses_clients() {
+    let cluster = Cluster::start("serve", "cluster.election_timeout = \"2s\"");
+    let leader = cluster.leader();
+    let removed = (leader + 1) % 3;
+    cluster.serves(removed);
+    cluster.admin(leader, &["remove", &cluster.members[removed].name]).unwrap();
+    wait_for("it refuses", || cluster.http(removed, "GET /ready", "", &Value::Null).filter(|it| it.0 == 503));
+}
+
+/// The names of the complete backups in a directory, the oldest first.
+fn backups_in(directory: &Path) -> Vec<String> {
+    let names =
+        std::fs::read_dir(directory).unwrap().filter_map(|it| it.ok()?.file_name().into_string().ok());
+    let mut names = Vec::from_iter(names.filter(|name| name.starts_with("backup-")));
+    names.sort_unstable();
+    names
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_follower_that_is_cut_off_leaves_the_backups_to_the_others() {
+    let (place, home) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let config = format!("[backup]\nevery = \"3s\"\nkeep = 100\nto = {:?}\n", place.path());
+    let mut cluster = Cluster::planned("atlas", &config);
+    let cables = cluster.add_cables().await;
+    (0..3).for_each(|node| cluster.run(node));
+    let leader = cluster.leader();
+    let id = |node: &usize| cluster.admin(*node, &["status"]).unwrap()["node"]["id"].as_u64();
+    let first_in_turn = (0..3).filter(|node| *node != leader).min_by_key(id).unwrap();
+    cables[first_in_turn].forward_to("127.0.0.1:1");
+    cables[first_in_turn].cut();
+    cluster.ask(leader, "SET after cut");
+    // One may be under way, and the node needs a second to notice the silence.
+    let before = backups_in(place.path()).len();
+    for count in before..before + 3 {
+        wait_for("another backup", || (backups_in(place.path()).len() > count).then_some(()));
+    }
+    let (newest, restored) =
+        (place.path().join(backups_in(place.path()).pop().unwrap()), home.path().join("data"));
+    helios::store::tools::restore_backup(&newest, &restored).unwrap();
+    let store = Store::open(&StoreOptions { data_dir: restored, ..Default::default() }, StoreDeps::default());
+    assert!(store.unwrap().view().get(b"after").is_some(), "the newest backup is stale");
+}

@@ -55,6 +55,39 @@ async fn sessions_are_listed_notified_called_and_disconnected_on_any_node() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn patterns_are_served_and_counted_on_all_nodes_and_told_of_a_fail_over() {
+    let rules = "{ subscribe = \"everyone\", publish = \"everyone\", patterns = true }";
+    let (mut cluster, _) = start(&format!("topics.namespaces.news = {rules}"));
+    let mut clients = Vec::new();
+    for node in 0..3 {
+        let mut client = MockStarling::connect(&cluster.url(node)).await;
+        client.subscribe("news:*").await;
+        clients.push(client);
+    }
+    let publish = async |clients: &mut [MockStarling], by: usize| {
+        let topic = format!("news:from{by}");
+        let answer = clients[by].request("topic:publish", json!({ "topic": topic, "data": by })).await;
+        assert_eq!(answer.unwrap()["delivered"], 3);
+        for client in clients {
+            assert_eq!(client.expect_publication(&topic).await, by);
+        }
+    };
+    for by in 0..3 {
+        publish(&mut clients, by).await;
+    }
+    let leader = cluster.leader();
+    let follower = (leader + 1) % 3;
+    cluster.kill(leader);
+    cluster.serves(follower);
+    for client in &mut clients {
+        client.cut();
+        client.set_url(&cluster.url(follower));
+        assert_eq!(client.resume().await.topics["news:*"]["reason"], "pattern");
+    }
+    publish(&mut clients, 0).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_takeover_on_another_node_closes_the_old_socket_with_4011() {
     let (cluster, _) = start("");
     let mut old = Client::connect(&cluster.url(2), &ClientOptions::default()).await.unwrap();

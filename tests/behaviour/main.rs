@@ -72,6 +72,8 @@ mod metrics;
 #[cfg(feature = "nats")]
 mod nats;
 #[cfg(feature = "nats")]
+mod nats_clusters;
+#[cfg(feature = "nats")]
 mod nats_mirrors;
 mod numbers;
 mod operations;

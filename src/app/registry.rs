@@ -64,7 +64,7 @@ pub(super) fn build(
     methods::add_cluster(&mut registry, storage.administrator.as_ref(), accounts);
     methods::add_http_hooks(&mut registry, &mut hooks, &config.hooks, clock)?;
     additions.into_iter().for_each(|addition| addition(&mut registry));
-    methods::add_services(&mut registry, &config.services, config.sessions.durable.then_some(store));
+    methods::add_services(&mut registry, &config.services, (store, &config.sessions));
     if hooks.proxy.is_none() && config.connections.proxy == ProxyMode::ById {
         hooks.proxy = Some(forward_by_id());
     }

@@ -56,6 +56,7 @@ use ::universes::Universes;
 use backup::BackupOptions;
 use base::Clock;
 use hub::TopicOptions;
+use session::SessionOptions;
 use session::dispatch::{RateLimiter, RegistryBuilder};
 use store::Store;
 use telemetry::Metrics;
@@ -190,10 +191,10 @@ pub fn add_cluster(
     cluster::add(to, administrator, accounts);
 }
 
-/// Registers the namespace `services`: clients that provide methods for everybody. With a store,
-/// their methods are restored unless the name is taken, so register all others first.
-pub fn add_services(to: &mut RegistryBuilder, options: &ServiceOptions, store: Option<&Store>) {
-    services::add(to, options, store);
+/// Registers the namespace `services`: clients that provide methods for everybody. With durable
+/// sessions, their methods are restored unless the name is taken, so register all others first.
+pub fn add_services(to: &mut RegistryBuilder, options: &ServiceOptions, kept: (&Store, &SessionOptions)) {
+    services::add(to, options, kept);
 }
 
 /// Registers the namespace `sessions`.

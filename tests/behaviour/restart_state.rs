@@ -19,7 +19,7 @@ use tempfile::TempDir;
 use crate::accounts::{PASSWORD, logged_in, text};
 use crate::jobs::{ask, enqueue, refused};
 use crate::rest::{call, with};
-use crate::wait::{found, until};
+use crate::wait::{PATIENCE, found, until};
 
 const HOUR_MS: u64 = 3_600_000;
 
@@ -157,7 +157,9 @@ fn is_request(message: &Received) -> bool {
 
 #[tokio::test]
 async fn calls_wait_for_their_provider_to_return_but_not_for_ever() {
-    let machine = Machine::start(|config| config.services.everyone = true);
+    let machine = Machine::start(|config| {
+        (config.services.everyone, config.sessions.disconnection_ttl) = (true, DurationOption::secs(22));
+    });
     let mut provider = MockStarling::connect(machine.server.ws_url()).await;
     for name in ["pay:back", "pay:gone", "pay:stricter", "pay:moved"] {
         provide(&mut provider, name).await;
@@ -168,6 +170,7 @@ async fn calls_wait_for_their_provider_to_return_but_not_for_ever() {
     methods.method("pay:moved", Default::default(), async |_, _: Value| Ok(7)).unwrap();
     let mut caller = machine.server.peer().await;
     caller.send_request("pay:back", Some(&json!(1))).await.unwrap();
+    let unanswered = caller.send_request("pay:gone", Some(&json!(1))).await.unwrap();
     let unchecked = caller.send_request("pay:stricter", Some(&json!(1))).await.unwrap();
     ask(&mut caller, "system:ping", json!({})).await;
     assert!(machine.resume(&mut provider).await);
@@ -175,6 +178,9 @@ async fn calls_wait_for_their_provider_to_return_but_not_for_ever() {
     provider.request("services:provide", json!({ "methods": again })).await.unwrap();
     provider.peer().expect(is_request).await.unwrap();
     assert!(caller.answer(&unchecked).await.unwrap_err().to_string().contains("has changed"));
+    caller.start_heartbeat(PATIENCE);
+    let late = caller.answer(&unanswered).await.unwrap_err().to_string();
+    assert!(late.contains("METHOD_BUSY"), "its provider can still resume: {late}");
     until("the other one is removed", || machine.stored("session:service:pay:gone").is_null()).await;
     assert_eq!(refused(&mut caller, "pay:gone", json!({})).await.0, "METHOD_NOT_FOUND");
     assert!(machine.stored("session:service:pay:back").is_object());

@@ -20,7 +20,7 @@ use session::dispatch::{DynamicMethods, MethodOptions, RegistryError, Starling};
 /// Methods that one session may provide.
 const METHODS_MAX: usize = 100;
 
-/// How long the methods of the previous process wait for a provider.
+/// How long after the start calls wait for the providers of the previous process.
 const RETURN: Duration = Duration::from_secs(15);
 
 /// The services of a server. Clones refer to the same ones.
@@ -63,14 +63,15 @@ impl ServiceDirectory {
         Self(Arc::new(Directory { methods: methods.clone(), catalog, everyone, state: Mutex::default() }))
     }
 
-    /// Adds the methods of the previous process, and removes them unless a provider returns.
-    pub(super) fn restore(&self) {
+    /// Adds the methods of the previous process. They are removed unless a provider returns within
+    /// `disconnection_ttl`, as if there had been no restart.
+    pub(super) fn restore(&self, disconnection_ttl: Duration) {
         let stored = self.0.catalog.methods();
         if stored.is_empty() {
             return;
         }
         for method in stored {
-            let service = Arc::new(Service::restored());
+            let service = Arc::new(Service::restored(RETURN));
             match self.describe(&service, &method) {
                 Ok(()) => {
                     self.0.methods.mark_provisional(&method.name);
@@ -82,7 +83,7 @@ impl ServiceDirectory {
         }
         let directory = self.clone();
         actix_rt::spawn(async move {
-            tokio::time::sleep(RETURN).await;
+            tokio::time::sleep(RETURN.max(disconnection_ttl)).await;
             let mut state = directory.0.state.lock();
             for name in Vec::from_iter(state.services.keys().cloned()) {
                 if directory.claim_restored(&mut state, &name) {

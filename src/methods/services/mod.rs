@@ -15,6 +15,7 @@ use crate::api::{
     ServicesWithdrawParams,
 };
 use protocol::{ErrorCode, MethodName};
+use session::SessionOptions;
 use session::dispatch::{Context, MethodError, MethodOptions, RegistryBuilder};
 use store::Store;
 
@@ -49,10 +50,15 @@ const BUILT_IN: [&str; 20] = [
     "users",
 ];
 
-pub(super) fn add(to: &mut RegistryBuilder, options: &ServiceOptions, store: Option<&Store>) {
+pub(super) fn add(
+    to: &mut RegistryBuilder,
+    options: &ServiceOptions,
+    (store, sessions): (&Store, &SessionOptions),
+) {
     let everyone = options.everyone;
-    let directory = ServiceDirectory::new(to.dynamic(), ServiceCatalog::new(store), everyone);
-    directory.restore();
+    let catalog = ServiceCatalog::new(sessions.durable.then_some(store));
+    let directory = ServiceDirectory::new(to.dynamic(), catalog, everyone);
+    directory.restore(sessions.disconnection_ttl.get());
     let about = |text: &str| MethodOptions::described(text).idempotent();
     let text = "Provides methods for all clients: calls are passed to this session. Needs the permission service:provide:NAMESPACE.";
     let mine = directory.clone();

@@ -2,9 +2,11 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::sync::Notify;
+use tokio::time::Instant;
 
 use crate::api::{ProvidedMethod, ProviderStatus};
 use base::StarlingId;
@@ -16,8 +18,8 @@ pub(super) struct Service {
     method: Mutex<Arc<ProvidedMethod>>,
     providers: Mutex<Vec<Arc<Provider>>>,
     waiting: AtomicUsize,
-    /// The previous process had providers, and none is back yet.
-    expecting: AtomicBool,
+    /// Set while none of the providers of the previous process is back: until when calls wait.
+    expected_until: Mutex<Option<Instant>>,
     /// A provider has a free slot, has come or has gone.
     pub(super) changed: Notify,
 }
@@ -69,17 +71,18 @@ impl Provider {
 }
 
 impl Service {
-    /// A method of the previous process, whose calls wait for a provider.
-    pub(super) fn restored() -> Self {
-        Self { expecting: AtomicBool::new(true), ..Self::default() }
+    /// A method of the previous process. For `wait`, its calls wait for a provider; then its
+    /// providers count as disconnected.
+    pub(super) fn restored(wait: Duration) -> Self {
+        Self { expected_until: Mutex::new(Some(Instant::now() + wait)), ..Self::default() }
     }
 
     pub(super) fn is_expecting(&self) -> bool {
-        self.expecting.load(Ordering::Relaxed)
+        self.expected_until.lock().is_some()
     }
 
     pub(super) fn stop_expecting(&self) {
-        self.expecting.store(false, Ordering::Relaxed);
+        *self.expected_until.lock() = None;
     }
 
     /// What it does, as its last provider has said.
@@ -134,7 +137,11 @@ impl Service {
         let left = providers.iter().filter(|it| !tried.contains(&it.starling.id()));
         let mut left = left.filter(|it| it.may_provide()).peekable();
         if left.peek().is_none() {
-            return Err(if self.is_expecting() { Unavailable::Expected } else { Unavailable::Nobody });
+            return Err(match *self.expected_until.lock() {
+                Some(until) if Instant::now() < until => Unavailable::Expected,
+                Some(_) => Unavailable::Disconnected,
+                None => Unavailable::Nobody,
+            });
         }
         let connected: Vec<&Arc<Provider>> = left.filter(|it| it.starling.is_connected()).collect();
         let free = connected.iter().filter(|provider| provider.running() < provider.concurrency);

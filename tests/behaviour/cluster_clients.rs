@@ -10,7 +10,7 @@ use crate::accounts::{PASSWORD, text};
 use crate::accounts_sockets::closed;
 use crate::cluster_nodes::Cluster;
 use crate::jobs::{ask, enqueue, held};
-use crate::wait::found;
+use crate::wait::{found, until};
 
 /// A cluster whose nodes all serve, and a token of its administrator. A busy machine must not cause
 /// an election.
@@ -195,4 +195,20 @@ async fn a_node_that_leads_again_has_the_current_custom_metrics() {
     drop(peer);
     let defined = ask(&mut lead(first).await, "metrics:definitions", json!({})).await;
     assert_eq!(defined["metrics"], json!([metric("changed", "New")]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_former_leader_reports_no_jobs_and_no_universes() {
+    let (cluster, token) = start("");
+    let first = cluster.leader();
+    let mut peer = connect(&cluster, first, &token).await;
+    enqueue(&mut peer, "mail", json!({})).await;
+    ask(&mut peer, "universe:create", json!({})).await;
+    drop(peer);
+    let gauges = ["worker_jobs_ready", "worker_job_queue_depth{status=\"PENDING\"}", "helios_universes"];
+    let reports = |node, value| gauges.iter().all(|name| cluster.metric(node, name) == value);
+    until("the leader reports them", || reports(first, 1)).await;
+    cluster.admin(first, &["transfer"]).unwrap();
+    let next = cluster.leader();
+    until("only the next one does", || reports(first, 0) && reports(next, 1)).await;
 }

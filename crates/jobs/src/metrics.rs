@@ -51,3 +51,12 @@ impl MetricGroup for JobMetrics {
         }
     }
 }
+
+impl JobMetrics {
+    /// Forgets the jobs of a server that has ended although the process continues.
+    pub fn server_ended(&self) {
+        self.depth.reset();
+        self.ready.set(0);
+        self.dead_letters.set(0);
+    }
+}

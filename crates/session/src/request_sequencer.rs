@@ -83,6 +83,19 @@ struct Slot {
     bytes: usize,
 }
 
+/// The right to fill a reserved place. If its task is dropped before, as at the end of a server,
+/// the queue is emptied: its messages refer to it, and would keep the whole server in memory.
+pub(super) struct ReservedSlot {
+    number: u64,
+    unfilled_in: Option<RequestSequencer>,
+}
+
+impl Drop for ReservedSlot {
+    fn drop(&mut self) {
+        drop(self.unfilled_in.as_ref().map(|sequencer| std::mem::take(&mut sequencer.0.borrow_mut().slots)));
+    }
+}
+
 /// The limits of the queue: messages, and their bytes. One more message may have been read already.
 const MESSAGES_MAX: usize = 10_000;
 const BYTES_MAX: usize = 16 << 20;
@@ -132,14 +145,14 @@ impl RequestSequencer {
 
     /// Reserves a place for a request that is being persisted. [`RequestSequencer::mark_ready`]
     /// fills it.
-    pub(super) fn reserve(&self) -> u64 {
+    pub(super) fn reserve(&self) -> ReservedSlot {
         self.wait_for_previous();
         let mut queue = self.0.borrow_mut();
         queue.backlog.add();
         queue.next += 1;
         let number = queue.next;
         queue.slots.push_back(Slot { number, work: None, bytes: 0 });
-        number
+        ReservedSlot { number, unfilled_in: Some(self.clone()) }
     }
 
     /// Whether the queue has reached a limit, so that nothing more may be read from the peer.
@@ -157,7 +170,9 @@ impl RequestSequencer {
     }
 
     /// Fills a reserved place. Its work runs as soon as it is first in the queue.
-    pub(super) fn mark_ready(&self, number: u64, work: Work) {
+    pub(super) fn mark_ready(&self, mut reserved: ReservedSlot, work: Work) {
+        reserved.unfilled_in = None;
+        let number = reserved.number;
         if let Some(slot) = self.0.borrow_mut().slots.iter_mut().find(|slot| slot.number == number) {
             slot.work = Some(work);
         }
@@ -237,6 +252,15 @@ mod tests {
             }
             assert_eq!(*seen.borrow(), ["the call", "behind the call", "on the next connection"]);
         });
+    }
+
+    #[test]
+    fn the_messages_behind_a_call_that_is_dropped_are_freed() {
+        let sequencer = RequestSequencer::default();
+        let (call, queue, held) = (sequencer.reserve(), Rc::downgrade(&sequencer.0), sequencer.clone());
+        sequencer.enqueue(1, Box::new(move || drop(held)));
+        drop((sequencer, call));
+        assert!(queue.upgrade().is_none());
     }
 
     #[test]

@@ -102,3 +102,13 @@ impl MetricGroup for UniverseMetrics {
         }
     }
 }
+
+impl UniverseMetrics {
+    /// Forgets the universes of a server that has ended although the process continues.
+    pub fn server_ended(&self) {
+        let Self { count, overlay_bytes, objects, object_file_bytes, cache_bytes, .. } = self;
+        for gauge in [count, overlay_bytes, objects, object_file_bytes, cache_bytes] {
+            gauge.set(0);
+        }
+    }
+}

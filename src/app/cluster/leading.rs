@@ -12,7 +12,9 @@ use super::MakeBuilder;
 use crate::app::RunningServer;
 use crate::app::start::{self, ClusterPlace, StartError};
 use hub::TopicMetrics;
+use jobs::JobMetrics;
 use session::SessionMetrics;
+use universes::UniverseMetrics;
 
 /// Time between looks at who leads.
 pub(super) const LOOK: Duration = Duration::from_millis(20);
@@ -63,6 +65,8 @@ impl Leading {
             });
             metrics.group::<SessionMetrics>().server_ended();
             metrics.group::<TopicMetrics>().server_ended();
+            metrics.group::<JobMetrics>().server_ended();
+            metrics.group::<UniverseMetrics>().server_ended();
             drop(end);
         };
         let thread = std::thread::Builder::new().name("helios-leader".into()).spawn(run);

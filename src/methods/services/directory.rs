@@ -49,6 +49,21 @@ struct Page {
     provides: BTreeSet<String>,
 }
 
+/// Withdraws all providers if the server ends before their sessions do, as in a handover. They
+/// refer to the server, so it would never be freed.
+struct ServerEndGuard<'a>(Option<&'a ServiceDirectory>);
+
+impl Drop for ServerEndGuard<'_> {
+    fn drop(&mut self) {
+        let Some(directory) = self.0 else { return };
+        directory.0.catalog.close();
+        let mut state = directory.0.state.lock();
+        for session in Vec::from_iter(state.pages.keys().copied()) {
+            directory.remove_page(&mut state, session);
+        }
+    }
+}
+
 /// Why a client cannot provide methods.
 #[derive(Debug, Error)]
 pub(super) enum ProvideError {
@@ -142,7 +157,9 @@ impl ServiceDirectory {
             let page = Page { ended: ended.clone(), provides: BTreeSet::new() };
             let starling = starling.clone();
             actix_rt::spawn(async move {
+                let mut guard = ServerEndGuard(Some(&directory));
                 ended.cancelled().await;
+                guard.0 = None;
                 // Those that a stopping server disconnects return to the next one.
                 if starling.server().drain_phase() != DrainPhase::Running {
                     directory.0.catalog.close();
@@ -231,7 +248,13 @@ impl ServiceDirectory {
 
     /// Withdraws what the page of a session provides, if it has ended: it may be the next one.
     fn remove_ended_page(&self, state: &mut State, session: StarlingId) {
-        let Some(page) = state.pages.get(&session).filter(|page| page.ended.is_cancelled()) else { return };
+        if state.pages.get(&session).is_some_and(|page| page.ended.is_cancelled()) {
+            self.remove_page(state, session);
+        }
+    }
+
+    fn remove_page(&self, state: &mut State, session: StarlingId) {
+        let Some(page) = state.pages.get(&session) else { return };
         for name in page.provides.clone() {
             self.remove(state, &name, session);
         }

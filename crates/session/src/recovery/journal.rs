@@ -76,7 +76,7 @@ impl SessionJournal {
         let Some(inner) = &self.0 else { return };
         // Under the lock, so that a write that is requested after this includes the change.
         let mut queue = inner.queue.lock();
-        if !session.mark_dirty() {
+        if inner.closed.load(Ordering::SeqCst) || !session.mark_dirty() {
             return;
         }
         queue.sessions.push(session);
@@ -148,14 +148,16 @@ impl SessionJournal {
     }
 }
 
-/// The running journal. However it ends, no caller is left waiting.
+/// The running journal. However it ends, no caller is left waiting, and no session stays in its
+/// queue: that would be a reference cycle with the server.
 struct RunningJournal(Arc<Inner>);
 
 impl Drop for RunningJournal {
     fn drop(&mut self) {
         let mut queue = self.0.queue.lock();
         self.0.closed.store(true, Ordering::SeqCst);
-        queue.waiters.clear();
+        let unwritten = std::mem::take(&mut *queue);
+        drop((queue, unwritten));
     }
 }
 

@@ -1,0 +1,128 @@
+//! A program of its own that runs the whole server on the nodes of a cluster.
+
+use std::sync::Arc;
+
+use helios::app::{ClusterServer, Helios, HeliosBuilder};
+use helios::base::DurationOption;
+use helios::config::Config;
+use helios::dispatch::{Context, MethodError, Starling};
+use helios::hub::NamespaceOptions;
+use helios::testing::MockStarling;
+use serde_json::json;
+use tempfile::TempDir;
+
+use crate::accounts_sockets::closed;
+use crate::cluster_nodes::addresses;
+use crate::http::agent;
+use crate::wait::{found, until};
+
+/// Three nodes in this process, with the method `game:start`, which broadcasts to a team. Each
+/// server that they run holds a clone of `servers`.
+async fn start_nodes(home: &TempDir, servers: &Arc<()>) -> Vec<ClusterServer> {
+    let peers =
+        addresses::<3>().into_iter().zip(1..).map(|(address, number)| format!("node-{number}:{address}"));
+    let (peers, mut nodes) = (Vec::from_iter(peers), Vec::new());
+    for (name, address) in peers.iter().filter_map(|peer| peer.split_once(':')) {
+        let mut config = Config::default();
+        config.gateway.listen.set_port(0);
+        config.store.data_dir = home.path().join(name);
+        config.auth.anonymous.push("*".into());
+        config.topics.namespaces.insert("game".into(), NamespaceOptions::open());
+        let cluster = &mut config.cluster;
+        (cluster.raft, cluster.node, cluster.listen) = (true, name.into(), address.into());
+        cluster.peers.clone_from(&peers);
+        // A busy machine must not cause an election.
+        cluster.election_timeout = DurationOption::secs(2);
+        let servers = Arc::downgrade(servers);
+        nodes.push(ClusterServer::start(config, move || game(servers.upgrade())).await.unwrap());
+    }
+    nodes
+}
+
+fn game(witness: Option<Arc<()>>) -> HeliosBuilder {
+    Helios::builder().method("game:start", move |ctx: Context, team: String| {
+        let _held = &witness;
+        let in_team = |starling: &Starling| starling.get::<String>("team").as_ref() == Some(&team);
+        std::future::ready(ctx.broadcast("game:begins", &team, in_team).map_err(MethodError::from))
+    })
+}
+
+async fn player(node: &ClusterServer, team: &str) -> MockStarling {
+    let ready = format!("http://{}/ready", node.address());
+    until("the node serves", || agent().get(&ready).call().is_ok_and(|answer| answer.status() == 200)).await;
+    let mut player = MockStarling::connect(&format!("ws://{}/ws", node.address())).await;
+    player.request("starling:set", json!({ "name": "team", "value": team })).await.unwrap();
+    player
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_broadcast_reaches_the_sessions_of_all_nodes_that_it_chooses() {
+    let home = tempfile::tempdir().unwrap();
+    let nodes = start_nodes(&home, &Arc::default()).await;
+    let (mut red, mut blue) = (Vec::new(), Vec::new());
+    for node in &nodes {
+        red.push(player(node, "red").await);
+        blue.push(player(node, "blue").await);
+    }
+    for caller in &mut blue {
+        assert_eq!(caller.request("game:start", json!("red")).await.unwrap(), 3);
+        for player in &mut red {
+            assert_eq!(player.expect_notification("game:begins").await, "red");
+        }
+    }
+    for player in red.iter_mut().chain(&mut blue) {
+        player.refute_notification("game:begins").await;
+    }
+}
+
+/// A client of the leader with all that makes the server keep something for a session. Also returns
+/// the index of that node.
+async fn busy_client(nodes: &[ClusterServer]) -> (MockStarling, usize) {
+    let mut client = player(&nodes[0], "red").await;
+    let leader = found("all nodes vote", async || {
+        let status = client.request("cluster:status", json!({})).await.unwrap();
+        let voters = status["peers"].as_array()?.iter().filter(|peer| peer["votes"] == true).count();
+        let number: usize = status["leader"]["name"].as_str()?.strip_prefix("node-")?.parse().ok()?;
+        (voters == nodes.len()).then(|| number - 1)
+    });
+    let leader = leader.await;
+    let mut client = player(&nodes[leader], "red").await;
+    client.subscribe("game:news").await;
+    for (method, params) in [
+        ("services:provide", json!({ "methods": [{ "name": "shop:buy" }] })),
+        ("jobs:work", json!({ "worker": "w", "concurrency": 1 })),
+        ("kv:watch", json!({ "prefix": "" })),
+    ] {
+        client.request(method, params).await.unwrap();
+    }
+    (client, leader)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_leader_that_hands_over_frees_its_server() {
+    let (home, servers) = (tempfile::tempdir().unwrap(), Arc::default());
+    let nodes = start_nodes(&home, &servers).await;
+    let (mut client, leader) = busy_client(&nodes).await;
+    client.request("cluster:transfer", json!({})).await.unwrap();
+    closed(client.peer()).await;
+    player(&nodes[leader], "blue").await;
+    until("only the next server is left", || Arc::strong_count(&servers) == 2).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_leader_that_loses_its_majority_frees_its_server() {
+    let (home, servers) = (tempfile::tempdir().unwrap(), Arc::default());
+    let mut nodes = start_nodes(&home, &servers).await;
+    let (mut client, leader) = busy_client(&nodes).await;
+    let _leader = nodes.remove(leader);
+    futures_util::future::try_join_all(nodes.into_iter().map(ClusterServer::stop)).await.unwrap();
+    // Changes of the session that cannot be written.
+    for topic in 0..3 {
+        drop(client.request("topic:subscribe", json!({ "topic": format!("game:n{topic}") })).await);
+    }
+    // A message that waits behind a request that cannot be written.
+    let increment = json!({ "key": "k", "by": 1 });
+    drop(client.peer().send_request("kv:increment", Some(&increment)).await);
+    drop(client.peer().notify("game:move", &json!(1)).await);
+    until("no server is left", || Arc::strong_count(&servers) == 1).await;
+}

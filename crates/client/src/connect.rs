@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use rustls::pki_types::pem;
 use thiserror::Error;
-use tokio::net::TcpStream;
-use tokio::time::timeout;
+use tokio::net::{TcpStream, lookup_host};
+use tokio::time::{sleep, timeout};
 use tokio_tungstenite::tungstenite::client::{IntoClientRequest, uri_mode};
 use tokio_tungstenite::tungstenite::http::header::{
     AUTHORIZATION, HeaderName, ORIGIN, SEC_WEBSOCKET_PROTOCOL,
@@ -22,6 +22,7 @@ use tokio_tungstenite::{Connector, MaybeTlsStream, WebSocketStream, client_async
 
 use super::heartbeat::WatchedStream;
 use super::{ClientError, authority};
+use base::race_attempts;
 use protocol::{Dialect, SUBPROTOCOL_JSON, SUBPROTOCOL_MSGPACK, SUBPROTOCOL_RESUME};
 
 pub(super) type Socket = WebSocketStream<MaybeTlsStream<WatchedStream>>;
@@ -227,7 +228,9 @@ pub(super) async fn connect(url: &str, options: &ClientOptions) -> Result<(Socke
 
 async fn dial(uri: &Uri) -> Result<WatchedStream, tungstenite::Error> {
     let port = uri.port_u16().unwrap_or(if matches!(uri_mode(uri)?, Mode::Tls) { 443 } else { 80 });
-    let tcp = TcpStream::connect(format!("{}:{port}", uri.host().unwrap_or_default())).await?;
+    let addresses = lookup_host(format!("{}:{port}", uri.host().unwrap_or_default())).await?;
+    let tcp = race_attempts(addresses.map(TcpStream::connect), sleep).await;
+    let tcp = tcp.ok_or_else(|| std::io::Error::other("the name has no address"))??;
     tcp.set_nodelay(true)?;
     Ok(WatchedStream::new(tcp))
 }

@@ -4,10 +4,11 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use base::race_attempts;
 use bytes::Bytes;
 use listener::TlsError;
 use tokio::io::{AsyncRead, AsyncWrite, BufReader};
-use tokio::net::TcpStream;
+use tokio::net::{TcpStream, lookup_host};
 use tokio_rustls::TlsConnector;
 use tokio_util::task::AbortOnDropHandle;
 
@@ -61,7 +62,9 @@ impl Dialer {
     }
 
     async fn open(&self, address: &str, node: Option<u64>) -> io::Result<Box<dyn Stream>> {
-        let stream = TcpStream::connect(address).await?;
+        let attempts = lookup_host(address).await?.map(TcpStream::connect);
+        let stream = race_attempts(attempts, tokio::time::sleep).await;
+        let stream = stream.ok_or_else(|| io::Error::other("the name has no address"))??;
         if self.for_clients && !listener::leaves_descriptors(&stream) {
             return Err(io::Error::other("too many clients are connected to this node"));
         }

@@ -7,11 +7,12 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
+use base::race_attempts;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, RootCertStore};
 use tokio::net::TcpStream;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 use tokio_rustls::TlsConnector;
 
 use super::UpstreamFailure;
@@ -57,7 +58,16 @@ impl Connector {
         Ok(Self { addresses, next: AtomicUsize::new(0), tls })
     }
 
-    /// Connects to the first address that accepts, beginning with another one each time.
+    /// Reads the files of its TLS settings, if it has some.
+    ///
+    /// # Errors
+    /// What is wrong with these settings. Connections fail as long as it is.
+    pub(crate) fn load_tls(&self) -> Result<(), String> {
+        self.tls.as_ref().map_or(Ok(()), |tls| tls.load().map(drop))
+    }
+
+    /// Connects to the first address that accepts (Happy Eyeballs), beginning with another one each
+    /// time. `limit` is for each address.
     pub(crate) async fn connect(
         &self,
         limit: Duration,
@@ -65,16 +75,12 @@ impl Connector {
     ) -> Result<ProxyTransport, UpstreamFailure> {
         let addresses = self.addresses.load_full();
         let start = self.next.fetch_add(1, Ordering::Relaxed);
-        let mut failure = UpstreamFailure::Unresolved;
-        for turn in 0..addresses.len() {
-            let address = addresses[(start + turn) % addresses.len()];
-            match timeout(limit, self.open(address, http2)).await {
-                Ok(Ok(transport)) => return Ok(transport),
-                Ok(Err(error)) => failure = error,
-                Err(_) => failure = UpstreamFailure::ConnectTimeout(limit),
-            }
-        }
-        Err(failure)
+        let attempt = |turn: usize| {
+            let opened = timeout(limit, self.open(addresses[(start + turn) % addresses.len()], http2));
+            async move { opened.await.unwrap_or(Err(UpstreamFailure::ConnectTimeout(limit))) }
+        };
+        let raced = race_attempts((0..addresses.len()).map(attempt), sleep).await;
+        raced.unwrap_or(Err(UpstreamFailure::Unresolved))
     }
 
     async fn open(&self, address: SocketAddr, http2: bool) -> Result<ProxyTransport, UpstreamFailure> {
@@ -86,6 +92,8 @@ impl Connector {
             return Err(UpstreamFailure::Exhausted);
         }
         stream.set_nodelay(true).map_err(UpstreamFailure::Connect)?;
+        // A stream of events may be silent for long, and so is a dead machine.
+        listener::set_keepalive(&stream).map_err(UpstreamFailure::Connect)?;
         match &self.tls {
             None => Ok(ProxyTransport::Tcp(stream)),
             Some(tls) => {

@@ -1,11 +1,13 @@
 //! E016, E017, E020, E021: changes while requests run.
 
+use std::collections::BTreeSet;
 use std::io::{Read, Write};
 use std::net::UdpSocket;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
+use base::DurationOption;
+use parking_lot::Mutex;
 use proxy::{Backend as Record, BackendState, ProxyOptions, Route};
 
 use super::backend::Backend;
@@ -64,27 +66,26 @@ fn the_proxy_drains_before_it_ends() {
     assert!(std::net::TcpStream::connect(address).is_err());
 }
 
-/// Answers every question for an A record with an address, and others with nothing.
-fn name_server(address: [u8; 4], ttl: u8) -> (String, Arc<AtomicBool>) {
+/// Answers every question for an A record with addresses of 127.0.0.x, and others with nothing.
+/// `hosts` has their last bytes, and can be changed.
+fn name_server(hosts: &[u8], ttl: u8) -> (String, Arc<Mutex<Vec<u8>>>) {
     let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
-    let (at, other) = (socket.local_addr().unwrap().to_string(), Arc::new(AtomicBool::new(false)));
-    let changed = Arc::clone(&other);
+    let (at, hosts) = (socket.local_addr().unwrap().to_string(), Arc::new(Mutex::new(hosts.to_vec())));
+    let current = Arc::clone(&hosts);
     std::thread::spawn(move || {
         let mut question = [0; 512];
         while let Ok((length, from)) = socket.recv_from(&mut question) {
             let end = 12 + question[12..length].iter().position(|byte| *byte == 0).unwrap() + 5;
-            let wanted = question[end - 3] == 1;
+            let hosts = if question[end - 3] == 1 { current.lock().clone() } else { Vec::new() };
             let mut answer = question[..end].to_vec();
-            answer[2..12].copy_from_slice(&[0x81, 0x80, 0, 1, 0, u8::from(wanted), 0, 0, 0, 0]);
-            if wanted {
-                answer.extend([0xc0, 12, 0, 1, 0, 1, 0, 0, 0, ttl, 0, 4]);
-                let last = if changed.load(Ordering::SeqCst) { 2 } else { address[3] };
-                answer.extend([address[0], address[1], address[2], last]);
+            answer[2..12].copy_from_slice(&[0x81, 0x80, 0, 1, 0, hosts.len() as u8, 0, 0, 0, 0]);
+            for host in hosts {
+                answer.extend([0xc0, 12, 0, 1, 0, 1, 0, 0, 0, ttl, 0, 4, 127, 0, 0, host]);
             }
             let _ = socket.send_to(&answer, from);
         }
     });
-    (at, other)
+    (at, hosts)
 }
 
 #[test]
@@ -92,13 +93,37 @@ fn names_are_resolved_again_when_they_expire() {
     let first = Backend::at("127.0.0.1:0".parse().unwrap(), "first");
     let port = first.address.port();
     let second = Backend::at(format!("127.0.0.2:{port}").parse().unwrap(), "second");
-    let (at, moved) = name_server([127, 0, 0, 1], 1);
+    let (at, hosts) = name_server(&[1], 1);
     let server = start_with(&ProxyOptions { resolvers: vec![at], ..options() }, &[], Route::default());
     let mut named = config(&[&first], Route::default());
     named.backends.insert("b0".into(), Record::new(format!("app.test:{port}")));
     server.apply(named);
     assert_eq!(server.get("/").body(), "first");
-    moved.store(true, Ordering::SeqCst);
+    *hosts.lock() = vec![2];
     eventually("the new address is used", || server.get("/").body() == "second");
     drop(second);
+}
+
+#[test]
+fn a_dead_machine_among_the_addresses_of_a_name_fails_no_check_and_no_request() {
+    let alive = Backend::at("127.0.0.1:0".parse().unwrap(), "alive");
+    let port = alive.address.port();
+    // With a full backlog, it drops the packets of new connections.
+    let dead = listener::bind(([127, 0, 0, 2], port).into(), 0).unwrap();
+    let _backlog = std::net::TcpStream::connect(dead.local_addr().unwrap()).unwrap();
+    let resolvers = vec![name_server(&[1, 2], 60).0];
+    let server = start_with(&ProxyOptions { resolvers, ..options() }, &[], Route::default());
+    let mut record = Record::new(format!("app.test:{port}"));
+    (record.health.interval, record.health.timeout) = (DurationOption::millis(100), DurationOption::secs(3));
+    let mut named = config(&[&alive], Route::default());
+    named.backends.insert("b0".into(), record);
+    server.apply(named);
+    let mut checks = BTreeSet::new();
+    eventually("each address was the first of a check", || {
+        let status = server.backend("b0");
+        assert_eq!(status.last_failure, None);
+        checks.extend(status.last_checked);
+        checks.len() > 4
+    });
+    assert_eq!(server.get("/").body(), "alive");
 }

@@ -118,13 +118,43 @@ async fn what_is_wrong_is_named_and_changes_nothing() {
 }
 
 #[tokio::test]
-async fn several_proxies_on_one_store_follow_each_other() {
-    let server = server();
+async fn a_missing_ca_file_fails_only_its_backend_and_only_until_it_is_there() {
+    let (server, home, (cert, key)) = (server(), tempfile::tempdir().unwrap(), crate::tls::files("proxy"));
     let root = with(&server, &admin(&server).await);
+    let (ca, moved) = (home.path().join("ca.pem"), home.path().join("moved.pem"));
+    std::fs::copy(&cert, &ca).unwrap();
+    let secure = server_with(|config| (config.gateway.tls.cert, config.gateway.tls.key) = (cert, key));
+    let backends = json!({
+        "secure": { "address": secure.address(), "tls": { "ca": ca }, "health": { "path": "" } },
+        "plain": { "address": backend("one").to_string() },
+    });
+    let config =
+        |pool: &str| json!({ "backends": backends, "routes": { "all": { "backend_pool": [pool] } } });
+    assert_eq!(root.put("/admin/proxy/config", config("plain")).await.0, 200);
+    std::fs::rename(&ca, &moved).unwrap();
+    let second = follow(&server);
+    assert_eq!(get(second.addresses()[0]).await, (200, "one".into()));
+    assert_eq!(root.put("/admin/proxy/config", config("secure")).await.0, 200);
+    found("its requests fail", async || (get(second.addresses()[0]).await.0 >= 502).then_some(())).await;
+    std::fs::rename(&moved, &ca).unwrap();
+    let (expected, _) = get(server.proxy_addresses()[0]).await;
+    assert!(expected < 500, "{expected}");
+    found("it answers", async || (get(second.addresses()[0]).await.0 == expected).then_some(())).await;
+}
+
+/// Another proxy on the store of a server.
+fn follow(server: &TestServer) -> Arc<Proxy> {
     let options = ProxyOptions { listen: "127.0.0.1:0".into(), ..ProxyOptions::default() };
     let second = Proxy::start(ProxySockets::bind(&options).unwrap(), &options, &Default::default()).unwrap();
     let second = Arc::new(second);
     tokio::spawn(ProxyRecords::new(Arc::clone(&second), server.store(), None).follow());
+    second
+}
+
+#[tokio::test]
+async fn several_proxies_on_one_store_follow_each_other() {
+    let server = server();
+    let (root, second) = (with(&server, &admin(&server).await), follow(&server));
     let config = json!({
         "backends": { "app": { "address": backend("one").to_string() } },
         "routes": { "all": { "backend_pool": ["app"] } },

@@ -99,6 +99,7 @@ impl HttpCaller {
         let health = HealthCheck { path: String::new(), ..HealthCheck::default() };
         let backend = Backend { tls, health, ..Backend::new(format!("{host}:{port}")) };
         let connector = Connector::new(&backend).map_err(wrong)?;
+        connector.load_tls().map_err(wrong)?;
         let metrics = ProxyMetrics::new(&Registry::new()).map_err(|error| wrong(error.to_string()))?;
         let failures = FailureOptions {
             cooldown: base::DurationOption::secs(COOLDOWN.as_secs()),

@@ -28,6 +28,7 @@ mod body;
 mod caller;
 mod client;
 mod config;
+mod connectors;
 mod endpoint;
 mod forward;
 mod health;

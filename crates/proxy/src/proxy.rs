@@ -12,7 +12,8 @@ use tokio::sync::Mutex;
 
 use listener::{CertificateStore, ListenError};
 
-use crate::config::{Backend, InvalidConfig, ProxyConfig, ProxyConfigProblem, Route};
+use crate::config::{Backend, InvalidConfig, ProxyConfig, Route};
+use crate::connectors::{BadTls, connectors};
 use crate::endpoint::BackendEndpoint;
 use crate::health::{maintain_health, probe};
 use crate::metrics::ProxyMetrics;
@@ -182,7 +183,7 @@ impl Proxy {
     /// With all problems, if it is not valid.
     pub fn check(&self, config: &ProxyConfig) -> Result<(), InvalidConfig> {
         config.validate()?;
-        connectors(config, &self.shared.table.load()).map(drop)
+        connectors(config, &self.shared.table.load(), BadTls::Refuse).map(drop)
     }
 
     /// Replaces the configuration. The next request sees it; running requests are finished as they
@@ -192,11 +193,24 @@ impl Proxy {
     /// # Errors
     /// With all problems, if it is not valid. Then the one before stays in use.
     pub async fn apply(&self, config: ProxyConfig) -> Result<(), InvalidConfig> {
+        self.apply_with(config, BadTls::Refuse).await
+    }
+
+    /// Like [`Proxy::apply`], for a configuration that was accepted earlier or on another machine.
+    /// A backend whose TLS files cannot be read here is logged, and fails until they can.
+    ///
+    /// # Errors
+    /// With all other problems, if it is not valid.
+    pub async fn apply_accepted(&self, config: ProxyConfig) -> Result<(), InvalidConfig> {
+        self.apply_with(config, BadTls::FailBackend).await
+    }
+
+    async fn apply_with(&self, config: ProxyConfig, bad_tls: BadTls) -> Result<(), InvalidConfig> {
         let _opened = self.shared.configured.clone().drop_guard();
         config.validate()?;
         let _applying = self.applying.lock().await;
         let before = self.shared.table.load_full();
-        let (endpoints, new) = self.endpoints(&config, &before)?;
+        let (endpoints, new) = self.endpoints(&config, &before, bad_tls)?;
         for endpoint in &new {
             self.spawn_follow_name(endpoint);
         }
@@ -230,10 +244,11 @@ impl Proxy {
         &self,
         config: &ProxyConfig,
         before: &RoutingTable,
+        bad_tls: BadTls,
     ) -> Result<(Endpoints, Vec<Arc<BackendEndpoint>>), InvalidConfig> {
         let (mut endpoints, mut new) = (before.endpoints.clone(), Vec::new());
         endpoints.retain(|id, _| config.backends.contains_key(id));
-        for (id, connector) in connectors(config, before)? {
+        for (id, connector) in connectors(config, before, bad_tls)? {
             let endpoint =
                 Arc::new(self.endpoint(id, &config.backends[id], connector, before.endpoints.is_empty()));
             new.push(Arc::clone(&endpoint));
@@ -296,23 +311,6 @@ impl Drop for Proxy {
             let _ = thread.join();
         }
     }
-}
-
-/// Connectors for the backends that have no endpoint yet, by their ids.
-fn connectors<'a>(
-    of: &'a ProxyConfig,
-    table: &RoutingTable,
-) -> Result<Vec<(&'a str, Connector)>, InvalidConfig> {
-    let (mut made, mut problems) = (Vec::new(), Vec::new());
-    let is_new = |id, backend| table.endpoints.get(id).is_none_or(|it| !it.server.same_server(backend));
-    let problem = |id, text| ProxyConfigProblem { record: format!("backends.{id}"), field: "tls", text };
-    for (id, backend) in of.backends.iter().filter(|(id, backend)| is_new(*id, *backend)) {
-        match Connector::new(backend) {
-            Ok(connector) => made.push((id.as_str(), connector)),
-            Err(text) => problems.push(problem(id, text)),
-        }
-    }
-    if problems.is_empty() { Ok(made) } else { Err(InvalidConfig(problems)) }
 }
 
 fn spawn(name: String, work: impl FnOnce() + Send + 'static) -> Result<JoinHandle<()>, ProxyStartError> {

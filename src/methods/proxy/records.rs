@@ -83,7 +83,7 @@ impl ProxyRecords {
     /// Brings the proxy up to date with the store.
     async fn apply(&self) -> Result<(), MethodError> {
         let _applying = self.applying.lock().await;
-        self.proxy.apply(read(&self.store.view())).await.map_err(|error| invalid(&error))
+        self.proxy.apply_accepted(read(&self.store.view())).await.map_err(|error| invalid(&error))
     }
 
     /// Applies the configuration in the store. A damaged one is reported and changes nothing.

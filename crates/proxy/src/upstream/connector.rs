@@ -2,8 +2,8 @@
 
 use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
@@ -24,7 +24,14 @@ pub(crate) struct Connector {
     /// Several if its name has several. Empty until the name was resolved.
     pub(crate) addresses: ArcSwap<Vec<SocketAddr>>,
     next: AtomicUsize,
-    tls: Option<ClientTls>,
+    tls: Option<BackendTls>,
+}
+
+/// The TLS settings of a backend. Its certificate authorities are read until that succeeds.
+struct BackendTls {
+    options: UpstreamTls,
+    host: String,
+    loaded: OnceLock<ClientTls>,
 }
 
 /// TLS to a backend. It must be known before which version of HTTP will be spoken.
@@ -46,14 +53,12 @@ const EMFILE: i32 = 24;
 
 impl Connector {
     /// # Errors
-    /// What is wrong with its TLS settings.
+    /// If its address is invalid.
     pub(crate) fn new(backend: &Backend) -> Result<Self, String> {
         let (host, port) = backend.host_and_port().ok_or("the address is invalid")?;
         let literal = host.parse::<IpAddr>().ok().map(|address| SocketAddr::new(address, port));
-        let tls = match &backend.tls {
-            Some(tls) => Some(client_tls(tls, host)?),
-            None => None,
-        };
+        let tls = |options| BackendTls { options, host: host.to_owned(), loaded: OnceLock::new() };
+        let tls = backend.tls.clone().map(tls);
         let addresses = ArcSwap::from_pointee(literal.into_iter().collect());
         Ok(Self { addresses, next: AtomicUsize::new(0), tls })
     }
@@ -97,12 +102,23 @@ impl Connector {
         match &self.tls {
             None => Ok(ProxyTransport::Tcp(stream)),
             Some(tls) => {
+                let tls = tls.load().map_err(UpstreamFailure::TlsSettings)?;
                 let connector = if http2 { &tls.http2 } else { &tls.http1 };
                 let stream =
                     connector.connect(tls.name.clone(), stream).await.map_err(UpstreamFailure::Tls)?;
                 Ok(ProxyTransport::Tls(Box::new(stream.into())))
             }
         }
+    }
+}
+
+impl BackendTls {
+    fn load(&self) -> Result<&ClientTls, String> {
+        if let Some(loaded) = self.loaded.get() {
+            return Ok(loaded);
+        }
+        let loaded = client_tls(&self.options, &self.host)?;
+        Ok(self.loaded.get_or_init(|| loaded))
     }
 }
 

@@ -18,6 +18,8 @@ pub(crate) enum UpstreamFailure {
     ConnectTimeout(Duration),
     #[error("the TLS handshake with it failed")]
     Tls(#[source] io::Error),
+    #[error("its TLS settings cannot be used: {0}")]
+    TlsSettings(String),
     /// Also when the connection was an old one that it has just closed.
     #[error("it closed the connection without a response")]
     Closed(#[source] Option<io::Error>),
@@ -44,7 +46,14 @@ impl UpstreamFailure {
     /// Whether nothing of the request has reached the backend, so that it can be sent again
     /// whatever it does.
     pub(crate) fn reached_nobody(&self) -> bool {
-        matches!(self, Self::Unresolved | Self::Connect(_) | Self::ConnectTimeout(_) | Self::Tls(_))
+        matches!(
+            self,
+            Self::Unresolved
+                | Self::Connect(_)
+                | Self::ConnectTimeout(_)
+                | Self::Tls(_)
+                | Self::TlsSettings(_)
+        )
     }
 
     /// The status that tells a client about it.

@@ -47,7 +47,7 @@ export class Connection {
     this.socket = null;
     /** The socket before the last move. It is closed once the session is resumed. @type {any} @private */
     this.former = null;
-    /** Set during a move. @type {ReturnType<typeof raceAddresses> | null} @private */
+    /** Set during a move, and while a socket opens. @type {ReturnType<typeof raceAddresses> | null} @private */
     this.cancelMove = null;
     /** @private */
     this.openedAt = 0;
@@ -105,7 +105,7 @@ export class Connection {
   }
 
   /**
-   * Make before break: opens a socket to another address while the current one still works, and then changes to it.
+   * Make before break: opens a socket to another address while the current one still works or opens, and then changes to it.
    * @param {string[]} protocols
    * @param {import('./move.js').Advice} advice
    */
@@ -117,7 +117,9 @@ export class Connection {
 
   /** @param {any} next the first open socket of a move @param {number} turn its address @private */
   changeTo(next, turn) {
-    this.former = this.release();
+    // A socket that has lost the race before it was open has no session to keep.
+    if (this.state === 'connected') this.former = this.release();
+    else this.release()?.close(1000);
     this.delays = [0];
     this.reconnect(1012, 'moved');
     this.turn = turn;
@@ -138,14 +140,20 @@ export class Connection {
       const { url, protocols } = this.handlers.handshake();
       // A listener may have disconnected.
       if (this.state !== 'connecting' || this.timer !== timer) return clearTimeout(timer);
+      // The machine of a node may be dead. Without the extensions, the token is part of one address.
+      if (!socket && this.urls[1] && this.options.reconnect && this.options.extensions) this.move(protocols, {});
       socket ??= new this.options.WebSocket(url, protocols);
     } catch (error) {
       clearTimeout(this.timer);
+      this.release();
       if ((this.refusals += 1) < this.urls.length) return this.reconnect(1006, /** @type {Error} */ (error).message);
       return this.stop(new ConnectionError(`cannot connect to ${this.address}: ${/** @type {Error} */ (error).message}`), 1006, '');
     }
     socket.binaryType = 'arraybuffer';
-    socket.onopen = () => this.handlers.opened();
+    socket.onopen = () => {
+      this.cancelMove?.();
+      this.handlers.opened();
+    };
     socket.onmessage = (/** @type {MessageEvent} */ event) => this.handlers.frame(event.data);
     socket.onclose = (/** @type {CloseEvent} */ event) => {
       clearTimeout(this.timer);

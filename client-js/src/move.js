@@ -8,14 +8,14 @@ const QUICK_ATTEMPTS = 10;
 
 /**
  * Opens a socket to another node. If an address is silent, the next one races it, as in Happy Eyeballs (RFC 8305).
- * A turn is an index of `urls`.
- * @param {{ urls: string[], turn: number, options: import('./options.js').Options }} connection
+ * A connection that is still `connecting` is the first attempt itself. A turn is an index of `urls`.
+ * @param {{ urls: string[], turn: number, state: string, options: import('./options.js').Options }} connection
  * @param {string[]} protocols
  * @param {Advice} advice
  * @param {(socket: any, turn: number) => void} opened gets the first open socket, and must cancel the race
  * @returns {() => number | undefined} cancels the race; returns the turn to fall back on, if an attempt was still running
  */
-export function raceAddresses({ urls, turn: current, options }, protocols, { urls: named = [], attempt_delay_ms: delay = ATTEMPT_DELAY_MS }, opened) {
+export function raceAddresses({ urls, turn: current, state, options }, protocols, { urls: named = [], attempt_delay_ms: delay = ATTEMPT_DELAY_MS }, opened) {
   const rank = (/** @type {number} */ turn) => +!named.includes(urls[turn].split('?')[0]);
   const waiting = urls.map((_, step) => (current + 1 + step) % urls.length).sort((a, b) => rank(a) - rank(b));
   const [best] = waiting;
@@ -23,7 +23,7 @@ export function raceAddresses({ urls, turn: current, options }, protocols, { url
   const running = new Map();
   const timer = setInterval(attempt, delay);
   let attempts = 0;
-  attempt();
+  if (state === 'connected') attempt();
   return cancel;
 
   function attempt() {

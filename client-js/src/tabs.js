@@ -83,6 +83,8 @@ class SharedStarling extends Starling {
     };
     super(url, { ...options, storage: null, WebSocket: Socket });
     const { urls } = this.connection;
+    // The worker chooses among the nodes.
+    this.connection.urls = urls.slice(0, 1);
     const name = `helios ${[...urls].sort().join(' ')}`;
     const { random, ...rest } = options;
     Object.assign(link, { id: newId(), urls, storage, options: rest, worker: new SharedWorker(worker, { name, type: 'module' }) });

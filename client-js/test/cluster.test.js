@@ -123,6 +123,28 @@ test('a leader whose disk is stalled hands over, and takes part again afterwards
   assert.deepEqual([load.counts.failures, load.counts.gaps], [{}, 0]);
 });
 
+test('no client waits for the machine of a leader that is dead for good', { skip }, async () => {
+  const machines = await startMachines(3);
+  const leader = await machines.whole();
+  const [one, other] = machines.numbers.filter((node) => node !== leader);
+  const clients = [];
+  for (const nodes of [[one, leader, other], [other, leader, one], [leader, one, other]]) {
+    // Only the last one needs a heartbeat to notice, and the timeout of its ping is `connectTimeout`.
+    const options = nodes[0] === leader ? { heartbeat: 1_000, connectTimeout: 5_000 } : { connectTimeout: 600_000 };
+    const client = new Starling(nodes.map((node) => `ws://${machines.address(node)}/ws`), { timeout: 60_000, ...options });
+    cleanups.push(() => client.disconnect());
+    await Promise.all([client.events.once('token'), client.connect()]);
+    await client.request('starling:set', { name: 'kept', value: 7 });
+    clients.push(client);
+  }
+  machines.powerOff(leader);
+  const diedAt = performance.now();
+  await Promise.all(clients.map(async (client, number) => {
+    assert.deepEqual(await client.request('starling:get', { name: 'kept' }), { value: 7 });
+    console.log(`# client ${number} was answered after ${Math.round(performance.now() - diedAt)} ms`);
+  }));
+});
+
 test('one wrong clock expires nothing, and the clocks of a majority count', { skip }, async () => {
   const machines = await startMachines(3);
   const load = await startLoad(20, spread(machines));

@@ -70,6 +70,18 @@ export class Machines {
     this.children.set(node, spawn('ip', ['netns', 'exec', `j${ID}-${node}`, binary, ...args], { env, stdio: ['ignore', log, log] }));
   }
 
+  /** Gives a node that does not run an empty disk. */
+  wipe(node) {
+    rmSync(join(this.home, `${node}`), { recursive: true });
+  }
+
+  /** Makes a machine silent. Its cable stays, so packets to it are dropped without an error. */
+  powerOff(node) {
+    ip(`-n j${ID}-${node} route add blackhole ${NET}.0/25`);
+    ip(`-n j${ID}-${node} route add blackhole ${NET}.128/25`);
+    this.signal(node, 'SIGSTOP');
+  }
+
   /** Ends a node by a signal. Throws if it has ended by itself. */
   async end(node, signal) {
     const child = this.children.get(node);

@@ -1,4 +1,4 @@
-// Make before break: which addresses a client tries when its node stops, and when.
+// Make before break: which addresses a client tries when its node stops or an address is silent, and when.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -24,7 +24,7 @@ function connected(t, hosts, wrap = (WebSocket) => WebSocket) {
       this.onclose?.({ code: 1006, reason: '' });
     }
   }
-  const options = { WebSocket: wrap(WebSocket), reconnect: true, connectTimeout: 10_000, backoffMin: 5_000, backoffMax: 5_000, random: () => 0.5 };
+  const options = { WebSocket: wrap(WebSocket), extensions: true, reconnect: true, connectTimeout: 10_000, backoffMin: 5_000, backoffMax: 5_000, random: () => 0.5 };
   const handlers = { handshake: () => ({ url: connection.address }), opened: () => connection.ready(), ready() {}, closed() {}, state() {} };
   const connection = new Connection(hosts.map((host) => `ws://${host}/ws?token=1`), options, handlers);
   connection.connect();
@@ -101,3 +101,37 @@ test('a disconnect ends the move, which is no reason for long polling', (t) => {
   connection.connect();
   assert.equal(sockets.length, 2);
 });
+
+test('after a lost connection, the next address races a silent one', (t) => {
+  const { connection, old, sockets, pass, tried } = connected(t, ['a', 'b', 'c']);
+  old.close();
+  pass(13);
+  assert.equal(tried(), 'b');
+  pass(2);
+  const [silent, winner] = sockets;
+  assert.deepEqual([tried(), silent.closed], ['bc', false]);
+  winner.onopen();
+  pass(50);
+  assert.deepEqual([tried(), silent.closed, winner.closed], ['bc', true, false]);
+  assert.deepEqual([connection.state, connection.address], ['connected', 'ws://c/ws?token=1']);
+});
+
+test('a slow address can still win the race', (t) => {
+  const { connection, old, sockets, pass, tried } = connected(t, ['a', 'b', 'c']);
+  old.close();
+  pass(15);
+  sockets[0].onopen();
+  pass(50);
+  assert.deepEqual([tried(), sockets.map(({ closed }) => closed)], ['bc', [false, true]]);
+  assert.deepEqual([connection.state, connection.address], ['connected', 'ws://b/ws?token=1']);
+});
+
+for (const [hosts, options] of [[['a'], {}], [['a', 'b'], { extensions: false }]]) {
+  test(`there is no race with ${JSON.stringify({ hosts, ...options })}`, (t) => {
+    const { connection, old, sockets, pass } = connected(t, hosts);
+    Object.assign(connection.options, options);
+    old.close();
+    pass(30);
+    assert.equal(sockets.length, 1);
+  });
+}

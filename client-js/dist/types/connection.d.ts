@@ -24,7 +24,7 @@ export class Connection {
     socket: any;
     /** The socket before the last move. It is closed once the session is resumed. @type {any} @private */
     private former;
-    /** Set during a move. @type {ReturnType<typeof raceAddresses> | null} @private */
+    /** Set during a move, and while a socket opens. @type {ReturnType<typeof raceAddresses> | null} @private */
     private cancelMove;
     /** @private */
     private openedAt;
@@ -50,7 +50,7 @@ export class Connection {
      */
     drop(code?: number, reason?: string): void;
     /**
-     * Make before break: opens a socket to another address while the current one still works, and then changes to it.
+     * Make before break: opens a socket to another address while the current one still works or opens, and then changes to it.
      * @param {string[]} protocols
      * @param {import('./move.js').Advice} advice
      */

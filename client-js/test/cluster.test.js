@@ -1,7 +1,7 @@
-// Clients go on while the nodes of a cluster are killed, paused, cut off, partitioned and restarted, and
+// Clients go on while the nodes of a cluster are killed, paused, cut off, partitioned, replaced and restarted, and
 // while their disks and clocks fail.
 // HELIOS_CLUSTER_SECONDS, HELIOS_CLUSTER_SESSIONS and HELIOS_RESTART_SESSIONS ask for more, HELIOS_SEED for other faults,
-// and HELIOS_FAULTS=paused,killed for these only.
+// HELIOS_FAULTS=paused,killed for these only, and HELIOS_FAULT_SECONDS for longer ones.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
@@ -21,6 +21,7 @@ const SECONDS = Number(process.env.HELIOS_CLUSTER_SECONDS ?? 15);
 const SESSIONS = Number(process.env.HELIOS_CLUSTER_SESSIONS ?? 100);
 // A debug build needs about as long to resume thousands as a leader that stops waits for them.
 const RESTART_SESSIONS = Number(process.env.HELIOS_RESTART_SESSIONS ?? 100);
+const FAULT_MS_MAX = 1_000 * Number(process.env.HELIOS_FAULT_SECONDS ?? 5);
 const SEED = Number(process.env.HELIOS_SEED ?? 1);
 
 /** What can happen to a machine for a while. */
@@ -44,6 +45,19 @@ const FAULTS = {
     machines.partition(node, 'add');
     await sleep(ms);
     machines.partition(node, 'del');
+  },
+  // A partial partition: the others reach both of them.
+  async 'cut from one node'(machines, node, ms) {
+    const other = [1 + (node % machines.numbers.length)];
+    machines.partition(node, 'add', other);
+    await sleep(ms);
+    machines.partition(node, 'del', other);
+  },
+  async replaced(machines, node, ms) {
+    await machines.end(node, 'SIGKILL');
+    machines.wipe(node);
+    await sleep(ms);
+    machines.powerOn(node);
   },
   async stopped(machines, node, ms) {
     assert.equal(await machines.end(node, 'SIGTERM'), 0);
@@ -91,7 +105,7 @@ for (const count of [3, 5]) {
       const leader = await machines.whole();
       const victims = new Set([round % 3 < 2 ? leader : pick(machines.numbers), ...(count > 3 ? [pick(machines.numbers)] : [])]);
       // A short pause may go unnoticed, so the first leader is killed.
-      const faults = [...victims].map((node) => [node, pick(round ? CHOSEN_FAULTS : ['killed']), Math.round(random() * 5_000)]);
+      const faults = [...victims].map((node) => [node, pick(round ? CHOSEN_FAULTS : ['killed']), Math.round(random() * FAULT_MS_MAX)]);
       console.log(`# HELIOS_SEED=${SEED}, node ${leader} leads: ${faults.map(([node, fault, ms]) => `node ${node} is ${fault} for ${ms} ms`).join(', ')}`);
       const lasting = faults.map(([node, fault, ms]) => FAULTS[fault](machines, node, ms));
       load.vanish();

@@ -105,11 +105,11 @@ export class Machines {
   }
 
   /**
-   * Drops the packets between a node and the others. Clients still reach all of them.
+   * Drops the packets between a node and others. Clients still reach all of them.
    * @param {number} node @param {'add' | 'del'} change
    */
-  partition(node, change) {
-    for (const other of this.numbers.filter((other) => other !== node)) ip(`-n j${ID}-${node} route ${change} blackhole ${NET}.${other}`);
+  partition(node, change, others = this.numbers.filter((other) => other !== node)) {
+    for (const other of others) ip(`-n j${ID}-${node} route ${change} blackhole ${NET}.${other}`);
   }
 
   /** Returns a page of the port that a node has for itself. */
@@ -123,7 +123,9 @@ export class Machines {
     let leaders = [];
     await until('the cluster is whole', async () => {
       const all = await Promise.all(this.numbers.map((node) => status(node).catch(() => null)));
-      leaders = all.map((it) => it?.majority && it.peers.filter((peer) => peer.votes).length === all.length && it.leader?.name);
+      // Until a replacement votes, the node before it is a member too.
+      const allVote = ({ node, peers }) => peers.length === all.length && peers.every((peer) => peer.votes) && peers.some((peer) => peer.id === node.id);
+      leaders = all.map((it) => it?.majority && allVote(it) && it.leader?.name);
       return leaders.every((name) => name && name === leaders[0]) || new Promise((resolve) => setTimeout(resolve, 100));
     }, 120_000);
     return Number(leaders[0].slice('node-'.length));

@@ -68,18 +68,12 @@ export class Worker {
   async stop({ graceMs = 30_000 } = {}) {
     if (this.stopped) return;
     this.stopped = true;
-    // If the server cannot be reached, the leases expire.
-    const stopLeasing = async (/** @type {boolean} */ finish, /** @type {number} */ timeout) =>
-      this.client.state !== 'disconnected' && this.client.request('jobs:rest', { worker: this.name, finish }, { ...RELIABLE, timeout }).catch(() => {});
-    if (graceMs > 0) {
-      await stopLeasing(true, graceMs);
-      let timer;
-      const timeout = new Promise((resolve) => (timer = setTimeout(resolve, graceMs)));
-      await Promise.race([Promise.all([...this.running.values()].map(({ done }) => done)), timeout]);
-      clearTimeout(timer);
-    }
+    // The requests outlive the wait for them: a session that is resumed later still has the worker.
+    const stopLeasing = async (/** @type {boolean} */ finish) =>
+      this.client.state !== 'disconnected' && this.client.request('jobs:rest', { worker: this.name, finish }, { ...RELIABLE, timeout: 0 }).catch(() => {});
+    if (graceMs > 0) await within(graceMs, stopLeasing(true).then(() => Promise.all([...this.running.values()].map(({ done }) => done))));
     for (const entry of this.running.values()) entry.abort('stopped');
-    await stopLeasing(false, 5_000);
+    await within(5_000, stopLeasing(false));
     this.registration?.stop();
     for (const off of this.off) off();
   }
@@ -203,4 +197,15 @@ class RunningJob {
     }
     return this.controller.signal;
   }
+}
+
+/**
+ * Waits for a promise, but no longer than `ms`.
+ * @param {number} ms
+ * @param {Promise<unknown>} work
+ */
+async function within(ms, work) {
+  let timer;
+  await Promise.race([work, new Promise((resolve) => (timer = setTimeout(resolve, ms)))]);
+  clearTimeout(timer);
 }

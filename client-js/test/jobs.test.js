@@ -182,6 +182,25 @@ test('a worker that stops finishes what it has, or gives it back', async () => {
   assert.deepEqual([back.status, back.attempts], ['PENDING', 0]);
 });
 
+test('a worker stops in time without a server, and gives its job back when the session is resumed', async (t) => {
+  const [{ line, client }, type] = [await wired({ backoffMin: 60_000, backoffMax: 60_000, random: () => 1 }), fresh()];
+  let running = null;
+  const worker = new Worker(client, { [type]: (_, { signal }) => new Promise(() => (running = signal)) });
+  const job = await client.jobs.enqueue(type, 1);
+  await until('it runs', () => running);
+  await Promise.all([client.events.once('disconnected'), line.cut()]);
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  const stopped = worker.stop({ graceMs: 30_000 });
+  t.mock.timers.tick(30_000);
+  await new Promise(setImmediate);
+  assert.ok(running.aborted);
+  t.mock.timers.tick(5_000);
+  await stopped;
+  t.mock.timers.reset();
+  client.connection.retryNow();
+  await until('the job waits again', async () => (await job.load()).status === 'PENDING', 5_000);
+});
+
 test('what is enqueued and acknowledged in one go leaves in one message, and each has its own answer', async () => {
   const [boss, hand, type] = [await connected(), await connected(), fresh()];
   const said = { boss: [], hand: [] };

@@ -2,6 +2,12 @@
 
 from typing import Any
 
+RETRYABLE = frozenset(
+    "REQUEST_TIMEOUT REQUEST_LIMIT_EXCEEDED RATE_LIMIT_EXCEEDED METHOD_BUSY SERVER_DRAINING PROXY_ERROR PROXY_TIMEOUT "
+    "STORE_UNAVAILABLE DISK_FULL UNIVERSE_LIMIT_EXCEEDED QUEUE_FULL STATE_SAVE_FAILED".split()
+)
+"""The errors of the server after which the same request may succeed later: protocol-spec/errors.json."""
+
 
 class HeliosError(Exception):
     """An error with a code of the protocol, such as ``VALIDATION_ERROR``.

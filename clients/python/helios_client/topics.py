@@ -6,15 +6,13 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Self
 
-from .errors import ConnectionLost, HeliosError
+from .errors import RETRYABLE, ConnectionLost, HeliosError
 
 if TYPE_CHECKING:
     from .client import Starling
 
 QUEUE_MAX = 1000
 """Publications that wait for ``async for``. Beyond it the oldest are dropped, and reported as a gap."""
-
-RETRYABLE = {"STORE_UNAVAILABLE", "SERVER_DRAINING", "RATE_LIMIT_EXCEEDED", "REQUEST_LIMIT_EXCEEDED", "REQUEST_TIMEOUT"}
 
 
 @dataclass(frozen=True)

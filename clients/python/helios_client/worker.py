@@ -3,19 +3,23 @@
 import asyncio
 import inspect
 import logging
+import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
 from . import messages
 from .client import Starling
-from .errors import ConnectionLost, HeliosError
+from .errors import RETRYABLE, HeliosError
 
 log = logging.getLogger("helios")
 
 # Errors of the server that are no failure of the job, and the seconds until the next attempt.
-TEMPORARY = ("REQUEST_INTERRUPTED", "SERVER_DRAINING", "STORE_UNAVAILABLE")
-ACK_AGAIN = 0.5
+TEMPORARY = RETRYABLE | {"REQUEST_INTERRUPTED"}
+RETRY_DELAY = 0.5
+
+RELEASE_TIMEOUT = 5.0
+"""How long a worker that stops waits for the server to take its unfinished jobs back, in seconds."""
 
 
 @dataclass
@@ -66,9 +70,12 @@ class Worker:
         self._handlers = handlers
         self._concurrency = concurrency
         self._running: dict[str, tuple[str, asyncio.Task[None]]] = {}
+        self._stop_requests: list[asyncio.Task[None]] = []
 
     async def start(self) -> None:
         """Registers the worker. It stays registered over lost connections and restarts of the server."""
+        while self._stop_requests:
+            self._stop_requests.pop().cancel()
         self._client.on("jobs:leases")(self._lease)
         self._client.on("jobs:lost")(self._lost)
         self._client.registrations.append(self._register)
@@ -79,22 +86,22 @@ class Worker:
         if self._register not in self._client.registrations:
             return
         self._client.registrations.remove(self._register)
-        await self._rest(finish=True)
-        running = [task for _, task in self._running.values()]
-        if running:
-            await asyncio.wait(running, timeout=grace)
-        for task in running:
-            task.cancel()
-        await self._rest(finish=False)
+        deadline = time.monotonic() + grace
+        await self._rest(finish=True, timeout=grace)
+        if self._running:
+            await asyncio.wait([task for _, task in self._running.values()], timeout=deadline - time.monotonic())
+        # The server takes back the leases that are still on their way, too.
         self._client.remove_handler(self._lease)
         self._client.remove_handler(self._lost)
+        for _, task in self._running.values():
+            task.cancel()
+        await self._rest(finish=False, timeout=RELEASE_TIMEOUT)
 
-    async def _rest(self, finish: bool) -> None:
-        try:
-            await self._client.call("jobs:rest", {"worker": self.name, "finish": finish})
-        except ConnectionLost:
-            # The server returns the jobs to the queue by itself.
-            pass
+    async def _rest(self, finish: bool, timeout: float) -> None:
+        """The request outlives the timeout: a session that is resumed later still has the worker."""
+        request = self._client.spawn(self._insist("jobs:rest", {"worker": self.name, "finish": finish}))
+        self._stop_requests.append(request)
+        await asyncio.wait([request], timeout=timeout)
 
     async def _register(self) -> None:
         held = [{"id": job_id, "leaseToken": token} for job_id, (token, _) in self._running.items()]
@@ -129,7 +136,8 @@ class Worker:
         try:
             result = self._handlers[job.type](leased.get("payload"), job)
             result = await result if inspect.isawaitable(result) else result
-            await self._acknowledge(lease | {"result": result, "effects": job.effects})
+            # The work is done, and must not be done again. The queue recognizes a repeat by its lease.
+            await self._insist("jobs:ack", lease | {"result": result, "effects": job.effects})
         except HeliosError as error:
             if error.code != "LEASE_LOST":
                 await self._reject(lease, error)
@@ -141,16 +149,16 @@ class Worker:
             if self._running.get(job.id, (None,))[0] == lease["leaseToken"]:
                 del self._running[job.id]
 
-    async def _acknowledge(self, ack: dict[str, Any]) -> None:
-        """The work is done, and must not be done again. The queue recognizes a repeat by its lease."""
+    async def _insist(self, method: str, payload: dict[str, Any]) -> None:
+        """Calls a method, again after each temporary error."""
         while True:
             try:
-                await self._client.call("jobs:ack", ack)
+                await self._client.call(method, payload)
                 return
             except HeliosError as error:
                 if error.code not in TEMPORARY:
                     raise
-            await asyncio.sleep(ACK_AGAIN)
+            await asyncio.sleep(RETRY_DELAY)
 
     async def _reject(self, lease: dict[str, Any], error: Exception) -> None:
         failure = {"reason": str(error) or type(error).__name__, "permanent": getattr(error, "permanent", False)}

@@ -121,12 +121,12 @@ class ClientTest(unittest.IsolatedAsyncioTestCase):
 
     async def test_an_interrupted_log_or_acknowledgement_does_not_fail_a_job(self) -> None:
         client = await self.client()
-        call, interrupted = client.call, {"jobs:log", "jobs:ack"}
+        call, interrupted = client.call, [("jobs:log", "REQUEST_INTERRUPTED")]
+        interrupted += [("jobs:ack", code) for code in ("REQUEST_INTERRUPTED", "RATE_LIMIT_EXCEEDED", "DISK_FULL")]
 
         def interrupt_once(method, *args, **options):
-            if method in interrupted:
-                interrupted.remove(method)
-                raise RequestError("REQUEST_INTERRUPTED", "a crash")
+            if interrupted and interrupted[0][0] == method:
+                raise RequestError(interrupted.pop(0)[1], "for the moment")
             return call(method, *args, **options)
 
         client.call = interrupt_once

@@ -7,6 +7,7 @@ from collections import defaultdict
 from typing import Any
 
 from helios_client import HeliosError, RequestError, Starling
+from helios_client.errors import RETRYABLE
 
 from .support import ROOT, Proxy, Server, until
 
@@ -98,3 +99,7 @@ class ConformanceTest(unittest.IsolatedAsyncioTestCase):
                             player = Player(self, client, other, proxy)
                             for step, *parameters in case["steps"]:
                                 await asyncio.wait_for(getattr(player, step)(*parameters), 20)
+
+    def test_the_retryable_errors_are_those_of_the_protocol(self) -> None:
+        errors = json.loads((ROOT / "protocol-spec/errors.json").read_text())["errors"]
+        self.assertEqual(RETRYABLE | {"CONNECTION_LOST"}, {error["code"] for error in errors if error["retryable"]})

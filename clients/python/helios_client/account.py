@@ -2,6 +2,7 @@
 
 import asyncio
 import time
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
@@ -12,6 +13,9 @@ if TYPE_CHECKING:
 
 MARGIN = 5.0
 """An access token that expires within this time, in seconds, is renewed before it is used."""
+
+FINAL = ("UNAUTHENTICATED", "METHOD_NOT_FOUND")
+"""After these errors a login is over: its token is refused, or the server has no accounts any more."""
 
 
 @dataclass
@@ -55,19 +59,45 @@ class Account:
         login = self._login
         return {"accessToken": login.access_token} if login and login.expires_at > time.monotonic() else {}
 
-    async def authenticate(self) -> None:
-        """Authenticates a new session. If that is refused, the client is not logged in any more."""
+    async def renew_expired(self, request: Callable[[str, Any], Awaitable[Any]]) -> None:
+        """Renews the tokens before a resume if the access token has expired, because it would prove nothing.
+
+        ``request`` calls a method outside the session. Raises if that fails for the moment.
+        """
+        login = self._login
+        # The answer to a running renewal arrives with the resumed session.
+        is_renewing = self._renewing is not None and not self._renewing.done()
+        if login is None or login.refresh_token is None or is_renewing or login.expires_at - MARGIN > time.monotonic():
+            return
+        try:
+            answer = await request("auth:refresh", {"refreshToken": login.refresh_token})
+        except HeliosError as error:
+            if error.code not in FINAL:
+                raise
+            if self._login is login:
+                self.forget()
+        else:
+            if self._login is login:
+                self.accept(answer)
+
+    async def authenticate(self) -> bool:
+        """Authenticates a new session. If that is refused, the client is not logged in any more.
+
+        Returns False after a temporary failure.
+        """
         login = self._login
         if login is None:
-            return
+            return True
         if login.expires_at - MARGIN > time.monotonic() or login.refresh_token is None:
             try:
                 await self._client.send_now("auth:authenticate", {"accessToken": login.access_token})
-                return
+                return True
             except HeliosError as error:
                 if error.code != "UNAUTHENTICATED" or login.refresh_token is None:
-                    return self._refused(error)
+                    self._refused(error)
+                    return self._login is None
         await self._renew()
+        return self._login is not login
 
     async def _renew(self) -> None:
         # Not cancelled with the connection: the answer has the only valid token, and arrives with the resumed session.
@@ -90,7 +120,7 @@ class Account:
             self.accept(answer)
 
     def _refused(self, error: HeliosError) -> None:
-        if error.code == "UNAUTHENTICATED":
+        if error.code in FINAL:
             self.forget()
         elif not isinstance(error, ConnectionLost):
             # A temporary failure: the next renewal comes soon.

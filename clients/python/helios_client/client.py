@@ -6,16 +6,17 @@ import logging
 import random
 import re
 import time
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, Literal, Self
 
-from websockets.asyncio.client import ClientConnection, connect
+from websockets.asyncio.client import ClientConnection
 from websockets.exceptions import ConnectionClosed, InvalidHandshake, InvalidStatus
-from websockets.typing import Subprotocol
 
 from . import compact, messages
 from .account import Account
+from .dialer import Dialer
 from .errors import ConnectionLost, HeliosError, RequestError, RequestTimeout
 from .messages import Message
 from .session import Session
@@ -42,6 +43,10 @@ class Recovery:
     same_session: bool
     replayed: int
     reason: str | None
+    restarted: bool = False
+    """Whether another process of the server, or another node, has the session now."""
+    unconfirmed: tuple[tuple[str, Any], ...] = ()
+    """The notifications of this client that may not have reached the server: topic and data."""
 
 
 @dataclass(frozen=True)
@@ -73,6 +78,10 @@ class PendingRequest:
         self.on_response: Callable[[Any], None] | None = None
         """Called in order with all other messages."""
         self.sent = False
+        self.refused = False
+        """A server that stops has refused it. It precedes all that this server has not received."""
+        self.authenticates = False
+        """It is for the login of one session, and so cannot wait for the next."""
         self.tracked = False
         """The server deduplicates it by its id."""
 
@@ -88,6 +97,9 @@ class PendingRequest:
 class Starling:
     """A client of a Helios server.
 
+    ``url`` is the address of the server, or a list with those of the nodes of a cluster: after each failure, the next one
+    is tried. The server is pinged every ``heartbeat`` seconds and has as long to answer; 0 is never.
+
     ``api_key`` authenticates every connection; see ``helios key create``. :meth:`login` does the same for an account.
     ``codec="msgpack"`` needs fewer bytes, and payloads may have ``bytes``. While there is no connection, calls wait. After
     a lost connection or a restart of the server, the session resumes: pending requests are answered, messages arrive
@@ -96,18 +108,18 @@ class Starling:
 
     def __init__(
         self,
-        url: str = "ws://127.0.0.1:8080/ws",
+        url: str | Sequence[str] = "ws://127.0.0.1:8080/ws",
         *,
         api_key: str | None = None,
         codec: Literal["json", "msgpack"] = "json",
         timeout: float = 30.0,
+        heartbeat: float = 20.0,
         queue_max: int = 1000,
         backoff: tuple[float, float] = (0.5, 20.0),
         on_recovery: Callable[[Recovery], None] | None = None,
     ) -> None:
-        self.url = url
         self.connected = False
-        self._headers = {"X-API-Key": api_key} if api_key else {}
+        self._dialer = Dialer(url, {"X-API-Key": api_key} if api_key else {}, heartbeat)
         self._codec: Any = {"json": messages, "msgpack": compact}[codec]
         self._timeout = timeout
         self._queue_max = queue_max
@@ -135,11 +147,18 @@ class Starling:
         self._reconnect_after: float | None = None
         self._opened: asyncio.Future[None] | None = None
         self._runner: asyncio.Task[None] | None = None
+        self._socket: ClientConnection | None = None
+        self._unconfirmed: list[tuple[str, Any]] = []
         self._lost_registrations = False
         self.registrations: list[Callable[[], Awaitable[None]]] = []
         """Called when the server has lost what was registered in the session, such as a worker."""
 
     # Connection
+
+    @property
+    def url(self) -> str:
+        """The address in use."""
+        return self._dialer.url
 
     async def __aenter__(self) -> Self:
         await self.connect()
@@ -181,7 +200,7 @@ class Starling:
             self._opened.set_exception(error)
 
     async def _run(self) -> None:
-        attempts = 0
+        limit = self._backoff[0]
         while True:
             started = time.monotonic()
             try:
@@ -190,7 +209,7 @@ class Starling:
                 if error.response.status_code in (401, 403):
                     return self._stop(ConnectionLost(f"the server refuses the credentials: {error}"))
                 code = None
-            except (OSError, TimeoutError, InvalidHandshake, ConnectionClosed) as error:
+            except (OSError, TimeoutError, InvalidHandshake, ConnectionClosed, RequestError) as error:
                 log.debug("cannot connect to %s: %s", self.url, error)
                 code = None
             except Exception as error:
@@ -205,21 +224,24 @@ class Starling:
             elif code in FINAL_CLOSE_CODES:
                 return self._stop(ConnectionLost(f"the server closed the connection ({code})"))
             if time.monotonic() - started > STABLE_AFTER:
-                attempts = 0
-            limit = min(self._backoff[1], self._backoff[0] * 2**attempts)
-            attempts += 1
+                limit = self._backoff[0]
+            limit = min(limit, self._backoff[1])
+            self._dialer.advance(was_connected=code is not None)
             delay, self._reconnect_after = self._reconnect_after, None
             await asyncio.sleep(random.random() * limit if delay is None else delay)
+            limit *= 2
 
     async def _serve_connection(self) -> int | None:
         """Returns the close code."""
-        protocols = [Subprotocol(self._codec.SUBPROTOCOL)]
-        if self._session.token:
-            protocols.append(Subprotocol("helios-starling.resume"))
-        async with connect(
-            self.url, subprotocols=protocols, additional_headers=self._headers, max_size=None, compression=None
-        ) as socket:
-            self._outbox = asyncio.Queue()
+        protocols = [self._codec.SUBPROTOCOL]
+        if resuming := self._session.token is not None:
+            protocols.append("helios-starling.resume")
+            await self.account.renew_expired(self._dialer.request)
+        async with self._dialer.open(*protocols) as socket:
+            if resuming and not self._session.token:
+                # A logout has given the session up meanwhile, and the server would wait for its token.
+                return None
+            self._socket, self._outbox = socket, asyncio.Queue()
             writer = asyncio.create_task(self._write_frames(socket))
             try:
                 if self._session.token:
@@ -265,9 +287,13 @@ class Starling:
         trace = {name: text for name, text in trace.items() if text is not None}
         answer = await self.call(method, payload, timeout, idempotent, on_progress, trace=trace)
         if method in ("auth:login", "auth:authenticate", "auth:logout", "auth:logoutAll"):
-            # The token of the session says whose it is.
-            await self._request_token()
+            await self._replace_token()
         return answer
+
+    async def _replace_token(self) -> None:
+        """The token of the session says whose it is. The old one still works together with the access token."""
+        with suppress(HeliosError):
+            await self._request_token(self._timeout)
 
     async def call(
         self,
@@ -300,34 +326,44 @@ class Starling:
         """Calls a method ahead of all that is queued. For the login of a new session."""
         message = messages.request(messages.new_id(), method, payload)
         pending = PendingRequest(message, self._encode(message), False)
+        pending.authenticates = True
         self._pending[pending.id] = pending
         try:
-            self._write(pending.message, pending.frame)
-            pending.sent, pending.tracked = True, self._session.token is not None
+            self._send_request(pending)
             return await pending.future
         finally:
             self._pending.pop(pending.id, None)
 
     async def login(self, username: str, password: str) -> dict[str, Any]:
         """Logs in: this session and all later ones belong to the account, and its tokens are renewed."""
-        answer = await self.request("auth:login", {"username": username, "password": password})
-        self.account.accept(answer)
+        # At once: if the connection is lost right after the answer, only the access token resumes the session.
+        credentials = {"username": username, "password": password}
+        await self.call("auth:login", credentials, self._timeout, idempotent=False, on_response=self.account.accept)
+        await self._replace_token()
         return self.account.user or {}
 
     async def logout(self) -> None:
-        """Revokes the tokens of the login."""
+        """Revokes the tokens of the login. If that fails it raises, and the client goes on in a new session."""
         self.account.forget()
-        await self.request("auth:logout", {})
+        try:
+            await self.request("auth:logout", {})
+        except BaseException as error:
+            if isinstance(error, RequestError) and error.code == "UNAUTHENTICATED":
+                return
+            # On the server, the session still belongs to the account.
+            self._session.token, self.connected = None, False
+            if self._socket:
+                self._socket.transport.abort()
+            raise
 
     def _submit(self, pending: PendingRequest) -> None:
-        def send() -> None:
-            if pending.id in self._pending:
-                self._write(pending.message, pending.frame)
-                pending.sent = True
-                pending.tracked = self._session.token is not None
-
         pending.sent = False
-        self._send_or_queue(send)
+        self._send_or_queue(lambda: self._send_request(pending))
+
+    def _send_request(self, pending: PendingRequest) -> None:
+        if not pending.sent and not pending.future.done() and pending.id in self._pending:
+            self._write(pending.message, pending.frame)
+            pending.sent, pending.refused, pending.tracked = True, False, self._session.token is not None
 
     def notify(self, topic: str, data: Any = None) -> None:
         """Sends a notification to the server."""
@@ -520,9 +556,10 @@ class Starling:
             pending.future.set_result(message.get("data"))
             return
         error = message["error"]
-        if error["code"] == "SERVER_DRAINING":
+        if error["code"] == "SERVER_DRAINING" and not pending.authenticates:
             # It has not run. The next server can take it.
-            self._queue.append(lambda: self._submit(pending))
+            pending.sent, pending.refused = False, True
+            self._queue.append(lambda: self._send_request(pending))
         else:
             pending.fail(RequestError(error["code"], error["message"], error.get("details")))
 
@@ -600,8 +637,13 @@ class Starling:
 
     async def _authenticate(self, recovery: dict[str, Any] | None, had_session: bool) -> None:
         outbox = self._outbox
-        await self.account.authenticate()
-        if outbox is self._outbox and self._greeted:
+
+        def is_current() -> bool:
+            return outbox is self._outbox and self._greeted
+
+        while is_current() and not await self.account.authenticate():
+            await asyncio.sleep(1)
+        if is_current():
             self._begin(recovery, False, had_session)
 
     def _begin(self, recovery: dict[str, Any] | None, same: bool, had_session: bool) -> None:
@@ -615,11 +657,13 @@ class Starling:
             send()
         if self._opened and not self._opened.done():
             self._opened.set_result(None)
+        unconfirmed, self._unconfirmed = tuple(self._unconfirmed), []
         if had_session and self._on_recovery:
-            recovery = recovery or {"recovered": False, "replayed": 0, "reason": "expired"}
-            event = Recovery(recovery["recovered"], same, recovery["replayed"], recovery.get("reason"))
+            told = recovery or {"recovered": False, "replayed": 0, "reason": "expired", "restarted": False}
+            event = Recovery(told["recovered"], same, told["replayed"], told.get("reason"), told["restarted"], unconfirmed)
             self.invoke(self._on_recovery, event)
-        self._lost_registrations = not same or not recovery or recovery["restarted"] or not recovery["recovered"]
+        # The last connection may have ended before its registrations.
+        self._lost_registrations |= not same or not recovery or recovery["restarted"] or not recovery["recovered"]
         # Replayed messages belong to the previous registrations. `connection:recovered` follows them.
         if not (same and recovery and recovery["replayed"]):
             self._register()
@@ -650,7 +694,15 @@ class Starling:
         unacked, session.unacked = session.unacked, []
         session.sent = received or 0
         resent = set()
-        if received is not None:
+        if received is None:
+            notifications = [sent.message for sent in unacked if sent.message["type"] == "notification"]
+            contents = [message["notification"] for message in notifications if not message.get("requestId")]
+            self._unconfirmed += [(content["topic"], content.get("data")) for content in contents]
+        else:
+            for pending in self._pending.values():
+                if pending.refused:
+                    self._send_request(pending)
+                    resent.add(pending.id)
             for sent in unacked:
                 if sent.request_id is None or sent.request_id in self._pending:
                     self._write(sent.message, sent.frame)
@@ -658,9 +710,11 @@ class Starling:
             if recovery and recovery["recovered"] and not recovery["restarted"]:
                 return
         for pending in list(self._pending.values()):
-            if not pending.sent or pending.id in resent:
+            if same and pending.refused:
+                self._send_request(pending)
+            elif not pending.sent or pending.id in resent:
                 continue
-            if same and (pending.tracked or pending.idempotent):
+            elif same and (pending.tracked or pending.idempotent):
                 # The server knows the requests of the session by their ids, and runs none of them twice.
                 self._write(pending.message, pending.frame)
                 session.unacked[-1].resent = True
@@ -681,8 +735,8 @@ class Starling:
                     return
                 await asyncio.sleep(1)
 
-    async def _request_token(self) -> None:
-        answer = await self.call("starling:state", {"instance": self._session.instance})
+    async def _request_token(self, timeout: float = 0) -> None:
+        answer = await self.call("starling:state", {"instance": self._session.instance}, timeout)
         self._session.token = answer["token"]
         self._token_refresh_at = time.monotonic() + answer["expiresIn"] * 0.8
 

@@ -99,6 +99,8 @@ class Subscription:
                 await self._client.call("topic:subscribe", given, on_response=self.subscribed)
                 return
             except ConnectionLost:
+                # The client does not run. It subscribes when it connects.
+                self._subscribing = False
                 return
             except HeliosError as error:
                 if error.code not in RETRYABLE:

@@ -49,12 +49,14 @@ class Proxy:
 
     async def start(self, port: int) -> "Proxy":
         self.target = port
+        self.accepted = 0
         self.writers: set[asyncio.StreamWriter] = set()
         self.server = await asyncio.start_server(self._accept, "127.0.0.1", 0)
         self.url = f"ws://127.0.0.1:{self.server.sockets[0].getsockname()[1]}/ws"
         return self
 
     async def _accept(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        self.accepted += 1
         try:
             upstream_reader, upstream = await asyncio.open_connection("127.0.0.1", self.target)
         except OSError:
@@ -71,6 +73,11 @@ class Proxy:
             pass
         writer.close()
         self.writers.discard(writer)
+
+    def freeze(self) -> None:
+        """Lets nothing through the open connections any more."""
+        for writer in self.writers:
+            writer.transport.pause_reading()
 
     def cut(self) -> None:
         for writer in list(self.writers):

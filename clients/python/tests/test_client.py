@@ -96,6 +96,13 @@ class ClientTest(unittest.IsolatedAsyncioTestCase):
         with self.assertRaises(RequestError):
             await bob.subscribe("closed:room").ready()
 
+    async def test_a_subscription_may_precede_the_connection(self) -> None:
+        client = Starling(self.server.url)
+        subscription = client.subscribe("demo:early")
+        await asyncio.sleep(0)
+        async with client:
+            await asyncio.wait_for(subscription.ready(), 10)
+
     async def test_jobs_run_with_effects_and_retries(self) -> None:
         client = await self.client()
 

@@ -1,0 +1,207 @@
+"""The client while a server stops, is silent, or is away for long."""
+
+import asyncio
+import socket
+import time
+import unittest
+from unittest.mock import patch
+
+import uvloop
+from helios_client import HeliosError, RequestError, Starling, Worker
+
+from .support import Proxy, Server, until
+
+FAST = {"backoff": (0.001, 0.02)}
+NOBODY = 1
+"""A port on which nothing listens."""
+ADMIN = {"HELIOS_ADMIN_USER": "root", "HELIOS_ADMIN_PASSWORD": "root password"}
+
+
+class OutageTest(unittest.IsolatedAsyncioTestCase):
+    async def start(self, *arguments: str, **environment: str) -> tuple[Server, Proxy]:
+        server = await Server(*arguments, **environment).start()
+        self.addAsyncCleanup(server.remove)
+        return server, await self.proxy(server)
+
+    async def proxy(self, server: Server) -> Proxy:
+        proxy = await Proxy().start(server.port)
+        self.addCleanup(proxy.close)
+        return proxy
+
+    async def client(self, url: str | list[str], **options: object) -> Starling:
+        client = Starling(url, **(FAST | options))
+        self.addAsyncCleanup(client.close)
+        await asyncio.wait_for(client.connect(), 8)
+        await until("it has a token", lambda: client._session.token)
+        return client
+
+    def dead_machine(self) -> tuple[str, int]:
+        """An address that drops the packets of new connections, because its backlog is full."""
+        listener = self.enterContext(socket.create_server(("127.0.0.1", 0), backlog=0))
+        self.enterContext(socket.create_connection(listener.getsockname()))
+        return listener.getsockname()
+
+    async def test_the_session_goes_on_at_the_next_address_that_answers(self) -> None:
+        server, first = await self.start()
+        dead, last, recoveries = "ws://%s:%d/ws" % self.dead_machine(), await self.proxy(server), []
+        client = await self.client([first.url, dead, last.url], heartbeat=0.5, on_recovery=recoveries.append)
+        first.freeze()
+        self.assertEqual(await client.request("demo:echo", 7, timeout=12), 7)
+        self.assertEqual((client.url, recoveries[-1].same_session), (last.url, True))
+
+    async def test_a_dead_machine_among_the_addresses_of_a_name_is_passed_over(self) -> None:
+        server, _ = await self.start()
+        addresses = [self.dead_machine(), ("127.0.0.1", server.port)]
+        resolved = [(socket.AF_INET, socket.SOCK_STREAM, socket.IPPROTO_TCP, "", address) for address in addresses]
+        with patch("socket.getaddrinfo", return_value=resolved):
+            await self.client(f"ws://localhost:{server.port}/ws")
+
+    async def test_the_session_outlasts_its_access_token(self) -> None:
+        server, proxy = await self.start("serve", HELIOS__AUTH__ACCESS_LIFETIME="3s", HELIOS__AUTH__GRACE="0s", **ADMIN)
+        recoveries = []
+        client = await self.client(proxy.url, on_recovery=recoveries.append)
+        await client.login("root", "root password")
+        proxy.target = NOBODY
+        proxy.cut()
+        await until("the token has expired", lambda: time.monotonic() > client.account._login.expires_at + 1)
+        proxy.target = server.port
+        self.assertEqual((await client.request("auth:me"))["username"], "root")
+        self.assertTrue(recoveries[0].same_session)
+
+    async def test_the_client_returns_after_more_than_a_thousand_attempts(self) -> None:
+        server, proxy = await self.start()
+        client = await self.client(proxy.url, backoff=(0.0001, 0.0001))
+        proxy.target = NOBODY
+        proxy.cut()
+        await until("it has tried often", lambda: proxy.accepted > 1100, patience=60)
+        proxy.target = server.port
+        self.assertEqual(await client.request("demo:echo", 7), 7)
+
+    async def test_a_worker_stops_without_a_server_and_gives_its_job_back_later(self) -> None:
+        server, proxy = await self.start()
+        client, running = await self.client(proxy.url), []
+
+        async def work(payload, job):
+            running.append(asyncio.current_task())
+            await asyncio.Event().wait()
+
+        worker = Worker(client, {"endless": work})
+        await worker.start()
+        job = await client.request("jobs:enqueue", {"type": "endless"})
+        await until("the job runs", lambda: running)
+        proxy.target = NOBODY
+        proxy.cut()
+        await asyncio.wait_for(worker.stop(0.1), 15)
+        self.assertTrue(running[0].cancelled())
+        proxy.target = server.port
+
+        async def waits_again() -> bool:
+            found = await client.request("jobs:get", {"id": job["id"]})
+            return (found["status"], found["attempts"]) == ("PENDING", 0)
+
+        await until("the job waits again", waits_again)
+
+    async def test_a_login_survives_a_cut_right_after_its_answer(self) -> None:
+        _, proxy = await self.start("serve", **ADMIN)
+        client = await self.client(proxy.url)
+        handle = client._handle_response
+
+        def cut_after_login(message):
+            if "accessToken" in (message.get("data") or {}):
+                proxy.cut()
+            handle(message)
+
+        client._handle_response = cut_after_login
+        await client.login("root", "root password")
+        self.assertEqual((await client.request("auth:me"))["username"], "root")
+
+    async def test_a_logout_without_a_server_leaves_the_session_of_the_account(self) -> None:
+        server, proxy = await self.start("serve", **ADMIN)
+        client = await self.client(proxy.url)
+        await client.login("root", "root password")
+        proxy.target = NOBODY
+        proxy.cut()
+        with self.assertRaises(TimeoutError):
+            await asyncio.wait_for(client.logout(), 0.1)
+        proxy.target = server.port
+        with self.assertRaisesRegex(HeliosError, "UNAUTHENTICATED"):
+            await client.request("auth:me")
+
+    async def test_nothing_runs_anonymously_in_a_new_session_whose_login_fails_for_the_moment(self) -> None:
+        _, proxy = await self.start("serve", **ADMIN)
+        client = await self.client(proxy.url)
+        await client.login("root", "root password")
+        send_now = client.send_now
+
+        def fail_once(*_):
+            client.send_now = send_now
+            raise RequestError("RATE_LIMIT_EXCEEDED", "for the moment")
+
+        client.send_now, client._session.token = fail_once, None
+        proxy.cut()
+        self.assertEqual((await client.request("auth:me", idempotent=True))["username"], "root")
+
+    async def test_a_request_that_a_stopping_server_refuses_keeps_its_place(self) -> None:
+        server, proxy = await self.start()
+        client, other = await self.client(proxy.url), await self.client(server.url)
+        release, asked = asyncio.Event(), asyncio.Event()
+
+        @other.method("page:wait")
+        async def wait(payload, call):
+            asked.set()
+            await release.wait()
+
+        def increment() -> asyncio.Task:
+            return asyncio.create_task(client.request("kv:increment", {"key": "turn", "by": 1}))
+
+        # The server refuses new requests as long as this one runs.
+        other.spawn(other.request("demo:callme", {"method": "page:wait"}))
+        await asked.wait()
+        server.process.terminate()
+        while not client._queue:
+            first = increment()
+            await until("it is answered or refused", lambda: first.done() or client._queue)
+        proxy.freeze()
+        second = increment()
+        release.set()
+        await server.process.wait()
+        proxy.target = (await server.start()).port
+        proxy.cut()
+        self.assertEqual((await first)["value"] + 1, (await second)["value"])
+
+    async def test_notifications_that_a_crash_may_have_lost_are_reported(self) -> None:
+        (server, proxy), recoveries = await self.start(), []
+        client = await self.client(proxy.url, on_recovery=recoveries.append)
+        proxy.freeze()
+        client.notify("page:typing", 7)
+        await server.kill()
+        proxy.target = (await server.start()).port
+        proxy.cut()
+        await until("it is back", lambda: recoveries)
+        self.assertEqual((recoveries[0].restarted, recoveries[0].unconfirmed), (True, (("page:typing", 7),)))
+
+    async def test_registrations_are_repeated_although_the_first_connection_after_a_restart_is_cut(self) -> None:
+        client = await self.client((await self.start())[0].url)
+        registered = asyncio.Event()
+
+        async def register() -> None:
+            registered.set()
+
+        client.registrations.append(register)
+        # The registration waits for the end of a replay, which never comes.
+        client._begin({"recovered": True, "restarted": True, "replayed": 1}, True, True)
+        client._socket.transport.abort()
+        await asyncio.wait_for(registered.wait(), 10)
+
+    async def test_the_client_connects_on_uvloop_which_races_no_addresses(self) -> None:
+        server, _ = await self.start()
+
+        async def echo() -> object:
+            async with Starling(server.url) as client:
+                return await client.request("demo:echo", 7)
+
+        self.assertEqual(await asyncio.to_thread(uvloop.run, echo()), 7)
+
+    def test_a_list_of_addresses_must_not_be_empty(self) -> None:
+        with self.assertRaisesRegex(ValueError, "no address"):
+            Starling([])

@@ -1,5 +1,6 @@
 //! The periodic work of a node: its log, requests without an outcome, and its statistics.
 
+use std::cmp::Reverse;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -44,6 +45,8 @@ impl RaftNode {
     fn measure_lag(&self) {
         let mut followers = if self.raft.is_leader() { self.peers() } else { Vec::new() };
         followers.retain(|peer| peer.id != self.id());
+        // A replacement has the name of the dead node before it. The last one counts.
+        followers.sort_by_key(|peer| Reverse(peer.contact_ms.unwrap_or(u64::MAX)));
         self.statistics.update_lag(&self.indices(), &followers);
     }
 

@@ -345,10 +345,12 @@ class Starling:
     async def logout(self) -> None:
         """Revokes the tokens of the login. If that fails it raises, and the client goes on in a new session."""
         self.account.forget()
+        session = self._session.id
         try:
             await self.request("auth:logout", {})
         except BaseException as error:
-            if isinstance(error, RequestError) and error.code == "UNAUTHENTICATED":
+            # The server has ended the login already. In a new session, that answer says nothing about it.
+            if isinstance(error, RequestError) and error.code == "UNAUTHENTICATED" and self._session.id == session:
                 return
             # On the server, the session still belongs to the account.
             self._session.token, self.connected = None, False

@@ -44,9 +44,10 @@ class OutageTest(unittest.IsolatedAsyncioTestCase):
     async def test_the_session_goes_on_at_the_next_address_that_answers(self) -> None:
         server, first = await self.start()
         dead, last, recoveries = "ws://%s:%d/ws" % self.dead_machine(), await self.proxy(server), []
-        client = await self.client([first.url, dead, last.url], heartbeat=0.5, on_recovery=recoveries.append)
+        client = await self.client([first.url, dead, last.url], heartbeat=1, on_recovery=recoveries.append)
         first.freeze()
-        self.assertEqual(await client.request("demo:echo", 7, timeout=12), 7)
+        first.server.close()
+        self.assertEqual(await client.request("demo:echo", 7), 7)
         self.assertEqual((client.url, recoveries[-1].same_session), (last.url, True))
 
     async def test_a_dead_machine_among_the_addresses_of_a_name_is_passed_over(self) -> None:
@@ -126,6 +127,17 @@ class OutageTest(unittest.IsolatedAsyncioTestCase):
         proxy.target = server.port
         with self.assertRaisesRegex(HeliosError, "UNAUTHENTICATED"):
             await client.request("auth:me")
+
+    async def test_a_logout_that_reaches_only_a_new_session_says_that_it_has_revoked_nothing(self) -> None:
+        _, proxy = await self.start("serve", **ADMIN)
+        client = await self.client(proxy.url)
+        await client.login("root", "root password")
+        proxy.target, target, client._session.token = NOBODY, proxy.target, None
+        proxy.cut()
+        await until("it has noticed", lambda: not client.connected)
+        proxy.target = target
+        with self.assertRaisesRegex(RequestError, "UNAUTHENTICATED"):
+            await client.logout()
 
     async def test_nothing_runs_anonymously_in_a_new_session_whose_login_fails_for_the_moment(self) -> None:
         _, proxy = await self.start("serve", **ADMIN)

@@ -79,9 +79,9 @@ class PendingRequest:
         """Called in order with all other messages."""
         self.sent = False
         self.refused = False
-        """A server that stops has refused it. It precedes all that this server has not received."""
+        """A stopping server has refused the request. It is sent again before the messages that server did not receive."""
         self.authenticates = False
-        """It is for the login of one session, and so cannot wait for the next."""
+        """The request authenticates the current session, so it is not queued for the next one."""
         self.tracked = False
         """The server deduplicates it by its id."""
 
@@ -291,7 +291,7 @@ class Starling:
         return answer
 
     async def _replace_token(self) -> None:
-        """The token of the session says whose it is. The old one still works together with the access token."""
+        """Requests a session token that names the new owner. If that fails, the access token proves the owner."""
         with suppress(HeliosError):
             await self._request_token(self._timeout)
 
@@ -336,8 +336,8 @@ class Starling:
 
     async def login(self, username: str, password: str) -> dict[str, Any]:
         """Logs in: this session and all later ones belong to the account, and its tokens are renewed."""
-        # At once: if the connection is lost right after the answer, only the access token resumes the session.
         credentials = {"username": username, "password": password}
+        # The tokens are kept at once: if the connection is lost right after the answer, only they resume the session.
         await self.call("auth:login", credentials, self._timeout, idempotent=False, on_response=self.account.accept)
         await self._replace_token()
         return self.account.user or {}

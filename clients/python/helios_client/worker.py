@@ -98,7 +98,7 @@ class Worker:
         await self._rest(finish=False, timeout=RELEASE_TIMEOUT)
 
     async def _rest(self, finish: bool, timeout: float) -> None:
-        """The request outlives the timeout: a session that is resumed later still has the worker."""
+        """Sends ``jobs:rest``. After the timeout it stays queued: a session that is resumed may still have the worker."""
         request = self._client.spawn(self._insist("jobs:rest", {"worker": self.name, "finish": finish}))
         self._stop_requests.append(request)
         await asyncio.wait([request], timeout=timeout)

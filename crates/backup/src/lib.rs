@@ -57,7 +57,8 @@ pub struct NewBackup {
 }
 
 /// The beginning of the names of backups. The time follows, so that they are in order, and then
-/// a random part, so that two processes never write to the same one. Version 0.2.0 has none.
+/// a random part, so that two processes never write to the same backup. Names from version
+/// 0.2.0 lack that part.
 const NAME: &str = "backup-";
 
 /// How long what an interrupted attempt has left stays: another process may be at work on it.
@@ -128,8 +129,8 @@ impl Backups {
         made.map(|problem| NewBackup { name, problem })
     }
 
-    /// The name of a backup that is made now. If there is one of the same second, it has the next
-    /// second, so that it counts as newer.
+    /// The name of a backup that is made now. If another backup has the same second, the name has
+    /// the next free one, so that it counts as newer.
     fn new_name(&self, now: Timestamp) -> Result<String, BackupError> {
         let taken: Vec<i64> =
             self.list()?.iter().filter_map(|name| Some(time_of(name)?.as_second())).collect();

@@ -62,7 +62,8 @@ pub(crate) trait NodeLink: Send + Sync + 'static {
     ) -> impl Future<Output = io::Result<(NodeResponse, Bytes)>> + Send;
 }
 
-/// The current members. Openraft keeps its way to a node when the address of that node changes.
+/// The current members. Openraft reuses its client for a node whose address has changed, so each
+/// request looks the address up here.
 pub(crate) type CurrentMembers = Arc<Mutex<BTreeMap<u64, Member>>>;
 
 /// Makes the ways to other nodes.

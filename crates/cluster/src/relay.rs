@@ -253,7 +253,7 @@ impl Relay {
         if self.node.is_frozen() {
             return Err(io::Error::other("the disk of this node is stalled"));
         }
-        // It may have been removed. `leader_lost` would end the connection.
+        // A removed node still reaches the leader, but `leader_lost` would end the connection.
         if self.node.heard.lock().is_none_or(|last| last.elapsed() >= LEADER_WAIT) {
             return Err(io::Error::other("the cluster has no leader that this node hears"));
         }

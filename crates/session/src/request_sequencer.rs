@@ -84,7 +84,7 @@ struct Slot {
 }
 
 /// The right to fill a reserved place. If its task is dropped before, as at the end of a server,
-/// the queue is emptied: its messages refer to it, and would keep the whole server in memory.
+/// the queue is emptied: its messages are a reference cycle with it, and would leak the server.
 pub(super) struct ReservedSlot {
     number: u64,
     unfilled_in: Option<RequestSequencer>,

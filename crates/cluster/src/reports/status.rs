@@ -66,7 +66,7 @@ pub struct LogIndices {
 }
 
 impl ClusterStatus {
-    /// Why this node does not count for the cluster now, or has no recent state; `None` if it has.
+    /// Why this node is not ready; `None` if it hears a leader, has caught up and is a voter.
     pub fn problem(&self) -> Option<&'static str> {
         let votes = self.peers.iter().any(|peer| peer.id == self.node.id && peer.votes);
         if self.leader.is_none() || !self.majority {

@@ -11,16 +11,16 @@ use actix_http::{Extensions, HttpService, Protocol};
 use actix_rt::net::TcpStream;
 use actix_server::{Server, ServerHandle};
 use actix_service::{Service, ServiceFactory, ServiceFactoryExt, fn_service, map_config};
-use actix_tls::accept::TlsError;
-use actix_tls::accept::rustls_0_23::{Acceptor, TlsStream};
 use actix_web::dev::AppConfig;
 use tokio::sync::mpsc;
+use tokio_rustls::TlsAcceptor;
+use tokio_rustls::server::TlsStream;
 
 use super::http_connections::{HttpConnections, HttpStream, turn_away};
 use super::routes::app;
 use super::state::GatewayState;
 use super::{expect, upgrade};
-use listener::{ListenError, ListeningSocket};
+use listener::{ListenError, ListeningSocket, PendingConnections};
 use store::deliver_replies;
 
 /// A listening HTTP server.
@@ -78,6 +78,18 @@ async fn admit<T: AsyncRead + AsyncWrite + Unpin>(
     }
 }
 
+/// Admits a connection after its TLS handshake.
+async fn admit_with_tls(
+    gateway: GatewayState,
+    tcp: TcpStream,
+    (acceptor, handshakes): (TlsAcceptor, PendingConnections),
+) -> Result<(HttpStream<TlsStream<TcpStream>>, Protocol, Option<SocketAddr>), DispatchError> {
+    let (peer, limit) = (tcp.peer_addr()?, gateway.shared.options.get().handshake_timeout.get());
+    let io = handshakes.run(peer.ip(), limit, acceptor.accept(tcp)).await?;
+    let is_http2 = io.get_ref().1.alpn_protocol() == Some(b"h2");
+    admit(gateway, io, if is_http2 { Protocol::Http2 } else { Protocol::Http1 }, Some(peer)).await
+}
+
 /// Takes a new connection, unless the store needs the remaining file descriptors.
 async fn accepted(tcp: TcpStream) -> Result<TcpStream, DispatchError> {
     if !listener::leaves_descriptors(&tcp) {
@@ -95,30 +107,19 @@ pub fn listen(gateway: &GatewayState, socket: ListeningSocket) -> Result<Gateway
     let options = gateway.options.get();
     let (address, tls, listener) = (socket.address()?, socket.tls(&["h2", "http/1.1"]), socket.tcp);
     let workers = options.worker_threads();
+    // They are accepted in addition to the connections of HTTP.
+    let handshakes = PendingConnections::for_handshakes(usize::MAX);
+    let accepted_max = HttpConnections::accepted_max(&options) + tls.as_ref().map_or(0, |_| handshakes.max());
     let builder = Server::build().disable_signals().workers(workers);
-    let builder =
-        builder.max_concurrent_connections(HttpConnections::accepted_max(&options).div_ceil(workers));
+    let builder = builder.max_concurrent_connections(accepted_max.div_ceil(workers));
     let gateway = gateway.clone();
     actix_rt::spawn(gateway.http.clone().enforce_write_timeouts());
     let builder = if let Some(config) = tls {
-        let handshake = gateway.shared.options.get().handshake_timeout.get();
+        let acceptor = TlsAcceptor::from(Arc::new(config));
         builder.listen("https", listener, move || {
-            let mut acceptor = Acceptor::new(config.clone());
-            acceptor.set_handshake_timeout(handshake);
-            let placed = gateway.clone();
-            let acceptor = acceptor.map_init_err(|_| ()).map_err(TlsError::into_service_error);
-            fn_service(accepted)
-                .map_err(TlsError::Service)
-                .and_then(acceptor)
-                .and_then(fn_service(move |io: TlsStream<TcpStream>| {
-                    let (tcp, tls) = io.get_ref();
-                    let h2 = tls.alpn_protocol().is_some_and(|name| name == b"h2");
-                    let protocol = if h2 { Protocol::Http2 } else { Protocol::Http1 };
-                    let peer = tcp.peer_addr().ok();
-                    let placed = admit(placed.clone(), io, protocol, peer);
-                    async move { placed.await.map_err(TlsError::Service) }
-                }))
-                .and_then(service!(gateway).map_err(TlsError::Service))
+            let (placed, tls) = (gateway.clone(), (acceptor.clone(), handshakes.clone()));
+            let placed = fn_service(move |io| admit_with_tls(placed.clone(), io, tls.clone()));
+            fn_service(accepted).and_then(placed).and_then(service!(gateway))
         })
     } else {
         builder.listen("http", listener, move || {

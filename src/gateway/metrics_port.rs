@@ -2,13 +2,20 @@
 //! cluster need it, because their other ports lead to the leader, and so does a store without a
 //! server.
 
+use std::io;
 use std::net::{SocketAddr, TcpListener};
 use std::time::Duration;
 
-use actix_http::KeepAlive;
-use actix_server::ServerHandle;
+use actix_http::error::DispatchError;
+use actix_http::{HttpService, KeepAlive};
+use actix_rt::net::TcpStream;
+use actix_server::{Server, ServerHandle};
+use actix_service::{Service, ServiceFactory, apply_fn_factory, map_config};
+use actix_web::dev::AppConfig;
 use actix_web::web::{self, Data};
-use actix_web::{App, HttpRequest, HttpResponse, HttpServer};
+use actix_web::{App, HttpRequest, HttpResponse};
+use futures_util::future::OptionFuture;
+use futures_util::{FutureExt, TryFutureExt};
 use serde_json::{Value as Json, json};
 
 use super::health::{disk_problem, metrics_page, store_health};
@@ -16,15 +23,16 @@ use super::options::GatewayOptions;
 use super::origin_policy::{OriginPolicy, authority, unknown_host};
 use cluster::Administrator;
 use cluster::reports::ClusterStatus;
-use listener::{ListenError, TlsOptions};
+use listener::{ListenError, PendingConnections, TlsOptions};
 use store::Store;
 use telemetry::TelemetryOptions;
 
 /// Connections at the same time.
 const CONNECTIONS_MAX: usize = 1_000;
 
-/// How long a client may take to send its request: idle connections must not keep a monitor out.
+/// How long a client may take to send the head of its request, and for its whole connection.
 const REQUEST: Duration = Duration::from_secs(1);
+const CONNECTION: Duration = Duration::from_secs(30);
 
 /// The open port. It closes when this is dropped.
 #[derive(Debug)]
@@ -66,26 +74,20 @@ impl MetricsPort {
         let options = GatewayOptions { listen: address, tls: TlsOptions::default(), ..gateway.clone() };
         let observed =
             Observed { store: store.clone(), administrator, policy: OriginPolicy::new(&options, &[]) };
-        let application =
-            move || App::new().app_data(Data::new(observed.clone())).default_service(web::get().to(answer));
+        let clients = PendingConnections::new(CONNECTIONS_MAX);
+        let service = move || service(observed.clone(), clients.clone());
         let (started, starting) = std::sync::mpsc::channel();
         let run = move || {
             actix_rt::System::new().block_on(async move {
-                let server = HttpServer::new(application)
-                    .workers(1)
-                    .disable_signals()
-                    .max_connections(CONNECTIONS_MAX)
-                    .client_request_timeout(REQUEST)
-                    .keep_alive(KeepAlive::Disabled)
-                    .listen(listener)?
-                    .run();
+                let server = Server::build().workers(1).disable_signals();
+                let server = server.listen("metrics", listener, service)?.run();
                 // Nobody waits any more if the process ends.
                 let _ = started.send(server.handle());
                 server.await
             })
         };
         std::thread::Builder::new().name("helios-metrics".into()).spawn(run).map_err(ListenError::Start)?;
-        let gone = |_| ListenError::Start(std::io::ErrorKind::BrokenPipe.into());
+        let gone = |_| ListenError::Start(io::ErrorKind::BrokenPipe.into());
         Ok(Self { address, server: starting.recv().map_err(gone)? })
     }
 
@@ -100,6 +102,24 @@ impl Drop for MetricsPort {
         // The order is given by the call; only its end would have to be awaited.
         drop(self.server.stop(false));
     }
+}
+
+/// Serves one request on each connection.
+fn service(
+    observed: Observed,
+    clients: PendingConnections,
+) -> impl ServiceFactory<TcpStream, Config = (), Response = (), Error = DispatchError, InitError = ()> {
+    let application = App::new().app_data(Data::new(observed)).default_service(web::get().to(answer));
+    let http = HttpService::build().client_request_timeout(REQUEST).keep_alive(KeepAlive::Disabled);
+    let http = http.h1(map_config(application, |()| AppConfig::default())).tcp();
+    apply_fn_factory(http, move |tcp: TcpStream, http| {
+        let peer = tcp.peer_addr().ok().filter(|_| listener::probe_leaves_descriptors(&tcp));
+        let serve = |peer: SocketAddr| {
+            let serving = http.call(tcp).map_err(|error| io::Error::other(error.to_string()));
+            clients.run(peer.ip(), CONNECTION, serving)
+        };
+        OptionFuture::from(peer.map(serve)).map(|served| Ok(served.unwrap_or(Ok(()))?))
+    })
 }
 
 async fn answer(observed: Data<Observed>, request: HttpRequest) -> HttpResponse {

@@ -10,13 +10,11 @@ use std::time::Duration;
 use serde_json::json;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpListener;
-use tokio::sync::Semaphore;
-use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 
 use super::empty_event_stream;
-use listener::{ListenError, TlsOptions};
+use listener::{ListenError, PendingConnections, TlsOptions};
 use store::AtlasMetrics;
 
 /// Clients at the same time, and how long each may take.
@@ -129,15 +127,13 @@ fn percent(metrics: &AtlasMetrics) -> i64 {
 
 async fn serve(listener: StdListener, metrics: &Arc<AtlasMetrics>, tls: Option<TlsAcceptor>) {
     let Ok(listener) = TcpListener::from_std(listener) else { return std::future::pending().await };
-    let places = Arc::new(Semaphore::new(CLIENTS_MAX));
+    let clients = PendingConnections::new(CLIENTS_MAX);
     loop {
-        let Ok((client, _)) = listener.accept().await else {
+        let Ok((client, address)) = listener.accept().await else {
             // Most likely out of file descriptors.
             tokio::time::sleep(PATIENCE).await;
             continue;
         };
-        // Beyond the limit, clients are closed without an answer.
-        let Ok(place) = Arc::clone(&places).try_acquire_owned() else { continue };
         let (metrics, tls) = (Arc::clone(metrics), tls.clone());
         let answered = async move {
             match tls {
@@ -145,10 +141,7 @@ async fn serve(listener: StdListener, metrics: &Arc<AtlasMetrics>, tls: Option<T
                 None => answer(client, &metrics).await,
             }
         };
-        tokio::spawn(async move {
-            let _place = place;
-            let _ = timeout(PATIENCE, answered).await;
-        });
+        tokio::spawn(clients.run(address.ip(), PATIENCE, answered));
     }
 }
 

@@ -208,6 +208,22 @@ impl Cluster {
         output.status.success().then(|| serde_json::from_slice(&output.stdout).unwrap())
     }
 
+    /// Gives each node a certificate. Call it before they run.
+    pub(crate) fn use_tls(&mut self) {
+        let certs = self.directory.path().join("certs");
+        let mut command = Command::new(env!("CARGO_BIN_EXE_helios"));
+        command.args(["cluster", "certs", "--nodes", "node-1,node-2,node-3", "--out"]).arg(&certs);
+        assert!(command.output().unwrap().status.success());
+        let file = |name: String| certs.join(name).display().to_string();
+        for Member { name, environment, .. } in &mut self.members {
+            environment.extend([
+                ("HELIOS__CLUSTER__TLS__CA", file("ca.pem".into())),
+                ("HELIOS__CLUSTER__TLS__CERT", file(format!("{name}.pem"))),
+                ("HELIOS__CLUSTER__TLS__KEY", file(format!("{name}-key.pem"))),
+            ]);
+        }
+    }
+
     fn certs(&self) -> Option<PathBuf> {
         Some(self.directory.path().join("certs")).filter(|certs| certs.exists())
     }

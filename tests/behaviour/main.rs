@@ -56,6 +56,7 @@ mod http_crowd;
 mod http_edges;
 mod http_hooks;
 mod http_memory;
+mod idle_crowds;
 mod in_memory;
 mod jobs;
 mod jobs_owners;

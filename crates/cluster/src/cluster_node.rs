@@ -117,7 +117,7 @@ impl ClusterNode {
             }
         };
         let (forward, forwarded) = mpsc::channel(16);
-        let connections = Arc::new(Semaphore::new(options.connections_max));
+        let connections = Semaphore::new(options.connections_max);
         let server =
             NodeServer { node: Arc::clone(&node), acceptor, forward, connections, links: Default::default() };
         spawn_server(&runtime, server, listener);

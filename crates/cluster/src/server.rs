@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use listener::ListenError;
+use listener::{ListenError, PendingConnections};
 use rustls::client::verify_server_name;
 use rustls::pki_types::ServerName;
 use rustls::server::ParsedCertificate;
@@ -42,6 +42,9 @@ impl Debug for Forwarded {
 /// Clients of one link that wait for the server.
 const OPENING_MAX: usize = 1_000;
 
+/// Connections in their TLS handshake.
+const HANDSHAKES_MAX: usize = 1_000;
+
 /// How long a new connection may take until its first request.
 const FIRST_REQUEST: Duration = Duration::from_secs(5);
 
@@ -59,13 +62,13 @@ pub(crate) struct NodeServer {
     pub(crate) acceptor: Option<TlsAcceptor>,
     pub(crate) forward: mpsc::Sender<Forwarded>,
     /// Free places for connections.
-    pub(crate) connections: Arc<Semaphore>,
+    pub(crate) connections: Semaphore,
     pub(crate) links: ServedLinks,
 }
 
 impl NodeServer {
     pub(crate) async fn run(self, listener: std::net::TcpListener) {
-        let server = Arc::new(self);
+        let (server, handshakes) = (Arc::new(self), PendingConnections::new(HANDSHAKES_MAX));
         let listener = match TcpListener::from_std(listener) {
             Ok(listener) => listener,
             Err(error) => return tracing::error!(%error, "this node cannot listen for others"),
@@ -76,17 +79,13 @@ impl NodeServer {
                 () = server.node.closing.cancelled() => return,
             };
             match accepted {
+                Ok((stream, address)) if !listener::leaves_descriptors_to_files(&stream) => {
+                    tracing::warn!(%address, "no file descriptors are left: a connection was refused");
+                }
                 Ok((stream, address)) => {
-                    let place = Arc::clone(&server.connections).try_acquire_owned();
-                    let Some(place) = place.ok().filter(|_| listener::leaves_descriptors_to_files(&stream))
-                    else {
-                        tracing::warn!(%address, "too many connections of other nodes: one was refused");
-                        continue;
-                    };
-                    let server = Arc::clone(&server);
+                    let (server, handshakes) = (Arc::clone(&server), handshakes.clone());
                     tokio::spawn(async move {
-                        let _place = place;
-                        if let Err(error) = server.serve(stream).await {
+                        if let Err(error) = server.serve(stream, address, &handshakes).await {
                             tracing::debug!(%error, %address, "a connection of another node has failed");
                         }
                     });
@@ -100,10 +99,15 @@ impl NodeServer {
         }
     }
 
-    async fn serve(&self, stream: TcpStream) -> io::Result<()> {
+    async fn serve(
+        &self,
+        stream: TcpStream,
+        address: SocketAddr,
+        handshakes: &PendingConnections,
+    ) -> io::Result<()> {
         stream.set_nodelay(true)?;
         let Some(acceptor) = &self.acceptor else { return self.answer(Box::new(stream), |_| true).await };
-        let stream = tokio::time::timeout(CONNECT, acceptor.accept(stream)).await??;
+        let stream = handshakes.run(address.ip(), CONNECT, acceptor.accept(stream)).await?;
         let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first).cloned();
         let proves = move |name: &str| {
             let parsed =
@@ -117,6 +121,11 @@ impl NodeServer {
     /// Answers requests until the connection ends. `proves` tells whether the peer's certificate is
     /// that of a name.
     async fn answer(&self, stream: Box<dyn Stream>, proves: impl Fn(&str) -> bool) -> io::Result<()> {
+        // Only after the TLS handshake: strangers must not take the places of nodes.
+        let Ok(_place) = self.connections.try_acquire() else {
+            tracing::warn!("too many connections of other nodes: one was refused");
+            return Ok(());
+        };
         let mut stream = BufReader::new(stream);
         // A connection that says nothing must not keep its place.
         let mut next = tokio::time::timeout(FIRST_REQUEST, wire::receive(&mut stream)).await??;

@@ -54,6 +54,19 @@ pub fn leaves_descriptors_to_files(connection: &impl std::os::fd::AsRawFd) -> bo
     u64::try_from(connection.as_raw_fd()).is_ok_and(|number| number < limit - reserved / 4 * 3)
 }
 
+/// The same for a probe or a monitor, which has some more: a busy node must not look dead.
+#[cfg(unix)]
+pub fn probe_leaves_descriptors(connection: &impl std::os::fd::AsRawFd) -> bool {
+    let (limit, reserved) = limits();
+    u64::try_from(connection.as_raw_fd()).is_ok_and(|number| number < limit - reserved / 8 * 5)
+}
+
+/// Whether a new connection of a probe or a monitor leaves enough file descriptors to files.
+#[cfg(not(unix))]
+pub fn probe_leaves_descriptors<T>(_: &T) -> bool {
+    true
+}
+
 /// Whether a new connection leaves enough file descriptors to the rest of the process.
 #[cfg(not(unix))]
 pub fn leaves_descriptors<T>(_: &T) -> bool {

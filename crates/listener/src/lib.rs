@@ -3,6 +3,7 @@
 
 mod certificates;
 mod descriptors;
+mod pending;
 mod socket;
 mod tls;
 
@@ -15,7 +16,10 @@ use socket2::{Domain, SockRef, Socket, TcpKeepalive, Type};
 use thiserror::Error;
 
 pub use certificates::CertificateStore;
-pub use descriptors::{client_descriptors, leaves_descriptors, leaves_descriptors_to_files};
+pub use descriptors::{
+    client_descriptors, leaves_descriptors, leaves_descriptors_to_files, probe_leaves_descriptors,
+};
+pub use pending::PendingConnections;
 pub use socket::ListeningSocket;
 pub use tls::{TlsError, TlsOptions};
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ::cluster::{ClientPort, Forwarded, Relay, Stream};
-use listener::ListeningSocket;
+use listener::{ListeningSocket, PendingConnections};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
@@ -41,7 +41,9 @@ impl ClientPortListener {
     /// Forwards clients until it is closed.
     pub(super) async fn open(mut self, clients: Clients, closed: CancellationToken) {
         // TLS ends here. The leader gets HTTP/1.1, or the protocol of the store.
-        let tls = self.socket.tls(&["http/1.1"]).map(|config| TlsAcceptor::from(Arc::new(config)));
+        let handshakes = PendingConnections::for_handshakes(self.limit.max);
+        let tls = self.socket.tls(&["http/1.1"]);
+        let tls = tls.map(|config| (TlsAcceptor::from(Arc::new(config)), handshakes));
         let listener = match TcpListener::from_std(self.socket.tcp) {
             Ok(listener) => listener,
             Err(error) => return tracing::error!(%error, "this node cannot listen for clients"),
@@ -114,12 +116,14 @@ impl Clients {
         stream: TcpStream,
         address: SocketAddr,
         port: ClientPort,
-        tls: Option<TlsAcceptor>,
+        tls: Option<(TlsAcceptor, PendingConnections)>,
     ) -> io::Result<()> {
         stream.set_nodelay(true)?;
         let stream: Box<dyn Stream> = match tls {
             None => Box::new(stream),
-            Some(tls) => Box::new(timeout(HANDSHAKE, tls.accept(stream)).await??),
+            Some((tls, handshakes)) => {
+                Box::new(handshakes.run(address.ip(), HANDSHAKE, tls.accept(stream)).await?)
+            }
         };
         let refusal = |error: &io::Error, request: &[u8]| {
             empty_event_stream(request).unwrap_or_else(|| refusal(port, error))

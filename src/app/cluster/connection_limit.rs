@@ -10,7 +10,7 @@ const RECHECK: Duration = Duration::from_secs(1);
 pub(super) struct ConnectionLimit {
     /// Each connection holds a clone.
     connections: Arc<()>,
-    max: usize,
+    pub(super) max: usize,
     read_max: Box<dyn Fn() -> usize + Send>,
     checked: Option<Instant>,
 }

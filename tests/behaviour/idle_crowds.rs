@@ -1,0 +1,103 @@
+//! One address opens connections and leaves them idle: each port still serves other addresses.
+
+use std::io::Write;
+use std::net::{SocketAddr, TcpStream};
+use std::process::Command;
+
+use socket2::{Domain, Socket, Type};
+
+use crate::cluster_nodes::{Cluster, wait_for};
+use crate::outside::is_there;
+use crate::restarts::Server;
+use crate::tls::files;
+
+/// A connection of the crowd, which has another address than everybody else, and small buffers.
+fn stranger(address: &str, request: &str) -> TcpStream {
+    let socket = Socket::new(Domain::IPV4, Type::STREAM, None).unwrap();
+    socket.set_recv_buffer_size(4_096).unwrap();
+    socket.bind(&SocketAddr::from(([127, 0, 0, 2], 0)).into()).unwrap();
+    socket.connect(&address.parse::<SocketAddr>().unwrap().into()).unwrap();
+    let mut stream = TcpStream::from(socket);
+    // The server may have closed it already.
+    let _ = stream.write_all(request.as_bytes());
+    stream
+}
+
+fn crowd(address: &str, count: usize, request: &str) -> Vec<TcpStream> {
+    (0..count).map(|_| stranger(address, request)).collect()
+}
+
+/// Whether the first attempt is answered with 200, long before idle connections time out.
+fn answers(url: &str) -> bool {
+    let curl = ["--noproxy", "*", "--insecure", "--fail", "--silent", "--show-error", "--max-time", "5", url];
+    let output = Command::new("curl").args(curl).output().unwrap();
+    print!("{}", String::from_utf8_lossy(&output.stderr));
+    output.status.success()
+}
+
+fn can_run() -> bool {
+    // The first call raises the limit.
+    cfg!(target_os = "linux")
+        && helios::listener::client_descriptors() > 2_000
+        && is_there("curl", &["--version"])
+}
+
+#[test]
+fn https_goes_on_beside_600_idle_connections() {
+    if !can_run() {
+        return;
+    }
+    let (directory, (cert, key)) = (tempfile::tempdir().unwrap(), files("idle"));
+    let options = [
+        ("HELIOS__GATEWAY__TLS__CERT", cert.to_str().unwrap()),
+        ("HELIOS__GATEWAY__TLS__KEY", key.to_str().unwrap()),
+        ("HELIOS__GATEWAY__WORKERS", "1"),
+    ];
+    let server = Server::start_with(directory.path(), &options);
+    let address = server.url.split('/').nth(2).unwrap();
+    let _idle = crowd(address, 600, "");
+    assert!(answers(&format!("https://{address}/health")));
+}
+
+#[test]
+fn https_goes_on_at_nodes_with_few_descriptors() {
+    if !can_run() {
+        return;
+    }
+    let (cert, key) = files("follower");
+    let config = format!("gateway.tls = {{ cert = {cert:?}, key = {key:?} }}");
+    let cluster = Cluster::start_limited("serve", &config, Some(256));
+    let leader = cluster.leader();
+    for node in [leader, (leader + 1) % 3] {
+        let address = &cluster.members[node].web;
+        let url = format!("https://{address}/health");
+        wait_for("it serves", || answers(&url).then_some(()));
+        let _idle = crowd(address, 300, "");
+        assert!(answers(&url), "node {node}, of which {leader} leads");
+    }
+}
+
+#[test]
+fn probes_are_answered_beside_requests_whose_bodies_never_end() {
+    if !can_run() {
+        return;
+    }
+    let cluster = Cluster::start_limited("atlas", "", Some(256));
+    let address = &cluster.members[cluster.leader()].metrics;
+    let endless = "GET /livez HTTP/1.1\r\nhost: localhost\r\ntransfer-encoding: chunked\r\n\r\n";
+    let _idle = crowd(address, 300, endless);
+    assert!(answers(&format!("http://{address}/livez")));
+}
+
+#[test]
+fn strangers_take_no_places_on_the_port_for_nodes() {
+    if !can_run() {
+        return;
+    }
+    let mut cluster = Cluster::planned("atlas", "cluster.connections_max = 32");
+    cluster.use_tls();
+    (0..3).for_each(|number| cluster.run(number));
+    let leader = cluster.leader();
+    let _idle = crowd(&cluster.members[leader].address, 100, "");
+    assert!(cluster.admin(leader, &["status"]).is_some());
+}

@@ -1,6 +1,6 @@
 //! One address opens connections and leaves them idle: each port still serves other addresses.
 
-use std::io::Write;
+use std::io::{BufRead, BufReader, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::process::Command;
 
@@ -100,4 +100,60 @@ fn strangers_take_no_places_on_the_port_for_nodes() {
     let leader = cluster.leader();
     let _idle = crowd(&cluster.members[leader].address, 100, "");
     assert!(cluster.admin(leader, &["status"]).is_some());
+}
+
+#[test]
+fn redis_clients_of_a_follower_leave_descriptors_to_its_web_clients() {
+    if !can_run() {
+        return;
+    }
+    let cluster = Cluster::start_limited("serve", "", Some(256));
+    let number = (cluster.leader() + 1) % 3;
+    cluster.serves(number);
+    let follower = &cluster.members[number];
+    let pinged = |_| {
+        let (stream, mut answer) = (stranger(&follower.clients, "PING\r\n"), String::new());
+        BufReader::new(&stream).read_line(&mut answer).unwrap();
+        (stream, answer)
+    };
+    let idle: Vec<_> = (0..100).map(pinged).collect();
+    assert!(answers(&format!("http://{}/health", follower.web)));
+    assert_eq!([&idle[0].1, &idle[99].1], ["+PONG\r\n", "-ERR max number of clients reached\r\n"]);
+}
+
+#[test]
+fn a_redis_client_of_a_follower_is_told_that_the_leader_is_full() {
+    let cluster = Cluster::start("serve", "atlas.connections_max = 2");
+    let leader = cluster.leader();
+    cluster.serves(leader);
+    let ping = |node: usize| {
+        let (mut stream, mut answer) =
+            (TcpStream::connect(&cluster.members[node].clients).unwrap(), String::new());
+        stream.write_all(b"PING\r\n").unwrap();
+        BufReader::new(&stream).read_line(&mut answer).unwrap();
+        (stream, answer)
+    };
+    let _admitted = [ping(leader), ping(leader)];
+    assert_eq!(ping((leader + 1) % 3).1, "-ERR max number of clients reached\r\n");
+}
+
+#[test]
+fn clients_that_read_nothing_do_not_pile_up_at_a_follower_once_the_leader_has_closed_them() {
+    if !can_run() {
+        return;
+    }
+    let cluster = Cluster::start_limited("serve", "gateway.write_timeout = \"1s\"", Some(256));
+    let follower = (cluster.leader() + 1) % 3;
+    cluster.serves(follower);
+    let downloads = "GET /docs/swagger-ui-bundle.js HTTP/1.1\r\nhost: localhost\r\n\r\n".repeat(8);
+    let mut deaf = Vec::new();
+    for _ in 0..3 {
+        let forwarded = cluster.metric(follower, "helios_link_clients_total");
+        deaf.extend(crowd(&cluster.members[follower].web, 20, &downloads));
+        wait_for("they are forwarded", || {
+            (cluster.metric(follower, "helios_link_clients_total") >= forwarded + 20).then_some(())
+        });
+        // An eighth of 192 descriptors.
+        wait_for("24 are left", || (cluster.metric(follower, "helios_link_clients") <= 24).then_some(()));
+    }
 }

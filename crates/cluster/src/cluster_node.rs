@@ -18,12 +18,13 @@ use crate::error::ClusterError;
 use crate::node::RaftNode;
 use crate::options::{ClusterOptions, ReadConsistency};
 use crate::raft_types::{FEATURE_LEVEL, Member};
-use crate::relay::{Relay, Uplink};
+use crate::relay::Relay;
 use crate::rpc::NodeCall;
 use crate::server::{Forwarded, NodeServer, bind};
 use crate::tcp::Dialer;
 use crate::tls;
 use crate::transfer::TransferRequest;
+use crate::uplink::Uplink;
 use crate::wire::NodeResponse;
 
 /// Stack of the threads that execute requests: long keys and large commits need it. Unused stack
@@ -178,11 +179,7 @@ impl ClusterNode {
 
     /// Returns what takes clients to the leader.
     pub fn relay(&self) -> Relay {
-        Relay {
-            node: Arc::clone(&self.node),
-            dialer: self.dialer.for_clients(),
-            uplink: Arc::clone(&self.uplink),
-        }
+        Relay { node: Arc::clone(&self.node), dialer: self.dialer.clone(), uplink: Arc::clone(&self.uplink) }
     }
 }
 

@@ -7,8 +7,8 @@
 //! Reading order: `options`, `raft_types`, `log_storage`, `state_machine` (what the consensus works
 //! on), `wire`, `append_stream`, `network`, `handler` (between nodes), `node`, `lease`, `proposer`,
 //! `members`, `admission`, `admin`, `transfer`, `maintenance`, `clock_skew`, `disk_stall`,
-//! `statistics`; `tcp`, `server`, `relay`, `multiplex`, `departure`, `rpc`, `cluster_node` (sockets
-//! and threads).
+//! `statistics`; `tcp`, `server`, `relay`, `uplink`, `multiplex`, `departure`, `rpc`,
+//! `cluster_node` (sockets and threads).
 
 mod admin;
 mod admin_request;
@@ -45,6 +45,7 @@ mod statistics;
 mod tcp;
 mod tls;
 mod transfer;
+mod uplink;
 mod wire;
 
 pub use admin_request::AdminRequest;

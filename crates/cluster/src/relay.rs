@@ -13,25 +13,21 @@ use openraft::async_runtime::watch::WatchReceiver;
 use openraft::metrics::RaftServerMetrics;
 use store::Tenure;
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::sync::{Mutex, Semaphore, broadcast};
+use tokio::sync::broadcast;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_util::sync::CancellationToken;
 
 use crate::lease::LeaderLease;
-use crate::multiplex::{LinkDriver, MultiplexedLink, carry_to_leader};
 use crate::node::RaftNode;
 use crate::options::FollowerWrites;
 use crate::pipe;
-use crate::raft_types::{Member, RaftTypes};
-use crate::tcp::{Dialer, Stream, exchange};
+use crate::raft_types::RaftTypes;
+use crate::tcp::{Dialer, exchange};
+use crate::uplink::Uplink;
 use crate::wire::{ClientPort, Departure, NodeRequest, NodeResponse};
 
 /// How long a new client waits for a leader: an election takes about a second.
-const LEADER_WAIT: Duration = Duration::from_secs(5);
-
-/// Clients that a node takes to the leader at the same time. After a fail-over, all of them at once
-/// (a thundering herd) would delay the heartbeats until the next election.
-const DIALS_MAX: usize = 16;
+pub(crate) const LEADER_WAIT: Duration = Duration::from_secs(5);
 
 /// How long a node that stops waits for the leader to take note of it.
 const NOTICE_WAIT: Duration = Duration::from_secs(1);
@@ -40,9 +36,6 @@ const NOTICE_WAIT: Duration = Duration::from_secs(1);
 /// each leader.
 const RETRY_MIN: Duration = Duration::from_millis(4);
 const RETRY_MAX: Duration = Duration::from_millis(50);
-
-/// From this feature level on, each leader has links.
-const LINKS_LEVEL: u32 = 2;
 
 /// How often a follower makes sure that it has a link.
 const LINK_CHECK: Duration = Duration::from_millis(250);
@@ -56,29 +49,6 @@ pub struct Relay {
     pub(crate) node: Arc<RaftNode>,
     pub(crate) dialer: Dialer,
     pub(crate) uplink: Arc<Uplink>,
-}
-
-/// What all relays of a node share.
-#[derive(Debug)]
-pub(crate) struct Uplink {
-    /// Places for connections to the leader that are being opened.
-    dials: Semaphore,
-    /// The link for web clients, and the term in which it was opened. That of an earlier term is
-    /// about to end, also if the same node leads again.
-    link: Mutex<Option<(u64, LinkAttempt)>>,
-}
-
-#[derive(Debug)]
-enum LinkAttempt {
-    Opened(MultiplexedLink),
-    /// The version of the leader has no links. It is asked again after a while.
-    Refused(Instant),
-}
-
-impl Default for Uplink {
-    fn default() -> Self {
-        Self { dials: Semaphore::new(DIALS_MAX), link: Mutex::default() }
-    }
 }
 
 impl Debug for Relay {
@@ -127,8 +97,9 @@ impl Relay {
     pub async fn announce_departure(&self, window: Duration) -> bool {
         let urls = self.client_urls().await;
         let departure = Departure { node: self.node.id(), window_ms: window.as_millis() as u64, urls };
-        let ask =
-            async { exchange(&mut self.dial_leader().await?, &NodeRequest::Leaving(departure), &[]).await };
+        let ask = async {
+            exchange(&mut self.dial_leader(&self.dialer).await?, &NodeRequest::Leaving(departure), &[]).await
+        };
         matches!(timeout(NOTICE_WAIT, ask).await, Ok(Ok((NodeResponse::Done(heard), _))) if heard == true)
     }
 
@@ -186,7 +157,7 @@ impl Relay {
 
     /// Waits until the leader or the term changes. Returns how long connections to the former
     /// leader are kept.
-    fn leader_changed(&self) -> impl Future<Output = Duration> + Send + use<> {
+    pub(crate) fn leader_changed(&self) -> impl Future<Output = Duration> + Send + use<> {
         let (node, mut changes) = (Arc::clone(&self.node), self.node.raft.server_metrics());
         let leadership = |now: &RaftServerMetrics<RaftTypes>| (now.current_leader, now.vote.leader_id.term);
         let before @ (_, term) = leadership(&changes.borrow_watched());
@@ -226,8 +197,9 @@ impl Relay {
                 () = closing.cancelled() => Err(io::Error::other("this node stops")),
             };
             match connected {
-                Ok(leader) => {
+                Ok((leader, closed)) => {
                     tokio::select! {
+                        () = self.uplink.linger(closed, address) => {}
                         () = pipe::join(client, leader, closing.cancelled()) => {}
                         () = async { sleep(leader_changed.await).await } => {}
                         () = self.leader_lost() => {}
@@ -246,73 +218,5 @@ impl Relay {
                 }
             }
         }
-    }
-
-    /// Opens a connection to a port of the leader.
-    async fn connect(&self, client: SocketAddr, port: ClientPort) -> io::Result<Box<dyn Stream>> {
-        if self.node.is_frozen() {
-            return Err(io::Error::other("the disk of this node is stalled"));
-        }
-        // A removed node still reaches the leader, but `leader_lost` would end the connection.
-        if self.node.heard.lock().is_none_or(|last| last.elapsed() >= LEADER_WAIT) {
-            return Err(io::Error::other("the cluster has no leader that this node hears"));
-        }
-        let _place = self.uplink.dials.acquire().await.map_err(io::Error::other)?;
-        if port == ClientPort::Web
-            && let Some(link) = self.link().await?
-        {
-            return Ok(Box::new(link.open(client).await?));
-        }
-        let mut stream = self.dial_leader().await?;
-        match exchange(&mut stream, &NodeRequest::Client { address: client, port }, &[]).await?.0 {
-            NodeResponse::Done(_) => Ok(stream),
-            other => Err(io::Error::other(format!("the leader refused the client: {other:?}"))),
-        }
-    }
-
-    /// The link to the leader, which is opened if there is none. `None` if its version has no
-    /// links.
-    async fn link(&self) -> io::Result<Option<MultiplexedLink>> {
-        let mut known = self.uplink.link.lock().await;
-        let leader_changed = self.leader_changed();
-        let term = self.node.server_metrics().vote.leader_id.term;
-        let (leader, member) = self.leader()?;
-        match known.as_ref().filter(|(opened_in, _)| *opened_in == term).map(|(_, attempt)| attempt) {
-            Some(LinkAttempt::Opened(link)) if !link.is_broken() => return Ok(Some(link.clone())),
-            Some(LinkAttempt::Refused(at)) if at.elapsed() < LEADER_WAIT => return Ok(None),
-            _ => {}
-        }
-        let mut connection = self.dialer.connect(&member.address, Some(leader)).await?;
-        let request = NodeRequest::Link { via: self.node.id(), groups: true };
-        let asked = exchange(&mut connection, &request, &[]).await;
-        let Ok((NodeResponse::Done(id), _)) = asked else {
-            if self.node.level() >= LINKS_LEVEL {
-                return Err(io::Error::other("the leader did not open a link"));
-            }
-            *known = Some((term, LinkAttempt::Refused(Instant::now())));
-            return Ok(None);
-        };
-        let driver = LinkDriver::new(self.node.store().metrics().group(), |_, _| ());
-        let (link, dialer) = (driver.link(), self.dialer.clone());
-        tokio::spawn(async move {
-            let dial = || dialer.connect(&member.address, Some(leader));
-            let run = carry_to_leader(driver, (connection, id.as_u64()), dial);
-            tokio::select! {
-                ended = run => tracing::info!(error = ended.err().map(tracing::field::display), "the link to the leader has ended"),
-                () = async { sleep(leader_changed.await).await } => {}
-            }
-        });
-        *known = Some((term, LinkAttempt::Opened(link.clone())));
-        Ok(Some(link))
-    }
-
-    fn leader(&self) -> io::Result<(u64, Member)> {
-        let leader = self.node.leader().filter(|(id, _)| *id != self.node.id());
-        leader.ok_or_else(|| io::Error::other("the cluster has no leader"))
-    }
-
-    async fn dial_leader(&self) -> io::Result<Box<dyn Stream>> {
-        let (id, member) = self.leader()?;
-        self.dialer.connect(&member.address, Some(id)).await
     }
 }

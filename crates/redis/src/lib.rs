@@ -37,6 +37,6 @@ mod subscriptions;
 mod transaction;
 
 pub use channels::{ChannelTopics, Channels};
-pub use listen::{AtlasPort, AtlasSocket};
+pub use listen::{AtlasPort, AtlasSocket, TOO_MANY_CLIENTS};
 pub use options::AtlasOptions;
 pub use relay::{ClientRelay, ClientStream, Forwarding, PeerRequest};

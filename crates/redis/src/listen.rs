@@ -24,6 +24,9 @@ use listener::{ListenError, ListeningSocket};
 use plugins::Plugins;
 use store::{Keyspace, Store};
 
+/// The answer to a connection beyond the limit.
+pub const TOO_MANY_CLIENTS: &[u8] = b"-ERR max number of clients reached\r\n";
+
 const UNPROTECTED: &[u8] =
     b"-DENIED the leader of the cluster has no password: give all nodes the same atlas.password\r\n";
 
@@ -209,7 +212,7 @@ impl Worker {
                 {
                     Some(client) => Self::spawn(client, address, self.clone().serve(stream, address)),
                     // Does not block: a client that does not read the error sees the close.
-                    None => drop(stream.try_write(b"-ERR max number of clients reached\r\n")),
+                    None => drop(stream.try_write(TOO_MANY_CLIENTS)),
                 },
                 Err(error) => {
                     // Most likely out of file descriptors: other connections must end first.
@@ -221,14 +224,13 @@ impl Worker {
     }
 
     /// The node that forwards a client may have a password that this one lacks.
-    fn serve_forwarded(&self, mut stream: Box<dyn ClientStream>, address: SocketAddr) {
-        let Some(client) = self.admit() else { return };
+    fn serve_forwarded(&self, stream: Box<dyn ClientStream>, address: SocketAddr) {
+        let Some(client) = self.admit() else {
+            return drop(tokio::task::spawn_local(refuse(stream, TOO_MANY_CLIENTS)));
+        };
         match self.port.options.is_safe_for(address) {
             true => Self::spawn(client, address, self.connection(stream, address)),
-            false => Self::spawn(client, address, async move {
-                stream.write_all(UNPROTECTED).await?;
-                stream.shutdown().await
-            }),
+            false => Self::spawn(client, address, refuse(stream, UNPROTECTED)),
         }
     }
 
@@ -292,6 +294,11 @@ impl Worker {
             None => Ok(()),
         }
     }
+}
+
+async fn refuse(mut stream: Box<dyn ClientStream>, error: &[u8]) -> io::Result<()> {
+    stream.write_all(error).await?;
+    stream.shutdown().await
 }
 
 /// Counts a connection until it ends, however it ends.

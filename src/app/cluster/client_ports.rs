@@ -63,6 +63,10 @@ impl ClientPortListener {
                 }
             };
             let Some(place) = self.limit.admit().filter(|_| listener::leaves_descriptors(&stream)) else {
+                if self.port == ClientPort::Store {
+                    // Does not block: a client that does not read the error sees the close.
+                    drop(stream.try_write(redis::TOO_MANY_CLIENTS));
+                }
                 continue;
             };
             let (port, tls, to) = (self.port, tls.clone(), clients.clone());

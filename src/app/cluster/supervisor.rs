@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ::cluster::{ClientPort, ClusterNode, Forwarded, TransferRequest};
+use listener::client_descriptors;
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tokio_util::task::TaskTracker;
@@ -243,11 +244,13 @@ impl Supervisor {
         let (config, node, store) = (self.config.clone(), self.node.administrator(), self.node.store());
         ConnectionLimit::new(move || {
             let config = config.as_changed_since(node.started_ms(), &store);
+            let web = config.connections.max.saturating_add(config.gateway.http_connections_max);
+            // Only web clients share a link. The others take two descriptors each, and must leave
+            // some to them.
             match port {
-                ClientPort::Store => config.atlas.connections_max,
-                ClientPort::Web | ClientPort::Console => {
-                    config.connections.max.saturating_add(config.gateway.http_connections_max)
-                }
+                ClientPort::Web => web,
+                ClientPort::Store => config.atlas.connections_max.min(client_descriptors() / 4),
+                ClientPort::Console => web.min(client_descriptors() / 8),
             }
         })
     }

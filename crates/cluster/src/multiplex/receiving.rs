@@ -46,6 +46,14 @@ impl Multiplexer {
         Poll::Ready(Ok(()))
     }
 
+    /// Waits until the other end has closed the stream, whatever is still unread here.
+    pub(super) fn poll_closed(&mut self, id: StreamId, waker: &Waker) -> Poll<()> {
+        match self.streams.get_mut(&id) {
+            Some(stream) if stream.peer != PeerPhase::Closed => wait(&mut stream.close_watcher, waker),
+            _ => Poll::Ready(()),
+        }
+    }
+
     /// Handles a frame of the other end. Frames of a stream that was closed here may still arrive.
     pub(super) fn receive(&mut self, id: StreamId, frame: LinkFrame<'_>) -> io::Result<()> {
         if self.inbox.precedes(id, frame) {
@@ -113,6 +121,7 @@ impl Multiplexer {
         if let Some(stream) = self.streams.get_mut(&id) {
             stream.peer = stream.peer.max(phase);
             self.wakers.extend(stream.reader.take().into_iter().chain(stream.writer.take()));
+            self.wakers.extend(stream.close_watcher.take());
         }
     }
 }

@@ -86,6 +86,12 @@ impl LinkStream {
         self.link.with(|link| link.send(self.id, LinkFrame::Accept));
     }
 
+    /// Completes when the other node has closed the stream.
+    pub(crate) fn closed(&self) -> impl Future<Output = ()> + use<> {
+        let (link, id) = (self.link.clone(), self.id);
+        poll_fn(move |cx| link.with(|link| link.poll_closed(id, cx.waker())))
+    }
+
     pub(super) async fn accepted(self) -> io::Result<Self> {
         poll_fn(|cx| self.link.with(|link| link.poll_accepted(self.id, cx.waker()))).await?;
         Ok(self)

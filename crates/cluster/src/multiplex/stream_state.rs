@@ -33,6 +33,8 @@ pub(super) struct StreamState {
     pub(super) peer: PeerPhase,
     pub(super) reader: Option<Waker>,
     pub(super) writer: Option<Waker>,
+    /// Waits until the other end has closed the stream.
+    pub(super) close_watcher: Option<Waker>,
 }
 
 /// What the other end has said of a stream.

@@ -17,12 +17,13 @@
 //! # }
 //! ```
 //!
-//! A few threads accept connections and serve them; none takes a lock that another one holds.
-//! Reading order: `config`, `table` (routes); `client` (connections of clients), `http1`
-//! (messages), `forward` (a request on its way), `balance` (which backend), `upstream` (connections
-//! to backends); `health` (pure state machines, and the tasks that drive them); `proxy` (the
-//! handle).
+//! A few threads accept connections and serve them; no request takes a lock that they share.
+//! Reading order: `config`, `table` (routes); `admission`, `client` (connections of clients),
+//! `http1` (messages), `forward` (a request on its way), `balance` (which backend), `upstream`
+//! (connections to backends); `health` (pure state machines, and the tasks that drive them);
+//! `proxy` (the handle).
 
+mod admission;
 mod balance;
 mod body;
 mod caller;

@@ -287,7 +287,7 @@ impl Proxy {
         let shared = &self.shared;
         shared.closing.cancel();
         let limit = Instant::now() + shared.options.drain_timeout.get();
-        while shared.clients.load(std::sync::atomic::Ordering::Relaxed) > 0 && Instant::now() < limit {
+        while !shared.clients.is_empty() && Instant::now() < limit {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
         self.stop();

@@ -1,13 +1,13 @@
 //! What all threads of a proxy share.
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicUsize;
 
 use arc_swap::ArcSwap;
 use tokio_util::sync::CancellationToken;
 
 use base::Cidr;
 
+use crate::admission::OpenConnections;
 use crate::endpoint::Generation;
 use crate::metrics::{ProxyMetrics, RequestCounters};
 pub(crate) use crate::options::AccessLog;
@@ -23,8 +23,7 @@ pub(crate) struct ProxyShared {
     pub(crate) metrics: ProxyMetrics,
     /// Requests that no route matches, or that cannot be read.
     pub(crate) unrouted: RequestCounters,
-    /// Open connections of clients.
-    pub(crate) clients: AtomicUsize,
+    pub(crate) clients: OpenConnections,
     /// Cancelled when the first configuration was applied. Until then, connections wait.
     pub(crate) configured: CancellationToken,
     /// Cancelled when no new requests are accepted.
@@ -42,7 +41,7 @@ impl ProxyShared {
             generation: Generation::default(),
             unrouted: metrics.requests("", ""),
             metrics,
-            clients: AtomicUsize::new(0),
+            clients: OpenConnections::default(),
             configured: CancellationToken::new(),
             closing: CancellationToken::new(),
             ended: CancellationToken::new(),

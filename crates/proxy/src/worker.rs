@@ -3,7 +3,6 @@
 use std::io;
 use std::net::{SocketAddr, TcpListener as StdListener};
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use listener::CertificateStore;
@@ -12,6 +11,7 @@ use tokio::runtime::Builder;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::task::TaskTracker;
 
+use crate::admission::AdmittedConnection;
 use crate::client::{self, ClientPeer};
 use crate::io::ProxyTransport;
 use crate::shared::ProxyShared;
@@ -81,7 +81,7 @@ impl ProxyWorker {
             };
             match accepted {
                 Ok((stream, address)) => {
-                    let counted = Counted::new(&self.shared);
+                    let counted = AdmittedConnection::new(&self.shared, address.ip());
                     if let Some(counted) = counted.filter(|_| listener::leaves_descriptors(&stream)) {
                         let (worker, tls) = (Arc::clone(&self), tls.clone());
                         connections.spawn(async move {
@@ -121,30 +121,5 @@ impl ProxyWorker {
             }
         };
         client::serve(self, transport, peer).await;
-    }
-}
-
-/// Counts a connection until it ends, however it ends.
-struct Counted(Arc<ProxyShared>);
-
-impl Counted {
-    /// `None` if there are too many.
-    fn new(shared: &Arc<ProxyShared>) -> Option<Self> {
-        let counted = Self(Arc::clone(shared));
-        shared.metrics.clients.inc();
-        let before = shared.clients.fetch_add(1, Ordering::Relaxed);
-        // Each client may need a connection to a backend.
-        if before < shared.options.connections_max.min(listener::client_descriptors() / 2) {
-            return Some(counted);
-        }
-        shared.metrics.refused.inc();
-        None
-    }
-}
-
-impl Drop for Counted {
-    fn drop(&mut self) {
-        self.0.metrics.clients.dec();
-        self.0.clients.fetch_sub(1, Ordering::Relaxed);
     }
 }

@@ -6,6 +6,7 @@
 
 extern crate helios_proxy as proxy;
 
+mod admission;
 mod backend;
 mod balancing;
 mod chaos;

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use helios::client::{Client, ClientError, ClientOptions, Received, Resume, TokenPlacement};
 use helios::testing::MockStarling;
 use serde_json::{Value, json};
@@ -102,6 +103,23 @@ async fn a_session_survives_a_stop_in_order_with_everything() {
     assert_eq!(recovery["received"], json!(5), "in order, so both sides know what has come");
     let kept = peer.request("starling:get", &json!({"name": "cart"})).await.unwrap();
     assert_eq!(kept, json!({"value": [1]}));
+}
+
+#[tokio::test]
+async fn connected_sessions_survive_also_beyond_the_limit_of_disconnected_ones() {
+    let directory = tempfile::tempdir().unwrap();
+    let start = || Server::start_with(directory.path(), &[("HELIOS__SESSIONS__DISCONNECTED_MAX", "1")]);
+    let mut server = start();
+    let mut peers = join_all((0..3).map(|_| MockStarling::connect(&server.url))).await;
+    for is_killed in [true, false] {
+        let stop = async { if is_killed { server.kill() } else { server.stop().await } };
+        tokio::join!(stop, join_all(peers.iter_mut().map(gone)));
+        server = start();
+        for peer in &mut peers {
+            peer.set_url(&server.url);
+            assert_eq!(peer.resume().await.reason, None, "killed: {is_killed}");
+        }
+    }
 }
 
 #[tokio::test]

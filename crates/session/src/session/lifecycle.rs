@@ -12,6 +12,7 @@ use super::inbound_counter::ConnectionEpoch;
 use super::outbound::opcode_of;
 use super::state::SessionState;
 use super::state_machine::{Effect, LifecycleEvent};
+use crate::DrainPhase;
 use crate::link::{Link, WatchedFrame};
 use crate::recovery::{OpenedSession, ResumeOutcome, ResumeRefusal, SessionEndReason, SessionEvent};
 use protocol::{CloseCode, Codec, Outgoing, Payload, TOPIC_HELLO, TOPIC_RECOVERED};
@@ -202,7 +203,9 @@ impl Session {
         }
         state.drop_written(self.dialect);
         state.last_address = link.address().or(state.last_address);
-        let closed = LifecycleEvent::Closed { tokens: self.tokens.get(), full: self.too_many_wait() };
+        let is_restart = self.shared.drain_phase() != DrainPhase::Running || link.has_lost_forwarder();
+        let full = self.too_many_wait(is_restart);
+        let closed = LifecycleEvent::Closed { tokens: self.tokens.get(), full };
         let effects = self.step(&mut state, closed);
         state.events.push(SessionEvent::Disconnected { code, reason: link.close_reason() });
         self.pause_and_unlock(state);
@@ -228,14 +231,17 @@ impl Session {
     /// Starts to wait for a resume, for `sessions.disconnection_ttl`, unless there was a connection
     /// in this process. The session ends if too many wait.
     pub(crate) fn wait_for_resume(self: &Arc<Self>) {
-        let wait = LifecycleEvent::Wait { full: self.too_many_wait() };
+        let wait = LifecycleEvent::Wait { full: self.too_many_wait(true) };
         let effects = self.step(&mut self.state.lock(), wait);
         self.complete(effects);
     }
 
-    fn too_many_wait(&self) -> bool {
+    /// In a restart or a fail-over, all sessions that were connected wait too.
+    fn too_many_wait(&self, is_restart: bool) -> bool {
         let shared = &self.shared;
-        shared.session_metrics.disconnected.get() >= shared.session_options.disconnected_max as i64
+        let connected_max = if is_restart { shared.options.get().max } else { 0 };
+        let max = shared.session_options.disconnected_max.saturating_add(connected_max);
+        usize::try_from(shared.session_metrics.disconnected.get()).is_ok_and(|waiting| waiting >= max)
     }
 
     /// Ends the session if it was not resumed since the disconnect with this number.

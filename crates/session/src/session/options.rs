@@ -12,7 +12,8 @@ use base::{ByteSize, DurationOption};
 pub struct SessionOptions {
     /// How long a disconnected session waits for its client to resume it.
     pub disconnection_ttl: DurationOption,
-    /// Maximum number of disconnected sessions. Further ones end when their connection is lost.
+    /// Maximum number of disconnected sessions. Further ones end when their connection is lost,
+    /// unless that is because the server restarts or a node of the cluster is lost.
     pub disconnected_max: usize,
     /// Replay buffer: maximum number of sent messages that a session keeps for a resume.
     pub buffer_messages_max: usize,

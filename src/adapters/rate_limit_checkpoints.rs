@@ -63,10 +63,10 @@ impl RateLimitCheckpoints {
             let value = Value::json(serde_json::to_vec(&state).unwrap_or_default());
             Command::Set { key: key.into(), value, condition: Condition::Always, expiry }
         };
-        let mut commands: Vec<Command> =
-            self.limits.changed().into_iter().filter(fits).map(command).collect();
-        while !commands.is_empty() {
-            let rest = commands.split_off(commands.len().min(COMMIT_MAX));
+        let all: Vec<Command> = self.limits.changed().into_iter().filter(fits).map(command).collect();
+        let mut rest = all.into_iter();
+        while rest.len() > 0 {
+            let commands = rest.by_ref().take(COMMIT_MAX).collect();
             let commit = AtomicCommit { commands, ..AtomicCommit::default() };
             let problem = match self.store.commit(commit).await {
                 Ok(CommitOutcome::Refused { refusal, .. }) => Some(refusal.to_string()),
@@ -78,7 +78,6 @@ impl RateLimitCheckpoints {
                 self.limits.mark_all_changed();
                 return;
             }
-            commands = rest;
         }
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! A change of an account finds its sessions at once, and one timer serves all expiries.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -21,7 +21,8 @@ pub(super) struct AccountSessions(Mutex<Inner>);
 
 #[derive(Debug, Default)]
 struct Inner {
-    users: HashMap<UserId, Vec<StarlingId>, RandomState>,
+    /// A fleet of devices may share one account.
+    users: HashMap<UserId, HashSet<StarlingId, RandomState>, RandomState>,
     /// The next step for a session whose token expires, by time.
     expiries: BTreeMap<(u64, StarlingId), ExpiryStep>,
 }
@@ -43,7 +44,7 @@ impl AccountSessions {
     pub(super) fn enter(&self, session: StarlingId, principal: &Principal) {
         let Some(account) = principal.account() else { return };
         let mut inner = self.0.lock();
-        inner.users.entry(account.user).or_default().push(session);
+        inner.users.entry(account.user).or_default().insert(session);
         if let Some(at) = account.proof.expires_at() {
             inner.expiries.insert((at, session), ExpiryStep::Warn);
         }
@@ -54,7 +55,7 @@ impl AccountSessions {
         let Some(account) = principal.account() else { return };
         let mut inner = self.0.lock();
         if let Some(sessions) = inner.users.get_mut(&account.user) {
-            sessions.retain(|known| *known != session);
+            sessions.remove(&session);
             if sessions.is_empty() {
                 inner.users.remove(&account.user);
             }
@@ -66,7 +67,7 @@ impl AccountSessions {
     }
 
     fn of_user(&self, user: UserId) -> Vec<StarlingId> {
-        self.0.lock().users.get(&user).cloned().unwrap_or_default()
+        self.0.lock().users.get(&user).into_iter().flatten().copied().collect()
     }
 
     fn all(&self) -> Vec<StarlingId> {

@@ -1,6 +1,8 @@
 //! Hashes passwords with bcrypt on dedicated threads of low priority, so that a burst of logins
-//! does not slow down sockets. The queue is bounded, and work whose caller has gone is skipped.
+//! does not slow down sockets. Work whose caller has gone is skipped.
 
+use std::net::IpAddr;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::thread;
 
@@ -8,7 +10,9 @@ use parking_lot::{Condvar, Mutex};
 use thiserror::Error;
 use tokio::sync::oneshot;
 
+use super::hash_queue::{HashJob, HashQueue};
 use super::validation::normalize_password;
+use crate::audit::AuditCaller;
 
 /// Why a password was not hashed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Error)]
@@ -23,7 +27,11 @@ pub(super) enum HashError {
 
 /// The pool of threads that hash passwords. Clones share it; the threads end with the last clone.
 #[derive(Clone, Debug)]
-pub(super) struct PasswordHasher(Arc<Handle>);
+pub(super) struct PasswordHasher {
+    pool: Arc<Handle>,
+    /// The network of the caller, which has a share of the queue.
+    network: Option<IpAddr>,
+}
 
 #[derive(Debug)]
 struct Handle {
@@ -42,14 +50,8 @@ struct Shared {
 
 #[derive(Default)]
 struct State {
-    work: std::collections::VecDeque<HashJob>,
-    limit: usize,
+    work: HashQueue,
     closed: bool,
-}
-
-struct HashJob {
-    run: Box<dyn FnOnce() + Send>,
-    is_wanted: Box<dyn Fn() -> bool + Send>,
 }
 
 impl std::fmt::Debug for Shared {
@@ -80,7 +82,7 @@ impl PasswordHasher {
         let half = || thread::available_parallelism().map_or(1, |all| all.get().div_ceil(2));
         let threads = if threads == 0 { half() } else { threads };
         let shared = Arc::new(Shared::default());
-        shared.state.lock().limit = limit;
+        shared.state.lock().work.limit = limit;
         for number in 0..threads {
             let shared = Arc::clone(&shared);
             let builder = thread::Builder::new().name(format!("passwords-{number}"));
@@ -88,12 +90,17 @@ impl PasswordHasher {
         }
         // Salt and digest are zeros. To compute a hash would delay each start and fail-over.
         let decoy = format!("$2b${cost:02}${}", ".".repeat(53));
-        Ok(Self(Arc::new(Handle { shared, cost, decoy })))
+        Ok(Self { pool: Arc::new(Handle { shared, cost, decoy }), network: None })
+    }
+
+    /// Returns a handle whose work counts against the share of a caller.
+    pub(super) fn for_caller(&self, caller: &AuditCaller) -> Self {
+        Self { pool: Arc::clone(&self.pool), network: caller.address.map(base::network) }
     }
 
     /// Hashes a password.
     pub(super) async fn hash(&self, password: String) -> Result<String, HashError> {
-        let (cost, password) = (self.0.cost, normalize_password(&password));
+        let (cost, password) = (self.pool.cost, normalize_password(&password));
         if password.len() > PASSWORD_MAX {
             return Err(HashError::Failed);
         }
@@ -107,7 +114,7 @@ impl PasswordHasher {
         hash: Option<String>,
     ) -> Result<PasswordMatch, HashError> {
         let there = hash.is_some();
-        let hash = hash.unwrap_or_else(|| self.0.decoy.clone());
+        let hash = hash.unwrap_or_else(|| self.pool.decoy.clone());
         let (weak, missing) = (self.is_weak(&hash), self.missing_costs(&hash));
         let fits = self.run(move || {
             // A password that is too long for bcrypt never matches, even if its beginning does.
@@ -134,12 +141,12 @@ impl PasswordHasher {
 
     /// Whether a hash was made with a lower cost than the current one.
     fn is_weak(&self, hash: &str) -> bool {
-        cost_of(hash).is_none_or(|cost| cost < self.0.cost)
+        cost_of(hash).is_none_or(|cost| cost < self.pool.cost)
     }
 
     /// The costs from that of a hash up to the current one: the work that verifying the hash saves.
     fn missing_costs(&self, hash: &str) -> std::ops::Range<u32> {
-        cost_of(hash).unwrap_or(self.0.cost)..self.0.cost
+        cost_of(hash).unwrap_or(self.pool.cost)..self.pool.cost
     }
 
     async fn run<T: Send + 'static>(
@@ -151,14 +158,20 @@ impl PasswordHasher {
         let wanted = Arc::clone(&answer);
         let is_wanted = move || wanted.lock().as_ref().is_some_and(|answer| !answer.is_closed());
         let run = move || {
-            let given = work();
+            // A panic in the library fails one login, not all later ones.
+            let given = catch_unwind(AssertUnwindSafe(work)).map_err(|_| {
+                tracing::error!("bcrypt panicked while hashing a password");
+                HashError::Failed
+            });
             if let Some(answer) = answer.lock().take() {
                 // The caller may have stopped waiting.
                 let _ = answer.send(given);
             }
         };
-        self.0.shared.push(HashJob { run: Box::new(run), is_wanted: Box::new(is_wanted) })?;
-        answered.await.map_err(|_| HashError::Failed)
+        let network = self.network;
+        self.pool.shared.push(HashJob { network, run: Box::new(run), is_wanted: Box::new(is_wanted) });
+        // A full queue drops work.
+        answered.await.unwrap_or(Err(HashError::Busy))
     }
 }
 
@@ -168,18 +181,9 @@ fn cost_of(hash: &str) -> Option<u32> {
 }
 
 impl Shared {
-    fn push(&self, work: HashJob) -> Result<(), HashError> {
-        let mut state = self.state.lock();
-        if state.work.len() >= state.limit {
-            state.work.retain(|work| (work.is_wanted)());
-        }
-        if state.work.len() >= state.limit {
-            return Err(HashError::Busy);
-        }
-        state.work.push_back(work);
-        drop(state);
+    fn push(&self, work: HashJob) {
+        self.state.lock().work.push(work);
         self.more.notify_one();
-        Ok(())
     }
 
     /// Waits for the next work; `None` once the pool is closed.
@@ -189,7 +193,7 @@ impl Shared {
             if state.closed {
                 return None;
             }
-            if let Some(work) = state.work.pop_front() {
+            if let Some(work) = state.work.pop() {
                 return Some(work);
             }
             self.more.wait(&mut state);
@@ -206,11 +210,7 @@ fn serve(shared: &Shared) {
     }
     while let Some(work) = shared.next() {
         if (work.is_wanted)() {
-            // A panic in the library fails one login, not all later ones.
-            let done = std::panic::catch_unwind(std::panic::AssertUnwindSafe(work.run));
-            if done.is_err() {
-                tracing::error!("bcrypt panicked while hashing a password");
-            }
+            (work.run)();
         }
     }
 }
@@ -229,8 +229,8 @@ mod tests {
     #[test]
     fn the_decoy_is_verified_like_any_hash_of_its_cost() {
         let hasher = PasswordHasher::start(1, 1, 5).unwrap();
-        assert!(!bcrypt::verify("any password", &hasher.0.decoy).unwrap());
-        assert_eq!(cost_of(&hasher.0.decoy), Some(5));
+        assert!(!bcrypt::verify("any password", &hasher.pool.decoy).unwrap());
+        assert_eq!(cost_of(&hasher.pool.decoy), Some(5));
     }
 
     #[tokio::test]

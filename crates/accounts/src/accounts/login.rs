@@ -80,7 +80,7 @@ impl Accounts {
         }
         // Checked before the password is hashed, which takes time, and again in the commit.
         self.check_new(&self.view(), &name, &roles)?;
-        let password_hash = self.0.hasher.hash(password).await?;
+        let password_hash = self.0.hasher.for_caller(caller).hash(password).await?;
         let user = User {
             id: UserId::generate(),
             username: name,
@@ -173,7 +173,7 @@ impl Accounts {
             return Err(AccountError::Invalid("newPassword", problem.to_owned()));
         }
         let checked = self.check_password(caller, "user.password", &name, current).await?;
-        let password_hash = self.0.hasher.hash(new.to_owned()).await?;
+        let password_hash = self.0.hasher.for_caller(caller).hash(new.to_owned()).await?;
         self.change(caller, move |me, view| {
             let mut user = me.reload_user(view, &checked)?;
             user.password_hash = password_hash;
@@ -205,10 +205,11 @@ impl Accounts {
         let attempt = self.0.throttle.attempt(&fold_name(name), caller.address, known, self.now_ms())?;
         let user = self.user_by_name(name)?;
         let hash = user.as_ref().map(|user| user.password_hash.clone());
-        let verified = self.0.hasher.verify(password.to_owned(), hash).await.inspect_err(|_| {
-            // The password was not verified, so the attempt does not count.
-            self.0.throttle.forgive(&attempt);
-        })?;
+        let verified =
+            self.0.hasher.for_caller(caller).verify(password.to_owned(), hash).await.inspect_err(|_| {
+                // The password was not verified, so the attempt does not count.
+                self.0.throttle.forgive(&attempt);
+            })?;
         let user = match user {
             Some(user) if verified != PasswordMatch::Wrong && !user.disabled => user,
             other => {
@@ -222,15 +223,20 @@ impl Accounts {
         };
         self.0.throttle.forgive(&attempt);
         match verified {
-            PasswordMatch::Outdated => self.rehash_password(&user, password).await,
+            PasswordMatch::Outdated => self.rehash_password(caller, &user, password).await,
             _ => Ok(user),
         }
     }
 
     /// Hashes a password again, because its hash has a lower cost than the current one or is not
     /// normalized.
-    async fn rehash_password(&self, user: &User, password: &str) -> Result<User, AccountError> {
-        let password_hash = self.0.hasher.hash(password.to_owned()).await?;
+    async fn rehash_password(
+        &self,
+        caller: &AuditCaller,
+        user: &User,
+        password: &str,
+    ) -> Result<User, AccountError> {
+        let password_hash = self.0.hasher.for_caller(caller).hash(password.to_owned()).await?;
         let (server, user) = (AuditCaller::server(), user.clone());
         let strengthened = self.change(&server, move |me, view| {
             // Unless it has changed meanwhile.

@@ -12,6 +12,7 @@ mod authorization;
 mod changes;
 mod error;
 mod explain;
+mod hash_queue;
 mod hasher;
 mod keys;
 mod known_networks;

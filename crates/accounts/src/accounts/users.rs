@@ -174,7 +174,7 @@ impl Accounts {
             if let Some(problem) = password_problem(password, &user.username) {
                 return Err(AccountError::Invalid("password", problem.to_owned()));
             }
-            hash = Some(self.0.hasher.hash(password.to_owned()).await?);
+            hash = Some(self.0.hasher.for_caller(caller).hash(password.to_owned()).await?);
         }
         self.change(caller, move |me, view| {
             let mut user = me.user_in(view, id)?;

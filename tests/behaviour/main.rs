@@ -94,6 +94,7 @@ mod rest;
 mod restart_state;
 mod restarts;
 mod reverse_proxy;
+mod second_user;
 mod secrets;
 mod server_events;
 mod sessions;

@@ -103,9 +103,9 @@ impl Plugins {
             return Err(PluginRefusal { plugin: slot.name().to_owned(), reason });
         }
         for slot in slots.iter().filter(|slot| slot.does(Permission::Commands)) {
-            let (asked, manifest) = (command.clone(), slot.manifest());
+            let manifest = slot.manifest();
             let refuse = |reason: String| PluginRefusal { plugin: manifest.name.clone(), reason };
-            match slot.call(manifest.decision_timeout_ms, move |plugin| plugin.before_command(&asked)).await {
+            match slot.decide(command.clone()).await {
                 Ok(Verdict::Allow) => {}
                 Ok(Verdict::Refuse(reason)) => {
                     slot.refused();
@@ -153,8 +153,7 @@ impl Plugins {
         let mut reviews = Vec::new();
         for slot in self.slots().iter().filter(|slot| slot.does(Permission::Hypotheses)) {
             let asked = hypothesis.clone();
-            let found =
-                slot.call(slot.manifest().call_timeout_ms, move |plugin| plugin.validate(&asked)).await;
+            let found = slot.request(move |plugin| plugin.validate(&asked)).await;
             let error = found.as_ref().err().map(ToString::to_string);
             reviews.push(PluginReview {
                 plugin: slot.name().to_owned(),
@@ -185,8 +184,7 @@ impl Plugins {
             Some((slot, about.clone()))
         })?;
         let name = about.name.clone();
-        let written =
-            slot.call(slot.manifest().call_timeout_ms, move |plugin| plugin.export(&name, &report)).await;
+        let written = slot.request(move |plugin| plugin.export(&name, &report)).await;
         Some(written.map(|bytes| (about, bytes)))
     }
 }

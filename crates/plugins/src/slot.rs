@@ -10,13 +10,18 @@ use serde_json::Value as Json;
 use tokio::sync::{Semaphore, mpsc};
 
 use crate::breaker::Breaker;
+use crate::command::StoreCommand;
 use crate::manifest::{Manifest, Permission};
 use crate::metrics::PluginMetrics;
-use crate::plugin::{Plugin, PluginError, PluginEvent};
+use crate::plugin::{Plugin, PluginError, PluginEvent, Verdict};
 use crate::status::{PluginState, PluginStats, PluginStatus};
 
 /// Calls of a plugin that run at the same time, each on a thread of its own.
 const CALLS_MAX: usize = 4;
+
+/// How many of them may examine hypotheses or write reports. One more is for events, and the rest
+/// for decisions.
+const REQUESTS_MAX: usize = 2;
 
 /// Events that may wait for a plugin. Further ones are dropped and counted.
 const EVENTS_MAX: usize = 1_024;
@@ -34,9 +39,12 @@ pub(crate) enum PluginOrigin {
 pub(crate) struct PluginSlot {
     pub(crate) plugin: Arc<dyn Plugin>,
     pub(crate) origin: PluginOrigin,
-    pub(crate) breaker: Breaker,
+    /// Decisions have a circuit breaker of their own: a report that fails must not suspend them.
+    decision_breaker: Breaker,
+    breaker: Breaker,
     state: Mutex<SlotState>,
     threads: Arc<Semaphore>,
+    requests: Arc<Semaphore>,
     counts: Counts,
     metrics: Arc<PluginMetrics>,
 }
@@ -69,9 +77,11 @@ impl PluginSlot {
         Arc::new(Self {
             plugin,
             origin,
+            decision_breaker: Breaker::default(),
             breaker: Breaker::default(),
             state: Mutex::default(),
             threads: Arc::new(Semaphore::new(CALLS_MAX)),
+            requests: Arc::new(Semaphore::new(REQUESTS_MAX)),
             counts: Counts::default(),
             metrics: Arc::clone(metrics),
         })
@@ -112,6 +122,7 @@ impl PluginSlot {
         let configured = if enabled { self.plugin.configure(&settings) } else { Ok(()) };
         let mut state = self.state.lock();
         if state.enabled != enabled || state.settings != settings {
+            self.decision_breaker.reset();
             self.breaker.reset();
         }
         let problem = granted.and(configured).err().filter(|_| enabled);
@@ -128,13 +139,20 @@ impl PluginSlot {
         }
     }
 
+    /// Asks for the decision about a command.
+    pub(crate) async fn decide(self: &Arc<Self>, command: StoreCommand) -> Result<Verdict, PluginError> {
+        let within_ms = self.manifest().decision_timeout_ms;
+        self.call(&self.decision_breaker, within_ms, move |plugin| plugin.before_command(&command)).await
+    }
+
     /// Makes a call, within its time and with a panic as a failure.
-    pub(crate) async fn call<T: Send + 'static>(
+    async fn call<T: Send + 'static>(
         self: &Arc<Self>,
+        breaker: &Breaker,
         within_ms: u64,
         run: impl FnOnce(&dyn Plugin) -> Result<T, PluginError> + Send + 'static,
     ) -> Result<T, PluginError> {
-        if !self.breaker.allows() {
+        if !breaker.allows() {
             return Err(PluginError::Suspended);
         }
         let began = Instant::now();
@@ -162,15 +180,33 @@ impl PluginSlot {
             let patience = Duration::from_millis(within_ms + 50);
             tokio::time::timeout(patience, working).await.unwrap_or(Err(PluginError::TimedOut(within_ms)))
         };
+        breaker.record(ended.is_ok());
         self.record(began, ended.as_ref().err());
         ended
+    }
+
+    /// Makes a long call that a user has requested. It waits for its turn outside the circuit
+    /// breaker and leaves threads free (a bulkhead), so that no flood of them fails decisions.
+    pub(crate) async fn request<T: Send + 'static>(
+        self: &Arc<Self>,
+        run: impl FnOnce(&dyn Plugin) -> Result<T, PluginError> + Send + 'static,
+    ) -> Result<T, PluginError> {
+        let within_ms = self.manifest().call_timeout_ms;
+        let turn = Arc::clone(&self.requests).acquire_owned();
+        let turn = tokio::time::timeout(Duration::from_millis(within_ms), turn).await;
+        let turn = turn.map_err(|_| PluginError::TimedOut(within_ms))?;
+        let run = move |plugin: &dyn Plugin| {
+            // Held until the work has ended, even if the caller is gone.
+            let _turn = turn;
+            run(plugin)
+        };
+        self.call(&self.breaker, within_ms, run).await
     }
 
     fn record(&self, began: Instant, error: Option<&PluginError>) {
         let took = began.elapsed();
         self.counts.calls.fetch_add(1, Ordering::Relaxed);
         self.counts.took_us.fetch_add(u64::try_from(took.as_micros()).unwrap_or(u64::MAX), Ordering::Relaxed);
-        self.breaker.record(error.is_none());
         let outcome = if error.is_none() { "ok" } else { "error" };
         self.metrics.calls.with_label_values(&[self.name(), outcome]).inc();
         self.metrics.duration.with_label_values(&[self.name()]).observe(took.as_secs_f64());
@@ -202,7 +238,7 @@ impl PluginSlot {
         while let Some(event) = events.recv().await {
             let within = self.manifest().call_timeout_ms;
             // Failures are counted and logged.
-            drop(self.call(within, move |plugin| plugin.on_event(&event)).await);
+            drop(self.call(&self.breaker, within, move |plugin| plugin.on_event(&event)).await);
         }
     }
 
@@ -221,7 +257,9 @@ impl PluginSlot {
             state: match (&state.problem, state.enabled) {
                 (Some(_), _) => PluginState::Failed,
                 (None, false) => PluginState::Disabled,
-                (None, true) if self.breaker.is_open() => PluginState::Suspended,
+                (None, true) if self.breaker.is_open() || self.decision_breaker.is_open() => {
+                    PluginState::Suspended
+                }
                 (None, true) => PluginState::Running,
             },
             problem: state.problem.clone(),

@@ -201,13 +201,14 @@ async fn a_result_cannot_be_forged() {
         "request": { "algorithm": "greedy", "instance": "qap-grid-25" },
         "budget": { "timeMs": 1 }, "objective": 1,
     });
-    let forged = json!({ "type": "research.run", "payload": payload, "maxAttempts": 1 });
-    let id = peer.request("jobs:enqueue", &forged).await.unwrap()["id"].clone();
-    let job = found("the job is refused", async || {
-        let job = peer.request("jobs:get", &json!({ "id": id })).await.unwrap();
-        job["completedAt"].is_u64().then_some(job)
-    });
-    assert!(text(&job.await["error"]).contains("research:run"));
+    for kind in ["research.run", "research.study", "research.export", "research.webhook"] {
+        let job = json!({ "type": kind, "payload": payload, "priority": 100 });
+        let schedule = json!({ "name": "forged", "cron": "* * * * *", "type": kind });
+        for (method, forged) in [("jobs:enqueue", job), ("jobs:schedule", schedule)] {
+            let error = peer.request(method, &forged).await.unwrap_err();
+            assert!(format!("{error:?}").contains("is reserved"), "{error:?}");
+        }
+    }
     assert_eq!(peer.request("research:runs", &Value::Null).await.unwrap()["total"], 0);
 }
 

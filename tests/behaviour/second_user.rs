@@ -3,12 +3,14 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use helios::client::{Client, ClientError};
 use helios::identity::Principal;
 use helios::plugins::{Manifest, Permission, Plugin, PluginError, PluginFinding};
 use helios::testing::TestServer;
 use serde_json::{Value, json};
 
-use crate::wait::until;
+use crate::accounts::{admin, logged_in, peer_of, refused, server_with, text};
+use crate::wait::{found, until};
 
 /// A plugin whose examinations take as long as the test holds its gate, and then fail.
 #[derive(Debug)]
@@ -63,4 +65,54 @@ async fn a_plugin_decides_about_commands_during_a_flood_of_examinations() {
         bob.request("research:examine", &claim).await.unwrap();
     }
     bob.request("kv:set", &json!({ "key": "a", "value": 0 })).await.unwrap();
+}
+
+async fn users(server: &TestServer) -> (Client, Client) {
+    let user = async |name| peer_of(server, &text(&logged_in(server, name).await["accessToken"])).await;
+    (user("ann").await, user("bob").await)
+}
+
+/// Repeats a request until it exceeds a quota, and returns the answers before that.
+async fn fill(peer: &mut Client, method: &str, payload: impl Fn(usize) -> Value) -> Vec<Value> {
+    let mut answers = Vec::new();
+    loop {
+        match peer.request(method, &payload(answers.len())).await {
+            Ok(answer) if answers.len() < 2_000 => answers.push(answer),
+            Err(ClientError::Failed(failure)) if failure.code == "QUOTA_EXCEEDED" => return answers,
+            other => panic!("after {} requests: {other:?}", answers.len()),
+        }
+    }
+}
+
+/// Pauses or continues the jobs of a type.
+async fn pause(server: &TestServer, kind: &str, paused: bool) {
+    let mut root = peer_of(server, &admin(server).await).await;
+    root.request("jobs:pause", &json!({ "type": kind, "paused": paused })).await.unwrap();
+}
+
+#[tokio::test]
+async fn the_runs_of_two_users_take_turns() {
+    let server = server_with(|config| config.jobs.everyone = false);
+    let (mut ann, mut bob) = users(&server).await;
+    pause(&server, "research.run", true).await;
+    let run =
+        json!({ "algorithm": "greedy", "instance": "qap-grid-25", "runs": 1, "budget": { "timeMs": 1 } });
+    for _ in 0..5 {
+        ann.request("research:run", &run).await.unwrap();
+    }
+    for _ in 0..2 {
+        bob.request("research:run", &run).await.unwrap();
+    }
+    let job = json!({ "id": ann.request("research:run", &run).await.unwrap()["job"] });
+    ann.request("jobs:cancel", &job).await.unwrap();
+    assert!(refused(&mut ann, "jobs:retry", job).await.1.to_string().contains("is reserved"));
+    pause(&server, "research.run", false).await;
+    let runs = found("all have run", async || {
+        let page = bob.request("research:runs", &Value::Null).await.unwrap();
+        (page["total"] == 7).then_some(page)
+    });
+    let runs = runs.await;
+    let oldest_first: Vec<_> =
+        runs["runs"].as_array().unwrap().iter().rev().map(|run| text(&run["by"])).collect();
+    assert_eq!(oldest_first, ["ann", "ann", "bob", "ann", "bob", "ann", "ann"]);
 }

@@ -21,6 +21,9 @@ pub struct NewJob {
     pub payload: Box<RawValue>,
     /// The priority, from -100 to 100; higher ones come first.
     pub priority: i64,
+    /// Jobs of one type and priority take turns by this key, such as a user (fair queueing), so
+    /// that the backlog of one key does not delay the others.
+    pub fairness_key: Option<String>,
     /// The highest number of attempts.
     pub max_attempts: Option<u32>,
     /// The visibility timeout: seconds that a lease lasts.
@@ -92,6 +95,7 @@ impl NewJob {
             kind,
             payload,
             priority: 0,
+            fairness_key: None,
             max_attempts: None,
             visibility_timeout: None,
             timeout: None,
@@ -223,6 +227,7 @@ impl JobStep<'_> {
 
     fn build_job(&mut self, id: JobId, new: NewJob) -> Job {
         let options = self.options;
+        let order = self.next_order(&new);
         let payload = match new.payload.get().len() > PAYLOAD_INSIDE_MAX {
             true => {
                 let value = Value::json(new.payload.get().as_bytes());
@@ -264,7 +269,7 @@ impl JobStep<'_> {
             history: Vec::new(),
             log: Vec::new(),
             sequence: 0,
-            order: self.view.revision() + 1,
+            order,
             kind: new.kind,
             lease: None,
         }

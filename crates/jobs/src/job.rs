@@ -198,7 +198,8 @@ pub struct Job {
     /// Counts the changes of the status: of two reports of a job, the one with the higher number is
     /// newer.
     pub sequence: u64,
-    /// The position among all jobs: the revision of the commit that enqueued it.
+    /// The position among all jobs: the revision of the commit that enqueued it, or less by fair
+    /// queueing.
     pub(super) order: u64,
     /// The last lease.
     #[serde(default, skip_serializing_if = "Option::is_none")]

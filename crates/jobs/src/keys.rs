@@ -11,6 +11,7 @@
 //! | `queue:{done, failed, dlq or cancelled}:{type}/{time}{id}` | index: finished at that time |
 //! | `queue:share:{subject}` | the number of waiting jobs of this owner |
 //! | `queue:waiting:{length}:{subject}:{id}` | index: a waiting job that versions up to 0.2.0 have written, which that number lacks |
+//! | `queue:turn:{type}/{fairness key}` | the order of the last job with that key; expires |
 //! | `queue:paused:{type}` | empty: no job of this type is leased |
 //! | `queue:rate:{type}/{time}` | the leases in the slice of a rate limit that ends then; expires |
 //! | `queue:schedule:{name}` | a schedule, JSON |
@@ -118,11 +119,21 @@ pub(super) fn families(status: Status) -> &'static [&'static str] {
 }
 
 pub(super) fn ready(job: &Job) -> String {
-    let before = (100 - i16::from(job.priority)).max(0) as u64;
-    let mut key = type_prefix(READY, &job.kind);
-    digits(&mut key, before, 3);
+    let mut key = ready_prefix(&job.kind, job.priority.into());
     digits(&mut key, job.order, TIME_LEN);
     with_id(key, job.id)
+}
+
+/// The prefix of the ready jobs of one type and priority.
+pub(super) fn ready_prefix(kind: &JobType, priority: i64) -> String {
+    let mut key = type_prefix(READY, kind);
+    digits(&mut key, (100 - priority).max(0) as u64, 3);
+    key
+}
+
+/// The key of the order of the last job with this fairness key.
+pub(super) fn turn(kind: &JobType, fairness_key: &str) -> String {
+    format!("queue:turn:{kind}/{fairness_key}")
 }
 
 pub(super) fn timed(family: &str, job: &Job, at: u64) -> String {

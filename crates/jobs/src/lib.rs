@@ -11,7 +11,7 @@
 //! In reading order: `ids`, `job` and `keys` define the data. `step` is one transition of the state
 //! machine and pure; `enqueue`, `lease`, `ack`, `manage`, `tick` and `schedule` are its operations.
 //! `heads` and `waiting_lists` find the next job among many types; `shares` counts those of each
-//! owner. `reads` has the queries.
+//! owner, and `fairness` lets them take turns. `reads` has the queries.
 //! `worker_registry`, `worker_session` and `dispatcher` deliver leases to workers, `ack_and_lease`
 //! leases the next jobs together with an acknowledgement, `maintenance` runs the timers, `worker`
 //! runs handlers in this process, `progress` reports how far running jobs are.
@@ -23,6 +23,7 @@ mod dispatcher;
 mod enqueue;
 mod error;
 mod events;
+mod fairness;
 mod heads;
 mod ids;
 mod job;

@@ -31,6 +31,11 @@ impl Actor {
         self.is_admin || self.subject.as_ref() == owner
     }
 
+    /// The key by which its jobs take turns with those of others. Anonymous callers share one.
+    pub(crate) fn fairness_key(&self) -> Option<String> {
+        Some(self.subject.clone().unwrap_or_default())
+    }
+
     /// Its subject, for what belongs to a user.
     ///
     /// # Errors

@@ -78,6 +78,9 @@ use plugins::{Permission, Plugins};
 use store::Store;
 use universes::Universes;
 
+/// The types of the jobs of the workspace. Nobody else may enqueue them.
+pub const JOB_TYPES: [&str; 4] = [RUN_JOB, STUDY_JOB, EXPORT_JOB, DELIVERY_JOB];
+
 /// The research workspace of a server. Clones share it.
 #[derive(Clone, Debug)]
 pub struct Research {

@@ -100,8 +100,22 @@ pub(crate) fn newest<T>(view: &View, prefix: &str, offset: usize, limit: usize) 
 }
 
 /// The index of the records that a user has created, to bound them.
-fn created_by<T: Record>(owner: Option<&str>) -> String {
+pub(crate) fn created_by<T: Record>(owner: Option<&str>) -> String {
     index(&format!("{}-by", T::KIND), &name(owner.unwrap_or_default()))
+}
+
+/// Checks that a user may add to an index of their own, which has room for `max` of `what`.
+/// Administrators have no limit.
+pub(crate) fn check_share(
+    view: &View,
+    actor: &Actor,
+    index: &str,
+    (max, what): (usize, &str),
+) -> Result<(), ResearchError> {
+    match view.count(index.as_bytes()) >= max && !actor.is_admin {
+        true => Err(ResearchError::Full(format!("you have {max} {what}, which is the limit for one user"))),
+        false => Ok(()),
+    }
 }
 
 /// The command that no longer counts a record.

@@ -7,12 +7,13 @@ use super::ownership::owner_of;
 use super::{JobDeps, batch};
 use crate::api::{JobEnqueued, JobsEnqueueEachParams, JobsEnqueueParams, JobsEnqueued};
 use identity::Principal;
-use jobs::{Backoff, Deduplication, NewJob};
+use jobs::{Backoff, Deduplication, JobType, NewJob};
 use session::dispatch::{Context, MethodError};
 
 impl JobsEnqueueParams {
     /// The job that these parameters describe, with this caller as its owner.
     pub(in crate::methods) fn job(self, by: &Principal, deps: &JobDeps) -> Result<NewJob, MethodError> {
+        check_type(&self.r#type)?;
         let of_dedup = self.dedup_lifetime_ms.is_some() || self.dedup_reject || self.dedup_release;
         if self.dedup_id.is_none() && of_dedup {
             return Err(MethodError::invalid(["/dedupId: is missing, but other dedup options are given"]));
@@ -44,6 +45,14 @@ impl JobsEnqueueParams {
             owner: Some(owner_of(by)),
             ..NewJob::new(self.r#type, payload)
         })
+    }
+}
+
+/// Refuses the types whose jobs the server enqueues itself.
+pub(super) fn check_type(kind: &JobType) -> Result<(), MethodError> {
+    match research::JOB_TYPES.contains(&kind.as_str()) {
+        true => Err(MethodError::invalid([format!("/type: {kind} is reserved for the methods research:*")])),
+        false => Ok(()),
     }
 }
 

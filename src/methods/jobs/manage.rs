@@ -4,8 +4,9 @@
 use serde_json::json;
 
 use super::super::errors;
+use super::enqueue::check_type;
 use super::ownership::accessible_job;
-use super::{CANCEL, JobDeps};
+use super::{ADMIN, CANCEL, JobDeps};
 use crate::api::{
     FinishedJobsParams, JobStatus, JobTypePaused, JobsCancelParams, JobsPauseParams, JobsPurged,
     JobsReplayed, OneJob,
@@ -27,6 +28,10 @@ pub(super) async fn cancel(
 
 pub(super) async fn retry(ctx: Context, deps: JobDeps, params: OneJob) -> Result<JobStatus, MethodError> {
     let job = accessible_job(&deps, &ctx, params.id, CANCEL).map_err(|error| errors::queue(&error))?;
+    // It would keep its old turn, ahead of the jobs of other users.
+    if !deps.may(&ctx.principal(), ADMIN) {
+        check_type(&job.kind)?;
+    }
     deps.trail.record(&ctx, of_job("job.retry", &job)).await?;
     let status = deps.queue.retry(params.id).await.map_err(|error| errors::queue(&error))?;
     Ok(JobStatus { status })

@@ -5,6 +5,7 @@ use serde_json::value::to_raw_value;
 
 use super::super::errors;
 use super::JobDeps;
+use super::enqueue::check_type;
 use super::ownership::owner_of;
 use crate::api::{
     ANSWER_BYTES_MAX, JobSchedule, JobScheduleRemoved, JobSchedules, JobsScheduleParams, JobsSchedulesParams,
@@ -22,6 +23,7 @@ pub(super) async fn set(
     deps: JobDeps,
     params: JobsScheduleParams,
 ) -> Result<JobSchedule, MethodError> {
+    check_type(&params.r#type)?;
     let payload = to_raw_value(&params.payload).map_err(|error| MethodError::invalid([error]))?;
     let schedule = Schedule {
         name: params.name,

@@ -160,7 +160,12 @@ impl StoredExports {
         let payload = payload.map_err(|error| ResearchError::invalid("request", error))?;
         let kind = EXPORT_JOB.parse().map_err(|error| ResearchError::invalid("type", error))?;
         let owner = JobOwner { subject: actor.subject.clone(), grants: actor.grants.clone() };
-        let job = NewJob { created_by: actor.name.clone(), owner: Some(owner), ..NewJob::new(kind, payload) };
+        let job = NewJob {
+            fairness_key: actor.fairness_key(),
+            created_by: actor.name.clone(),
+            owner: Some(owner),
+            ..NewJob::new(kind, payload)
+        };
         let (job, pending) = queue.enqueue_in_commit(job)?;
         let listed = until_at(format!("{own}{}", id.digits()), Value::bytes(&b""[..]), until);
         // Others of the user may have come between.

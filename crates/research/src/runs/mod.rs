@@ -154,7 +154,13 @@ impl Runs {
         // it.
         let benchmark = dedup.is_some();
         let created_by = actor.name.clone().filter(|_| !benchmark);
-        let job = NewJob { created_by, owner: Some(owner), dedup, ..NewJob::new(kind, payload) };
+        let job = NewJob {
+            fairness_key: actor.fairness_key(),
+            created_by,
+            owner: Some(owner),
+            dedup,
+            ..NewJob::new(kind, payload)
+        };
         let (job, pending) = queue.enqueue_in_commit(job)?;
         // What is to be measured stands where only the server writes: a job of somebody else names
         // none.

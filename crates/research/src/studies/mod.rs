@@ -81,7 +81,8 @@ impl Studies {
         let payload = payload.map_err(|error| ResearchError::invalid("strategies", error))?;
         let kind = STUDY_JOB.parse().map_err(|error| ResearchError::invalid("type", error))?;
         // In one commit: a study without its job would wait for ever.
-        let (job, pending) = queue.enqueue_in_commit(NewJob::new(kind, payload))?;
+        let (job, pending) = queue
+            .enqueue_in_commit(NewJob { fairness_key: actor.fairness_key(), ..NewJob::new(kind, payload) })?;
         let author = actor.clone();
         let plan = move |records: &RecordStore, view: &View| {
             let counted = records.counted(view, &author, study.id)?;

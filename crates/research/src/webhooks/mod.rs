@@ -246,7 +246,13 @@ impl Webhooks {
         // It counts among the jobs of the user.
         let owner = webhook.user_id.clone().map(|user| JobOwner { subject: Some(user), grants: Vec::new() });
         let (max_attempts, backoff) = (Some(ATTEMPTS), Some(BACKOFF));
-        let job = NewJob { max_attempts, backoff, owner, ..NewJob::new(kind, payload) };
+        let job = NewJob {
+            fairness_key: Some(webhook.user_id.clone().unwrap_or_default()),
+            max_attempts,
+            backoff,
+            owner,
+            ..NewJob::new(kind, payload)
+        };
         let (job, pending) = queue.enqueue_in_commit(job)?;
         let written = self.records.write(vec![self.remembered(webhook.id, &delivery), job]).await;
         records::enqueued(written, pending).await.map(drop)

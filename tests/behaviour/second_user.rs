@@ -116,3 +116,24 @@ async fn the_runs_of_two_users_take_turns() {
         runs["runs"].as_array().unwrap().iter().rev().map(|run| text(&run["by"])).collect();
     assert_eq!(oldest_first, ["ann", "ann", "bob", "ann", "bob", "ann", "ann"]);
 }
+
+#[tokio::test]
+async fn a_user_has_a_share_of_the_instances_and_of_the_failures() {
+    let server = server_with(|_| {});
+    let (mut ann, mut bob) = users(&server).await;
+    let instance =
+        |number| json!({ "name": format!("g{number}"), "problem": "clique", "text": "p edge 3 1\ne 1 2" });
+    assert_eq!(fill(&mut ann, "research:addInstance", instance).await.len(), 50);
+    bob.request("research:addInstance", &instance(50)).await.unwrap();
+    ann.request("research:addInstance", &instance(0)).await.expect("it replaces one");
+    let mut root = peer_of(&server, &admin(&server).await).await;
+    root.request("research:removeInstance", &json!({ "name": "g0" })).await.unwrap();
+    assert_eq!(fill(&mut ann, "research:addInstance", |number| instance(51 + number)).await.len(), 1);
+
+    let failure = json!({ "hypothesis": "Caches always help" });
+    let recorded = fill(&mut ann, "research:recordFailure", |_| failure.clone()).await;
+    assert_eq!(recorded.len(), 500);
+    bob.request("research:recordFailure", &failure).await.unwrap();
+    ann.request("research:deleteFailure", &json!({ "id": recorded[0]["id"] })).await.unwrap();
+    ann.request("research:recordFailure", &failure).await.unwrap();
+}

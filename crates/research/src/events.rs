@@ -1,10 +1,10 @@
 //! What happens in the workspace, for those who follow it live.
 
-use accounts::AuditCaller;
 use serde_json::{Value as Json, json};
 use store::View;
 use tokio::sync::broadcast;
 
+use crate::actor::Actor;
 use crate::error::ResearchError;
 use crate::id::RecordId;
 use crate::projects::Project;
@@ -63,22 +63,22 @@ impl ResearchEvents {
     pub(crate) async fn commit<T: Send + 'static>(
         &self,
         records: &RecordStore,
-        caller: &AuditCaller,
+        actor: &Actor,
         plan: impl FnOnce(&RecordStore, &View) -> Result<(RecordChange<T>, Vec<ResearchEvent>), ResearchError>
         + Send
         + 'static,
     ) -> Result<T, ResearchError> {
         // The plan runs in another task.
-        let cause = current_request();
+        let (cause, author) = (current_request(), actor.clone());
         let plan = move |records: &RecordStore, view: &View| {
             let (RecordChange { entry, mut commands, result }, mut events) = plan(records, view)?;
             for event in &mut events {
                 event.cause = cause;
-                commands.extend(outbox::put(records, event));
+                commands.extend(outbox::put_for(records, &author, event)?);
             }
             Ok(RecordChange { entry, commands, result: (result, events) })
         };
-        let (result, events) = records.change(caller, plan).await?;
+        let (result, events) = records.change(&actor.caller, plan).await?;
         events.into_iter().for_each(|event| self.emit(event));
         Ok(result)
     }

@@ -169,6 +169,9 @@ const HIGH: f64 = 0.7;
 /// The most failures that are kept; each search compares them all.
 const FAILURES_MAX: usize = 10_000;
 
+/// How many of them one user may have.
+const OWN_MAX: usize = 500;
+
 /// The recorded failures. Clones share them.
 #[derive(Clone, Debug)]
 pub struct Failures {
@@ -198,18 +201,20 @@ impl Failures {
             created_by: actor.name.clone(),
             owner_id: actor.subject.clone(),
         };
+        let (author, own) = (actor.clone(), records::created_by::<RecordedFailure>(actor.subject.as_deref()));
         let plan = move |records: &RecordStore, view: &View| {
+            records::check_share(view, &author, &own, (OWN_MAX, "recorded failures"))?;
             if view.count(records::all::<RecordedFailure>().as_bytes()) >= FAILURES_MAX {
                 return Err(ResearchError::Full(format!(
                     "there are {FAILURES_MAX} failures: delete old ones"
                 )));
             }
             let entry = AuditEntry::done("failure.create", format!("failure:{}", failure.id));
-            let commands = vec![records.put(failure.id, &failure)];
+            let commands = vec![records.put(failure.id, &failure), records::indexed(&own, failure.id)];
             let event = ResearchEvent::new("failure.recorded", json!({ "id": failure.id }), None);
             Ok((RecordChange { entry, commands, result: failure }, vec![event]))
         };
-        self.events.commit(&self.records, &actor.caller, plan).await
+        self.events.commit(&self.records, actor, plan).await
     }
 
     /// Lists failures, newest first, and returns how many there are.
@@ -231,7 +236,8 @@ impl Failures {
         }
         let plan = move |_: &RecordStore, _: &View| {
             let entry = AuditEntry::done("failure.delete", format!("failure:{id}"));
-            let commands = vec![store::Command::delete(records::key(id).into_bytes())];
+            let gone = store::Command::delete(records::key(id).into_bytes());
+            let commands = vec![gone, records::uncounted(failure.owner_id.as_deref(), id)];
             Ok(RecordChange { entry, commands, result: () })
         };
         self.records.change(&actor.caller, plan).await

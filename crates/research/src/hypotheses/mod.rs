@@ -145,7 +145,7 @@ impl Hypotheses {
             is_new.then(|| ResearchEvent::new("hypothesis.created", json!(hypothesis), hypothesis.project));
         let events = created.into_iter().chain(observed::validation_event(&hypothesis)).collect();
         let (kept, author, projects) = (hypothesis.clone(), actor.clone(), self.projects.clone());
-        let saved = self.events.commit(&self.records, &actor.caller, move |records, view| {
+        let saved = self.events.commit(&self.records, actor, move |records, view| {
             let action = if is_new { "hypothesis.create" } else { "hypothesis.validate" };
             let mut commands = vec![records.put(kept.id, &kept)];
             if is_new {
@@ -262,7 +262,7 @@ impl Hypotheses {
             let event = ResearchEvent::new("hypothesis.deleted", json!({ "id": id }), project);
             Ok((RecordChange { entry, commands, result: () }, vec![event]))
         };
-        self.events.commit(&self.records, &actor.caller, plan).await
+        self.events.commit(&self.records, actor, plan).await
     }
 
     /// Reads a hypothesis that the caller may delete.

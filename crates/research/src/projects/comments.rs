@@ -150,7 +150,7 @@ impl Comments {
             let event = ResearchEvent::new("comment.created", json!(comment), Some(project));
             Ok((RecordChange { entry, commands, result: comment }, vec![event]))
         };
-        self.projects.events.commit(records, &actor.caller, plan).await
+        self.projects.events.commit(records, actor, plan).await
     }
 
     /// Changes the text of one's own comment.
@@ -244,7 +244,7 @@ impl Comments {
             let event = ResearchEvent::new("comment.updated", json!(comment), Some(project.id));
             Ok((RecordChange { entry, commands, result: comment }, vec![event]))
         };
-        self.projects.events.commit(&self.projects.records, &actor.caller, plan).await
+        self.projects.events.commit(&self.projects.records, actor, plan).await
     }
 }
 

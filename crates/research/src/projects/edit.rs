@@ -66,7 +66,7 @@ impl Projects {
             events.extend(announcement.event);
             Ok((RecordChange { entry, commands, result: after }, events))
         };
-        let project = self.events.commit(&self.records, &actor.caller, plan).await?;
+        let project = self.events.commit(&self.records, actor, plan).await?;
         let role =
             if actor.is_admin { Some(ProjectRole::Owner) } else { project.role_of(actor.subject.as_deref()) };
         Ok(project.seen_by(role))

@@ -139,7 +139,7 @@ impl Projects {
             let event = edit::event("project.created", &project);
             Ok((RecordChange { entry, commands, result: project }, vec![event]))
         };
-        self.events.commit(&self.records, &actor.caller, plan).await
+        self.events.commit(&self.records, actor, plan).await
     }
 
     /// Reads a project, without what the caller's role may not see.
@@ -245,7 +245,7 @@ impl Projects {
             event.members = Some(project.collaborators.into_iter().map(|it| it.user_id).collect());
             Ok((RecordChange { entry, commands, result: () }, vec![event]))
         };
-        self.events.commit(&self.records, &actor.caller, plan).await
+        self.events.commit(&self.records, actor, plan).await
     }
 }
 

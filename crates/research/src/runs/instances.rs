@@ -14,7 +14,7 @@ use crate::error::ResearchError;
 use crate::id::{Record, Time};
 use crate::problems::{Instance, ProblemKind, generated, names, read_instance};
 use crate::records::{self, RecordChange, RecordStore};
-use store::{Command, View};
+use store::{Command, Value, View};
 
 /// A file that a user has added.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -70,7 +70,21 @@ pub struct InstanceSummary {
     pub is_standard: bool,
 }
 
+/// The most instances of all users, and of one.
 const INSTANCES_MAX: usize = 1_000;
+const OWN_MAX: usize = 50;
+
+impl StoredInstance {
+    /// The index of the instances of its owner.
+    fn of_owner(&self) -> String {
+        records::created_by::<Self>(self.owner_id.as_deref())
+    }
+
+    /// Its key in that index.
+    fn index_key(&self) -> Vec<u8> {
+        format!("{}{}", self.of_owner(), records::name(&self.name)).into_bytes()
+    }
+}
 
 fn key(name: &str) -> String {
     format!("{}{}", records::all::<StoredInstance>(), records::name(name))
@@ -161,6 +175,7 @@ impl Runs {
         let who = actor.clone();
         let plan = move |records: &RecordStore, view: &View| {
             let (key, all) = (key(&stored.name), records::all::<StoredInstance>());
+            let mut commands = Vec::new();
             match records.read::<StoredInstance>(key.as_bytes(), view)? {
                 Some(known) if !who.owns(known.owner_id.as_ref()) => {
                     let text = format!("somebody else has added {}: choose another name", known.name);
@@ -170,11 +185,15 @@ impl Runs {
                     let text = format!("there are {INSTANCES_MAX} instances: delete old ones");
                     return Err(ResearchError::Full(text));
                 }
-                _ => {}
+                None => records::check_share(view, &who, &stored.of_owner(), (OWN_MAX, "instances"))?,
+                Some(known) => commands.push(Command::delete(known.index_key())),
             }
             let after = json!({ "problem": summary.problem, "size": summary.size, "hash": summary.hash });
             let entry = AuditEntry::done("instance.set", format!("instance:{}", stored.name));
-            let commands = vec![records.put_at(key, &stored)];
+            commands.extend([
+                records.put_at(key, &stored),
+                Command::set(stored.index_key(), Value::bytes(&b""[..])),
+            ]);
             Ok(RecordChange { entry: entry.with_change(None, Some(after)), commands, result: summary })
         };
         self.records.change(&actor.caller, plan).await
@@ -186,13 +205,16 @@ impl Runs {
     /// If there is none.
     pub async fn remove_instance(&self, actor: &Actor, name: &str) -> Result<(), ResearchError> {
         let name = name.to_owned();
-        let plan = move |_: &RecordStore, view: &View| {
+        let plan = move |records: &RecordStore, view: &View| {
             let key = key(&name);
             if view.get(key.as_bytes()).is_none() {
                 return Err(ResearchError::NotFound("instance", name));
             }
             let entry = AuditEntry::done("instance.delete", format!("instance:{name}"));
-            Ok(RecordChange { entry, commands: vec![Command::delete(key.into_bytes())], result: () })
+            // One that is damaged can be deleted too.
+            let known = records.read::<StoredInstance>(key.as_bytes(), view).ok().flatten();
+            let keys = known.iter().map(StoredInstance::index_key).chain([key.into_bytes()]);
+            Ok(RecordChange { entry, commands: keys.map(Command::delete).collect(), result: () })
         };
         self.records.change(&actor.caller, plan).await
     }

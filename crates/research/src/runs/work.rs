@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
+use futures_util::FutureExt;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tokio::sync::{Semaphore, mpsc};
@@ -120,7 +121,7 @@ impl Runs {
         let (hash, machine) = (instance.hash(), machine());
         let seeds = request.seed..request.seed.saturating_add(request.runs);
         let _place = tokio::select! {
-            place = self.places.acquire() => place,
+            place = outbox::wait_for_room(&self.records).then(|()| self.places.acquire()) => place,
             () = context.cancelled() => return Err(JobFailure::retry("the job was cancelled")),
         };
         let (_guard, mut found) = start(algorithm, Arc::clone(&instance), (seeds, budget))?;

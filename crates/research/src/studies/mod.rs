@@ -88,8 +88,8 @@ impl Studies {
             let counted = records.counted(view, &author, study.id)?;
             let entry = AuditEntry::done("study.create", format!("study:{}", study.id));
             let entry = entry.with_change(None, Some(json!({ "domain": study.domain })));
-            let mut commands = study.saved(records);
-            commands.extend([counted, job]);
+            let mut commands = outbox::put_for(records, &author, &study.event())?;
+            commands.extend([records.put(study.id, &study), counted, job]);
             Ok(RecordChange { entry, commands, result: study })
         };
         let (study, _) = records::enqueued(self.records.change(&actor.caller, plan).await, pending).await?;

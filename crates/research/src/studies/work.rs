@@ -179,7 +179,8 @@ impl Studies {
             lessons_learned: hypothesis.experiment.iter().map(|it| lesson(it, result)).collect(),
             ..NewFailure::default()
         };
-        match self.failures.record(author, failure).await {
+        // It counts against the share of the user.
+        match self.failures.record(&Actor { is_admin: false, ..author.clone() }, failure).await {
             // Too many recorded failures must not end the study.
             Ok(_) | Err(ResearchError::Full(_)) => Ok(()),
             Err(error) => Err(error.into()),

@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
-use store::{Command, View};
+use store::{Command, Condition, Expiry, Value, View};
 use telemetry::{RequestLabels, in_request};
 use tokio::sync::Notify;
 
@@ -23,10 +23,16 @@ mod tests;
 /// The capacity of the outbox. Further events are dropped and logged.
 const ENTRIES_MAX: usize = 10_000;
 
+/// How many of them one user may cause. Further changes of that user are refused.
+const OWN_MAX: usize = 500;
+
+/// How long an entry counts for its author at most: one that cannot be decrypted names none.
+const COUNTED_MS: u64 = 3_600_000;
+
 /// Entries that one commit deletes, and deliveries that are written at once (group commit).
 const BATCH: usize = 64;
 
-/// The pause after the store has failed.
+/// The pause after the store has failed, and of a worker while the outbox has no room.
 const RETRY: Duration = Duration::from_secs(5);
 
 /// An event that waits for its deliveries.
@@ -51,6 +57,8 @@ pub(crate) struct StoredEvent {
     members: Option<Vec<String>>,
     request: Option<String>,
     trace: Option<String>,
+    /// The user whose share of the outbox it takes.
+    author: Option<String>,
 }
 
 impl Record for OutboxEntry {
@@ -61,15 +69,53 @@ impl Record for OutboxEntry {
 
 /// The command that adds an event, if there are webhooks.
 pub(crate) fn put(records: &RecordStore, event: &ResearchEvent) -> Option<Command> {
-    put_entry(records, || OutboxEntry::Event(StoredEvent::new(event.clone(), records)))
+    put_entry(records, RecordId::generate(), || OutboxEntry::Event(StoredEvent::new(event.clone(), records)))
+}
+
+/// The commands that add an event within the share of the user who has caused it.
+///
+/// # Errors
+/// If that share is used up (back-pressure).
+pub(crate) fn put_for(
+    records: &RecordStore,
+    actor: &Actor,
+    event: &ResearchEvent,
+) -> Result<Vec<Command>, ResearchError> {
+    let (id, author) = (RecordId::generate(), actor.subject.as_deref().unwrap_or_default());
+    let entry = || {
+        OutboxEntry::Event(StoredEvent {
+            author: Some(author.to_owned()),
+            ..StoredEvent::new(event.clone(), records)
+        })
+    };
+    let Some(put) = put_entry(records, id, entry) else { return Ok(Vec::new()) };
+    let (view, own) = (records.view(), records::created_by::<OutboxEntry>(Some(author)));
+    records::check_share(&view, actor, &own, (OWN_MAX, "changes whose webhooks are not called yet"))?;
+    let (key, value) = (format!("{own}{}", id.digits()).into_bytes().into(), Value::bytes(&b""[..]));
+    let expiry = Expiry::At(view.now_ms() + COUNTED_MS);
+    Ok(vec![put, Command::Set { key, value, condition: Condition::Always, expiry }])
 }
 
 /// The command that adds the leaderboard event of a run, if there are webhooks.
 pub(crate) fn put_leaderboard(records: &RecordStore, run: &Run) -> Option<Command> {
-    put_entry(records, || OutboxEntry::Leaderboard { domain: run.domain, algorithm: run.algorithm.clone() })
+    put_entry(records, RecordId::generate(), || OutboxEntry::Leaderboard {
+        domain: run.domain,
+        algorithm: run.algorithm.clone(),
+    })
 }
 
-fn put_entry(records: &RecordStore, entry: impl FnOnce() -> OutboxEntry) -> Option<Command> {
+/// Back-pressure for workers: waits while the outbox is half full.
+pub(crate) async fn wait_for_room(records: &RecordStore) {
+    while records.view().count(records::all::<OutboxEntry>().as_bytes()) >= ENTRIES_MAX / 2 {
+        tokio::time::sleep(RETRY).await;
+    }
+}
+
+fn put_entry(
+    records: &RecordStore,
+    id: RecordId<OutboxEntry>,
+    entry: impl FnOnce() -> OutboxEntry,
+) -> Option<Command> {
     let view = records.view();
     if view.count(records::all::<Webhook>().as_bytes()) == 0 {
         return None;
@@ -78,7 +124,7 @@ fn put_entry(records: &RecordStore, entry: impl FnOnce() -> OutboxEntry) -> Opti
         tracing::error!(limit = ENTRIES_MAX, "webhooks are not called for an event: the outbox is full");
         return None;
     }
-    Some(records.put(RecordId::generate(), &entry()))
+    Some(records.put(id, &entry()))
 }
 
 impl StoredEvent {
@@ -96,6 +142,7 @@ impl StoredEvent {
             members,
             request,
             trace,
+            author: None,
         }
     }
 
@@ -131,6 +178,8 @@ impl Research {
             return Ok(0);
         }
         let webhooks = self.webhooks.all(&view);
+        let mut deletions =
+            Vec::from_iter(ids.iter().map(|id| Command::delete(records::key(*id).into_bytes())));
         for (id, entry) in records.get_all(&view, &ids) {
             let event = match entry {
                 OutboxEntry::Event(event) => event,
@@ -138,6 +187,7 @@ impl Research {
                     StoredEvent::new(self.runs.leaderboard_event(domain, &algorithm), records)
                 }
             };
+            deletions.extend(event.author.as_deref().map(|author| records::uncounted(Some(author), id)));
             let enqueued = self.webhooks.enqueue_all(&webhooks, id, &event);
             match event.cause() {
                 // The calls belong to the trace of the request that has caused the event.
@@ -147,7 +197,7 @@ impl Research {
             // An event without deliveries awaits nothing.
             tokio::task::yield_now().await;
         }
-        records.write(ids.iter().map(|id| Command::delete(records::key(*id).into_bytes())).collect()).await?;
+        records.write(deletions).await?;
         Ok(ids.len())
     }
 }

@@ -13,7 +13,7 @@ async fn add_hypothesis(research: &Research) {
     research.hypotheses.create(&Actor::default(), stated).await.unwrap();
 }
 
-fn stored(research: &Research, prefix: &str) -> Vec<(Vec<u8>, store::Value)> {
+fn stored(research: &Research, prefix: &str) -> Vec<(Vec<u8>, Value)> {
     let view = research.webhooks.records.view();
     view.prefix(prefix.as_bytes()).map(|(key, entry)| (key.to_vec(), entry.value.clone())).collect()
 }
@@ -65,4 +65,21 @@ async fn a_webhook_stores_each_kind_of_event_once() {
     let (url, events) = ("https://example.com".to_owned(), vec!["project.deleted".to_owned(); 3]);
     let webhook = research.webhooks.create(&Actor::default(), url, events).await.unwrap();
     assert_eq!(webhook.events, ["project.deleted"]);
+}
+
+#[tokio::test]
+async fn a_user_who_outruns_the_relay_is_refused_and_others_are_not() {
+    let (_dir, research) = open();
+    add_webhook(&research).await;
+    let state = async |name: &str| {
+        let actor = Actor { subject: Some(name.to_owned()), ..Actor::default() };
+        research.hypotheses.create(&actor, NewHypothesis::new("Something else holds", "ml")).await
+    };
+    let stated = join_all((0..OWN_MAX + 9).map(|_| state("ann"))).await;
+    assert_eq!(stated.iter().filter(|it| matches!(it, Err(ResearchError::Full(_)))).count(), 9);
+    state("bob").await.unwrap();
+    research.relay_batch().await.unwrap();
+    state("ann").await.unwrap();
+    while research.relay_batch().await.unwrap() > 0 {}
+    assert!(stored(&research, "research:outbox").is_empty());
 }

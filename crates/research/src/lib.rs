@@ -15,6 +15,7 @@
 mod actor;
 mod analytics;
 mod announce;
+mod blocking_pool;
 mod catalog;
 mod cipher;
 mod domains;
@@ -69,6 +70,7 @@ pub use solvers::{ALGORITHMS, Algorithm, Budget, Found, Milestone, algorithm_by_
 pub use studies::*;
 pub use webhooks::{DELIVERY_JOB, Delivery, Webhook, Webhooks};
 
+use self::blocking_pool::BlockingPool;
 use self::cipher::Cipher;
 use self::events::ResearchEvents;
 use self::records::RecordStore;
@@ -135,9 +137,13 @@ impl Research {
             events: events.clone(),
             metrics: Arc::clone(&metrics),
             model: model::model(&options.model),
+            model_calls: BlockingPool::new(16, 4),
             plugins: plugins.cloned(),
         };
-        let failures = Failures { records: records.clone(), events: events.clone() };
+        // Each search and each export holds many records in memory.
+        let readers = BlockingPool::new(4, 1);
+        let failures =
+            Failures { records: records.clone(), events: events.clone(), readers: readers.clone() };
         let runs = Runs {
             records: records.clone(),
             queue: queue.clone(),
@@ -148,7 +154,7 @@ impl Research {
         };
         let stored_queue = queue.clone();
         let analytics = Analytics { hypotheses: hypotheses.clone(), runs: runs.clone() };
-        let exports = Exports { analytics: analytics.clone() };
+        let exports = Exports { analytics: analytics.clone(), readers };
         Ok(Self {
             studies: Studies {
                 records: records.clone(),

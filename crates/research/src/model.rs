@@ -9,6 +9,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
+use crate::actor::Actor;
+use crate::blocking_pool::BlockingPool;
 use crate::error::ResearchError;
 use crate::id::Time;
 use base::{DurationOption, Secret};
@@ -98,6 +100,7 @@ pub(crate) fn model(options: &ModelOptions) -> Option<Arc<dyn LanguageModel>> {
 /// Asks a model what speaks against a claim.
 pub(crate) async fn opinion(
     model: Option<&Arc<dyn LanguageModel>>,
+    (calls, actor): (&BlockingPool, &Actor),
     claim: &str,
     now: impl FnOnce() -> Time,
 ) -> Result<Opinion, ResearchError> {
@@ -107,7 +110,7 @@ pub(crate) async fn opinion(
         "What speaks against this hypothesis? Name counter-examples, missing conditions and an experiment that could refute it. Be brief.\n\n{claim}"
     );
     let name = model.name().to_owned();
-    let asked = tokio::task::spawn_blocking(move || model.ask(&question)).await;
+    let asked = calls.run(actor, move || model.ask(&question)).await;
     let answered = asked.unwrap_or_else(|error| Err(error.to_string()));
     let text =
         answered.map_err(|error| ResearchError::Conflict(format!("{name} has not answered: {error}")))?;

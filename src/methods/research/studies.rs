@@ -69,8 +69,8 @@ async fn failures(
     Ok(ResearchFailures { failures, total })
 }
 
-async fn similar(_: Context, deps: ResearchDeps, to: NewFailure) -> Result<SimilarFailures, MethodError> {
-    deps.research.failures.similar(to).await.map_err(|error| errors::research(&error))
+async fn similar(ctx: Context, deps: ResearchDeps, to: NewFailure) -> Result<SimilarFailures, MethodError> {
+    deps.research.failures.similar(&actor_of(&ctx), to).await.map_err(|error| errors::research(&error))
 }
 
 async fn delete(

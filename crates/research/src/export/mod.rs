@@ -22,6 +22,7 @@ pub use stored::{EXPORT_JOB, ExportStatus, StoredExport, StoredExports};
 
 use crate::actor::Actor;
 use crate::analytics::Analytics;
+use crate::blocking_pool::BlockingPool;
 use crate::catalog::AlgorithmType;
 use crate::domains::Domain;
 use crate::error::ResearchError;
@@ -97,6 +98,7 @@ enum Content {
 #[derive(Clone, Debug)]
 pub struct Exports {
     pub(crate) analytics: Analytics,
+    pub(crate) readers: BlockingPool,
 }
 
 impl Exports {
@@ -110,7 +112,7 @@ impl Exports {
         let (kind, format) = (format!("{:?}", request.kind).to_lowercase(), request.format.clone());
         let failed = |error: String| ResearchError::invalid("format", error);
         let (exports, reader) = (self.clone(), actor.clone());
-        let writing = tokio::task::spawn_blocking(move || {
+        let writing = self.readers.run(actor, move || {
             let mut report = exports.report(&reader, &request)?;
             if let Some((column, ascending)) = &request.sort {
                 report.tables.iter_mut().for_each(|table| table.sort(column, *ascending));

@@ -10,6 +10,7 @@ use serde_json::value::to_raw_value;
 
 use super::{ExportFormat, ExportRequest, Exports};
 use crate::actor::Actor;
+use crate::blocking_pool::BlockingPool;
 use crate::error::ResearchError;
 use crate::id::{Record, RecordId, Time};
 use crate::records::{self, RecordStore};
@@ -107,7 +108,8 @@ fn part_key(id: RecordId<StoredExport>, part: usize) -> String {
 
 impl StoredExports {
     pub(crate) fn new(exports: Exports, queue: Option<JobQueue>) -> Self {
-        Self { exports, queue }
+        // The only worker must not wait behind the other requests of a user.
+        Self { exports: Exports { readers: BlockingPool::new(1, 1), ..exports }, queue }
     }
 
     fn records(&self) -> &RecordStore {

@@ -7,6 +7,7 @@ use serde_json::json;
 
 use super::similarity::{Corpus, jaccard, words};
 use crate::actor::Actor;
+use crate::blocking_pool::BlockingPool;
 use crate::error::ResearchError;
 use crate::events::{ResearchEvent, ResearchEvents};
 use crate::id::{Record, RecordId, Time};
@@ -177,6 +178,7 @@ const OWN_MAX: usize = 500;
 pub struct Failures {
     pub(crate) records: RecordStore,
     pub(crate) events: ResearchEvents,
+    pub(crate) readers: BlockingPool,
 }
 
 impl Failures {
@@ -247,10 +249,10 @@ impl Failures {
     ///
     /// # Errors
     /// If the hypothesis is invalid.
-    pub async fn similar(&self, to: NewFailure) -> Result<SimilarFailures, ResearchError> {
+    pub async fn similar(&self, actor: &Actor, to: NewFailure) -> Result<SimilarFailures, ResearchError> {
         to.check()?;
         let me = self.clone();
-        let compared = tokio::task::spawn_blocking(move || me.compare(&to)).await;
+        let compared = self.readers.run(actor, move || me.compare(&to)).await;
         compared.map_err(|_| ResearchError::Conflict("the comparison was interrupted".to_owned()))
     }
 

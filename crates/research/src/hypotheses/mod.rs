@@ -21,6 +21,7 @@ pub use generator::{Experiment, HypothesisProposal, generate};
 pub use hypothesis::{ExaminationOptions, Hypothesis, NewHypothesis};
 
 use crate::actor::Actor;
+use crate::blocking_pool::BlockingPool;
 use crate::domains::Domain;
 use crate::error::ResearchError;
 use crate::events::{ResearchEvent, ResearchEvents};
@@ -62,6 +63,7 @@ pub struct Hypotheses {
     pub(crate) events: ResearchEvents,
     pub(crate) metrics: Arc<ResearchMetrics>,
     pub(crate) model: Option<Arc<dyn LanguageModel>>,
+    pub(crate) model_calls: BlockingPool,
     pub(crate) plugins: Option<Plugins>,
 }
 
@@ -198,7 +200,7 @@ impl Hypotheses {
     /// If there is no such hypothesis or no model, or it does not answer.
     pub async fn opinion(&self, actor: &Actor, id: RecordId<Hypothesis>) -> Result<Opinion, ResearchError> {
         let hypothesis = self.get(actor, id)?;
-        model::opinion(self.model.as_ref(), &hypothesis.text, || self.now()).await
+        model::opinion(self.model.as_ref(), (&self.model_calls, actor), &hypothesis.text, || self.now()).await
     }
 
     /// Reads a hypothesis.

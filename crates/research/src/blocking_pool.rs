@@ -1,0 +1,88 @@
+//! A bulkhead for work that blocks a thread: a limit for all users, and a smaller one for each, so
+//! that a flood of requests neither exhausts the memory nor delays others.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Weak};
+
+use parking_lot::Mutex;
+use tokio::sync::Semaphore;
+use tokio::task::JoinError;
+
+use crate::actor::Actor;
+
+/// Clones share the limits.
+#[derive(Clone, Debug)]
+pub(crate) struct BlockingPool {
+    threads: Arc<Semaphore>,
+    per_user: usize,
+    /// The shares of users whose work runs or waits. Anonymous callers have one together.
+    shares: Arc<Mutex<HashMap<Option<String>, Weak<Semaphore>>>>,
+}
+
+impl BlockingPool {
+    pub(crate) fn new(threads: usize, per_user: usize) -> Self {
+        Self { threads: Arc::new(Semaphore::new(threads)), per_user, shares: Arc::default() }
+    }
+
+    /// Runs `work` on a blocking thread when it is its turn.
+    ///
+    /// # Errors
+    /// If it panics.
+    pub(crate) async fn run<T: Send + 'static>(
+        &self,
+        actor: &Actor,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, JoinError> {
+        let share = self.share_of(actor).acquire_owned().await;
+        let thread = Arc::clone(&self.threads).acquire_owned().await;
+        let work = move || {
+            // Held until the work has ended, even if the caller is gone.
+            let _permits = (share, thread);
+            work()
+        };
+        tokio::task::spawn_blocking(work).await
+    }
+
+    fn share_of(&self, actor: &Actor) -> Arc<Semaphore> {
+        let mut shares = self.shares.lock();
+        shares.get(&actor.subject).and_then(Weak::upgrade).unwrap_or_else(|| {
+            shares.retain(|_, share| share.strong_count() > 0);
+            let share = Arc::new(Semaphore::new(self.per_user));
+            shares.insert(actor.subject.clone(), Arc::downgrade(&share));
+            share
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicUsize, Ordering};
+
+    use futures_util::FutureExt;
+    use futures_util::future::join_all;
+    use tokio::sync::RwLock;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_flood_takes_only_the_share_of_its_user() {
+        let pool = BlockingPool::new(2, 1);
+        let [ann, bob] = ["ann", "bob"].map(|it| Actor { subject: Some(it.into()), ..Actor::default() });
+        let (gate, begun) = (Arc::new(RwLock::new(())), Arc::new(AtomicUsize::new(0)));
+        let closed = gate.write().await;
+        let slow = |_| {
+            let (gate, begun) = (Arc::clone(&gate), Arc::clone(&begun));
+            pool.run(&ann, move || {
+                begun.fetch_add(1, Ordering::Relaxed);
+                drop(gate.blocking_read());
+            })
+        };
+        let mut flood = join_all((0..20).map(slow));
+        assert!((&mut flood).now_or_never().is_none());
+        pool.run(&bob, || ()).await.unwrap();
+        assert!(begun.load(Ordering::Relaxed) <= 1);
+        drop(closed);
+        flood.await;
+        assert_eq!(begun.load(Ordering::Relaxed), 20);
+    }
+}

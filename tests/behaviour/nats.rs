@@ -154,6 +154,44 @@ async fn without_nats_local_delivery_goes_on_and_the_gap_is_reported_also_to_tho
 }
 
 #[tokio::test]
+async fn who_subscribes_during_an_outage_gets_a_gap_at_its_end() {
+    let Some(mut nats) = Nats::start().await else { return };
+    nats.process = None;
+    let there = server(&nats.address, hasty);
+    until("the outage is reported", || metric(&there, "gaps_total") == 1).await;
+    let mut bob = subscriber(&there).await;
+    nats.run().await;
+    bob.expect_notification("topic:gap").await;
+}
+
+#[tokio::test]
+async fn a_subscription_that_nats_refuses_is_a_gap_until_it_is_permitted() {
+    let Some(mut nats) = Nats::start().await else { return };
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let deny = |subject: &str| {
+        let user =
+            format!("user: helios, password: secret, permissions: {{ subscribe: {{ deny: {subject:?} }} }}");
+        std::fs::write(
+            &file,
+            format!("listen: {:?}\nauthorization {{ users: [{{ {user} }}] }}", nats.address),
+        )
+        .unwrap();
+    };
+    deny("helios.chat.live");
+    nats.process = None;
+    let process =
+        Killed(Command::new("nats-server").arg("-c").arg(file.path()).stderr(Stdio::null()).spawn().unwrap());
+    until("NATS listens", || TcpStream::connect(&nats.address).is_ok()).await;
+    let (here, there) = (server(&nats.address, hasty), server(&nats.address, hasty));
+    until("it is reported", || metric(&there, "connected") == 1 && metric(&there, "gaps_total") > 0).await;
+    let mut bob = subscriber(&there).await;
+    publish(&here, "meanwhile").await;
+    deny("another");
+    assert!(Command::new("kill").args(["-HUP", &process.0.id().to_string()]).status().unwrap().success());
+    assert_eq!(bob.expect_publication(TOPIC).await, "meanwhile");
+}
+
+#[tokio::test]
 async fn what_has_left_the_buffer_or_is_too_large_here_is_a_gap() {
     let Some(mut nats) = Nats::start().await else { return };
     nats.process = None;

@@ -1,5 +1,6 @@
 //! The connection to NATS, and the subjects on it.
 
+use std::collections::HashSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -7,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use async_nats::connection::State;
 use async_nats::{Client, ConnectError, ConnectOptions, Event, Subscriber};
+use parking_lot::Mutex;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use thiserror::Error;
@@ -49,12 +51,17 @@ pub(crate) struct NatsConnection {
     pub(crate) heartbeat: Duration,
     pub(crate) metrics: Arc<NatsMetrics>,
     began: Instant,
+    denied: DeniedSubjects,
 }
+
+/// The subjects whose subscriptions NATS has refused, in lower case. It keeps the connection open.
+type DeniedSubjects = Arc<Mutex<HashSet<String>>>;
 
 impl NatsConnection {
     pub(crate) async fn open(options: &NatsOptions, metrics: Arc<NatsMetrics>) -> Result<Self, NatsError> {
         let origin = format!("{:016x}", Random::from_system().next_u64());
-        let events = ConnectionEvents { metrics: Arc::clone(&metrics), warned: AtomicBool::new(false) };
+        let (denied, warned) = (DeniedSubjects::default(), AtomicBool::new(false));
+        let events = ConnectionEvents { metrics: Arc::clone(&metrics), warned, denied: Arc::clone(&denied) };
         let client = credentials(options)?
             .name(format!("helios-{origin}"))
             .no_echo()
@@ -71,7 +78,7 @@ impl NatsConnection {
             .connect(&options.servers)
             .await?;
         let (prefix, heartbeat) = (options.prefix.clone(), options.heartbeat.get());
-        Ok(Self { client, prefix, origin, heartbeat, metrics, began: Instant::now() })
+        Ok(Self { client, prefix, origin, heartbeat, metrics, began: Instant::now(), denied })
     }
 
     /// The milliseconds since this server began.
@@ -112,6 +119,11 @@ impl NatsConnection {
     pub(crate) async fn subscribe(&self, subject: String) -> Option<Subscriber> {
         let subscribed = self.client.subscribe(subject).await;
         subscribed.inspect_err(|error| tracing::error!(%error, "cannot subscribe at NATS")).ok()
+    }
+
+    /// Whether NATS has refused or ended a subscription to this subject since the last call.
+    pub(crate) fn take_denial(&self, subject: &str) -> bool {
+        self.denied.lock().remove(&subject.to_lowercase())
     }
 
     /// Sends a message. Like any other it may be lost, so an error is only logged.
@@ -166,10 +178,14 @@ struct ConnectionEvents {
     metrics: Arc<NatsMetrics>,
     /// Whether the log has the cause of the current outage. Attempts go on without end.
     warned: AtomicBool,
+    denied: DeniedSubjects,
 }
 
 impl ConnectionEvents {
     fn note(&self, event: &Event) {
+        if let Event::ServerError(error) = event {
+            self.denied.lock().extend(denied_subject(&error.to_string()));
+        }
         match event {
             Event::Connected => {
                 self.metrics.connected.set(1);
@@ -183,6 +199,13 @@ impl ConnectionEvents {
             _ => tracing::debug!(%event, "an event of NATS"),
         }
     }
+}
+
+/// The subject in an error such as `Permissions Violation for Subscription to "a.b"`.
+fn denied_subject(error: &str) -> Option<String> {
+    let error = error.to_lowercase();
+    let (_, rest) = error.split_once("violation for subscription to \"")?;
+    rest.split('"').next().map(str::to_owned)
 }
 
 impl Drop for ConnectionEvents {

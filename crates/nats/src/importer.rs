@@ -73,7 +73,7 @@ impl Importer {
     pub(crate) async fn run(mut self) {
         let subject = self.connection.live_subject(&self.namespace);
         let Some(mut answers) = self.connection.subscribe(self.inbox.clone()).await else { return };
-        let Some(mut live) = self.connection.subscribe(subject).await else { return };
+        let Some(mut live) = self.connection.subscribe(subject.clone()).await else { return };
         let mut ticks = interval(self.connection.heartbeat);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
@@ -84,12 +84,26 @@ impl Importer {
                 // An answer comes before the broadcasts that follow it, or they would leave the
                 // next hole.
                 biased;
-                _ = ticks.tick() => self.tick(),
+                _ = ticks.tick() => {
+                    let is_denied = self.connection.take_denial(&subject);
+                    self.tick(self.connection.is_connected() && !is_denied);
+                    if is_denied {
+                        self.subscribe_again(&mut live).await;
+                    }
+                }
                 Some(answer) = answers.next() => self.receive(&answer.payload, Arrival::Fetched).await,
                 Some(answer) = OptionFuture::from(answered) => self.defer(answer, &mut live).await,
                 Some(()) = OptionFuture::from(deadline) => {}
                 Some(message) = live.next() => self.receive(&message.payload, Arrival::Broadcast).await,
             }
+        }
+    }
+
+    /// NATS never grants a subscription that it has refused, even if the permissions change.
+    async fn subscribe_again(&mut self, live: &mut Subscriber) {
+        let subject = self.connection.live_subject(&self.namespace);
+        if let Ok(Some(new)) = timeout(SEND_WAIT, self.connection.subscribe(subject)).await {
+            *live = new;
         }
     }
 
@@ -178,27 +192,31 @@ impl Importer {
         let _ = timeout(SEND_WAIT, connection.send(subject, Some(inbox), &fetch)).await;
     }
 
-    fn tick(&mut self) {
+    fn tick(&mut self, is_connected: bool) {
         if let Some(error) = self.refused.take() {
             tracing::warn!(namespace = self.namespace, error, "publications of another server are refused");
         }
         self.mirror.iter_mut().for_each(NatsMirror::renew_if_due);
         self.reported = false;
-        let (outage, silence) = (self.check_connection(), self.check_origins());
+        let (outage, silence) = (self.check_connection(is_connected), self.check_origins());
         if let Some(reason) = self.unreported.take().or(outage).or(silence) {
             self.report_gap(reason);
         }
     }
 
     /// Returns the reason of a gap if NATS has been away for too long: there may be origins that
-    /// were never heard.
-    fn check_connection(&mut self) -> Option<&'static str> {
-        let (is_connected, now_ms) = (self.connection.is_connected(), self.connection.now_ms());
-        if is_connected && self.disconnected > 0 {
+    /// were never heard. There is another when it is back, for those who have subscribed since.
+    fn check_connection(&mut self, is_connected: bool) -> Option<&'static str> {
+        if !is_connected {
+            self.disconnected += 1;
+            let reason = "NATS cannot be reached, or refuses the subscription";
+            return (self.disconnected == PATIENCE_HEARTBEATS + 1).then_some(reason);
+        }
+        let (missed, now_ms) = (std::mem::take(&mut self.disconnected), self.connection.now_ms());
+        if missed > 0 {
             self.origins.values_mut().for_each(|window| window.expect_again(now_ms));
         }
-        self.disconnected = if is_connected { 0 } else { self.disconnected + 1 };
-        (self.disconnected == PATIENCE_HEARTBEATS + 1).then_some("NATS cannot be reached")
+        (missed > PATIENCE_HEARTBEATS).then_some("NATS is back after an outage")
     }
 
     /// Returns the reason of a gap if an origin has become silent. There is another when it is

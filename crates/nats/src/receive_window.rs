@@ -100,6 +100,8 @@ impl ReceiveWindow {
         if before != self.next || self.is_complete() {
             (self.progress_ms, self.fetched_ms) = (Some(now_ms), None);
         }
+        // An origin that is heard but never answers is a gap again and again.
+        self.expect_again(now_ms);
         accepted
     }
 
@@ -145,9 +147,9 @@ impl ReceiveWindow {
         !self.is_over() && self.progress_ms.take_if(is_late).is_some()
     }
 
-    /// Restarts the timeout after a reconnect: an origin that stays silent then is another gap.
+    /// Starts the timeout anew if it has ended: an origin that stays silent then is another gap.
     pub(crate) fn expect_again(&mut self, now_ms: u64) {
-        self.progress_ms = Some(now_ms);
+        self.progress_ms.get_or_insert(now_ms);
     }
 
     /// Whether the origin has been silent for so long that it can be forgotten.
@@ -195,5 +197,30 @@ mod tests {
         assert!(window.receive(message(1, 100, 10), Arrival::Fetched, 2).gap);
         assert!(window.receive(message(111, 100, 10), Arrival::Fetched, 3).gap);
         assert_eq!(window.receive(message(1_001, 0, 1), Arrival::Broadcast, 4).publications.len(), 1);
+    }
+
+    /// The timeouts in 20 heartbeats, if this happens before each.
+    fn timeouts(happens: impl Fn(&mut ReceiveWindow, u64)) -> usize {
+        let mut window = ReceiveWindow::new(0);
+        window.receive(message(0, 0, 1), Arrival::Broadcast, 0);
+        let times_out = |now_ms: &u64| {
+            happens(&mut window, *now_ms);
+            window.times_out(*now_ms)
+        };
+        (100..=2_000).step_by(100).filter(times_out).count()
+    }
+
+    #[test]
+    fn an_origin_that_is_heard_but_never_answers_times_out_repeatedly() {
+        assert_eq!(timeouts(|_, _| ()), 1);
+        let broadcast = |window: &mut ReceiveWindow, now_ms| {
+            window.receive(message(1, 0, 0), Arrival::Broadcast, now_ms);
+        };
+        assert_eq!(timeouts(broadcast), 3);
+    }
+
+    #[test]
+    fn a_flapping_connection_does_not_postpone_the_timeout() {
+        assert_eq!(timeouts(ReceiveWindow::expect_again), 3);
     }
 }

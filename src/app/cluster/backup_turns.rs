@@ -36,6 +36,9 @@ async fn wait_for_place(administrator: &Administrator, nodes: usize) -> u32 {
             return place(&status);
         }
         looks += 1;
+        if let (LOOKS, Some(problem)) = (looks, status.problem()) {
+            tracing::warn!(problem, "this node makes no backups until it is ready");
+        }
         tokio::time::sleep(LOOK_AGAIN).await;
     }
 }

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import test from 'node:test';
+import { getIntrospectionQuery } from 'graphql';
 import { serverAudits } from 'graphql-http';
 import { createClient } from 'graphql-ws';
 import { chromium } from 'playwright-core';
@@ -68,6 +69,32 @@ test('GraphQL', async (t) => {
     assert.deepEqual([link.status, link.headers.get('allow')], [405, 'POST']);
     const form = await fetch(`${server.http}/graphql`, { method: 'POST', body: '{"query":"{ demoEcho }"}' });
     assert.equal(form.status, 415);
+  });
+
+  await t.test('survives short queries that would take the stack, the memory or a thread', async (t) => {
+    const times = (count, part) => Array.from({ length: count }, (_, i) => part(i)).join(' ');
+    const nested = (inner) => `${'['.repeat(3_000)}${inner}${']'.repeat(3_000)}`;
+    const wide = (field) => `{ __schema { types { fields { ${times(900, (i) => `a${i}: ${field}`)} } } } }`;
+    const bombs = [
+      [`{ kvGet(key: ${nested('')}) { key } }`, /too deep/],
+      [`{ kvGet(key: [""" " ${nested('')}]) { key } }`, /too deep/],
+      [`query ($v: ${nested('String')}) { __typename }`, /too deep/],
+      [`{ __typename } ${times(2_500, (i) => `fragment F${i} on Query { ...F${i + 1} }`)}`, /too deep|too complex/],
+      [`{ ...F0 } ${times(30, (i) => `fragment F${i} on Query { ${`...F${i + 1} `.repeat(4)}}`)} fragment F30 on Query { __typename }`, /too complex/],
+      [`query ($v: String!) { kvGet(key: [${'$v '.repeat(2_000)}]) { key } }`, /arguments are too large/],
+      [`{ x(${'a: 1 '.repeat(3_000)}) ${'x '.repeat(3_000)}}`, /too complex/],
+      [`{ __schema { types { fields { ${'a'.repeat(80_000)}: name } } } }`, /200 characters/],
+      [wide('name'), /response is too large/],
+      [wide('__typename'), /response is too large/],
+      ['query ($a: [Nope] = 1) { __typename }', /Unknown type/],
+    ];
+    for (const [query, error] of bombs) {
+      assert.match((await ask(server, { query, variables: { v: 'x'.repeat(800_000) } })).errors[0].message, error, query.slice(0, 50));
+    }
+    assert.equal((await fetch(`${server.http}/graphql?query=${bombs[0][0]}`)).status, 400);
+    const { value } = await socket(t, server).iterate({ query: wide('__typename') }).next();
+    assert.equal(value.errors[0].extensions.code, 'RESPONSE_TOO_LARGE');
+    assert.ok((await ask(server, { query: getIntrospectionQuery() })).data.__schema.types.length > 100);
   });
 
   await t.test('gives long answers to who reads them, within limits', async (t) => {

@@ -6,10 +6,17 @@ use async_graphql::Request;
 use serde_json::Value;
 
 use super::persisted::without_long_query;
+use super::query_shape::QueryShape;
 use session::MethodFailure;
 
 /// The longest query, in bytes. While it is parsed, other clients of the thread wait.
 const QUERY_BYTES_MAX: usize = 100_000;
+
+/// The most brackets of a query that are open at the same time.
+const NESTING_MAX: usize = 64;
+
+/// The longest name or alias in a query.
+const NAME_BYTES_MAX: usize = 200;
 
 /// The most bytes that the results of one request have together: a short query can ask for a long
 /// value many times.
@@ -18,11 +25,20 @@ const RESULTS_BYTES_MAX: usize = 16 << 20;
 /// Prepares a request.
 ///
 /// # Errors
-/// If its query is too long, with a sentence for the client.
+/// If its query or a name in it is too long, or it is nested too deep, with a sentence for the
+/// client.
 pub fn prepare(request: Request) -> Result<Request, String> {
-    match request.query.len() {
-        0..=QUERY_BYTES_MAX => Ok(without_long_query(request).data(ResultBytes::default())),
-        _ => Err(format!("a query has at most {QUERY_BYTES_MAX} bytes: send long values as variables")),
+    if request.query.len() > QUERY_BYTES_MAX {
+        return Err(format!("a query has at most {QUERY_BYTES_MAX} bytes: send long values as variables"));
+    }
+    match QueryShape::of(&request.query) {
+        shape if shape.depth > NESTING_MAX => {
+            Err(format!("the query is nested too deep: at most {NESTING_MAX} brackets may be open"))
+        }
+        shape if shape.name_bytes > NAME_BYTES_MAX => {
+            Err(format!("a name in a query has at most {NAME_BYTES_MAX} characters"))
+        }
+        _ => Ok(without_long_query(request).data(ResultBytes::default())),
     }
 }
 

@@ -10,6 +10,7 @@ use async_graphql::extensions::apollo_persisted_queries::ApolloPersistedQueries;
 use async_graphql::{Error, ErrorExtensions, Value};
 use serde_json::{Map, Value as Json, json};
 
+use super::cost_limits::CostLimits;
 use super::options::GraphQlOptions;
 use super::persisted::PersistedQueries;
 use super::request::ResultBytes;
@@ -53,7 +54,9 @@ pub fn build(registry: &Registry, options: &GraphQlOptions) -> Result<Schema, Sc
         .register(subscription)
         .limit_depth(options.depth_max)
         .limit_complexity(options.complexity_max)
-        .extension(ApolloPersistedQueries::new(PersistedQueries::new(options.persisted_max)));
+        .extension(ApolloPersistedQueries::new(PersistedQueries::new(options.persisted_max)))
+        // After the former, which finds the query of a hash.
+        .extension(CostLimits { selections_max: options.complexity_max.saturating_mul(10) });
     match options.introspection {
         true => builder.finish(),
         false => builder.disable_introspection().disable_suggestions().finish(),

@@ -108,11 +108,13 @@ fn from_query(query: &str) -> Read {
     if let Some(extensions) = object("extensions", read.extensions)? {
         request.extensions = serde_json::from_value(extensions).map_err(invalid)?;
     }
+    // Checked first: not every query is safe to parse.
+    let checked = check(BatchRequest::Single(request))?;
     // What changes something must not come from a link.
-    if parser::parse_query(&request.query).is_ok_and(|document| !only_reads(&document)) {
+    if checked.iter().any(|it| parser::parse_query(&it.query).is_ok_and(|document| !only_reads(&document))) {
         return Err((StatusCode::METHOD_NOT_ALLOWED, "mutations need POST".to_owned()));
     }
-    check(BatchRequest::Single(request))
+    Ok(checked)
 }
 
 fn only_reads(document: &ExecutableDocument) -> bool {

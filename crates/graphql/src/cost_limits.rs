@@ -1,0 +1,137 @@
+//! Limits of the cost of a request, as an extension of the schema: of its query before it is
+//! validated, and of its response while that is built. Lists and aliases multiply each other, also
+//! in introspection, which calls no method and so needs no permission.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use async_graphql::async_trait::async_trait;
+use async_graphql::extensions::{
+    Extension, ExtensionContext, ExtensionFactory, NextExecute, NextPrepareRequest, NextResolve,
+    NextSubscribe, ResolveInfo,
+};
+use async_graphql::parser::types::{BaseType, Type};
+use async_graphql::{ErrorExtensionValues, Request, Response, ServerError, ServerResult, Value};
+use futures_util::stream::{self, BoxStream, StreamExt};
+use tokio::sync::Notify;
+
+use super::expansion::{check_expansion, memory_of, variable_definitions};
+
+/// The memory that a response, or one event of a subscription, may take.
+const RESPONSE_BYTES_MAX: usize = 128 << 20;
+
+/// What a field or an item of a list counts beside its value, so there are half a million at most.
+const FIELD_BYTES: usize = 256;
+
+/// Creates the limits of each request.
+pub(crate) struct CostLimits {
+    /// The most fields, fragments, directives and arguments of an expanded query.
+    pub(crate) selections_max: usize,
+}
+
+struct RequestCost {
+    selections_max: usize,
+    /// What an object counts for its selections that call no resolver.
+    object_bytes: AtomicUsize,
+    response_bytes: AtomicUsize,
+    exceeded: Arc<Notify>,
+}
+
+impl ExtensionFactory for CostLimits {
+    fn create(&self) -> Arc<dyn Extension> {
+        let (object_bytes, response_bytes, exceeded) = Default::default();
+        Arc::new(RequestCost { selections_max: self.selections_max, object_bytes, response_bytes, exceeded })
+    }
+}
+
+#[async_trait]
+impl Extension for RequestCost {
+    async fn prepare_request(
+        &self,
+        context: &ExtensionContext<'_>,
+        mut request: Request,
+        next: NextPrepareRequest<'_>,
+    ) -> ServerResult<Request> {
+        let variables = std::mem::take(&mut request.variables);
+        let document = request.parsed_query()?;
+        let unresolved = check_expansion(document, &variables, self.selections_max);
+        let unresolved = unresolved.map_err(|text| ServerError::new(text, None))?;
+        self.object_bytes.store(unresolved * FIELD_BYTES, Ordering::Relaxed);
+        variable_definitions(document).try_for_each(|it| check_known(&it.var_type.node, context))?;
+        next.run(context, request.variables(variables)).await
+    }
+
+    /// Queries over a WebSocket or an event stream come this way, and not through `execute`.
+    fn subscribe<'s>(
+        &self,
+        context: &ExtensionContext<'_>,
+        responses: BoxStream<'s, Response>,
+        next: NextSubscribe<'_>,
+    ) -> BoxStream<'s, Response> {
+        let state = Some((next.run(context, responses), Arc::clone(&self.exceeded)));
+        let limited = stream::unfold(state, |state| async {
+            let (mut responses, exceeded) = state?;
+            let response = tokio::select! {
+                biased;
+                () = exceeded.notified() => return Some((too_large(), None)),
+                response = responses.next() => response?,
+            };
+            Some((response, Some((responses, exceeded))))
+        });
+        limited.boxed()
+    }
+
+    async fn execute(
+        &self,
+        context: &ExtensionContext<'_>,
+        name: Option<&str>,
+        next: NextExecute<'_>,
+    ) -> Response {
+        self.response_bytes.store(0, Ordering::Relaxed);
+        tokio::select! {
+            biased;
+            () = self.exceeded.notified() => too_large(),
+            response = next.run(context, name) => response,
+        }
+    }
+
+    async fn resolve(
+        &self,
+        context: &ExtensionContext<'_>,
+        info: ResolveInfo<'_>,
+        next: NextResolve<'_>,
+    ) -> ServerResult<Option<Value>> {
+        let is_leaf = info.field.selection_set.node.items.is_empty();
+        self.count(FIELD_BYTES + if is_leaf { 0 } else { self.object_bytes.load(Ordering::Relaxed) }).await;
+        let value = next.run(context, info).await?;
+        self.count(value.as_ref().filter(|_| is_leaf).map_or(0, memory_of)).await;
+        Ok(value)
+    }
+}
+
+impl RequestCost {
+    /// Beyond the limit it never returns, and `execute` drops all fields. After an error, the
+    /// library would go on with the next one.
+    async fn count(&self, bytes: usize) {
+        if self.response_bytes.fetch_add(bytes, Ordering::Relaxed) + bytes > RESPONSE_BYTES_MAX {
+            self.exceeded.notify_waiters();
+            std::future::pending().await
+        }
+    }
+}
+
+/// The library panics at a default value for a list of an unknown type.
+fn check_known(of: &Type, context: &ExtensionContext<'_>) -> ServerResult<()> {
+    match &of.base {
+        BaseType::List(item) => check_known(item, context),
+        BaseType::Named(name) if context.schema_env.registry.types.contains_key(name.as_str()) => Ok(()),
+        BaseType::Named(name) => Err(ServerError::new(format!("Unknown type \"{name}\""), None)),
+    }
+}
+
+fn too_large() -> Response {
+    let mut extensions = ErrorExtensionValues::default();
+    extensions.set("code", "RESPONSE_TOO_LARGE");
+    let error = ServerError::new("the response is too large: ask for fewer fields or items", None);
+    Response::from_errors(vec![ServerError { extensions: Some(extensions), ..error }])
+}

@@ -1,0 +1,174 @@
+//! The size of a query with its fragments and variables expanded (query cost analysis). The library
+//! expands both before it checks any limit: a fragment bomb of 1 KB would keep it busy for ever.
+
+use std::collections::HashMap;
+use std::collections::hash_map::Entry;
+use std::convert::Infallible;
+
+use async_graphql::parser::types::{
+    Directive, ExecutableDocument, Field, Selection, SelectionSet, VariableDefinition,
+};
+use async_graphql::{Name, Positioned, Value, Variables};
+
+/// Levels of fields and fragments, as the library allows.
+const LEVELS_MAX: usize = 32;
+
+/// The memory that arguments may take beyond two copies of each variable.
+const ARGUMENT_BYTES_MAX: usize = 8 << 20;
+
+/// What a value counts beside its text.
+const NODE_BYTES: usize = 64;
+
+/// What is left of the limits.
+struct Expansion<'a> {
+    document: &'a ExecutableDocument,
+    variable_bytes: HashMap<&'a Name, usize>,
+    selections: usize,
+    argument_bytes: usize,
+    /// The most `unresolved` selections of an object.
+    unresolved_max: usize,
+}
+
+/// The selections of one object, with those of its fragments.
+#[derive(Default)]
+struct ObjectSelections<'a> {
+    /// For each name in the response, the number of arguments of its first field.
+    arguments: HashMap<&'a Name, usize>,
+    /// Fragments and `__typename`, which take time for each object and call no resolver.
+    unresolved: usize,
+}
+
+type Checked<T = ()> = Result<T, &'static str>;
+
+/// Checks a document, in time that is proportional to the limits. Returns the most selections of an
+/// object that call no resolver.
+///
+/// # Errors
+/// Which limit it exceeds, with a sentence for the client.
+pub(crate) fn check_expansion(
+    document: &ExecutableDocument,
+    variables: &Variables,
+    selections: usize,
+) -> Checked<usize> {
+    let operations = || document.operations.iter().map(|(_, operation)| &operation.node);
+    let defaults = variable_definitions(document)
+        .filter_map(|it| Some((&it.name.node, &it.default_value.as_ref()?.node)));
+    let mut variable_bytes = HashMap::new();
+    for (name, value) in variables.iter().chain(defaults) {
+        *variable_bytes.entry(name).or_default() += memory_of(value);
+    }
+    let argument_bytes = ARGUMENT_BYTES_MAX + 2 * variable_bytes.values().sum::<usize>();
+    let mut left = Expansion { document, variable_bytes, selections, argument_bytes, unresolved_max: 0 };
+    variable_definitions(document).try_for_each(|it| left.directives(&it.directives))?;
+    // Fragments are validated by themselves too, also those that nobody spreads.
+    let fragments = document.fragments.values().map(|it| (&it.node.directives, &it.node.selection_set));
+    for (directives, set) in operations().map(|it| (&it.directives, &it.selection_set)).chain(fragments) {
+        left.directives(directives)?;
+        left.object(&set.node, 0)?;
+    }
+    Ok(left.unresolved_max)
+}
+
+/// Those of all operations.
+pub(crate) fn variable_definitions(
+    document: &ExecutableDocument,
+) -> impl Iterator<Item = &VariableDefinition> {
+    document.operations.iter().flat_map(|(_, it)| &it.node.variable_definitions).map(|it| &it.node)
+}
+
+impl<'a> Expansion<'a> {
+    fn object(&mut self, set: &'a SelectionSet, level: usize) -> Checked {
+        let mut object = ObjectSelections::default();
+        self.selection_set(set, &mut object, (level, 0))?;
+        self.unresolved_max = self.unresolved_max.max(object.unresolved);
+        Ok(())
+    }
+
+    /// `fragments` is how many of the levels above are fragments of the same object.
+    fn selection_set(
+        &mut self,
+        set: &'a SelectionSet,
+        object: &mut ObjectSelections<'a>,
+        (level, fragments): (usize, usize),
+    ) -> Checked {
+        for selection in &set.items {
+            if level > LEVELS_MAX {
+                return Err("the query is nested too deep, or its fragments form a cycle");
+            }
+            self.count(1)?;
+            self.directives(selection.node.directives())?;
+            let inner = match &selection.node {
+                Selection::Field(field) => {
+                    self.field(&field.node, object, (level, fragments))?;
+                    continue;
+                }
+                Selection::InlineFragment(fragment) => Some(&fragment.node.selection_set),
+                Selection::FragmentSpread(spread) => self
+                    .document
+                    .fragments
+                    .get(&spread.node.fragment_name.node)
+                    .map(|it| &it.node.selection_set),
+            };
+            object.unresolved += 1;
+            inner.map_or(Ok(()), |inner| {
+                self.selection_set(&inner.node, object, (level + 1, fragments + 1))
+            })?;
+        }
+        Ok(())
+    }
+
+    fn field(
+        &mut self,
+        field: &'a Field,
+        object: &mut ObjectSelections<'a>,
+        (level, fragments): (usize, usize),
+    ) -> Checked {
+        object.unresolved += usize::from(field.name.node == "__typename");
+        match object.arguments.entry(&field.response_key().node) {
+            // Validation compares it with the first one in each fragment around it, and may report
+            // an error for each argument.
+            Entry::Occupied(first) => self.count((1 + first.get()) * (1 + fragments))?,
+            Entry::Vacant(first) => drop(first.insert(field.arguments.len())),
+        }
+        field.arguments.iter().try_for_each(|(_, value)| self.argument(value))?;
+        self.object(&field.selection_set.node, level + 1)
+    }
+
+    fn directives(&mut self, directives: &[Positioned<Directive>]) -> Checked {
+        self.count(directives.len())?;
+        let mut arguments = directives.iter().flat_map(|directive| &directive.node.arguments);
+        arguments.try_for_each(|(_, value)| self.argument(value))
+    }
+
+    fn count(&mut self, selections: usize) -> Checked {
+        let too_many = "the query is too complex with its fragments expanded (graphql.complexity_max)";
+        self.selections = self.selections.checked_sub(selections).ok_or(too_many)?;
+        Ok(())
+    }
+
+    fn argument(&mut self, value: &Positioned<async_graphql_value::Value>) -> Checked {
+        let (mut bytes, mut variables) = (0, 0);
+        let Ok(literal) = value.node.clone().into_const_with(|name| {
+            bytes += self.variable_bytes.get(&name).unwrap_or(&0);
+            variables += 1;
+            Ok::<_, Infallible>(Value::Null)
+        });
+        let too_large = "the arguments are too large with each use of a variable or a fragment counted";
+        self.argument_bytes =
+            self.argument_bytes.checked_sub(bytes + memory_of(&literal)).ok_or(too_large)?;
+        self.count(variables.max(1))
+    }
+}
+
+/// About how many bytes of memory a value takes.
+pub(crate) fn memory_of(value: &Value) -> usize {
+    NODE_BYTES
+        + match value {
+            Value::String(text) => text.len(),
+            Value::Enum(name) => name.len(),
+            Value::Binary(bytes) => bytes.len(),
+            Value::List(items) => items.iter().map(memory_of).sum(),
+            Value::Object(members) => members.iter().map(|(name, value)| name.len() + memory_of(value)).sum(),
+            Value::Null | Value::Number(_) | Value::Boolean(_) => 0,
+        }
+}

@@ -63,16 +63,13 @@ macro_rules! service {
 async fn admit<T: AsyncRead + AsyncWrite + Unpin>(
     gateway: GatewayState,
     io: T,
-    protocol: Protocol,
     peer: Option<SocketAddr>,
 ) -> Result<(HttpStream<T>, Protocol, Option<SocketAddr>), DispatchError> {
     let patience = gateway.shared.options.get().handshake_timeout.get();
     match gateway.http.admit(peer.map(|peer| peer.ip()), patience).await {
-        Ok(socket) => Ok((HttpStream::new(io, socket), protocol, peer)),
+        Ok(socket) => Ok((HttpStream::new(io, socket), Protocol::Http1, peer)),
         Err(error) => {
-            if protocol == Protocol::Http1 {
-                turn_away(io).await;
-            }
+            turn_away(io).await;
             Err(DispatchError::Io(error))
         }
     }
@@ -86,8 +83,7 @@ async fn admit_with_tls(
 ) -> Result<(HttpStream<TlsStream<TcpStream>>, Protocol, Option<SocketAddr>), DispatchError> {
     let (peer, limit) = (tcp.peer_addr()?, gateway.shared.options.get().handshake_timeout.get());
     let io = handshakes.run(peer.ip(), limit, acceptor.accept(tcp)).await?;
-    let is_http2 = io.get_ref().1.alpn_protocol() == Some(b"h2");
-    admit(gateway, io, if is_http2 { Protocol::Http2 } else { Protocol::Http1 }, Some(peer)).await
+    admit(gateway, io, Some(peer)).await
 }
 
 /// Takes a new connection, unless the store needs the remaining file descriptors.
@@ -105,7 +101,7 @@ async fn accepted(tcp: TcpStream) -> Result<TcpStream, DispatchError> {
 /// If they cannot be started.
 pub fn listen(gateway: &GatewayState, socket: ListeningSocket) -> Result<GatewayServer, ListenError> {
     let options = gateway.options.get();
-    let (address, tls, listener) = (socket.address()?, socket.tls(&["h2", "http/1.1"]), socket.tcp);
+    let (address, tls, listener) = (socket.address()?, socket.tls(&["http/1.1"]), socket.tcp);
     let workers = options.worker_threads();
     // They are accepted in addition to the connections of HTTP.
     let handshakes = PendingConnections::for_handshakes(usize::MAX);
@@ -126,7 +122,7 @@ pub fn listen(gateway: &GatewayState, socket: ListeningSocket) -> Result<Gateway
             let placed = gateway.clone();
             let placed = fn_service(move |io: TcpStream| {
                 let peer = io.peer_addr().ok();
-                admit(placed.clone(), io, Protocol::Http1, peer)
+                admit(placed.clone(), io, peer)
             });
             fn_service(accepted).and_then(placed).and_then(service!(gateway))
         })
@@ -146,7 +142,7 @@ pub(super) async fn serve_connections(
 ) {
     let placed = gateway.clone();
     let connections = fn_service(move |(io, client, via): ForwardedConnection| {
-        let admitted = admit(placed.clone(), io, Protocol::Http1, Some(client));
+        let admitted = admit(placed.clone(), io, Some(client));
         async move { admitted.await.map(|(stream, protocol, peer)| (stream.forwarded_by(via), protocol, peer)) }
     });
     let Ok(service) = connections.and_then(service!(gateway)).new_service(()).await else { return };

@@ -2,17 +2,11 @@
 //! more.
 
 use std::io::Read;
-use std::path::Path;
-use std::sync::Arc;
+use std::net::TcpStream;
 
 use helios::base::ByteSize;
 use helios::testing::TestServer;
-use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, ServerName};
 use serde_json::json;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
-use tokio_rustls::client::TlsStream;
 
 use crate::http_crowd::crowd;
 use crate::rest::call;
@@ -44,57 +38,18 @@ async fn bodies_that_are_never_finished_take_a_share() {
     .await;
 }
 
-/// A connection over TLS that speaks HTTP/2, byte by byte.
-async fn http2(server: &TestServer, authority: &Path) -> TlsStream<TcpStream> {
-    let mut roots = rustls::RootCertStore::empty();
-    roots.add(CertificateDer::from_pem_file(authority).unwrap()).unwrap();
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let config = rustls::ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
-    let mut config = config.unwrap().with_root_certificates(roots).with_no_client_auth();
-    config.alpn_protocols = vec![b"h2".to_vec()];
-    let socket = TcpStream::connect(server.address()).await.unwrap();
-    let name = ServerName::try_from("127.0.0.1").unwrap();
-    tokio_rustls::TlsConnector::from(Arc::new(config)).connect(name, socket).await.unwrap()
-}
-
-fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
-    let length = (payload.len() as u32).to_be_bytes();
-    [&length[1..], &[kind, flags][..], &stream.to_be_bytes()[..], payload].concat()
-}
-
 #[tokio::test]
-async fn streams_that_take_nothing_take_a_share() {
-    const STREAMS: u32 = 200;
-    let (cert, key) = crate::tls::files("streams");
-    let paths = (cert.clone(), key);
-    let configure = move |config: &mut helios::config::Config| {
-        (config.gateway.tls.cert, config.gateway.tls.key) = paths;
-        config.gateway.http_memory_max = ByteSize::mib(32);
-    };
+async fn answers_that_nobody_reads_take_a_share() {
+    let configure = |config: &mut helios::config::Config| config.gateway.http_memory_max = ByteSize::mib(32);
     let server = TestServer::start_with(configure, |builder| builder);
-    let mut socket = http2(&server, &cert).await;
-    // A window of nothing: answers begin, and no byte of them is taken.
-    let mut sent = [&b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"[..], &frame(4, 0, 0, &[0, 4, 0, 0, 0, 0])].concat();
-    let path = b"/docs/swagger-ui-bundle.js";
-    // GET, https, the path, and the authority "x".
-    let head = [&[0x82, 0x87, 0x04, path.len() as u8][..], &path[..], &[0x01, 1, b'x'][..]].concat();
-    (0..STREAMS).for_each(|number| sent.extend(frame(1, 5, 2 * number + 1, &head)));
-    socket.write_all(&sent).await.unwrap();
-    let heads = async {
-        let (mut heads, mut fine) = (0, 0);
-        while heads < STREAMS {
-            let mut start = [0; 9];
-            socket.read_exact(&mut start).await.unwrap();
-            let mut payload = vec![0; u32::from_be_bytes([0, start[0], start[1], start[2]]) as usize];
-            socket.read_exact(&mut payload).await.unwrap();
-            if start[3] == 1 {
-                heads += 1;
-                // 0x88 is ":status: 200".
-                fine += u32::from(payload[0] == 0x88);
-            }
-        }
-        fine
+    // More than the buffers of a socket hold.
+    let requests = "GET /docs/swagger-ui-bundle.js HTTP/1.1\r\nhost: localhost\r\n\r\n".repeat(8);
+    let deaf = crowd(&server, 40, &requests, false);
+    let status = |mut stream: &TcpStream| {
+        let mut head = [0; 12];
+        stream.set_read_timeout(Some(PATIENCE)).unwrap();
+        stream.read_exact(&mut head).unwrap();
+        head
     };
-    let fine = tokio::time::timeout(PATIENCE, heads).await.expect("every stream is answered");
-    assert!((1..30).contains(&fine), "{fine} of {STREAMS} answers wait in memory");
+    assert!(deaf.iter().map(status).any(|head| head == *b"HTTP/1.1 503"));
 }

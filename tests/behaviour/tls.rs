@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::PathBuf;
+use std::process::Command;
 
 use helios::app::Helios;
 use helios::client::{Client, ClientOptions, ConnectError};
@@ -96,4 +97,26 @@ async fn a_certificate_that_has_signed_itself_is_trusted_by_its_file() {
         let refused = Client::connect(url, &trusting(ca)).await;
         assert!(matches!(refused, Err(ConnectError::Unreachable { .. })), "{url}");
     }
+}
+
+/// Its streams would be outside the limits of connections and of memory.
+#[test]
+fn http2_is_not_offered() {
+    let (cert, key) = files("alpn");
+    let configure =
+        move |config: &mut Config| (config.gateway.tls.cert, config.gateway.tls.key) = (cert, key);
+    let server = TestServer::start_with(configure, |builder| builder);
+    let mut curl = Command::new("curl");
+    curl.args([
+        "--noproxy",
+        "*",
+        "--insecure",
+        "--http2",
+        "-o",
+        "/dev/null",
+        "-w",
+        "%{http_version} %{http_code}",
+    ]);
+    let output = curl.arg(format!("https://{}/health", server.address())).output().unwrap();
+    assert_eq!(String::from_utf8_lossy(&output.stdout), "1.1 200");
 }

@@ -1,6 +1,6 @@
 //! Memory limits of requests and responses, per address and in total, over any number of
-//! connections and HTTP/2 streams. A client that sends unfinished bodies or reads no responses
-//! holds no more than its share.
+//! connections. A client that sends unfinished bodies or reads no responses holds no more than its
+//! share.
 
 use std::net::IpAddr;
 use std::pin::Pin;

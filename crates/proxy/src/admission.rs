@@ -22,9 +22,11 @@ pub(crate) struct OpenConnections {
 }
 
 /// Counts a connection until it ends, however it ends.
+#[derive(Debug)]
 pub(crate) struct AdmittedConnection {
     shared: Arc<ProxyShared>,
     reserved_for: Option<IpAddr>,
+    is_socket: bool,
 }
 
 impl OpenConnections {
@@ -36,8 +38,16 @@ impl OpenConnections {
 impl AdmittedConnection {
     /// `None` if there are too many.
     pub(crate) fn new(shared: &Arc<ProxyShared>, address: IpAddr) -> Option<Self> {
-        let mut connection = Self { shared: Arc::clone(shared), reserved_for: None };
+        let mut connection = Self::for_stream(shared, address)?;
         shared.metrics.clients.inc();
+        connection.is_socket = true;
+        Some(connection)
+    }
+
+    /// A further request on an HTTP/2 connection counts as a client too: it may need a connection
+    /// to a backend.
+    pub(crate) fn for_stream(shared: &Arc<ProxyShared>, address: IpAddr) -> Option<Self> {
+        let mut connection = Self { shared: Arc::clone(shared), reserved_for: None, is_socket: false };
         let before = shared.clients.count.fetch_add(1, Ordering::Relaxed);
         // Each client may need a connection to a backend.
         let max = shared.options.connections_max.min(listener::client_descriptors() / 2);
@@ -65,7 +75,9 @@ impl AdmittedConnection {
 
 impl Drop for AdmittedConnection {
     fn drop(&mut self) {
-        self.shared.metrics.clients.dec();
+        if self.is_socket {
+            self.shared.metrics.clients.dec();
+        }
         self.shared.clients.count.fetch_sub(1, Ordering::Relaxed);
         let Some(address) = self.reserved_for else { return };
         let mut reserved = self.shared.clients.reserved.lock();

@@ -35,7 +35,7 @@ pub struct ProxyOptions {
     /// Worker threads; 0 is one per CPU.
     pub workers: usize,
     /// Maximum number of client connections; more are refused. Of the last eighth, an address gets
-    /// a 64th, unless it is a trusted proxy.
+    /// a 64th, unless it is a trusted proxy. Parallel requests over HTTP/2 count as connections.
     pub connections_max: usize,
     /// Other proxies in front of this one, as addresses or blocks such as "10.0.0.0/8". What they
     /// say about the client is kept (X-Forwarded-For and others); from anyone else it is replaced.

@@ -1,7 +1,6 @@
 //! An HTTP/2 connection of a client. `hyper` speaks the protocol; each stream is a request like any
 //! other.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
@@ -16,6 +15,7 @@ use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use tokio::time::Instant;
 
 use super::ClientPeer;
+use crate::admission::AdmittedConnection;
 use crate::body::RequestBody;
 use crate::forward::{ClientRequest, ForwardedAnswer, ResponseBody, forward, refuse};
 use crate::http1::{BadMessage, BodyLength, check_path, read_host};
@@ -45,11 +45,14 @@ pub(super) async fn serve(
         .adaptive_window(true);
     let streams = Arc::<Streams>::default();
     let service = service_fn(|request| {
-        let stream = OpenStream::new(&streams);
+        let stream =
+            OpenStream::admit(&streams, || AdmittedConnection::for_stream(&worker.shared, peer.address));
         let (worker, peer, streams) = (Arc::clone(&worker), peer.clone(), Arc::clone(&streams));
         async move {
+            // REFUSED_STREAM tells the client that it can send the request again.
+            let stream = stream.ok_or(h2::Error::from(h2::Reason::REFUSED_STREAM))?;
             let response: Response<ResponseBody> = answer(&worker, &peer, request, &streams).await;
-            Ok::<_, Infallible>(response.map(|body| body.counted(stream)))
+            Ok::<_, h2::Error>(response.map(|body| body.counted(stream)))
         }
     });
     let io = TokioIo::new(Rewind::new(transport, input));
@@ -106,25 +109,30 @@ impl Streams {
 
 /// Counts a request as open until its response is complete.
 #[derive(Debug)]
-pub(crate) struct OpenStream(Arc<Streams>);
+pub(crate) struct OpenStream {
+    streams: Arc<Streams>,
+    /// The only request of a connection has the place of that connection.
+    _place: Option<AdmittedConnection>,
+}
 
 impl OpenStream {
-    fn new(streams: &Arc<Streams>) -> Self {
+    /// `None` if it needs a place of its own and gets none.
+    fn admit(streams: &Arc<Streams>, place: impl FnOnce() -> Option<AdmittedConnection>) -> Option<Self> {
+        let place = if streams.open.load(Ordering::Relaxed) == 0 { None } else { Some(place()?) };
         streams.open.fetch_add(1, Ordering::Relaxed);
-        let new = Self(Arc::clone(streams));
-        new.moved();
-        new
+        streams.moved();
+        Some(Self { streams: Arc::clone(streams), _place: place })
     }
 
     pub(crate) fn moved(&self) {
-        self.0.moved();
+        self.streams.moved();
     }
 }
 
 impl Drop for OpenStream {
     fn drop(&mut self) {
         self.moved();
-        self.0.open.fetch_sub(1, Ordering::Relaxed);
+        self.streams.open.fetch_sub(1, Ordering::Relaxed);
     }
 }
 

@@ -22,6 +22,9 @@ pub(crate) struct Http2Connection {
 /// Requests that a connection carries at the same time. Common servers allow 100 or 128.
 const STREAMS_MAX: usize = 100;
 
+/// The bytes of a response that a backend may send ahead of its client.
+const STREAM_WINDOW: u32 = 512 * 1024;
+
 impl Http2Connection {
     pub(super) fn has_room(&self) -> bool {
         // One clone is that of the idle connections.
@@ -45,7 +48,11 @@ pub(crate) fn is_stale(error: &hyper::Error, repeatable: bool) -> bool {
 /// Begins to speak HTTP/2 on a new connection.
 pub(crate) async fn open_http2(transport: ProxyTransport) -> Result<Http2Connection, UpstreamFailure> {
     let mut builder = Builder::new(TokioExecutor::new());
-    builder.timer(TokioTimer::new()).keep_alive_interval(Duration::from_secs(20)).adaptive_window(true);
+    builder.timer(TokioTimer::new()).keep_alive_interval(Duration::from_secs(20));
+    // The connection has room for all streams, or one client that does not read would stall the
+    // others (head-of-line blocking).
+    builder.initial_stream_window_size(STREAM_WINDOW);
+    builder.initial_connection_window_size(STREAM_WINDOW * (STREAMS_MAX as u32 + 1));
     // A connection that a firewall has forgotten is closed before a request waits for it.
     builder.keep_alive_while_idle(true);
     let (sender, connection) =

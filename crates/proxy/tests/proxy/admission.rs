@@ -1,9 +1,12 @@
 //! The limit of connections.
 
+use std::io::Write;
+
 use proxy::{ProxyOptions, Route};
 use tokio::net::TcpSocket;
 
-use super::setup::{block_on, options, start_with};
+use super::backend::Backend;
+use super::setup::{block_on, eventually, options, start_with};
 
 #[test]
 #[cfg(target_os = "linux")]
@@ -17,4 +20,24 @@ fn the_idle_connections_of_one_address_leave_room_for_others() {
     };
     let _idle: Vec<_> = (0..50).map(idle).collect();
     assert_eq!(server.get("/").status(), 404);
+}
+
+#[test]
+fn parallel_requests_over_http2_count_as_connections() {
+    let backend = Backend::start("one");
+    let options = ProxyOptions { connections_max: 32, workers: 1, ..options() };
+    let server = start_with(&options, &[&backend], Route::default());
+    let frame = |kind: u8, flags: u8, stream: u8, payload: &[u8]| {
+        [&[0, 0, payload.len() as u8, kind, flags, 0, 0, 0, stream], payload].concat()
+    };
+    // SETTINGS with a window of zero, and 100 times HEADERS for GET http://x/big/9000000.
+    let mut sent = [b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", &frame(4, 0, 0, &[0, 4, 0, 0, 0, 0])[..]].concat();
+    (0..100).for_each(|number| {
+        sent.extend(frame(1, 5, 2 * number + 1, b"\x82\x86\x04\x0c/big/9000000\x01\x01x"))
+    });
+    let mut stream = server.connect();
+    stream.write_all(&sent).unwrap();
+    // 28 places, and one of the reserve.
+    eventually("71 are refused", || server.metrics().contains("refused_total 71\n"));
+    eventually("29 reach the backend", || backend.requests() == 29);
 }

@@ -169,3 +169,23 @@ fn backends_may_speak_http2_with_and_without_tls() {
         assert!(outer.backend("inner").last_failure.is_none(), "{:?}", outer.backend("inner"));
     }
 }
+
+#[test]
+fn a_client_that_does_not_read_stalls_no_other_on_a_shared_connection() {
+    let backend = Backend::start("one");
+    let (inner, outer) =
+        (start(&[&backend]), start_with(&ProxyOptions { workers: 1, ..options() }, &[], Route::default()));
+    let record = Record { http2: true, ..Record::new(inner.address.to_string()) };
+    let route = Route { backend_pool: vec!["inner".into()], ..Route::default() };
+    outer.apply(ProxyConfig {
+        backends: [("inner".to_owned(), record)].into(),
+        routes: [("all".to_owned(), route)].into(),
+    });
+    let mut deaf = outer.connect();
+    deaf.write_all(b"GET /big/100000000 HTTP/1.1\r\nHost: a\r\n\r\n").unwrap();
+    deaf.read_exact(&mut [0; 12]).unwrap();
+    // Together far more than the buffers of the first client hold.
+    for _ in 0..20 {
+        assert_eq!(outer.get("/big/2000000").body().len(), 2_000_000);
+    }
+}

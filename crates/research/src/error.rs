@@ -3,6 +3,7 @@
 use accounts::StoreFailure;
 use jobs::QueueError;
 use store::StoreError;
+use tokio::task::JoinError;
 
 use crate::domains::UnknownDomain;
 use crate::problems::FormatError;
@@ -57,6 +58,12 @@ impl ResearchError {
 impl From<StoreFailure> for ResearchError {
     fn from(StoreFailure(error): StoreFailure) -> Self {
         Self::Store(error)
+    }
+}
+
+impl From<JoinError> for ResearchError {
+    fn from(_: JoinError) -> Self {
+        Self::Conflict("the computation was interrupted".to_owned())
     }
 }
 

@@ -150,6 +150,7 @@ impl Research {
             places: Arc::new(Semaphore::new(options.workers)),
             options: options.clone(),
             metrics,
+            readers: readers.clone(),
             board: Arc::default(),
         };
         let stored_queue = queue.clone();
@@ -176,6 +177,20 @@ impl Research {
             projects,
             events,
         })
+    }
+
+    /// Runs a function that reads many records, such as [`Analytics::trends`], on a blocking
+    /// thread: one at a time for each user.
+    ///
+    /// # Errors
+    /// If it panics.
+    pub async fn run_blocking<T: Send + 'static>(
+        &self,
+        actor: &Actor,
+        read: impl FnOnce(&Self) -> T + Send + 'static,
+    ) -> Result<T, ResearchError> {
+        let me = self.clone();
+        Ok(self.runs.readers.run(actor, move || read(&me)).await?)
     }
 
     /// Checks that there is a result that somebody may read: a run, a hypothesis or a study.

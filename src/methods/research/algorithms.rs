@@ -38,23 +38,25 @@ pub(super) fn named(text: &str) -> Result<Domain, MethodError> {
 }
 
 async fn domains(
-    _: Context,
+    ctx: Context,
     deps: ResearchDeps,
     _: Option<EmptyParams>,
 ) -> Result<ResearchDomains, MethodError> {
-    Ok(ResearchDomains { domains: deps.research.analytics.domains() })
+    deps.read_blocking(&ctx, |it| Ok(ResearchDomains { domains: it.analytics.domains() })).await
 }
 
-async fn domain(_: Context, deps: ResearchDeps, params: OneDomain) -> Result<DomainSummary, MethodError> {
-    Ok(deps.research.analytics.domain(params.parse()?))
+async fn domain(ctx: Context, deps: ResearchDeps, params: OneDomain) -> Result<DomainSummary, MethodError> {
+    let domain = params.parse()?;
+    deps.read_blocking(&ctx, move |it| Ok(it.analytics.domain(domain))).await
 }
 
 async fn statistics(
-    _: Context,
+    ctx: Context,
     deps: ResearchDeps,
     params: OneDomain,
 ) -> Result<DomainStatistics, MethodError> {
-    Ok(deps.research.analytics.statistics(params.parse()?))
+    let domain = params.parse()?;
+    deps.read_blocking(&ctx, move |it| Ok(it.analytics.statistics(domain))).await
 }
 
 async fn algorithms(

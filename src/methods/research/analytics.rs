@@ -24,21 +24,21 @@ pub(super) fn add(to: &mut Methods<'_>) {
 }
 
 async fn trends(
-    _: Context,
+    ctx: Context,
     deps: ResearchDeps,
     params: Option<ResearchTrendsParams>,
 ) -> Result<Trends, MethodError> {
     let days = params.unwrap_or_default().days.unwrap_or(30);
-    deps.research.analytics.trends(days).map_err(|error| errors::research(&error))
+    deps.read_blocking(&ctx, move |it| it.analytics.trends(days)).await
 }
 
 async fn monthly(
-    _: Context,
+    ctx: Context,
     deps: ResearchDeps,
     params: Option<ResearchMonthlyParams>,
 ) -> Result<MonthlyReport, MethodError> {
     let month = params.unwrap_or_default().month;
-    deps.research.analytics.monthly(month.as_deref()).map_err(|error| errors::research(&error))
+    deps.read_blocking(&ctx, move |it| it.analytics.monthly(month.as_deref())).await
 }
 
 async fn compare(

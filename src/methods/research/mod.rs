@@ -18,8 +18,8 @@ pub(super) use topics::{MAY_SUBSCRIBE, add_topics};
 use super::accounts::caller_of;
 use super::namespace::MethodNamespace;
 use super::topics::TopicDeps;
-use research::{Actor, Research};
-use session::dispatch::{Context, MethodOptions, RegistryBuilder};
+use research::{Actor, Research, ResearchError};
+use session::dispatch::{Context, MethodError, MethodOptions, RegistryBuilder};
 
 /// The permissions: to see, to state and run, and to manage what belongs to others.
 const READ: &str = "research:read";
@@ -32,6 +32,18 @@ struct ResearchDeps {
     research: Research,
     topics: TopicDeps,
     everyone: bool,
+}
+
+impl ResearchDeps {
+    /// Reads many records without holding up the other clients of this thread.
+    async fn read_blocking<T: Send + 'static>(
+        &self,
+        ctx: &Context,
+        read: impl FnOnce(&Research) -> Result<T, ResearchError> + Send + 'static,
+    ) -> Result<T, MethodError> {
+        let read = self.research.run_blocking(&actor_of(ctx), read).await;
+        read.flatten().map_err(|error| super::errors::research(&error))
+    }
 }
 
 /// The registered methods.

@@ -64,11 +64,11 @@ async fn get(_: Context, deps: ResearchDeps, it: ResearchGetRunParams) -> Result
 }
 
 async fn instances(
-    _: Context,
+    ctx: Context,
     deps: ResearchDeps,
     _: Option<EmptyParams>,
 ) -> Result<ResearchInstances, MethodError> {
-    Ok(ResearchInstances { instances: deps.research.runs.instances() })
+    deps.read_blocking(&ctx, |it| Ok(ResearchInstances { instances: it.runs.instances() })).await
 }
 
 async fn add_instance(

@@ -252,8 +252,7 @@ impl Failures {
     pub async fn similar(&self, actor: &Actor, to: NewFailure) -> Result<SimilarFailures, ResearchError> {
         to.check()?;
         let me = self.clone();
-        let compared = self.readers.run(actor, move || me.compare(&to)).await;
-        compared.map_err(|_| ResearchError::Conflict("the comparison was interrupted".to_owned()))
+        Ok(self.readers.run(actor, move || me.compare(&to)).await?)
     }
 
     fn compare(&self, to: &NewFailure) -> SimilarFailures {

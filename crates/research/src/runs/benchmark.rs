@@ -22,7 +22,7 @@ impl Runs {
         let (mut jobs, machine) = (Vec::new(), work::machine());
         self.note(actor, "benchmark.request", format!("domain:{}", domain.as_str()), json!({})).await?;
         for (instance, _) in names().filter(|(_, of)| *of == domain) {
-            let kind = self.instance(&self.records.view(), instance)?.kind();
+            let kind = self.problem_of(&self.records.view(), instance)?;
             for algorithm in ALGORITHMS.iter().filter(|it| it.solves.contains(&kind)) {
                 jobs.extend(self.request_missing(actor, algorithm.id, instance, &machine).await?);
             }

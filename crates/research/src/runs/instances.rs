@@ -129,7 +129,16 @@ impl Runs {
         read(&it.name, it.problem, &it.text, it.best_known)
     }
 
-    /// Lists all instances.
+    /// The type of problem of an instance, without reading its text.
+    pub(crate) fn problem_of(&self, view: &View, name: &str) -> Result<ProblemKind, ResearchError> {
+        if let Some(standard) = STANDARD.iter().find(|it| it.name == name) {
+            return Ok(standard.problem);
+        }
+        let stored: Option<StoredInstance> = self.records.read(key(name).as_bytes(), view)?;
+        stored.map(|it| it.problem).ok_or_else(|| ResearchError::NotFound("instance", name.to_owned()))
+    }
+
+    /// Lists all instances. It blocks: see [`crate::Research::run_blocking`].
     pub fn instances(&self) -> Vec<InstanceSummary> {
         let view = self.records.view();
         let mut all = STANDARD.clone();
@@ -161,7 +170,12 @@ impl Runs {
             )));
         }
         let best_known = new.best_known.filter(|best| best.is_finite());
-        let summary: InstanceSummary = (&read(&new.name, new.problem, &new.text, best_known)?, false).into();
+        let parse = move || {
+            let summary =
+                InstanceSummary::from((&read(&new.name, new.problem, &new.text, best_known)?, false));
+            Ok::<_, ResearchError>((new, summary))
+        };
+        let (new, summary) = self.readers.run(actor, parse).await??;
         let stored = StoredInstance {
             name: new.name,
             problem: new.problem,

@@ -30,6 +30,7 @@ pub(crate) use {leaderboard::leaderboard_tests::measured_runs, work::insert_runs
 
 use self::run::quality;
 use crate::actor::Actor;
+use crate::blocking_pool::BlockingPool;
 use crate::error::ResearchError;
 use crate::id::RecordId;
 use crate::metrics::ResearchMetrics;
@@ -60,6 +61,7 @@ pub struct Runs {
     pub(crate) metrics: Arc<ResearchMetrics>,
     /// As many as `research.workers`: more at once would disturb each other's measurements.
     pub(crate) places: Arc<Semaphore>,
+    pub(crate) readers: BlockingPool,
     /// The last leaderboard, and the runs that it was made of.
     pub(crate) board: Arc<Mutex<BoardCache>>,
 }
@@ -112,9 +114,8 @@ impl Runs {
         let algorithm = algorithm_by_id(&request.algorithm);
         let algorithm =
             algorithm.ok_or_else(|| ResearchError::NotFound("algorithm", request.algorithm.clone()))?;
-        let instance = self.instance(&self.records.view(), &request.instance)?;
-        if !algorithm.solves.contains(&instance.kind()) {
-            let problem = format!("{} does not solve {}", algorithm.id, instance.name);
+        if !algorithm.solves.contains(&self.problem_of(&self.records.view(), &request.instance)?) {
+            let problem = format!("{} does not solve {}", algorithm.id, request.instance);
             return Err(ResearchError::invalid("algorithm", problem));
         }
         if !(1..=SEEDS_MAX).contains(&request.runs) {

@@ -116,7 +116,8 @@ impl Runs {
         };
         let unknown = || JobFailure::permanent(format!("there is no algorithm {}", request.algorithm));
         let algorithm = algorithm_by_id(&request.algorithm).ok_or_else(unknown)?;
-        let instance = self.instance(&self.records.view(), &request.instance);
+        let (me, name) = (self.clone(), request.instance.clone());
+        let instance = tokio::task::spawn_blocking(move || me.instance(&me.records.view(), &name)).await?;
         let instance = Arc::new(instance.map_err(|error| JobFailure::permanent(error.to_string()))?);
         let (hash, machine) = (instance.hash(), machine());
         let seeds = request.seed..request.seed.saturating_add(request.runs);

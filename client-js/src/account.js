@@ -89,7 +89,7 @@ export class Account {
     return me;
   }
 
-  /** Logs out: revokes the tokens and detaches the session from the account. */
+  /** Logs out: revokes the tokens and detaches the session from the account. Rejects if the server may not have done so. */
   async logout() {
     await this.endLogin('auth:logout');
   }
@@ -248,6 +248,7 @@ export class Account {
   async endLogin(method) {
     const { connection, session } = this.client;
     const response = this.client.request(method, {});
+    const sessionId = session?.id;
     // If the page is reloaded before the server knows, it must not resume the session of the account.
     session?.storage?.removeItem(session.key);
     /** @type {{ pending: any }} */
@@ -257,8 +258,8 @@ export class Account {
     try {
       await response;
     } catch (/** @type {any} */ error) {
-      // The server has already ended the login.
-      if (error.code !== 'UNAUTHENTICATED') {
+      // The server has already ended the login. In a new session, that answer says nothing about it.
+      if (error.code !== 'UNAUTHENTICATED' || sessionId !== session?.id) {
         // On the server, the session still belongs to the account: the next connection starts a new one.
         session?.forget();
         if (connection.socket) connection.drop();

@@ -247,6 +247,24 @@ test('a page that is denied locks refreshes all the same', async () => {
   });
 });
 
+test('a logout that reaches only a new session rejects: it has revoked nothing', async () => {
+  const other = await startServer(['serve'], cheap);
+  const line = await cable(server.port);
+  const { client } = await somebody({}, { ...server, url: line.url });
+  line.lead(1);
+  line.cut();
+  await until('it is noticed', () => client.state !== 'connected');
+  const logout = client.account.logout();
+  line.lead(other.port);
+  try {
+    await assert.rejects(logout, { code: 'UNAUTHENTICATED' });
+    assert.equal(client.account.user, null);
+  } finally {
+    client.disconnect();
+    await Promise.all([line.close(), other.stop()]);
+  }
+});
+
 test('whoever logs out without a network is logged out, and hears that the server does not know', async () => {
   const line = await cable(server.port);
   const storage = memory();

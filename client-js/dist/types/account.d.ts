@@ -60,7 +60,7 @@ export class Account {
         refreshToken?: string;
         expiresIn?: number;
     }): Promise<User>;
-    /** Logs out: revokes the tokens and detaches the session from the account. */
+    /** Logs out: revokes the tokens and detaches the session from the account. Rejects if the server may not have done so. */
     logout(): Promise<void>;
     /** Logs out everywhere. Rejects with `UNAUTHENTICATED` if this login has ended before: the others go on. */
     logoutAll(): Promise<void>;

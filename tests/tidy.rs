@@ -214,6 +214,17 @@ fn a_type_that_leaves_its_file_has_a_name_of_its_own() {
 }
 
 #[test]
+fn json_from_sockets_is_read_by_parse_json() {
+    let faces = ["src/gateway", "crates/graphql", "crates/redis/src", "crates/socket_io"];
+    for path in faces.into_iter().flat_map(|under| files(under, "rs")) {
+        let text = read(&path);
+        let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
+        let is_bare = code.contains("serde_json::from_s") && !name(&path).ends_with("tests.rs");
+        assert!(!is_bare, "{}: use protocol::parse_json, which cannot overflow the stack", name(&path));
+    }
+}
+
+#[test]
 fn no_source_file_is_forgotten() {
     let parts = sources().chain(files("tests/behaviour", "rs"));
     for path in parts.filter(|path| !path.to_string_lossy().contains("/examples/")) {

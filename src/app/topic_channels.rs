@@ -63,7 +63,7 @@ impl TopicChannels {
 /// The data as JSON, if it is JSON that every client can read. A text in quotes is a text with
 /// quotes.
 fn as_json(data: &[u8]) -> Option<Payload> {
-    let json: &RawValue = serde_json::from_slice(data).ok()?;
+    let json: &RawValue = protocol::parse_json(data).ok()?;
     let payload = (!json.get().starts_with('"')).then(|| Payload::json(json).ok())??;
     payload.as_raw().check_portable().is_ok().then_some(payload)
 }
@@ -108,7 +108,7 @@ impl Listener for Deliverer {
             }
             let data = publication.data.map(|data| data.bytes).unwrap_or(b"null");
             // A text is sent as it is, anything else as JSON.
-            match serde_json::from_slice(data) {
+            match protocol::parse_json(data) {
                 Ok(Value::String(text)) => {
                     self.channels.deliver(publication.topic.as_bytes(), text.as_bytes())
                 }

@@ -102,7 +102,7 @@ impl Dashboard {
     }
 
     async fn obey(&mut self, text: &str) -> Result<(), String> {
-        let Command { kind, data } = serde_json::from_str(text).map_err(|error| error.to_string())?;
+        let Command { kind, data } = protocol::parse_json(text).map_err(|error| error.to_string())?;
         let wanted = match (kind.as_str(), data) {
             ("ping", _) => {
                 self.send("pong", Json::Null).await;

@@ -131,7 +131,7 @@ const OTHER_NAMES: [(&str, &str); 2] =
 /// clients have it.
 fn wanted(text: &str) -> Result<Wanted, String> {
     let message: Json =
-        serde_json::from_str(text).map_err(|error| format!("the message is not JSON: {error}"))?;
+        protocol::parse_json(text).map_err(|error| format!("the message is not JSON: {error}"))?;
     let follows = match message["action"].as_str().or(message["type"].as_str()) {
         Some("subscribe") => true,
         Some("unsubscribe") => false,

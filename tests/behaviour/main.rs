@@ -17,6 +17,7 @@ mod atlas_lines;
 mod atlas_port;
 mod audit;
 mod backups;
+mod bombs;
 mod callbacks;
 mod cli;
 mod cli_accounts;

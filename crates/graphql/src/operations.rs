@@ -37,7 +37,7 @@ impl Operations {
     /// Reads a message of the client.
     pub(crate) fn read(&self, text: &str) -> serde_json::Result<ClientMessage> {
         let mut state = self.0.lock();
-        match ClientMessage::from_bytes(text)? {
+        match protocol::parse_json(text)? {
             ClientMessage::Start { id, payload } => {
                 let admitted = if state.running.len() >= OPERATIONS_MAX {
                     Err((
@@ -61,7 +61,7 @@ impl Operations {
     /// Notices the end of an operation in a message to the client.
     pub(crate) fn sent(&self, text: &str) {
         if text.starts_with(r#"{"type":"complete""#)
-            && let Ok(Complete { id }) = serde_json::from_str(text)
+            && let Ok(Complete { id }) = protocol::parse_json(text)
         {
             self.0.lock().running.remove(&id);
         }

@@ -3,13 +3,14 @@
 //! so that neither is accepted as the other.
 
 use jsonwebtoken::errors::ErrorKind;
-use jsonwebtoken::{Algorithm, DecodingKey, EncodingKey, Header, Validation, decode, decode_header, encode};
+use jsonwebtoken::{Algorithm, DecodingKey, EncodingKey, Header, Validation, decode, encode};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::error::TokenError;
 use super::keys::TokenKeySet;
 use super::signing;
+use super::token_header::read_header;
 use base::UserId;
 
 /// The `typ` header of an access token.
@@ -43,7 +44,7 @@ pub struct AccessClaims {
 
 /// Whether a text has the header of an access token. Does not verify it.
 pub fn is_access_token(text: &str) -> bool {
-    let typ = || decode_header(text).ok()?.typ;
+    let typ = || read_header(text)?.typ;
     text.len() <= BYTES_MAX && typ().is_some_and(|typ| typ.eq_ignore_ascii_case(TYPE))
 }
 
@@ -60,7 +61,7 @@ pub(super) fn verify(keys: &TokenKeySet, token: &str, now_ms: u64) -> Result<Acc
     if token.len() > BYTES_MAX {
         return Err(TokenError::Invalid);
     }
-    let head = decode_header(token).map_err(|_| TokenError::Invalid)?;
+    let head = read_header(token).ok_or(TokenError::Invalid)?;
     if head.alg != Algorithm::HS256 || head.typ.as_deref() != Some(TYPE) {
         return Err(TokenError::Invalid);
     }

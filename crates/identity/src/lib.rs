@@ -14,6 +14,7 @@ mod permission;
 mod principal;
 mod signing;
 mod state_token;
+mod token_header;
 
 pub use access_token::{AccessClaims, is_access_token};
 pub use authenticator::{AccountChange, Authenticator, LocalBoxFuture, StateTokens};

@@ -5,13 +5,14 @@
 //! only the key ring that issued the token can read it.
 
 use jsonwebtoken::errors::ErrorKind;
-use jsonwebtoken::{Algorithm, DecodingKey, EncodingKey, Header, Validation, decode, decode_header, encode};
+use jsonwebtoken::{Algorithm, DecodingKey, EncodingKey, Header, Validation, decode, encode};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
 use super::error::{TokenError, TokenIssueError};
 use super::keys::{TokenKey, TokenKeySet};
 use super::signing;
+use super::token_header::read_header;
 use base::StarlingId;
 
 /// The content of a new state token.
@@ -111,7 +112,7 @@ pub(super) fn issue(
 
 /// Verifies a state token at `now_ms` and returns its claims.
 pub(super) fn verify(keys: &TokenKeySet, token: &str, now_ms: u64) -> Result<StateClaims, TokenError> {
-    let head = decode_header(token).map_err(|_| TokenError::Invalid)?;
+    let head = read_header(token).ok_or(TokenError::Invalid)?;
     if head.alg != Algorithm::HS256 {
         return Err(TokenError::Invalid);
     }

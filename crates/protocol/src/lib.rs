@@ -32,6 +32,7 @@ pub use names::{
 pub use pattern::{InvalidPattern, TopicPattern};
 pub use payload::{Payload, PayloadError, Raw};
 pub use request_id::RequestId;
+pub use reserved_key::parse_json;
 pub use violation::Violations;
 
 /// The protocol name in every JSON envelope.

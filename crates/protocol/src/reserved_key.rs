@@ -3,11 +3,13 @@
 //! When a [`Value`](serde_json::Value) is decoded, an object that starts with such a key is
 //! replaced by what its text says, whoever wrote it. A payload could then change after it was
 //! validated. And if the key becomes the first one only when the object is stored with sorted keys,
-//! the object cannot be decoded again.
+//! the object cannot be decoded again. Each such text also gets a new limit of 128 levels, so
+//! nested ones overflow the stack, which ends the process.
 
 use std::sync::LazyLock;
 
 use memchr::memmem::{self, Finder};
+use serde::Deserialize;
 
 use super::codec::Codec;
 use super::payload::{PayloadError, Raw};
@@ -18,6 +20,16 @@ const KEYS: [&str; 2] = ["$serde_json::private::RawValue", "$serde_json::private
 /// Few payloads have either.
 static PART: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("::private::"));
 static ESCAPE: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("\\u00"));
+
+/// Parses JSON from outside, like `serde_json::from_slice`, which is not safe for that.
+///
+/// # Errors
+/// If it is invalid, does not match the type, or has a reserved key.
+pub fn parse_json<'a, T: Deserialize<'a>>(text: &'a (impl AsRef<[u8]> + ?Sized)) -> serde_json::Result<T> {
+    let bytes = text.as_ref();
+    Raw { codec: Codec::Json, bytes }.check_keys().map_err(serde::de::Error::custom)?;
+    serde_json::from_slice(bytes)
+}
 
 impl Raw<'_> {
     /// Checks that no object in the payload has a reserved key.

@@ -86,7 +86,7 @@ pub(super) fn line(
         return None;
     }
     session.recheck_permission();
-    let asked = serde_json::from_slice::<JsonLine>(bytes).map_err(|error| match bytes.trim_ascii() {
+    let asked = protocol::parse_json::<JsonLine>(bytes).map_err(|error| match bytes.trim_ascii() {
         [] => "the line is empty: write a JSON object such as {\"cmd\":\"PING\"}".to_owned(),
         _ => format!("the line is not a request: {error}"),
     });
@@ -239,7 +239,7 @@ pub(super) fn change(
                     Value::bytes(decoded.map_err(|error| format!("value is not base64: {error}"))?)
                 }
                 Some("json") => {
-                    serde_json::from_str::<&serde_json::value::RawValue>(&line.value)
+                    protocol::parse_json::<&serde_json::value::RawValue>(&line.value)
                         .map_err(|error| format!("value is not JSON: {error}"))?;
                     Raw::json(&line.value).check_keys().map_err(|error| format!("value: {error}"))?;
                     Value::json(line.value.as_bytes())

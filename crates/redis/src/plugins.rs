@@ -81,14 +81,14 @@ impl RedisSession {
         batch: &mut ResponseBatch,
     ) -> Result<Option<Vec<u8>>, String> {
         let Some(plugins) = self.plugins().filter(|_| self.authenticated) else { return Ok(None) };
-        let Ok(parsed) = serde_json::from_slice::<JsonLine>(line) else { return Ok(None) };
+        let Ok(parsed) = protocol::parse_json::<JsonLine>(line) else { return Ok(None) };
         let commands = shown(&parsed, self.port.store.now_ms(), self.keyspace());
         let mut changed: Option<Json> = None;
         for (at, (name, writes, keys)) in commands.into_iter().enumerate() {
             let mut shown = self.shown(&name, writes, keys);
             let replaced = plugins.before_command(&mut shown).await.map_err(|refusal| refusal.to_string())?;
             if replaced && let Some(value) = shown.only_value() {
-                let whole = changed.get_or_insert_with(|| serde_json::from_slice(line).unwrap_or_default());
+                let whole = changed.get_or_insert_with(|| protocol::parse_json(line).unwrap_or_default());
                 let part = if parsed.ops.is_empty() { whole } else { &mut whole["ops"][at] };
                 write_value(part, value);
             }

@@ -66,7 +66,7 @@ impl EventClient {
                     VirtualEvent::Ping => connection.answer_ping(),
                     VirtualEvent::Closed(code, reason) => return self.link.close_with(code, reason.into()),
                 },
-                text = messages.next(), if !is_full => match text.as_deref().map(serde_json::from_str) {
+                text = messages.next(), if !is_full => match text.as_deref().map(protocol::parse_json) {
                     Some(Ok(message)) => self.receive_event(message, &mut connection),
                     Some(Err(error)) => {
                         return self.link.close(CloseCode::ProtocolError, format!("not an event: {error}"));

@@ -63,7 +63,7 @@ impl Packet {
         let ack = rest[..digits].parse().ok();
         let data = match &rest[digits..] {
             "" => None,
-            data => Some(serde_json::from_str(data).ok()?),
+            data => Some(protocol::parse_json(data).ok()?),
         };
         // A query in the name of a namespace is of older clients.
         let namespace = namespace.split('?').next()?.to_owned();

@@ -272,7 +272,8 @@ fn bytes_at(tree: &Tree<StoreEntry>, key: &[u8]) -> usize {
 /// Returns a value as JSON. Bytes are given as their length.
 pub(super) fn value_preview(entry: &StoreEntry) -> Json {
     let bytes = entry.value.as_bytes();
-    let json = || serde_json::from_slice(bytes).ok().filter(|_| entry.value.kind() == ValueKind::Json);
+    // Only JSON was checked when it was written: the content of a file is not safe to parse.
+    let json = || (entry.value.kind() == ValueKind::Json).then(|| serde_json::from_slice(bytes).ok())?;
     json().unwrap_or_else(|| serde_json::json!({ "bytes": bytes.len() }))
 }
 

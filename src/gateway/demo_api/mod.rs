@@ -93,7 +93,7 @@ async fn read_json(request: &HttpRequest, body: Payload) -> Result<Option<Value>
     let bytes = bytes.map_err(|(status, error)| ApiError { status, error })?;
     let invalid =
         |error| MethodError::of(ErrorCode::ValidationError, format!("the body is not JSON: {error}"));
-    Ok((!bytes.is_empty()).then(|| serde_json::from_slice(&bytes)).transpose().map_err(invalid)?)
+    Ok((!bytes.is_empty()).then(|| protocol::parse_json(&bytes)).transpose().map_err(invalid)?)
 }
 
 /// Reads a body that is a JSON object; an empty body counts as an empty object.

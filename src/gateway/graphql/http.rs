@@ -97,7 +97,7 @@ fn invalid(text: impl ToString) -> (StatusCode, String) {
 fn from_query(query: &str) -> Read {
     let read = Query::<RequestQuery>::from_query(query).map_err(invalid)?.into_inner();
     let object = |name: &str, text: Option<String>| {
-        let object = text.filter(|text| !text.is_empty()).map(|text| serde_json::from_str(&text)).transpose();
+        let object = text.filter(|text| !text.is_empty()).map(|text| protocol::parse_json(&text)).transpose();
         object.map_err(|error| invalid(format!("{name}: {error}")))
     };
     let mut request = Request::new(read.query.unwrap_or_default());
@@ -142,7 +142,7 @@ async fn from_body(request: &HttpRequest, body: Payload) -> Read {
         }
         PayloadReadError::Broken(error) => invalid(error),
     })?;
-    let json: serde_json::Value = serde_json::from_slice(&body).map_err(invalid)?;
+    let json: serde_json::Value = protocol::parse_json(&body).map_err(invalid)?;
     check(serde_json::from_value(json).map_err(|_| {
         invalid("the body must be {query, operationName?, variables?, extensions?}, or a list of them")
     })?)

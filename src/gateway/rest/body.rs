@@ -45,7 +45,7 @@ pub(super) async fn json_up_to(
     if bytes.is_empty() {
         return Ok(Json::Null);
     }
-    serde_json::from_slice(&bytes).map_err(|error| invalid(format!("the body is not JSON: {error}")))
+    protocol::parse_json(&bytes).map_err(|error| invalid(format!("the body is not JSON: {error}")))
 }
 
 /// Reads a body of a known type.

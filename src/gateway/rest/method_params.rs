@@ -146,6 +146,6 @@ fn typed(shape: Option<RestShape<'_>>, text: &str) -> Json {
         return text.split(',').filter(|item| !item.is_empty()).collect();
     }
     let is_plain = is("integer") || is("number") || is("boolean");
-    let read = serde_json::from_str::<Json>(text).ok().filter(|read| is_plain && !read.is_null());
+    let read = protocol::parse_json::<Json>(text).ok().filter(|read| is_plain && !read.is_null());
     read.unwrap_or_else(|| text.into())
 }

@@ -209,7 +209,7 @@ fn publication(entry: &HistoryEntry) -> FollowedEvent {
     let HistoryEntry { position, data, tags, from, at_ms } = entry;
     // Without a form in JSON, the data is null.
     let json = data.as_raw().translate(Codec::Json).ok();
-    let data = json.and_then(|json| serde_json::from_slice(json.as_ref()).ok());
+    let data = json.and_then(|json| protocol::parse_json(&json).ok());
     let publication = Publication { position: position.to_string(), at: *at_ms, tags, from, data };
     let publication = serde_json::to_string(&publication).unwrap_or_default();
     // As the publisher has formatted it. In texts, line breaks are escaped.

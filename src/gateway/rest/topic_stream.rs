@@ -76,7 +76,7 @@ async fn stream(rest: RestRequest, topic: Path<String>) -> Result<HttpResponse, 
     };
     let (topic, since) = (topic.into_inner(), last.or(since));
     if topic.contains('*') || filter.is_some() || presence {
-        let filter = filter.map(|filter| serde_json::from_str(&filter)).transpose();
+        let filter = filter.map(|filter| protocol::parse_json(&filter)).transpose();
         let filter =
             filter.map_err(|error| RestError::plain(400, "VALIDATION_ERROR", format!("filter: {error}")))?;
         return topic_session::follow(rest, Feed::Topic { topic, since, filter, presence }, format).await;

@@ -123,7 +123,7 @@ fn read(event: &str, text: &[u8]) -> Result<Json, MethodError> {
     if text.is_empty() {
         return Ok(json!({}));
     }
-    let answer: Answer = serde_json::from_slice(text).map_err(|error| failed(event, &error.to_string()))?;
+    let answer: Answer = protocol::parse_json(text).map_err(|error| failed(event, &error.to_string()))?;
     match answer.error {
         None => Ok(answer.data),
         Some(AnswerError { code, message, details }) => {

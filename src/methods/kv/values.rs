@@ -28,7 +28,7 @@ impl Encoding {
 /// A value as JSON, with its encoding.
 fn shown(value: &Value) -> (Json, Encoding) {
     let bytes = value.as_bytes();
-    let json = || serde_json::from_slice(bytes).ok().filter(|_| value.kind() == ValueKind::Json);
+    let json = || (value.kind() == ValueKind::Json).then(|| protocol::parse_json(bytes).ok())?;
     let text = || std::str::from_utf8(bytes).ok().map(Json::from);
     match (json(), text()) {
         (Some(json), _) => (json, Encoding::Json),

@@ -34,7 +34,7 @@ pub(crate) fn plain(bytes: Vec<u8>) -> Result<Vec<u8>, Error> {
         } else if let Some((text, behind)) = kept(value, JSON) {
             out.extend_from_slice(&bytes[copied..at]);
             // Text that cannot be represented, such as a lone surrogate, becomes null.
-            let value: Value = serde_json::from_str(text).unwrap_or_default();
+            let value: Value = crate::parse_json(text).unwrap_or_default();
             out.extend(Codec::MsgPack.write(&value).unwrap_or_else(|_| vec![NIL]));
             behind
         } else {

@@ -1,0 +1,55 @@
+//! Short inputs that would overflow the stack or take all memory, either of which ends the process.
+
+use futures_util::{SinkExt, StreamExt};
+use helios::testing::TestServer;
+use serde_json::json;
+use tokio_tungstenite::tungstenite::client::IntoClientRequest;
+
+use crate::atlas_doors::send;
+use crate::rest::call;
+
+/// JSON of 4,800 levels: `serde_json` parses the text at this key again, with a new limit of 128.
+fn nested_texts() -> String {
+    (0..40).fold("1".to_owned(), |inner, _| {
+        let (open, close) = ("[".repeat(120), "]".repeat(120));
+        let inner = inner.replace('\\', "\\u005c").replace('"', "\\u0022");
+        format!(r#"{open}{{"$serde_json::private::RawValue":"{inner}"}}{close}"#)
+    })
+}
+
+/// Sends a message on a WebSocket, and reads until the server closes it or mentions the key.
+async fn refused_on_socket(server: &TestServer, path: &str, subprotocol: Option<&str>, message: String) {
+    let mut request = format!("ws://{}{path}", server.address()).into_client_request().unwrap();
+    if let Some(subprotocol) = subprotocol {
+        request.headers_mut().insert("sec-websocket-protocol", subprotocol.parse().unwrap());
+    }
+    let (mut socket, _) = tokio_tungstenite::connect_async(request).await.unwrap();
+    socket.send(message.into()).await.unwrap();
+    while socket.next().await.is_some_and(|it| it.is_ok_and(|it| !it.to_string().contains("reserved"))) {}
+}
+
+#[tokio::test]
+async fn no_door_parses_json_texts_within_each_other() {
+    let server =
+        TestServer::start_with(|config| config.atlas.listen = "127.0.0.1:0".into(), |builder| builder);
+    let (bomb, mut peer) = (nested_texts(), server.peer().await);
+    let in_query = bomb.replace('"', "%22").replace('\\', "%5C");
+    for path in ["/graphql?query=x&variables=", "/api/v1/topics/a:b/stream?filter=", "/api/v1/jobs?limit="] {
+        assert_eq!(
+            call(&server, "GET", &format!("{path}{in_query}"), "", None, &[]).await.status,
+            400,
+            "{path}"
+        );
+    }
+    let post = crate::http::agent().post(format!("{}/graphql", server.http_url()));
+    assert_eq!(post.content_type("application/json").send(&bomb).unwrap().status(), 400);
+    let init = format!(r#"{{"type":"connection_init","payload":{bomb}}}"#);
+    refused_on_socket(&server, "/graphql", Some("graphql-transport-ws"), init).await;
+    refused_on_socket(&server, "/socket.io/?EIO=4&transport=websocket", None, format!("40{bomb}")).await;
+    refused_on_socket(&server, "/stream", None, bomb.clone()).await;
+    let line = format!("{{\"cmd\":\"PING\",\"extra\":{bomb}}}\n");
+    assert!(send(&server, line.as_bytes()).await.contains("are reserved"));
+    // As a text, it is a value like any other.
+    peer.request("kv:set", &json!({ "key": "a", "value": bomb, "encoding": "utf8" })).await.unwrap();
+    assert_eq!(peer.request("kv:get", &json!({ "key": "a" })).await.unwrap()["value"], bomb);
+}

@@ -2,7 +2,7 @@
 
 use futures_util::{SinkExt, StreamExt};
 use helios::testing::TestServer;
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 
 use crate::atlas_doors::send;
@@ -52,4 +52,22 @@ async fn no_door_parses_json_texts_within_each_other() {
     // As a text, it is a value like any other.
     peer.request("kv:set", &json!({ "key": "a", "value": bomb, "encoding": "utf8" })).await.unwrap();
     assert_eq!(peer.request("kv:get", &json!({ "key": "a" })).await.unwrap()["value"], bomb);
+}
+
+#[tokio::test]
+async fn a_long_name_in_a_universe_is_refused_before_each_of_its_members_copies_it() {
+    let server = TestServer::start();
+    let (name, members) = ("k".repeat(400_000), Value::from_iter((0..1_000).map(|at| (format!("{at}"), 0))));
+    let error = server.peer().await.request("universe:create", &json!({ "state": { name: members } })).await;
+    // The length of the name itself, not that of a path below it.
+    assert!(format!("{error:?}").contains("400001"), "{error:?}");
+}
+
+#[tokio::test]
+async fn a_long_name_in_a_universe_is_refused_before_each_of_its_members_copies_it() {
+    let server = TestServer::start();
+    let (name, members) = ("k".repeat(400_000), Value::from_iter((0..1_000).map(|at| (format!("{at}"), 0))));
+    let error = server.peer().await.request("universe:create", &json!({ "state": { name: members } })).await;
+    // The length of the name itself, not that of a path below it.
+    assert!(format!("{error:?}").contains("400001"), "{error:?}");
 }

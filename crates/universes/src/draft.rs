@@ -51,7 +51,7 @@ pub(super) struct Draft {
     pub(super) changes: u64,
     /// The version that changed entries get.
     version: u64,
-    limits: Limits,
+    pub(super) limits: Limits,
 }
 
 impl Draft {

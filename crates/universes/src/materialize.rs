@@ -136,7 +136,11 @@ impl FileFilter {
 
 /// Matches a glob pattern against a whole path. Backtracks only to the last star of each kind, so
 /// that no pattern takes exponential time.
-fn fits(pattern: &[u8], path: &[u8]) -> bool {
+fn fits(mut pattern: &[u8], path: &[u8]) -> bool {
+    // Several mean the same as one, and each would be a level of recursion.
+    while pattern.starts_with(b"**/**/") {
+        pattern = &pattern[3..];
+    }
     // `**/` also matches no directory at all.
     if pattern.strip_prefix(b"**/").is_some_and(|rest| fits(rest, path)) {
         return true;
@@ -191,6 +195,7 @@ mod tests {
             ("src**", "src/a"),
             ("**/*.rs", "a/b/c.rs"),
             ("**/*.rs", "c.rs"),
+            (&("**/".repeat(300_000) + "*.rs"), "c.rs"),
             ("a?c", "abc"),
             ("a/*/c", "a/b/c"),
             ("**/x/*", "a/x/b/x/c"),

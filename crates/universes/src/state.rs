@@ -5,7 +5,7 @@ use serde_json::{Map, Value as Json};
 
 use super::draft::Draft;
 use super::error::UniverseError;
-use super::path::{JSON, escaped, json_key, unescaped};
+use super::path::{JSON, PathError, escaped, json_key, unescaped};
 use store::{Key, StoreEntry, Value};
 use trie::Tree;
 
@@ -30,7 +30,7 @@ impl Draft {
     pub(super) fn replace(&mut self, state: &Map<String, Json>) -> Result<(), UniverseError> {
         let mut wanted = Tree::new();
         let mut leaves = Vec::new();
-        flatten("", state, 0, &mut leaves)?;
+        flatten("", state, (0, self.limits.path_bytes), &mut leaves)?;
         for (pointer, value) in leaves {
             wanted.insert(json_key(&pointer), value);
         }
@@ -51,7 +51,9 @@ impl Draft {
         let pointer = String::from_utf8_lossy(key.strip_prefix(JSON).unwrap_or(key)).into_owned();
         let mut leaves = Vec::new();
         match value {
-            Json::Object(members) if !members.is_empty() => flatten(&pointer, members, 1, &mut leaves)?,
+            Json::Object(members) if !members.is_empty() => {
+                flatten(&pointer, members, (1, self.limits.path_bytes), &mut leaves)?
+            }
             value => leaves.push((pointer, leaf(value)?)),
         }
         leaves.into_iter().try_for_each(|(pointer, value)| self.put(&json_key(&pointer), value, 0))
@@ -60,7 +62,7 @@ impl Draft {
     fn merge_at(&mut self, at: &str, patch: &Map<String, Json>, depth: usize) -> Result<(), UniverseError> {
         check_depth(depth)?;
         for (name, value) in patch {
-            let pointer = format!("{at}/{}", escaped(name));
+            let pointer = member_pointer(at, name, self.limits.path_bytes)?;
             let (key, below) = (json_key(&pointer), json_key(&format!("{pointer}/")));
             match value {
                 Json::Null => {
@@ -112,17 +114,25 @@ fn check_depth(depth: usize) -> Result<(), UniverseError> {
     })
 }
 
+/// The pointer of a member. Its length is checked at once, because each member below copies it.
+fn member_pointer(parent: &str, name: &str, limit: usize) -> Result<String, PathError> {
+    let pointer = format!("{parent}/{}", escaped(name));
+    if pointer.len() <= limit { Ok(pointer) } else { Err(PathError::Length { bytes: pointer.len(), limit }) }
+}
+
 fn flatten(
     at: &str,
     object: &Map<String, Json>,
-    depth: usize,
+    (depth, path_bytes_max): (usize, usize),
     to: &mut Vec<(String, Value)>,
 ) -> Result<(), UniverseError> {
     check_depth(depth)?;
     for (name, value) in object {
-        let pointer = format!("{at}/{}", escaped(name));
+        let pointer = member_pointer(at, name, path_bytes_max)?;
         match value {
-            Json::Object(members) if !members.is_empty() => flatten(&pointer, members, depth + 1, to)?,
+            Json::Object(members) if !members.is_empty() => {
+                flatten(&pointer, members, (depth + 1, path_bytes_max), to)?
+            }
             value => to.push((pointer, leaf(value)?)),
         }
     }

@@ -251,11 +251,11 @@ fn delete(key: Key) -> Command {
 }
 
 /// Sets the value of a name, or deletes it.
-fn set_or_delete(part: &str, id: StarlingId, name: &str, value: Option<&Json>) -> Command {
+fn set_or_delete(part: &str, id: StarlingId, name: &str, json: Option<String>) -> Command {
     let key: Key = format!("{part}{id}:{name}").into_bytes().into();
-    match value.map(serde_json::to_vec) {
-        Some(Ok(text)) => set(key, Value::json(text), Expiry::Never),
-        _ => delete(key),
+    match json {
+        Some(text) => set(key, Value::json(text.into_bytes()), Expiry::Never),
+        None => delete(key),
     }
 }
 
@@ -277,9 +277,11 @@ fn command(view: &View, note: &JournalEntry, to: &mut Vec<Command>) {
             to.push(set(call(id, *request), Value::bytes(value), Expiry::At(*until_ms)));
         }
         SessionChange::CallForgotten { id: request } => to.push(delete(call(id, *request))),
-        SessionChange::Data { name, value } => to.push(set_or_delete(PARTS[2], id, name, value.as_ref())),
+        SessionChange::Data { name, value } => {
+            to.push(set_or_delete(PARTS[2], id, name, value.as_deref().map(str::to_owned)))
+        }
         SessionChange::Subscription { topic, options } => {
-            to.push(set_or_delete(PARTS[3], id, topic, options.as_ref()))
+            to.push(set_or_delete(PARTS[3], id, topic, options.as_ref().map(Json::to_string)))
         }
         SessionChange::Ended { revoked_until_ms } => {
             for part in PARTS {

@@ -239,7 +239,9 @@ async fn receive(
         Err(PayloadReadError::MemoryFull) => return HttpResponse::ServiceUnavailable().finish(),
         Err(PayloadReadError::Broken(_)) => return Refusal::Request.response(),
     };
-    let Some(packets) = std::str::from_utf8(&body).ok().and_then(EnginePacket::parse_all) else {
+    // Other requests may have filled it meanwhile.
+    let text_of_body = std::str::from_utf8(&body).ok().filter(|_| !engine.is_full());
+    let Some(packets) = text_of_body.and_then(EnginePacket::parse_all) else {
         engine.refuse();
         return Refusal::Request.response();
     };

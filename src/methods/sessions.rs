@@ -45,6 +45,8 @@ async fn set(ctx: Context, params: StarlingSetParams) -> Result<SessionSaved, Me
     } else {
         ctx.starling().set(&name, &value).map_err(|error| data_error(&error))?;
     }
+    // Parsed, it may take a hundred times the memory of its text.
+    drop(value);
     Ok(SessionSaved { saved: ctx.starling().saved().await })
 }
 

@@ -1,12 +1,13 @@
 //! Short inputs that would overflow the stack or take all memory, either of which ends the process.
 
 use futures_util::{SinkExt, StreamExt};
-use helios::testing::TestServer;
+use helios::testing::{MockStarling, TestServer};
 use serde_json::{Value, json};
 use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 
 use crate::atlas_doors::send;
 use crate::rest::call;
+use crate::restarts::Server;
 
 /// JSON of 4,800 levels: `serde_json` parses the text at this key again, with a new limit of 128.
 fn nested_texts() -> String {
@@ -63,11 +64,21 @@ async fn a_long_name_in_a_universe_is_refused_before_each_of_its_members_copies_
     assert!(format!("{error:?}").contains("400001"), "{error:?}");
 }
 
+/// Parsed, each of these takes 120 times its bytes.
 #[tokio::test]
-async fn a_long_name_in_a_universe_is_refused_before_each_of_its_members_copies_it() {
-    let server = TestServer::start();
-    let (name, members) = ("k".repeat(400_000), Value::from_iter((0..1_000).map(|at| (format!("{at}"), 0))));
-    let error = server.peer().await.request("universe:create", &json!({ "state": { name: members } })).await;
-    // The length of the name itself, not that of a path below it.
-    assert!(format!("{error:?}").contains("400001"), "{error:?}");
+async fn what_anonymous_clients_leave_on_the_server_takes_memory_like_its_text() {
+    let directory = tempfile::tempdir().unwrap();
+    let server = Server::start_with(directory.path(), &[("HELIOS__GATEWAY__WORKERS", "1")]);
+    let objects = json!(vec![(0..20).fold(json!(0), |inner, _| json!({ "": inner })); 600]);
+    let (before, mut kept) = (server.resident_bytes(), Vec::new());
+    for _ in 0..50 {
+        let mut session = MockStarling::connect(&server.url).await;
+        session.request("starling:set", json!({ "name": "a", "value": objects })).await.unwrap();
+        let url = server.url.replace("/ws", "/socket.io/?EIO=4&transport=websocket");
+        let (mut socket, _) = tokio_tungstenite::connect_async(url).await.unwrap();
+        socket.send(format!(r#"451-["never gets its attachment",{objects}]"#).into()).await.unwrap();
+        kept.push((session, socket));
+    }
+    let grown = server.resident_bytes().saturating_sub(before) >> 20;
+    assert!(grown < 200, "{grown} MiB for 6 MiB of text");
 }

@@ -46,6 +46,11 @@ impl Server {
         Self { url: url.expect("it is ready"), child, log }
     }
 
+    pub(crate) fn resident_bytes(&self) -> u64 {
+        let output = Command::new("ps").args(["-o", "rss=", "-p", &self.child.id().to_string()]).output();
+        1_024 * String::from_utf8_lossy(&output.unwrap().stdout).trim().parse::<u64>().unwrap()
+    }
+
     pub(crate) fn kill(mut self) {
         self.child.kill().unwrap();
         self.child.wait().unwrap();

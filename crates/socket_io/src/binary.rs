@@ -4,7 +4,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 
-use super::packet::{ATTACHMENTS_MAX, Packet};
+use super::packet::{ATTACHMENTS_MAX, Packet, WaitingPacket};
 
 const BINARY: &str = "$binary";
 const PLACE: &str = "_placeholder";
@@ -12,7 +12,7 @@ const PLACE: &str = "_placeholder";
 /// Puts packets together, whose attachments follow them.
 #[derive(Debug, Default)]
 pub(super) struct Assembler {
-    packet: Option<Packet>,
+    packet: Option<WaitingPacket>,
     attachments: Vec<Option<Vec<u8>>>,
     bytes: usize,
 }
@@ -27,7 +27,7 @@ impl Assembler {
             (Some(_), _) => Err(Unexpected),
             (None, 0) => Ok(Some((packet, bytes))),
             (None, _) => {
-                *self = Self { packet: Some(packet), attachments: Vec::new(), bytes };
+                *self = Self { packet: Some(packet.into()), attachments: Vec::new(), bytes };
                 Ok(None)
             }
         }
@@ -36,7 +36,7 @@ impl Assembler {
     /// Takes an attachment, and returns the packet with the last one. Together they have at most
     /// `limit` bytes.
     pub(super) fn attachment(&mut self, bytes: Vec<u8>, limit: usize) -> Result<Assembled, Unexpected> {
-        let Some(packet) = &mut self.packet else { return Err(Unexpected) };
+        let Some(packet) = &self.packet else { return Err(Unexpected) };
         self.bytes += bytes.len();
         if self.bytes > limit {
             return Err(Unexpected);
@@ -45,9 +45,10 @@ impl Assembler {
         if self.attachments.len() < packet.attachments {
             return Ok(None);
         }
-        let complete = packet.data.as_mut().and_then(|data| insert(data, &mut self.attachments));
-        let Self { packet, bytes, .. } = std::mem::take(self);
-        complete.map(|()| packet.map(|packet| (packet, bytes))).ok_or(Unexpected)
+        let Self { packet, mut attachments, bytes } = std::mem::take(self);
+        let mut packet = Packet::from(packet.ok_or(Unexpected)?);
+        packet.data.as_mut().and_then(|data| insert(data, &mut attachments)).ok_or(Unexpected)?;
+        Ok(Some((packet, bytes)))
     }
 }
 

@@ -114,7 +114,7 @@ impl NamespaceClient {
                     VirtualEvent::Closed(code, _) => break self.disconnect(code),
                 },
                 event = self.events.receive(), if patience.is_none() && !is_full => match event.map(|event| event.item) {
-                    Some(ClientEvent::Packet(packet)) if self.admitted => self.receive_packet(packet, &mut connection),
+                    Some(ClientEvent::Packet(packet)) if self.admitted => self.receive_packet(packet.into(), &mut connection),
                     Some(ClientEvent::Packet(_)) => {}
                     Some(ClientEvent::Seen(time)) => self.to.missed.forget_until(time),
                     Some(ClientEvent::Disconnect) => break connection.close(),

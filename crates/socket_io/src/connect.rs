@@ -9,7 +9,7 @@ use tokio::sync::oneshot;
 use super::client::NamespaceClient;
 use super::engine::Engine;
 use super::engine_packet::EnginePacket;
-use super::packet::{Packet, PacketKind};
+use super::packet::{Packet, PacketKind, WaitingPacket};
 use base::network;
 use identity::{Principal, is_access_token};
 use protocol::Dialect;
@@ -18,7 +18,7 @@ use session::{ConnectionSession, Mailbox, Unread, VirtualConnection};
 /// What a client does in its namespace.
 #[derive(Debug)]
 pub(super) enum ClientEvent {
-    Packet(Packet),
+    Packet(WaitingPacket),
     /// It has received all that was sent before this time.
     Seen(Instant),
     Disconnect,

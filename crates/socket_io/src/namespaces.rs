@@ -44,7 +44,7 @@ impl Engine {
             }
             // It may connect again at once.
             PacketKind::Disconnect => (namespaces.remove(namespace), ClientEvent::Disconnect),
-            _ => (namespaces.get(namespace).cloned(), ClientEvent::Packet(packet)),
+            _ => (namespaces.get(namespace).cloned(), ClientEvent::Packet(packet.into())),
         };
         if let (Some(client), event) = event {
             // A client that has ended is about to be removed.

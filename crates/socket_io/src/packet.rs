@@ -24,6 +24,28 @@ pub(super) struct Packet {
     pub(super) attachments: usize,
 }
 
+/// A packet that waits, with its data as text: parsed, it may take a hundred times the memory that
+/// the limits count.
+#[derive(Debug)]
+pub(super) struct WaitingPacket {
+    pub(super) attachments: usize,
+    rest: Packet,
+    data: Option<String>,
+}
+
+impl From<Packet> for WaitingPacket {
+    fn from(mut packet: Packet) -> Self {
+        let data = packet.data.take().map(|data| data.to_string());
+        Self { attachments: packet.attachments, rest: packet, data }
+    }
+}
+
+impl From<WaitingPacket> for Packet {
+    fn from(WaitingPacket { rest, data, .. }: WaitingPacket) -> Self {
+        Self { data: data.and_then(|text| protocol::parse_json(&text).ok()), ..rest }
+    }
+}
+
 /// The most attachments of one packet, as in the client.
 pub(super) const ATTACHMENTS_MAX: usize = 10;
 

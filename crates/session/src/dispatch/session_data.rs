@@ -38,7 +38,8 @@ pub struct SessionData {
 
 #[derive(Default)]
 struct Values {
-    values: BTreeMap<String, Value>,
+    /// As JSON text, which the limit counts. Parsed, it may take a hundred times the memory.
+    values: BTreeMap<String, Box<str>>,
     bytes: usize,
     /// Names whose current values are not persisted yet.
     changed: BTreeSet<String>,
@@ -52,12 +53,14 @@ impl SessionData {
 
     /// Returns the value of a name.
     pub fn get(&self, name: &str) -> Option<Value> {
-        self.values.lock().as_ref().and_then(|values| values.values.get(name).cloned())
+        self.values.lock().as_ref().and_then(|values| values.get(name))
     }
 
     /// Returns all names and values.
     pub fn all(&self) -> BTreeMap<String, Value> {
-        self.values.lock().as_ref().map(|values| values.values.clone()).unwrap_or_default()
+        let values = self.values.lock();
+        let Some(values) = values.as_ref() else { return BTreeMap::new() };
+        values.values.keys().filter_map(|name| Some((name.clone(), values.get(name)?))).collect()
     }
 
     /// Sets the value of a name.
@@ -70,17 +73,17 @@ impl SessionData {
         if characters == 0 || characters > NAME_MAX {
             return Err(DataError::Name(characters));
         }
-        let mut values = self.values.lock();
+        let (text, mut values) = (value.to_string(), self.values.lock());
         let values = values.get_or_insert_default();
-        let before = values.values.get(name).map_or(0, |value| weight(name, value));
-        let bytes = values.bytes - before + weight(name, &value);
+        let before = values.values.get(name).map_or(0, |text| weight(name, text));
+        let bytes = values.bytes - before + weight(name, &text);
         if bytes > self.bytes_max {
             return Err(DataError::TooLarge { bytes, limit: self.bytes_max });
         }
         // Reads it back, as the next process will.
-        serde_json::from_str::<Value>(&value.to_string()).map_err(DataError::Json)?;
+        protocol::parse_json::<Value>(&text).map_err(DataError::Json)?;
         values.bytes = bytes;
-        values.values.insert(name.to_owned(), value);
+        values.values.insert(name.to_owned(), text.into());
         values.changed.insert(name.to_owned());
         Ok(())
     }
@@ -95,8 +98,8 @@ impl SessionData {
         true
     }
 
-    /// Returns the names that have changed since the last call, with their current values.
-    pub fn take_changed(&self) -> Vec<(String, Option<Value>)> {
+    /// Returns the names that have changed since the last call, with their current values as JSON.
+    pub fn take_changed(&self) -> Vec<(String, Option<Box<str>>)> {
         let mut values = self.values.lock();
         let Some(values) = values.as_mut() else { return Vec::new() };
         let changed = std::mem::take(&mut values.changed);
@@ -121,14 +124,21 @@ impl SessionData {
             if values.values.contains_key(&name) || values.changed.contains(&name) {
                 continue;
             }
-            values.bytes += weight(&name, &value);
-            values.values.insert(name, value);
+            let text = value.to_string();
+            values.bytes += weight(&name, &text);
+            values.values.insert(name, text.into());
         }
     }
 }
 
-fn weight(name: &str, value: &Value) -> usize {
-    name.len() + serde_json::to_string(value).map_or(0, |text| text.len())
+impl Values {
+    fn get(&self, name: &str) -> Option<Value> {
+        serde_json::from_str(self.values.get(name)?).ok()
+    }
+}
+
+fn weight(name: &str, text: &str) -> usize {
+    name.len() + text.len()
 }
 
 impl fmt::Debug for SessionData {
@@ -155,7 +165,7 @@ mod tests {
         data.set("a", json!(1)).unwrap();
         assert!(data.remove("b") && !data.remove("b"));
         let changed = data.take_changed();
-        assert_eq!(changed, [("a".to_owned(), Some(json!(1))), ("b".to_owned(), None)]);
+        assert_eq!(changed, [("a".to_owned(), Some("1".into())), ("b".to_owned(), None)]);
         assert!(data.take_changed().is_empty());
         assert!(data.set("", json!(1)).is_err() && data.set(&"n".repeat(129), json!(1)).is_err());
         assert_eq!(data.all().len(), 1);

@@ -97,8 +97,8 @@ pub enum SessionChange {
     Data {
         /// Its name.
         name: String,
-        /// The value.
-        value: Option<Value>,
+        /// The value, as JSON text.
+        value: Option<Box<str>>,
     },
     /// A subscription, or its end.
     Subscription {

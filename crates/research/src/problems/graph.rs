@@ -14,6 +14,9 @@ pub(crate) struct Graph {
 pub(crate) const DAMPING: f64 = 0.85;
 const EXACT: f64 = 1e-12;
 
+/// After so many rounds only errors of rounding are left, which may never fall below [`EXACT`].
+const ROUNDS_MAX: usize = 200;
+
 fn invalid(text: impl Into<String>) -> InvalidSolution {
     InvalidSolution(text.into())
 }
@@ -139,11 +142,14 @@ impl Graph {
         if set.len() != count {
             return Err(invalid(format!("it has {} vertices instead of {count}", set.len())));
         }
-        let (mut ranks, mut change) = (self.equal_ranks(), 1.0);
-        while change > EXACT {
+        let mut ranks = self.equal_ranks();
+        for _ in 0..ROUNDS_MAX {
             let next = self.next_ranks(&ranks);
-            change = next.iter().zip(&ranks).map(|(new, old)| (new - old).abs()).sum();
+            let change: f64 = next.iter().zip(&ranks).map(|(new, old)| (new - old).abs()).sum();
             ranks = next;
+            if change <= EXACT {
+                break;
+            }
         }
         Ok(set.iter().map(|one| ranks[*one as usize]).sum())
     }
@@ -207,5 +213,12 @@ mod tests {
         assert!(text(graph.count_colors(&[0; 6]).unwrap_err()).contains("same colour"));
         assert!(text(graph.cut_of_halves(&[0, 0, 0, 0, 0, 1]).unwrap_err()).contains("5 vertices"));
         assert!(text(graph.rank_sum(&[1, 1], 2).unwrap_err()).contains("twice"));
+    }
+
+    #[test]
+    fn the_ranks_of_a_large_star_are_found_although_they_never_settle() {
+        let star = Graph::undirected(20_000, (1..20_000).map(|leaf| (0, leaf)));
+        let hub = star.rank_sum(&[0], 1).unwrap();
+        assert!((hub - DAMPING / (1.0 + DAMPING)).abs() < 1e-4, "{hub}");
     }
 }

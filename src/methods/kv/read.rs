@@ -93,7 +93,10 @@ fn started(cursor: Option<&str>, prefix: &[u8]) -> Result<Vec<u8>, MethodError> 
 pub(super) fn fitting(page: Page, now_ms: u64, with_values: bool) -> (Vec<KvEntry>, Option<String>) {
     let (mut entries, mut bytes, mut next) = (Vec::new(), 0, page.next);
     for (key, entry) in page.entries {
-        let mut shown = values::entry(&key, &entry, now_ms, with_values);
+        let mut shown = match with_values && entry.value.len() > PAGE_BYTES_MAX {
+            true => values::entry_with_value_omitted(&key, &entry, now_ms),
+            false => values::entry(&key, &entry, now_ms, with_values),
+        };
         let mut length = json_bytes(&shown);
         if length > PAGE_BYTES_MAX {
             shown.omit_value();

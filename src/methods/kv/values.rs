@@ -58,6 +58,16 @@ pub(super) fn entry(key: &[u8], entry: &StoreEntry, now_ms: u64, with_value: boo
     KvEntry { key, key_base64, value, encoding, value_omitted: None, version: entry.version, ttl_ms }
 }
 
+/// An entry whose value is too large for a message, and is not worth parsing.
+pub(super) fn entry_with_value_omitted(key: &[u8], stored: &StoreEntry, now_ms: u64) -> KvEntry {
+    let encoding = match stored.value.kind() {
+        ValueKind::Json => Encoding::Json,
+        _ if std::str::from_utf8(stored.value.as_bytes()).is_ok() => Encoding::Utf8,
+        _ => Encoding::Base64,
+    };
+    KvEntry { encoding: Some(encoding), value_omitted: Some(true), ..entry(key, stored, now_ms, false) }
+}
+
 impl KvEntry {
     /// Removes a value that would be too large for a message.
     pub(super) fn omit_value(&mut self) {

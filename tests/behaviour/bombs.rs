@@ -82,3 +82,20 @@ async fn what_anonymous_clients_leave_on_the_server_takes_memory_like_its_text()
     let grown = server.resident_bytes().saturating_sub(before) >> 20;
     assert!(grown < 200, "{grown} MiB for 6 MiB of text");
 }
+
+#[tokio::test]
+async fn research_bounds_its_findings_and_its_pages() {
+    let server = TestServer::start();
+    let mut peer = server.peer().await;
+    let claim = json!({ "text": "a=2 ".repeat(1_250), "domain": "ml", "depth": 2 });
+    assert!(peer.request("research:examine", &claim).await.unwrap().to_string().len() < 30_000);
+    let list = vec!["🔭".repeat(2_000); 50];
+    let large =
+        json!({ "text": "Large claims are heavy", "domain": "ml", "evidence": list, "predictions": list });
+    for _ in 0..22 {
+        peer.request("research:createHypothesis", &large).await.unwrap();
+    }
+    let error = peer.request("research:hypotheses", &Value::Null).await.unwrap_err();
+    assert!(format!("{error:?}").contains("ask for fewer"), "{error:?}");
+    peer.request("research:export", &json!({ "kind": "hypotheses", "format": "csv" })).await.unwrap();
+}

@@ -32,6 +32,7 @@ mod options;
 mod problems;
 mod profiles;
 mod projects;
+mod record_keys;
 mod records;
 mod runs;
 mod solvers;

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use accounts::{AuditCaller, AuditEntry, AuditLog};
-use base64::Engine;
 use jobs::{Enqueued, PendingTransaction};
 use store::{AtomicCommit, Command, CommitOutcome, Expiry, Store, Transaction, Value, View};
 use tokio::sync::oneshot;
@@ -14,6 +13,7 @@ use crate::actor::Actor;
 use crate::cipher::Cipher;
 use crate::error::ResearchError;
 use crate::id::{Record, RecordId};
+pub(crate) use crate::record_keys::*;
 
 #[cfg(test)]
 #[path = "records_tests.rs"]
@@ -24,6 +24,9 @@ thread_local! {
     /// How often this thread has read a version of the store.
     static VERSIONS_READ: std::cell::Cell<usize> = const { std::cell::Cell::new(0) };
 }
+
+/// The most stored bytes of a page of records.
+const PAGE_BYTES_MAX: usize = 16 << 20;
 
 /// Reads and writes records. Clones share the store.
 #[derive(Clone, Debug)]
@@ -41,86 +44,6 @@ pub(crate) struct RecordChange<T> {
     pub(crate) commands: Vec<Command>,
     /// What the caller receives after the commit.
     pub(crate) result: T,
-}
-
-/// A page of an index, newest first.
-pub(crate) struct IndexPage<T> {
-    pub(crate) ids: Vec<RecordId<T>>,
-    /// The records of the whole index.
-    pub(crate) total: usize,
-}
-
-/// The key of a record.
-pub(crate) fn key<T: Record>(id: RecordId<T>) -> String {
-    format!("research:{}:{}", T::KIND, id.digits())
-}
-
-/// The prefix of all records of a kind.
-pub(crate) fn all<T: Record>() -> String {
-    format!("research:{}:", T::KIND)
-}
-
-/// The prefix of the entries of an index with this value. The value must not contain a colon of its
-/// own; [`name`] sees to that.
-pub(crate) fn index(name: &str, value: &str) -> String {
-    format!("research:{name}:{value}:")
-}
-
-/// A text of a user as a part of keys: letters and digits alone.
-pub(crate) fn name(text: &str) -> String {
-    base64::engine::general_purpose::URL_SAFE_NO_PAD.encode(text)
-}
-
-/// Reads a text that [`name`] has written.
-pub(crate) fn unnamed(name: &[u8]) -> Option<String> {
-    String::from_utf8(base64::engine::general_purpose::URL_SAFE_NO_PAD.decode(name).ok()?).ok()
-}
-
-/// Adds a record to an index.
-pub(crate) fn indexed<T>(index: &str, id: RecordId<T>) -> Command {
-    Command::set(format!("{index}{}", id.digits()).into_bytes(), Value::bytes(&b""[..]))
-}
-
-/// Removes a record from an index.
-pub(crate) fn unindexed<T>(index: &str, id: RecordId<T>) -> Command {
-    Command::delete(format!("{index}{}", id.digits()).into_bytes())
-}
-
-/// Returns the newest records below a prefix, without visiting the others: the store counts keys by
-/// their order.
-pub(crate) fn newest<T>(view: &View, prefix: &str, offset: usize, limit: usize) -> IndexPage<T> {
-    let (first, total) = (view.rank(prefix.as_bytes()), view.count(prefix.as_bytes()));
-    let end = total.saturating_sub(offset);
-    let start = end.saturating_sub(limit);
-    let page = view.from_rank(first + start).take(end - start);
-    let mut ids: Vec<RecordId<T>> =
-        page.filter_map(|(key, _)| RecordId::of_digits(key.get(prefix.len()..)?)).collect();
-    ids.reverse();
-    IndexPage { ids, total }
-}
-
-/// The index of the records that a user has created, to bound them.
-pub(crate) fn created_by<T: Record>(owner: Option<&str>) -> String {
-    index(&format!("{}-by", T::KIND), &name(owner.unwrap_or_default()))
-}
-
-/// Checks that a user may add to an index of their own, which has room for `max` of `what`.
-/// Administrators have no limit.
-pub(crate) fn check_share(
-    view: &View,
-    actor: &Actor,
-    index: &str,
-    (max, what): (usize, &str),
-) -> Result<(), ResearchError> {
-    match view.count(index.as_bytes()) >= max && !actor.is_admin {
-        true => Err(ResearchError::Full(format!("you have {max} {what}, which is the limit for one user"))),
-        false => Ok(()),
-    }
-}
-
-/// The command that no longer counts a record.
-pub(crate) fn uncounted<T: Record>(owner: Option<&str>, id: RecordId<T>) -> Command {
-    unindexed(&created_by::<T>(owner), id)
 }
 
 /// Completes a job that was part of a commit. If the job has aborted it, its reason is the error.
@@ -190,6 +113,34 @@ impl RecordStore {
 
     /// Reads several records. Those that are gone meanwhile are left out, damaged ones are logged.
     pub(crate) fn get_all<T: Record>(&self, view: &View, ids: &[RecordId<T>]) -> Vec<(RecordId<T>, T)> {
+        self.each(view, ids).collect()
+    }
+
+    /// The same for a page that a caller gets.
+    ///
+    /// # Errors
+    /// If its records are too large together. They are not read then.
+    pub(crate) fn get_page<T: Record>(
+        &self,
+        view: &View,
+        ids: &[RecordId<T>],
+    ) -> Result<Vec<T>, ResearchError> {
+        let bytes: usize = ids.iter().filter_map(|id| view.value(key(*id).as_bytes())).map(Value::len).sum();
+        if bytes > PAGE_BYTES_MAX {
+            return Err(ResearchError::invalid(
+                "limit",
+                "these records have more than 16 MiB: ask for fewer",
+            ));
+        }
+        Ok(self.each(view, ids).map(|(_, record)| record).collect())
+    }
+
+    /// The same with one record in memory at a time.
+    pub(crate) fn each<T: Record>(
+        &self,
+        view: &View,
+        ids: &[RecordId<T>],
+    ) -> impl Iterator<Item = (RecordId<T>, T)> {
         let read = |id: &RecordId<T>| match self.get(view, *id) {
             Ok(record) => Some((*id, record)),
             Err(error) => {
@@ -197,7 +148,7 @@ impl RecordStore {
                 None
             }
         };
-        ids.iter().filter_map(read).collect()
+        ids.iter().filter_map(read)
     }
 
     /// The command that writes a record.

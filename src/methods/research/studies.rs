@@ -65,7 +65,8 @@ async fn failures(
     params: Option<ResearchPageParams>,
 ) -> Result<ResearchFailures, MethodError> {
     let ResearchPageParams { offset, limit } = params.unwrap_or_default();
-    let (failures, total) = deps.research.failures.list(page(offset, limit));
+    let (failures, total) =
+        deps.research.failures.list(page(offset, limit)).map_err(|error| errors::research(&error))?;
     Ok(ResearchFailures { failures, total })
 }
 

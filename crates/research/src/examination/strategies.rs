@@ -3,6 +3,9 @@
 use super::numbers::{NumberClaim, NumberKind, number_claims};
 use super::{Confidence, Examined, Finding, Mode, Science, Strategy, StrategyResult};
 
+/// The numbers of a claim whose boundaries are examined. Each finding is stored.
+const NUMBERS_MAX: usize = 20;
+
 /// Words that exclude each other: one of the first and one of the second are a contradiction.
 type Opposites = (&'static [&'static str], &'static [&'static str]);
 
@@ -212,8 +215,11 @@ impl Examined<'_> {
 
     fn boundaries(&self) -> Vec<Finding> {
         let (text, full) = (&self.text, &self.with_context);
-        let mut found: Vec<Finding> =
-            number_claims(text.original()).iter().flat_map(NumberClaim::boundaries).collect();
+        let mut found: Vec<Finding> = number_claims(text.original())
+            .iter()
+            .take(NUMBERS_MAX)
+            .flat_map(NumberClaim::boundaries)
+            .collect();
         let performance = full.quotes(&["improves", "better", "faster", "optimal"]);
         if !performance.is_empty() && !full.has(&CONDITIONS) {
             let remedy = "Add where it holds: \"for graphs with more than 100 vertices\".";

@@ -256,10 +256,12 @@ impl Exports {
 
     fn hypotheses(&self, actor: &Actor, request: &ExportRequest) -> Result<ReportTable, ResearchError> {
         let hypotheses = &self.analytics.hypotheses;
-        let (found, _) = hypotheses.list(actor, request.domain, request.project, (0, ROWS_MAX))?;
+        let view = hypotheses.records.view();
+        let index = hypotheses.readable_index(&view, actor, request.domain, request.project)?;
+        let ids = crate::records::newest::<crate::Hypothesis>(&view, &index, 0, ROWS_MAX).ids;
         let mut table =
             ReportTable::new("Hypotheses", &["id", "text", "domain", "created_at", "score", "refuted"]);
-        for hypothesis in found {
+        for (_, hypothesis) in hypotheses.records.each(&view, &ids) {
             let result = hypothesis.validation_result.as_ref();
             table.rows.push(vec![
                 hypothesis.id.to_string().into(),

@@ -220,11 +220,17 @@ impl Failures {
     }
 
     /// Lists failures, newest first, and returns how many there are.
-    pub fn list(&self, (offset, limit): (usize, usize)) -> (Vec<RecordedFailure>, usize) {
+    ///
+    /// # Errors
+    /// If the page is too large.
+    pub fn list(
+        &self,
+        (offset, limit): (usize, usize),
+    ) -> Result<(Vec<RecordedFailure>, usize), ResearchError> {
         let view = self.records.view();
         let page =
             records::newest::<RecordedFailure>(&view, &records::all::<RecordedFailure>(), offset, limit);
-        (self.records.get_all(&view, &page.ids).into_iter().map(|(_, failure)| failure).collect(), page.total)
+        Ok((self.records.get_page(&view, &page.ids)?, page.total))
     }
 
     /// Deletes a failure.

@@ -221,7 +221,7 @@ impl Hypotheses {
     /// how many there are altogether.
     ///
     /// # Errors
-    /// If the caller may not see the project.
+    /// If the caller may not see the project, or the page is too large.
     pub fn list(
         &self,
         actor: &Actor,
@@ -230,14 +230,24 @@ impl Hypotheses {
         (offset, limit): (usize, usize),
     ) -> Result<(Vec<Hypothesis>, usize), ResearchError> {
         let view = self.records.view();
+        let page =
+            records::newest(&view, &self.readable_index(&view, actor, domain, project)?, offset, limit);
+        Ok((self.records.get_page(&view, &page.ids)?, page.total))
+    }
+
+    /// The index of a list, if the caller may see it.
+    pub(crate) fn readable_index(
+        &self,
+        view: &View,
+        actor: &Actor,
+        domain: Option<Domain>,
+        project: Option<RecordId<Project>>,
+    ) -> Result<String, ResearchError> {
         if let Some(project) = project {
-            self.projects.access(&view, actor, project)?;
+            self.projects.access(view, actor, project)?;
         }
         let [all, of_domain] = index_of(domain.unwrap_or(Domain::Quantum), project);
-        let index = if domain.is_some() { of_domain } else { all };
-        let page = records::newest::<Hypothesis>(&view, &index, offset, limit);
-        let found = self.records.get_all(&view, &page.ids);
-        Ok((found.into_iter().map(|(_, hypothesis)| hypothesis).collect(), page.total))
+        Ok(if domain.is_some() { of_domain } else { all })
     }
 
     /// The number of hypotheses of a domain that belong to no project.

@@ -99,7 +99,7 @@ impl Comments {
         let view = records.view();
         self.projects.access(&view, actor, project)?;
         let page = records::newest::<Comment>(&view, &index_of(project), offset, limit);
-        Ok((records.get_all(&view, &page.ids).into_iter().map(|(_, comment)| comment).collect(), page.total))
+        Ok((records.get_page(&view, &page.ids)?, page.total))
     }
 
     /// Writes a comment, and notifies whom it mentions or answers.

@@ -222,7 +222,7 @@ impl Projects {
                 0,
                 usize::MAX,
             );
-            for (one, hypothesis) in records.get_all(view, &hypotheses.ids) {
+            for (one, hypothesis) in records.each(view, &hypotheses.ids) {
                 commands.push(records::uncounted(hypothesis.owner_id.as_deref(), one));
             }
             commands

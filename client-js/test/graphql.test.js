@@ -86,6 +86,7 @@ test('GraphQL', async (t) => {
       [`{ __schema { types { fields { ${'a'.repeat(80_000)}: name } } } }`, /200 characters/],
       [wide('name'), /response is too large/],
       [wide('__typename'), /response is too large/],
+      ['subscription { topic(name: "demo:a") { data } }', /too large for a subscription/],
       ['query ($a: [Nope] = 1) { __typename }', /Unknown type/],
     ];
     for (const [query, error] of bombs) {

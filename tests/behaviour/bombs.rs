@@ -99,3 +99,11 @@ async fn research_bounds_its_findings_and_its_pages() {
     assert!(format!("{error:?}").contains("ask for fewer"), "{error:?}");
     peer.request("research:export", &json!({ "kind": "hypotheses", "format": "csv" })).await.unwrap();
 }
+
+#[tokio::test]
+async fn a_body_of_tiny_objects_is_refused_before_it_is_parsed() {
+    let server = TestServer::start();
+    let post = crate::http::agent().post(format!("{}/api/v1/rpc/system:ping", server.http_url()));
+    let body = format!("[{}0]", r#"{"":0},"#.repeat(500_000));
+    assert_eq!(post.content_type("application/json").send(&body).unwrap().status(), 413);
+}

@@ -10,7 +10,7 @@ use async_graphql::extensions::{
     Extension, ExtensionContext, ExtensionFactory, NextExecute, NextPrepareRequest, NextResolve,
     NextSubscribe, ResolveInfo,
 };
-use async_graphql::parser::types::{BaseType, Type};
+use async_graphql::parser::types::{BaseType, OperationType, Type};
 use async_graphql::{ErrorExtensionValues, Request, Response, ServerError, ServerResult, Value};
 use futures_util::stream::{self, BoxStream, StreamExt};
 use tokio::sync::Notify;
@@ -22,6 +22,9 @@ const RESPONSE_BYTES_MAX: usize = 128 << 20;
 
 /// What a field or an item of a list counts beside its value, so there are half a million at most.
 const FIELD_BYTES: usize = 256;
+
+/// The memory of the variables of a subscription, which it keeps as long as it runs.
+const SUBSCRIPTION_BYTES_MAX: usize = 128 << 10;
 
 /// Creates the limits of each request.
 pub(crate) struct CostLimits {
@@ -58,6 +61,12 @@ impl Extension for RequestCost {
         let unresolved = unresolved.map_err(|text| ServerError::new(text, None))?;
         self.object_bytes.store(unresolved * FIELD_BYTES, Ordering::Relaxed);
         variable_definitions(document).try_for_each(|it| check_known(&it.var_type.node, context))?;
+        let subscribes = document.operations.iter().any(|(_, it)| it.node.ty == OperationType::Subscription);
+        let variable_bytes =
+            || variables.iter().map(|(name, value)| name.len() + memory_of(value)).sum::<usize>();
+        if subscribes && variable_bytes() > SUBSCRIPTION_BYTES_MAX {
+            return Err(ServerError::new("the variables are too large for a subscription", None));
+        }
         next.run(context, request.variables(variables)).await
     }
 

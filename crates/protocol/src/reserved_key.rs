@@ -64,7 +64,7 @@ fn is_in_json(mut text: &[u8]) -> bool {
 }
 
 /// Returns the length of the string at the start of a text, including its quotes.
-fn string_end(text: &[u8]) -> usize {
+pub(crate) fn string_end(text: &[u8]) -> usize {
     let mut at = 1;
     while let Some(next) = text.get(at..).and_then(|rest| memchr::memchr2(b'"', b'\\', rest)) {
         at += next + 1;

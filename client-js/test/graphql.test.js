@@ -87,6 +87,7 @@ test('GraphQL', async (t) => {
       [wide('name'), /response is too large/],
       [wide('__typename'), /response is too large/],
       ['subscription { topic(name: "demo:a") { data } }', /too large for a subscription/],
+      ['query ($v: String, $m: Boolean = true) { __schema { types { fields { args(includeDeprecated: [$v, $m]) { name } } } } }', /response is too large/],
       ['query ($a: [Nope] = 1) { __typename }', /Unknown type/],
     ];
     for (const [query, error] of bombs) {
@@ -95,6 +96,11 @@ test('GraphQL', async (t) => {
     assert.equal((await fetch(`${server.http}/graphql?query=${bombs[0][0]}`)).status, 400);
     const { value } = await socket(t, server).iterate({ query: wide('__typename') }).next();
     assert.equal(value.errors[0].extensions.code, 'RESPONSE_TOO_LARGE');
+    const batch = await ask(server, Array(10).fill({ query: `{ __schema { types { fields { ${times(30, (i) => `a${i}: name`)} } } } }` }));
+    assert.deepEqual([batch[0].errors, batch[9].errors[0].extensions.code], [undefined, 'RESPONSE_TOO_LARGE']);
+    assert.equal((await ask(server, { query: wide('__typename') })).data, null, 'it was executed in part');
+    const both = 'query Echo { __typename } subscription Watch { topic(name: "a:b") { data } }';
+    assert.equal((await ask(server, { query: both, operationName: 'Echo', variables: { v: 'x'.repeat(800_000) } })).errors, undefined);
     assert.ok((await ask(server, { query: getIntrospectionQuery() })).data.__schema.types.length > 100);
   });
 

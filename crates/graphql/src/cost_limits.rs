@@ -11,11 +11,13 @@ use async_graphql::extensions::{
     NextSubscribe, ResolveInfo,
 };
 use async_graphql::parser::types::{BaseType, OperationType, Type};
-use async_graphql::{ErrorExtensionValues, Request, Response, ServerError, ServerResult, Value};
+use async_graphql::{ErrorExtensionValues, Name, Request, Response, ServerError, ServerResult, Value};
 use futures_util::stream::{self, BoxStream, StreamExt};
 use tokio::sync::Notify;
 
 use super::expansion::{check_expansion, memory_of, variable_definitions};
+
+const TOO_LARGE: &str = "RESPONSE_TOO_LARGE";
 
 /// The memory that a response, or one event of a subscription, may take.
 const RESPONSE_BYTES_MAX: usize = 128 << 20;
@@ -31,6 +33,10 @@ pub(crate) struct CostLimits {
     /// The most fields, fragments, directives and arguments of an expanded query.
     pub(crate) selections_max: usize,
 }
+
+/// The memory of the responses of a batch so far. They share the limit of one.
+#[derive(Clone, Default)]
+pub(crate) struct BatchBytes(Arc<AtomicUsize>);
 
 struct RequestCost {
     selections_max: usize,
@@ -55,13 +61,16 @@ impl Extension for RequestCost {
         mut request: Request,
         next: NextPrepareRequest<'_>,
     ) -> ServerResult<Request> {
-        let variables = std::mem::take(&mut request.variables);
+        let (variables, chosen) = (std::mem::take(&mut request.variables), request.operation_name.clone());
         let document = request.parsed_query()?;
         let unresolved = check_expansion(document, &variables, self.selections_max);
         let unresolved = unresolved.map_err(|text| ServerError::new(text, None))?;
         self.object_bytes.store(unresolved * FIELD_BYTES, Ordering::Relaxed);
         variable_definitions(document).try_for_each(|it| check_known(&it.var_type.node, context))?;
-        let subscribes = document.operations.iter().any(|(_, it)| it.node.ty == OperationType::Subscription);
+        let subscribes = document.operations.iter().any(|(name, operation)| {
+            let is_chosen = chosen.is_none() || chosen.as_deref() == name.map(Name::as_str);
+            is_chosen && operation.node.ty == OperationType::Subscription
+        });
         let variable_bytes =
             || variables.iter().map(|(name, value)| name.len() + memory_of(value)).sum::<usize>();
         if subscribes && variable_bytes() > SUBSCRIPTION_BYTES_MAX {
@@ -96,12 +105,18 @@ impl Extension for RequestCost {
         name: Option<&str>,
         next: NextExecute<'_>,
     ) -> Response {
-        self.response_bytes.store(0, Ordering::Relaxed);
-        tokio::select! {
+        let batch = context.data_opt::<BatchBytes>().map(|bytes| &bytes.0);
+        let before = batch.map_or(0, |bytes| bytes.load(Ordering::Relaxed));
+        self.response_bytes.store(before, Ordering::Relaxed);
+        let response = tokio::select! {
             biased;
             () = self.exceeded.notified() => too_large(),
             response = next.run(context, name) => response,
+        };
+        if let Some(batch) = batch {
+            batch.store(self.response_bytes.load(Ordering::Relaxed), Ordering::Relaxed);
         }
+        response
     }
 
     async fn resolve(
@@ -112,9 +127,14 @@ impl Extension for RequestCost {
     ) -> ServerResult<Option<Value>> {
         let is_leaf = info.field.selection_set.node.items.is_empty();
         self.count(FIELD_BYTES + if is_leaf { 0 } else { self.object_bytes.load(Ordering::Relaxed) }).await;
-        let value = next.run(context, info).await?;
-        self.count(value.as_ref().filter(|_| is_leaf).map_or(0, memory_of)).await;
-        Ok(value)
+        let resolved = next.run(context, info).await;
+        let bytes = match &resolved {
+            Ok(value) => value.as_ref().filter(|_| is_leaf).map_or(0, memory_of),
+            // An error may quote an argument.
+            Err(error) => error.message.len() + FIELD_BYTES * error.path.len(),
+        };
+        self.count(bytes).await;
+        resolved
     }
 }
 
@@ -140,7 +160,17 @@ fn check_known(of: &Type, context: &ExtensionContext<'_>) -> ServerResult<()> {
 
 fn too_large() -> Response {
     let mut extensions = ErrorExtensionValues::default();
-    extensions.set("code", "RESPONSE_TOO_LARGE");
+    extensions.set("code", TOO_LARGE);
     let error = ServerError::new("the response is too large: ask for fewer fields or items", None);
     Response::from_errors(vec![ServerError { extensions: Some(extensions), ..error }])
+}
+
+/// Whether a request was executed, at least in part. Otherwise its response has no data, not even
+/// null.
+pub fn is_executed(response: &Response) -> bool {
+    let is_of_execution = |error: &ServerError| {
+        let code = error.extensions.as_ref().and_then(|extensions| extensions.get("code"));
+        !error.path.is_empty() || code == Some(&TOO_LARGE.into())
+    };
+    response.errors.is_empty() || response.data != Value::Null || response.errors.iter().any(is_of_execution)
 }

@@ -22,7 +22,8 @@ mod types;
 
 pub use async_graphql::dynamic::Schema;
 pub use async_graphql::{BatchRequest, Request, Response, parser};
+pub use cost_limits::is_executed;
 pub use options::GraphQlOptions;
-pub use request::prepare;
+pub use request::{prepare, prepare_batch};
 pub use schema::build;
 pub use socket::{SUBPROTOCOL, serve_socket};

@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use async_graphql::Request;
 use serde_json::Value;
 
+use super::cost_limits::BatchBytes;
 use super::persisted::without_long_query;
 use super::query_shape::QueryShape;
 use session::MethodFailure;
@@ -40,6 +41,15 @@ pub fn prepare(request: Request) -> Result<Request, String> {
         }
         _ => Ok(without_long_query(request).data(ResultBytes::default())),
     }
+}
+
+/// Prepares the requests of a batch, which are executed in order.
+///
+/// # Errors
+/// As [`prepare`].
+pub fn prepare_batch(requests: Vec<Request>) -> Result<Vec<Request>, String> {
+    let bytes = BatchBytes::default();
+    requests.into_iter().map(|request| prepare(request.data(bytes.clone()))).collect()
 }
 
 /// How many bytes the results of a request have so far.

@@ -37,11 +37,7 @@ impl AnswerFormat {
 
     /// Writes the response to one request.
     pub(super) fn response(self, response: &Response) -> HttpResponse {
-        // What was not executed has no data, not even null.
-        let is_executed = response.errors.is_empty()
-            || response.data != Default::default()
-            || response.errors.iter().any(|error| !error.path.is_empty());
-        match is_executed {
+        match ::graphql::is_executed(response) {
             true => self.write(StatusCode::OK, response),
             false => {
                 let status = if self == Self::GraphQl { StatusCode::BAD_REQUEST } else { StatusCode::OK };

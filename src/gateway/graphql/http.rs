@@ -19,7 +19,7 @@ use crate::gateway::rest::{QUIET, begin_long_poll, disconnected};
 use crate::gateway::state::GatewayState;
 use crate::gateway::{other_protocol, validators};
 use ::graphql::parser::types::{ExecutableDocument, OperationType};
-use ::graphql::{BatchRequest, Request, Schema, parser, prepare};
+use ::graphql::{BatchRequest, Request, Schema, parser, prepare, prepare_batch};
 use session::{Caller, SessionCaller};
 
 /// The longest body.
@@ -157,10 +157,7 @@ fn check(requests: BatchRequest) -> Read {
     }
     Ok(match requests {
         BatchRequest::Single(request) => BatchRequest::Single(prepare(request).map_err(invalid)?),
-        BatchRequest::Batch(all) => {
-            let prepared: Result<_, _> = all.into_iter().map(prepare).collect();
-            BatchRequest::Batch(prepared.map_err(invalid)?)
-        }
+        BatchRequest::Batch(all) => BatchRequest::Batch(prepare_batch(all).map_err(invalid)?),
     })
 }
 

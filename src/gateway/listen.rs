@@ -82,7 +82,7 @@ async fn admit_with_tls(
     (acceptor, handshakes): (TlsAcceptor, PendingConnections),
 ) -> Result<(HttpStream<TlsStream<TcpStream>>, Protocol, Option<SocketAddr>), DispatchError> {
     let (peer, limit) = (tcp.peer_addr()?, gateway.shared.options.get().handshake_timeout.get());
-    let io = handshakes.run(peer.ip(), limit, acceptor.accept(tcp)).await?;
+    let io = handshakes.handshake(tcp, limit, |tcp| acceptor.accept(tcp)).await?;
     admit(gateway, io, Some(peer)).await
 }
 

@@ -9,7 +9,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio::sync::oneshot;
+use tokio::net::TcpStream;
+use tokio::sync::{Semaphore, oneshot};
 use tokio::time::{Instant, timeout};
 
 use crate::client_descriptors;
@@ -21,11 +22,15 @@ const STALE_AFTER: Duration = Duration::from_secs(2);
 /// The most TLS handshakes of a port.
 const HANDSHAKES_MAX: usize = 4_096;
 
+/// The handshakes that begin between two looks at the sockets.
+const TURNS: usize = 32;
+
 /// A bounded set of pending connections. Beyond the limit, the address with the most of them loses
 /// one: its oldest if that is stale, otherwise its newest. Clones share the set.
 #[derive(Clone, Debug)]
 pub struct PendingConnections {
     table: Arc<Mutex<Table>>,
+    turns: Arc<Semaphore>,
     max: usize,
 }
 
@@ -56,7 +61,11 @@ struct Place {
 impl PendingConnections {
     /// Creates a set for `max` connections, or an eighth of the file descriptors if that is less.
     pub fn new(max: usize) -> Self {
-        Self { table: Arc::default(), max: max.min(client_descriptors() / 8).max(1) }
+        Self {
+            table: Arc::default(),
+            turns: Arc::new(Semaphore::new(TURNS)),
+            max: max.min(client_descriptors() / 8).max(1),
+        }
     }
 
     /// Creates a set for the TLS handshakes of a port, which may be half of its connections.
@@ -67,6 +76,31 @@ impl PendingConnections {
     /// The most connections in the set.
     pub fn max(&self) -> usize {
         self.max
+    }
+
+    /// Runs a TLS handshake once the client has spoken and it is its turn; that wait and the
+    /// handshake may each take `limit`. If thousands began at once, the second step of each would
+    /// wait for the signatures of all, and none would finish in time (congestion collapse).
+    ///
+    /// # Errors
+    /// As [`PendingConnections::run`].
+    pub async fn handshake<T, F: Future<Output = io::Result<T>>>(
+        &self,
+        tcp: TcpStream,
+        limit: Duration,
+        accept: impl FnOnce(TcpStream) -> F,
+    ) -> io::Result<T> {
+        let address = tcp.peer_addr()?.ip();
+        let turn = async {
+            tcp.peek(&mut [0]).await?;
+            let _turn = self.turns.acquire().await;
+            tokio::task::yield_now().await;
+            Ok(())
+        };
+        self.run(address, limit, turn).await?;
+        // As the newest, so that it is not closed for its wait once it has cost a signature.
+        let handshake = self.run(address, limit, accept(tcp));
+        handshake.await
     }
 
     /// Counts a connection of `address` while `work` runs, for `limit` at most.

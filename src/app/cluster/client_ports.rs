@@ -126,7 +126,7 @@ impl Clients {
         let stream: Box<dyn Stream> = match tls {
             None => Box::new(stream),
             Some((tls, handshakes)) => {
-                Box::new(handshakes.run(address.ip(), HANDSHAKE, tls.accept(stream)).await?)
+                Box::new(handshakes.handshake(stream, HANDSHAKE, |tcp| tls.accept(tcp)).await?)
             }
         };
         let refusal = |error: &io::Error, request: &[u8]| {

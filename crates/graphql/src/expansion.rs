@@ -69,7 +69,7 @@ pub(crate) fn check_expansion(
     Ok(left.unresolved_max)
 }
 
-/// Those of all operations.
+/// The variable definitions of all operations of the document.
 pub(crate) fn variable_definitions(
     document: &ExecutableDocument,
 ) -> impl Iterator<Item = &VariableDefinition> {

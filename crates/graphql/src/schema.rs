@@ -55,7 +55,7 @@ pub fn build(registry: &Registry, options: &GraphQlOptions) -> Result<Schema, Sc
         .limit_depth(options.depth_max)
         .limit_complexity(options.complexity_max)
         .extension(ApolloPersistedQueries::new(PersistedQueries::new(options.persisted_max)))
-        // After the former, which finds the query of a hash.
+        // After the persisted queries, so that a query found by its hash is checked too.
         .extension(CostLimits { selections_max: options.complexity_max.saturating_mul(10) });
     match options.introspection {
         true => builder.finish(),

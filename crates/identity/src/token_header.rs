@@ -2,7 +2,8 @@
 
 use jsonwebtoken::{Header, decode_header};
 
-/// Ours have about 80 bytes. A long one can nest deep enough to overflow the stack.
+/// The longest token header that is parsed. The headers of our tokens have about 80 bytes; a long
+/// one can nest deep enough to overflow the stack.
 const BYTES_MAX: usize = 512;
 
 /// Reads the header of a token; `None` if it is invalid or too long.

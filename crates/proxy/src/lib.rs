@@ -17,7 +17,8 @@
 //! # }
 //! ```
 //!
-//! A few threads accept connections and serve them; no request takes a lock that they share.
+//! A few threads accept connections and serve them. A request takes a lock that they share only
+//! when the proxy is near its limit of connections.
 //! Reading order: `config`, `table` (routes); `admission`, `client` (connections of clients),
 //! `http1` (messages), `forward` (a request on its way), `balance` (which backend), `upstream`
 //! (connections to backends); `health` (pure state machines, and the tasks that drive them);

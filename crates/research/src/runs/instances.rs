@@ -129,7 +129,7 @@ impl Runs {
         read(&it.name, it.problem, &it.text, it.best_known)
     }
 
-    /// The type of problem of an instance, without reading its text.
+    /// The type of problem of an instance, without parsing its text.
     pub(crate) fn problem_of(&self, view: &View, name: &str) -> Result<ProblemKind, ResearchError> {
         if let Some(standard) = STANDARD.iter().find(|it| it.name == name) {
             return Ok(standard.problem);

@@ -10,6 +10,7 @@ use actix_web::http::header::{
 };
 use actix_web::{HttpRequest, HttpResponse};
 use bytes::Bytes;
+use data_encoding::HEXLOWER;
 use parking_lot::Mutex;
 use rust_embed::{EmbeddedFile, RustEmbed};
 
@@ -83,7 +84,7 @@ async fn file(request: &HttpRequest, found: Option<EmbeddedFile>, kind: &'static
     let Some(file) = found else { return super::problems::not_found(request) };
     let hash = file.metadata.sha256_hash();
     let coding = Coding::of(request.headers());
-    let name: String = hash[..8].iter().map(|byte| format!("{byte:02x}")).collect();
+    let name = HEXLOWER.encode(&hash[..8]);
     let tag = match coding {
         Some(coding) => format!("\"{name}-{}\"", coding.name()),
         None => format!("\"{name}\""),

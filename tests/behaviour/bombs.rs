@@ -1,7 +1,10 @@
 //! Short inputs that would overflow the stack or take all memory, either of which ends the process.
 
+use data_encoding::HEXLOWER;
 use futures_util::{SinkExt, StreamExt};
+use helios::client::{Client, ClientError};
 use helios::testing::{MockStarling, TestServer};
+use ring::digest::{SHA256, digest};
 use serde_json::{Value, json};
 use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 
@@ -68,7 +71,7 @@ async fn a_long_name_in_a_universe_is_refused_before_each_of_its_members_copies_
 #[tokio::test]
 async fn what_anonymous_clients_leave_on_the_server_takes_memory_like_its_text() {
     let directory = tempfile::tempdir().unwrap();
-    let server = Server::start_with(directory.path(), &[("HELIOS__GATEWAY__WORKERS", "1")]);
+    let server = Server::start_with(directory.path(), &MEASURED);
     let objects = json!(vec![(0..20).fold(json!(0), |inner, _| json!({ "": inner })); 600]);
     let (before, mut kept) = (server.resident_bytes(), Vec::new());
     for _ in 0..50 {
@@ -97,6 +100,9 @@ async fn research_bounds_its_findings_and_its_pages() {
     }
     let error = peer.request("research:hypotheses", &Value::Null).await.unwrap_err();
     assert!(format!("{error:?}").contains("ask for fewer"), "{error:?}");
+    let padded = json!({ "hypothesis": format!("Padding is not free{}", " ".repeat(5_000)) });
+    let error = peer.request("research:recordFailure", &padded).await.unwrap_err();
+    assert!(format!("{error:?}").contains("not 5019"), "{error:?}");
     peer.request("research:export", &json!({ "kind": "hypotheses", "format": "csv" })).await.unwrap();
 }
 
@@ -107,3 +113,4 @@ async fn a_body_of_tiny_objects_is_refused_before_it_is_parsed() {
     let body = format!("[{}0]", r#"{"":0},"#.repeat(500_000));
     assert_eq!(post.content_type("application/json").send(&body).unwrap().status(), 413);
 }
+

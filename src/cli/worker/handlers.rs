@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use data_encoding::HEXLOWER;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -167,7 +168,7 @@ impl Handlers {
         if let Some(secret) = self.webhook_secret.as_ref().filter(|_| signed) {
             let key = ring::hmac::Key::new(ring::hmac::HMAC_SHA256, secret.as_bytes());
             let tag = ring::hmac::sign(&key, body.as_bytes());
-            let digits: String = tag.as_ref().iter().map(|byte| format!("{byte:02x}")).collect();
+            let digits = HEXLOWER.encode(tag.as_ref());
             request = request.header("x-helios-signature", format!("sha256={digits}"));
         }
         for (name, value) in &post.headers {

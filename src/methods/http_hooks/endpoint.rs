@@ -3,6 +3,7 @@
 use std::time::Instant;
 
 use ::proxy::{HttpCallError, HttpCaller};
+use data_encoding::HEXLOWER;
 use http::header::{HeaderName, HeaderValue};
 use ring::hmac;
 use serde::Deserialize;
@@ -111,7 +112,7 @@ impl HookEndpoint {
         let time = self.clock.now_ms() / 1_000;
         let key = hmac::Key::new(hmac::HMAC_SHA256, self.options.secret.reveal().as_bytes());
         let tag = hmac::sign(&key, format!("{time}.{body}").as_bytes());
-        let hex: String = tag.as_ref().iter().map(|byte| format!("{byte:02x}")).collect();
+        let hex = HEXLOWER.encode(tag.as_ref());
         HeaderValue::try_from(format!("t={time},v1={hex}"))
             .map(|value| (SIGNATURE, value))
             .into_iter()

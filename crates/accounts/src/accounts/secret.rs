@@ -3,6 +3,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use data_encoding::HEXLOWER;
 use ring::digest::{SHA256, digest};
 use ring::hmac;
 use subtle::ConstantTimeEq;
@@ -72,7 +73,7 @@ pub(super) fn parse<'a>(prefix: &str, text: &'a str) -> Option<(Uuid, &'a str)> 
 
 /// The hash of a secret as it is stored.
 pub(super) fn hash(secret: &str) -> String {
-    digest(&SHA256, secret.as_bytes()).as_ref().iter().map(|byte| format!("{byte:02x}")).collect()
+    HEXLOWER.encode(digest(&SHA256, secret.as_bytes()).as_ref())
 }
 
 /// Whether a secret has this hash, compared in constant time.

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use base::Cidr;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use data_encoding::HEXLOWER;
 use ring::hmac;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -80,7 +81,7 @@ fn signatures(secret: &str, id: &str, seconds: u64, body: &str) -> (String, Stri
     let standard = hmac::sign(&key, format!("{id}.{seconds}.{body}").as_bytes());
     let key = hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes());
     let own = hmac::sign(&key, format!("{seconds}.{body}").as_bytes());
-    let hex: String = own.as_ref().iter().map(|byte| format!("{byte:02x}")).collect();
+    let hex = HEXLOWER.encode(own.as_ref());
     (format!("v1,{}", STANDARD.encode(standard)), format!("sha256={hex}"))
 }
 

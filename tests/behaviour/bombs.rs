@@ -12,6 +12,10 @@ use crate::atlas_doors::send;
 use crate::rest::call;
 use crate::restarts::Server;
 
+/// A server whose memory is measured. Otherwise its allocator would keep free pages for seconds.
+const MEASURED: [(&str, &str); 2] =
+    [("HELIOS__GATEWAY__WORKERS", "1"), ("_RJEM_MALLOC_CONF", "dirty_decay_ms:0")];
+
 /// JSON of 4,800 levels: `serde_json` parses the text at this key again, with a new limit of 128.
 fn nested_texts() -> String {
     (0..40).fold("1".to_owned(), |inner, _| {
@@ -112,5 +116,26 @@ async fn a_body_of_tiny_objects_is_refused_before_it_is_parsed() {
     let post = crate::http::agent().post(format!("{}/api/v1/rpc/system:ping", server.http_url()));
     let body = format!("[{}0]", r#"{"":0},"#.repeat(500_000));
     assert_eq!(post.content_type("application/json").send(&body).unwrap().status(), 413);
+}
+
+#[tokio::test]
+async fn persisted_queries_take_memory_like_their_text() {
+    let directory = tempfile::tempdir().unwrap();
+    let server = Server::start_with(directory.path(), &MEASURED);
+    let url = server.url.replace("ws://", "http://").replace("/ws", "/graphql");
+    let persist = |number: usize| {
+        let query = format!("{{n{number} {}}}", "a{a{a}}".repeat(1_100));
+        let hash = HEXLOWER.encode(digest(&SHA256, query.as_bytes()).as_ref());
+        let extensions = json!({ "persistedQuery": { "version": 1, "sha256Hash": hash } });
+        let body = json!({ "query": query, "extensions": extensions }).to_string();
+        let mut answer =
+            crate::http::agent().post(&url).content_type("application/json").send(&body).unwrap();
+        assert!(!answer.body_mut().read_to_string().unwrap().contains("sha"));
+    };
+    (0..3).for_each(persist);
+    let before = server.resident_bytes();
+    (3..53).for_each(persist);
+    let grown = server.resident_bytes().saturating_sub(before) >> 20;
+    assert!(grown < 15, "{grown} MiB for 380 KiB of text");
 }
 

@@ -6,7 +6,6 @@ use async_graphql::Request;
 use serde_json::Value;
 
 use super::cost_limits::BatchBytes;
-use super::persisted::without_long_query;
 use super::query_shape::QueryShape;
 use session::MethodFailure;
 
@@ -39,7 +38,7 @@ pub fn prepare(request: Request) -> Result<Request, String> {
         shape if shape.name_bytes > NAME_BYTES_MAX => {
             Err(format!("a name in a query has at most {NAME_BYTES_MAX} characters"))
         }
-        _ => Ok(without_long_query(request).data(ResultBytes::default())),
+        _ => Ok(request.data(ResultBytes::default())),
     }
 }
 

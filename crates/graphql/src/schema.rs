@@ -6,7 +6,6 @@ use async_graphql::dynamic::{
     Field, FieldFuture, FieldValue, InputValue, Object, ResolverContext, Schema, SchemaBuilder, SchemaError,
     TypeRef,
 };
-use async_graphql::extensions::apollo_persisted_queries::ApolloPersistedQueries;
 use async_graphql::{Error, ErrorExtensions, Value};
 use serde_json::{Map, Value as Json, json};
 
@@ -54,7 +53,7 @@ pub fn build(registry: &Registry, options: &GraphQlOptions) -> Result<Schema, Sc
         .register(subscription)
         .limit_depth(options.depth_max)
         .limit_complexity(options.complexity_max)
-        .extension(ApolloPersistedQueries::new(PersistedQueries::new(options.persisted_max)))
+        .extension(PersistedQueries::new(options.persisted_max))
         // After the persisted queries, so that a query found by its hash is checked too.
         .extension(CostLimits { selections_max: options.complexity_max.saturating_mul(10) });
     match options.introspection {

@@ -118,6 +118,57 @@ async fn a_body_of_tiny_objects_is_refused_before_it_is_parsed() {
     assert_eq!(post.content_type("application/json").send(&body).unwrap().status(), 413);
 }
 
+/// A server that lets everybody provide methods, and a client that provides `test:run`.
+async fn provided(schema: Value) -> (TestServer, Client, Result<Value, ClientError>) {
+    let server = TestServer::start_with(|config| config.services.everyone = true, |builder| builder);
+    let mut peer = server.peer().await;
+    let methods = json!({ "methods": [{ "name": "test:run", "schema": schema }] });
+    let answer = peer.request("services:provide", &methods).await;
+    (server, peer, answer)
+}
+
+/// A schema of so many definitions: `link` makes each from a reference to the next.
+fn chain(length: usize, link: impl Fn(Value) -> Value, last: Value) -> Value {
+    let mut all = Vec::from_iter((1..length).map(|next| link(json!({ "$ref": format!("#/$defs/{next}") }))));
+    all.push(last);
+    let defs = Value::from_iter(all.into_iter().enumerate().map(|(at, schema)| (at.to_string(), schema)));
+    json!({ "$ref": "#/$defs/0", "$defs": defs })
+}
+
+#[tokio::test]
+async fn no_schema_of_a_provider_overflows_the_stack() {
+    let mut long = chain(5_000, |next| json!({ "allOf": [next] }), json!(false));
+    let (_, _, answer) = provided(long.clone()).await;
+    assert!(format!("{answer:?}").contains("within each other"), "{answer:?}");
+    long["unevaluatedProperties"] = false.into();
+    let (_, _, answer) = provided(long).await;
+    assert!(format!("{answer:?}").contains("unevaluatedProperties is not supported"), "{answer:?}");
+    let deepest = (0..120).fold(json!(1), |inner, _| json!([inner]));
+    let recursive = json!({ "type": "array", "items": { "$ref": "#/$defs/0" } });
+    for schema in [
+        chain(8, |next| json!({ "oneOf": [next, false] }), recursive),
+        chain(10_000, |next| json!({ "type": "array", "items": next }), json!(false)),
+    ] {
+        let (_server, mut peer, answer) = provided(schema).await;
+        answer.unwrap();
+        let error = peer.request("test:run", &deepest).await;
+        assert!(format!("{error:?}").contains("VALIDATION_ERROR"), "{error:?}");
+        peer.request("services:withdraw", &json!({ "methods": ["test:run"] })).await.unwrap();
+    }
+}
+
+#[tokio::test]
+async fn a_mistake_deep_in_a_recursive_payload_is_not_reported_for_each_way_to_it() {
+    let operation =
+        |op| json!({ "type": "object", "properties": { "op": { "const": op }, "of": { "$ref": "#" } } });
+    let schema = json!({ "oneOf": [{ "type": "number" }, operation("negate"), operation("square")] });
+    let (_server, mut peer, answer) = provided(schema).await;
+    answer.unwrap();
+    let formula = (0..40).fold(json!("no number"), |of, _| json!({ "op": "square", "of": of }));
+    let error = peer.request("test:run", &formula).await;
+    assert!(format!("{error:?}").contains("too deeply nested to say where"), "{error:?}");
+}
+
 #[tokio::test]
 async fn persisted_queries_take_memory_like_their_text() {
     let directory = tempfile::tempdir().unwrap();

@@ -62,7 +62,9 @@ impl DynamicMethods {
     /// Adds a method: `async fn(Context, Params) -> Result<Reply, MethodError>`.
     ///
     /// # Errors
-    /// If the name is invalid or in use, or the schema is not a JSON Schema.
+    /// If the name is invalid or in use, or the schema is not a JSON Schema, has `$dynamicRef` or
+    /// `unevaluated…`, or applies more than 10,000 subschemas to one value or more than 16 within
+    /// each other.
     pub fn method<P, R, F, Fut>(
         &self,
         name: &str,
@@ -172,7 +174,7 @@ impl DynamicMethods {
         }
         let metrics = shared.metrics.call(label);
         let mut method = Method::new(name.clone(), options, &shared.defaults, handler, metrics);
-        method.compile()?;
+        method.compile_untrusted()?;
         method.limits = shared.limits.rules(name.as_str());
         names.provisional.remove(name.as_str());
         methods.insert(name.as_str().into(), Arc::new(method));

@@ -5,7 +5,6 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use jsonschema::Validator as SchemaValidator;
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
@@ -16,9 +15,10 @@ use super::error::MethodError;
 use super::limits::MethodPolicies;
 use super::method_options::MethodOptions;
 use super::options::MethodDefaults;
-use super::payload_errors;
+use super::payload_schema::PayloadSchema;
 use super::registry::RegistryError;
 use super::reply::Reply;
+use super::schema_graph::SchemaGraph;
 use identity::Principal;
 use protocol::{ErrorCode, MethodName, Raw};
 use telemetry::CallMetrics;
@@ -66,9 +66,9 @@ pub struct Method {
     running: AtomicUsize,
     /// Schemas are compiled when they are first needed: those of all methods would delay each
     /// start.
-    schema: OnceLock<Result<SchemaValidator, String>>,
+    schema: OnceLock<Result<PayloadSchema, String>>,
     #[cfg(feature = "testing")]
-    answer: OnceLock<Option<SchemaValidator>>,
+    answer: OnceLock<Option<jsonschema::Validator>>,
     handler: Handler,
     pub(super) metrics: CallMetrics,
     pub(super) limits: MethodPolicies,
@@ -103,17 +103,30 @@ impl Method {
 
     /// Compiles the schema of the parameters now, for a method whose schema may be invalid.
     pub(super) fn compile(&self) -> Result<(), RegistryError> {
-        let invalid =
-            |problem: &String| RegistryError::Schema { method: self.name.clone(), problem: problem.clone() };
-        self.validator().map(drop).map_err(invalid)
+        self.validator().map(drop).map_err(|problem| self.invalid_schema(problem))
     }
 
-    fn validator(&self) -> Result<Option<&SchemaValidator>, &String> {
-        let compile = |schema| jsonschema::validator_for(schema).map_err(|error| error.to_string());
+    /// The same for a schema that may come from a client, and must not overflow the stack.
+    pub(super) fn compile_untrusted(&self) -> Result<(), RegistryError> {
+        // First, because the compiler follows references too.
+        let check = |schema| SchemaGraph::of(schema).map_err(|error| error.to_string())?.check_limits();
         self.options
             .schema
             .as_ref()
-            .map(|schema| self.schema.get_or_init(|| compile(schema)).as_ref())
+            .map_or(Ok(()), check)
+            .map_err(|problem| self.invalid_schema(&problem))?;
+        self.compile()
+    }
+
+    fn invalid_schema(&self, problem: &str) -> RegistryError {
+        RegistryError::Schema { method: self.name.clone(), problem: problem.to_owned() }
+    }
+
+    fn validator(&self) -> Result<Option<&PayloadSchema>, &String> {
+        self.options
+            .schema
+            .as_ref()
+            .map(|schema| self.schema.get_or_init(|| PayloadSchema::new(schema)).as_ref())
             .transpose()
     }
 
@@ -186,10 +199,7 @@ impl Method {
                 Ok(value) => value.unwrap_or(Value::Null),
                 Err(error) => return Err(MethodError::invalid([error])),
             };
-            if !schema.is_valid(&value) {
-                let errors = payload_errors::describe(schema, &value, self.options.secret_payload);
-                return Err(MethodError::invalid(errors));
-            }
+            schema.check(&value, self.options.secret_payload).map_err(MethodError::invalid)?;
         }
         match &self.options.validator {
             Some(validator) => validator(payload).map_err(MethodError::invalid),

@@ -32,8 +32,8 @@ pub enum RegistryError {
     /// Two methods have the same name.
     #[error("the method {0} is registered twice")]
     Twice(MethodName),
-    /// The schema of a method is not a valid JSON Schema.
-    #[error("the schema of {method} is not a JSON Schema: {problem}")]
+    /// The schema of a method is not a valid JSON Schema, or is beyond the limits.
+    #[error("the schema of {method} is invalid: {problem}")]
     Schema {
         /// The method.
         method: MethodName,

@@ -11,6 +11,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::net::TcpStream;
 use tokio::sync::{Semaphore, oneshot};
+use tokio::time::error::Elapsed;
 use tokio::time::{Instant, timeout};
 
 use crate::client_descriptors;
@@ -46,7 +47,8 @@ struct Table {
 
 #[derive(Debug)]
 struct Pending {
-    since: Instant,
+    /// From when on it yields to any new connection.
+    stale_at: Option<Instant>,
     /// Dropping it evicts the connection.
     _alive: oneshot::Sender<()>,
 }
@@ -61,11 +63,13 @@ struct Place {
 impl PendingConnections {
     /// Creates a set for `max` connections, or an eighth of the file descriptors if that is less.
     pub fn new(max: usize) -> Self {
-        Self {
-            table: Arc::default(),
-            turns: Arc::new(Semaphore::new(TURNS)),
-            max: max.min(client_descriptors() / 8).max(1),
-        }
+        Self { max: max.min(client_descriptors() / 8).max(1), ..Self::unbounded() }
+    }
+
+    /// Creates a set for a port that has a limit of its own, and calls
+    /// [`PendingConnections::make_room`] when it is full.
+    pub fn unbounded() -> Self {
+        Self { table: Arc::default(), turns: Arc::new(Semaphore::new(TURNS)), max: usize::MAX }
     }
 
     /// Creates a set for the TLS handshakes of a port, which may be half of its connections.
@@ -76,6 +80,11 @@ impl PendingConnections {
     /// The most connections in the set.
     pub fn max(&self) -> usize {
         self.max
+    }
+
+    /// Evicts a connection for a new one of `address`. Returns `false` if the new one has to yield.
+    pub fn make_room(&self, address: IpAddr) -> bool {
+        self.table.lock().make_room(base::network(address))
     }
 
     /// Runs a TLS handshake once the client has spoken and it is its turn; that wait and the
@@ -92,15 +101,16 @@ impl PendingConnections {
     ) -> io::Result<T> {
         let address = tcp.peer_addr()?.ip();
         let turn = async {
-            tcp.peek(&mut [0]).await?;
+            self.run(address, Duration::MAX, tcp.peek(&mut [0])).await?;
+            // Not counted meanwhile: it waits for the server, and cannot hold its place by silence.
             let _turn = self.turns.acquire().await;
             tokio::task::yield_now().await;
-            Ok(())
+            io::Result::Ok(())
         };
-        self.run(address, limit, turn).await?;
-        // As the newest, so that it is not closed for its wait once it has cost a signature.
-        let handshake = self.run(address, limit, accept(tcp));
-        handshake.await
+        Box::pin(timeout(limit, turn)).await??;
+        // Never stale, or slow clients would displace each other after their signatures.
+        let handshake = self.count(address, None, timeout(limit, accept(tcp)));
+        handshake.await?
     }
 
     /// Counts a connection of `address` while `work` runs, for `limit` at most.
@@ -113,42 +123,54 @@ impl PendingConnections {
         limit: Duration,
         work: F,
     ) -> impl Future<Output = io::Result<T>> + use<T, F> {
+        let counted = self.count(address, Some(Instant::now() + STALE_AFTER), timeout(limit, work));
+        async move { counted.await? }
+    }
+
+    /// Counts a connection while `work` runs. Fails if it is evicted.
+    fn count<T, F: Future<Output = Result<T, Elapsed>>>(
+        &self,
+        address: IpAddr,
+        stale_at: Option<Instant>,
+        work: F,
+    ) -> impl Future<Output = io::Result<T>> + use<T, F> {
         let (address, (alive, evicted)) = (base::network(address), oneshot::channel());
-        let number =
-            self.table.lock().add(address, Pending { since: Instant::now(), _alive: alive }, self.max);
+        let number = self.table.lock().add(address, Pending { stale_at, _alive: alive }, self.max);
         let place = Place { table: Arc::clone(&self.table), address, number };
         // Boxed, or a task would keep the room for a handshake as long as its connection lasts.
-        let work = Box::pin(timeout(limit, work));
+        let work = Box::pin(work);
         async move {
             let _place = place;
             tokio::select! {
                 biased;
                 _ = evicted => Err(io::Error::other("too many connections are pending")),
-                done = work => done?,
+                done = work => Ok(done?),
             }
         }
     }
 }
 
 impl Table {
-    /// Adds a connection and returns its number. It may be evicted at once.
+    /// Adds a connection and returns its number. Without room, it is evicted at once.
     fn add(&mut self, address: IpAddr, pending: Pending, max: usize) -> u64 {
         self.last_number += 1;
         let number = self.last_number;
-        self.edit(address, |queue| drop(queue.insert(number, pending)));
-        if self.count > max {
-            self.evict(address);
+        if self.count < max || self.make_room(address) {
+            self.edit(address, |queue| drop(queue.insert(number, pending)));
         }
         number
     }
 
-    fn evict(&mut self, newcomer: IpAddr) {
-        let Some(&(most, Reverse(oldest), heaviest)) = self.ranks.last() else { return };
-        if self.queues[&heaviest][&oldest].since.elapsed() >= STALE_AFTER {
-            return self.edit(heaviest, |queue| drop(queue.pop_first()));
+    fn make_room(&mut self, newcomer: IpAddr) -> bool {
+        let Some(&(most, Reverse(oldest), heaviest)) = self.ranks.last() else { return false };
+        if self.queues[&heaviest][&oldest].stale_at.is_some_and(|at| at <= Instant::now()) {
+            self.edit(heaviest, |queue| drop(queue.pop_first()));
+        } else if self.queues.get(&newcomer).map_or(0, BTreeMap::len) + 1 < most {
+            self.edit(heaviest, |queue| drop(queue.pop_last()));
+        } else {
+            return false;
         }
-        let loser = if self.queues[&newcomer].len() == most { newcomer } else { heaviest };
-        self.edit(loser, |queue| drop(queue.pop_last()));
+        true
     }
 
     /// Changes the queue of an address, and keeps its rank and the count right.
@@ -175,47 +197,5 @@ impl Drop for Place {
 }
 
 #[cfg(test)]
-mod tests {
-    use tokio::task::JoinHandle;
-    use tokio::time::sleep;
-
-    use super::*;
-
-    /// Connections that never finish, each from the address with this last byte.
-    fn silent(set: &PendingConnections, hosts: &[u8]) -> Vec<JoinHandle<io::Result<()>>> {
-        let run =
-            |host: &u8| set.run([10, 0, 0, *host].into(), Duration::from_secs(10), std::future::pending());
-        hosts.iter().map(run).map(tokio::spawn).collect()
-    }
-
-    async fn closed(connections: &[JoinHandle<io::Result<()>>]) -> Vec<usize> {
-        sleep(Duration::from_millis(1)).await;
-        (0..connections.len()).filter(|at| connections[*at].is_finished()).collect()
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn a_flood_only_displaces_its_own_connections() {
-        let connections = silent(&PendingConnections::new(4), &[2, 1, 1, 1, 1, 3, 1]);
-        assert_eq!(closed(&connections).await, [3, 4, 6]);
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn in_a_storm_newcomers_are_refused_until_others_are_stale() {
-        let set = PendingConnections::new(2);
-        let mut connections = silent(&set, &[1, 2, 3]);
-        assert_eq!(closed(&connections).await, [2]);
-        sleep(STALE_AFTER).await;
-        connections.extend(silent(&set, &[4]));
-        assert_eq!(closed(&connections).await, [0, 2]);
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn nothing_is_left_of_connections_that_finish_or_time_out() {
-        let set = PendingConnections::new(2);
-        assert_eq!(set.run([10, 0, 0, 1].into(), STALE_AFTER, async { Ok(7) }).await.unwrap(), 7);
-        let late = silent(&set, &[1]).remove(0).await.unwrap();
-        assert_eq!(late.unwrap_err().kind(), io::ErrorKind::TimedOut);
-        let table = set.table.lock();
-        assert_eq!((table.count, table.queues.len(), table.ranks.len()), (0, 0, 0));
-    }
-}
+#[path = "pending_tests.rs"]
+mod tests;

@@ -145,6 +145,21 @@ async fn a_caller_that_does_not_say_the_password_in_time_leaves_the_place_to_oth
 }
 
 #[tokio::test]
+async fn the_time_to_log_in_also_ends_for_a_caller_that_reads_no_answers() {
+    let change = |config: &mut helios::config::Config| {
+        config.atlas.listen = "127.0.0.1:0".into();
+        config.atlas.password = "p".into();
+        config.atlas.login_timeout = DurationOption::secs(2);
+    };
+    let server = TestServer::start_with(change, |builder| builder);
+    let mut deaf = TcpStream::connect(server.atlas_address().unwrap()).await.unwrap();
+    // Long errors fill the buffers of the socket well within that time.
+    let commands = b"HELLO\r\n".repeat(10_000);
+    let refused = async { while deaf.write_all(&commands).await.is_ok() {} };
+    tokio::time::timeout(std::time::Duration::from_secs(30), refused).await.unwrap();
+}
+
+#[tokio::test]
 async fn topics_are_channels_if_that_is_wanted() {
     let server = TestServer::start_with(
         |config| {

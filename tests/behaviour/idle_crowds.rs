@@ -72,7 +72,10 @@ fn https_goes_on_at_nodes_with_few_descriptors() {
         let address = &cluster.members[node].web;
         let url = format!("https://{address}/health");
         wait_for("it serves", || answers(&url).then_some(()));
-        let _idle = crowd(address, 300, "");
+        let idle = crowd(address, 300, "");
+        // They take all descriptors until the server has looked at them, and closed the last one.
+        idle[299].set_read_timeout(Some(std::time::Duration::from_secs(3))).unwrap();
+        drop(idle[299].peek(&mut [0]));
         assert!(answers(&url), "node {node}, of which {leader} leads");
     }
 }
@@ -155,5 +158,35 @@ fn clients_that_read_nothing_do_not_pile_up_at_a_follower_once_the_leader_has_cl
         });
         // An eighth of 192 descriptors.
         wait_for("24 are left", || (cluster.metric(follower, "helios_link_clients") <= 24).then_some(()));
+    }
+}
+
+/// Logs in on the port of the store, and returns the connection and its answer.
+fn log_in(mut stream: TcpStream) -> (TcpStream, String) {
+    let mut answer = String::new();
+    // A connection that was closed has no answer.
+    let _ = stream.write_all(b"AUTH secret\r\n");
+    let _ = BufReader::new(&stream).read_line(&mut answer);
+    (stream, answer)
+}
+
+#[test]
+fn strangers_without_the_password_make_room_on_the_port_of_the_store() {
+    if !can_run() {
+        return;
+    }
+    let config = "atlas = { password = \"secret\", connections_max = 20, login_timeout = \"1h\" }";
+    for (program, steps) in [("serve", 0), ("serve", 1), ("atlas", 1)] {
+        let cluster = Cluster::start(program, config);
+        let leader = cluster.leader();
+        let address = &cluster.members[(leader + steps) % 3].clients;
+        let (known, _) = wait_for("it serves", || {
+            Some(log_in(stranger(address, ""))).filter(|(_, answer)| answer == "+OK\r\n")
+        });
+        let _idle = crowd(address, 50, "");
+        // A follower keeps the places of those that the leader has closed for a moment.
+        let other = || Some(log_in(TcpStream::connect(address).unwrap())).filter(|it| it.1 == "+OK\r\n");
+        let _others = Vec::from_iter((0..5).map(|_| wait_for("another address logs in", other)));
+        assert_eq!(log_in(known).1, "+OK\r\n", "who has logged in stays, also at that address");
     }
 }

@@ -11,6 +11,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::batch::ResponseBatch;
 use super::commands::{COMMANDS, CommandKind};
+use super::pending_logins::PendingLogin;
 use super::port::PortState;
 use super::prefetch::Prefetcher;
 use super::request::{self, Args, ParseProgress, Parsed, RequestLimits};
@@ -47,6 +48,7 @@ pub(super) struct RedisConnection<S> {
     stream: S,
     pub(super) port: Arc<PortState>,
     began: Instant,
+    pending_login: Option<PendingLogin>,
     /// The protocol of the client, once it is known.
     protocol: Option<Protocol>,
     pub(super) buffer: BytesMut,
@@ -65,7 +67,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
         stream: S,
         port: Arc<PortState>,
         id: u64,
-        address: SocketAddr,
+        (address, pending_login): (SocketAddr, Option<PendingLogin>),
         closing: CancellationToken,
     ) -> Self {
         // CLIENT KILL closes it alone.
@@ -73,6 +75,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
         Self {
             stream,
             began: Instant::now(),
+            pending_login,
             protocol: None,
             buffer: BytesMut::new(),
             progress: ParseProgress::default(),
@@ -144,37 +147,38 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
         Ok(false)
     }
 
-    /// How long to wait for the next bytes: an unauthenticated client must not hold its connection
-    /// forever.
+    /// How long to wait for the next bytes. A subscriber may be silent for ever.
     fn read_timeout(&self) -> Option<Duration> {
+        self.session.subscriptions.is_none().then(|| self.timeout()).flatten()
+    }
+
+    /// How long to wait for the client, which must not hold its connection without a login.
+    fn timeout(&self) -> Option<Duration> {
         let options = &self.port.options;
-        if self.session.subscriptions.is_some() {
-            return None;
-        }
         if self.session.authenticated || options.login_timeout.is_zero() {
             return Some(options.idle_timeout.get()).filter(|idle| !idle.is_zero());
         }
         Some(options.login_timeout.get().saturating_sub(self.began.elapsed()))
     }
 
-    /// Sends the responses. A client that does not read them is disconnected after the idle
+    /// Sends the responses. A client that does not read them is disconnected after its
     /// timeout, or shortly after the port closes.
     async fn send(&mut self) -> io::Result<()> {
-        let answers = &mut self.batch.answers.bytes;
-        if answers.is_empty() {
+        if self.batch.answers.bytes.is_empty() {
             return Ok(());
         }
-        let idle = self.port.options.idle_timeout;
+        let (limit, answers) = (self.timeout(), &mut self.batch.answers.bytes);
         let write = async {
             self.stream.write_all(answers).await?;
             self.stream.flush().await
         };
         tokio::select! {
+            biased;
             sent = write => sent?,
             () = async { self.closing.cancelled().await; tokio::time::sleep(GRACE).await } => {
                 return Err(io::ErrorKind::TimedOut.into());
             }
-            () = tokio::time::sleep(idle.get()), if !idle.is_zero() => {
+            () = tokio::time::sleep(limit.unwrap_or_default()), if limit.is_some() => {
                 self.refused("idle");
                 return Err(io::ErrorKind::TimedOut.into());
             }
@@ -200,6 +204,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
                     false
                 }
             };
+            if self.session.authenticated {
+                self.pending_login = None;
+            }
         }
         self.batch.finish().await;
         // The client has the error of what was not executed. Its next connection leads to the

@@ -31,7 +31,8 @@ pub struct AtlasOptions {
     pub notify_keyspace_events: String,
     /// Threads that serve the port; 0 is one for every two CPUs.
     pub workers: usize,
-    /// Maximum number of connections; more are refused.
+    /// Maximum number of connections. More are refused, unless one that has not logged in makes
+    /// room.
     pub connections_max: usize,
     /// Idle timeout of a connection; 0s is no limit.
     pub idle_timeout: DurationOption,

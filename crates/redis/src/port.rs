@@ -14,6 +14,7 @@ use super::commands::COMMANDS;
 use super::cursors::Cursors;
 use super::notifications::{KeyspaceEvents, Notifications};
 use super::options::AtlasOptions;
+use super::pending_logins::PendingLogins;
 use super::relay::{ClientRelay, PeerRequest};
 use accounts::Accounts;
 use plugins::Plugins;
@@ -49,6 +50,7 @@ pub(super) struct PortState {
     /// Whether a snapshot is being written in the background.
     saving: AtomicBool,
     pub(super) clients: AtomicUsize,
+    pub(super) pending_logins: PendingLogins,
     pub(super) accepted: AtomicU64,
     pub(super) commands: AtomicU64,
     /// In the order of the command table, then one for JSON lines.
@@ -120,6 +122,7 @@ impl PortState {
         Arc::new(Self {
             store,
             accounts: accounts.filter(|_| options.accounts),
+            pending_logins: PendingLogins::new(&options),
             options,
             keyspace,
             relay,

@@ -145,7 +145,8 @@ async fn copy(
         // Boxed, so that only a blocked connection has a timer.
         Box::pin(timeout(STALLED, write)).await??;
     }
-    poll_fn(|cx| Pin::new(&mut *to.lock()).poll_shutdown(cx)).await
+    // With TLS, this writes too.
+    Box::pin(timeout(STALLED, poll_fn(|cx| Pin::new(&mut *to.lock()).poll_shutdown(cx)))).await?
 }
 
 /// Copies while `to` takes everything at once. Returns what it has not taken, or `None` at the end

@@ -17,7 +17,7 @@ use crate::forward::{ClientRequest, ForwardedAnswer, Upgrade, forward, refuse};
 use crate::http1::{
     BadMessage, BodyLength, DecodedBody, HeadScanner, RequestHead, read_request, write_response,
 };
-use crate::io::{Deadline, ProxyTransport, tunnel};
+use crate::io::{Deadline, ProxyTransport, TunnelTimeouts, tunnel};
 use crate::worker::ProxyWorker;
 
 /// Why no further request is read from a connection.
@@ -82,15 +82,17 @@ pub(super) async fn serve(
 async fn connect(worker: &ProxyWorker, client: SharedClient, upgrade: Upgrade, deadline: &mut Deadline) {
     let (head, backend, early, _record) = upgrade;
     write_response(client.lock().output.text(), head.parts.status, &head.parts.headers, None, None);
-    let written = poll_fn(|cx| client.lock().poll_flush(cx)).await;
+    let options = &worker.shared.options;
+    let timeouts =
+        TunnelTimeouts { silent: options.tunnel_timeout.get(), stalled: options.idle_timeout.get() };
+    let written = deadline.limit(timeouts.stalled, poll_fn(|cx| client.lock().poll_flush(cx))).await;
     let Some(client) = Arc::into_inner(client).map(Mutex::into_inner) else { return };
     // Nobody may speak the new protocol before its answer: it could be another request.
-    if written.is_err() || !client.input.is_empty() {
+    if !matches!(written, Some(Ok(()))) || !client.input.is_empty() {
         return;
     }
-    let idle = worker.shared.options.tunnel_timeout.get();
     tokio::select! {
-        ended = tunnel(client.transport, backend, early, idle, deadline) => {
+        ended = tunnel(client.transport, backend, early, timeouts, deadline) => {
             if let Err(error) = ended {
                 tracing::debug!(%error, "a tunnel has ended with an error");
             }

@@ -81,9 +81,10 @@ pub(super) async fn serve(
                     ending = true;
                     connection.as_mut().graceful_shutdown();
                 }
-                if open > 0 && !stuck.is_zero() && since.elapsed() >= stuck {
-                    // A client that reads none of its responses would hold their backends for ever.
-                    return tracing::debug!("an HTTP/2 connection was closed: its responses were not read");
+                // A client that reads nothing would hold its backends, and never get GOAWAY.
+                let limit = if open > 0 { stuck } else { idle.saturating_add(stuck) };
+                if !stuck.is_zero() && since.elapsed() >= limit {
+                    return tracing::debug!("an HTTP/2 connection was closed: its client reads nothing");
                 }
             }
         }

@@ -9,5 +9,5 @@ mod write_queue;
 pub(crate) use deadline::Deadline;
 pub(crate) use rewind::Rewind;
 pub(crate) use transport::ProxyTransport;
-pub(crate) use tunnel::tunnel;
+pub(crate) use tunnel::{TunnelTimeouts, tunnel};
 pub(crate) use write_queue::WriteQueue;

@@ -22,6 +22,15 @@ thread_local! {
     static BUFFER: RefCell<BytesMut> = RefCell::new(BytesMut::with_capacity(SCRATCH));
 }
 
+/// How long nothing may move in a tunnel. Zero is no limit.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct TunnelTimeouts {
+    /// While neither side has anything to say.
+    pub(crate) silent: Duration,
+    /// While the client leaves bytes unread, or does not answer the close of the backend.
+    pub(crate) stalled: Duration,
+}
+
 /// One direction of a tunnel.
 #[derive(Debug, Default)]
 struct Direction {
@@ -86,19 +95,20 @@ impl Direction {
     }
 }
 
-/// Connects two streams until both have ended, one fails, or nothing has moved for `idle` (zero is
-/// no limit). `early` is what the backend sent together with its answer. Returns the bytes sent by
-/// the client and by the backend.
+/// Connects two streams until both have ended, one fails, or nothing has moved for too long.
+/// `early` is what the backend sent together with its answer. Returns the bytes sent by the client
+/// and by the backend.
 pub(crate) async fn tunnel(
     mut client: ProxyTransport,
     mut backend: ProxyTransport,
     early: BytesMut,
-    idle: Duration,
+    TunnelTimeouts { silent, stalled }: TunnelTimeouts,
     deadline: &mut Deadline,
 ) -> io::Result<(u64, u64)> {
     let mut up = Direction::default();
     let mut down = Direction { bytes: early.len() as u64, pending: early, ..Direction::default() };
-    deadline.set(idle);
+    let stalled = [silent, stalled].into_iter().filter(|limit| !limit.is_zero()).min().unwrap_or_default();
+    deadline.set(silent);
     poll_fn(|cx| {
         let mut moved = false;
         let sent = up.poll_copy(cx, &mut client, &mut backend, &mut moved)?;
@@ -107,7 +117,7 @@ pub(crate) async fn tunnel(
             return Poll::Ready(Ok::<_, io::Error>(()));
         }
         if moved {
-            deadline.set(idle);
+            deadline.set(if down.ended || !down.pending.is_empty() { stalled } else { silent });
         }
         deadline.poll_passed(cx).map(|()| Err(io::ErrorKind::TimedOut.into()))
     })

@@ -1,12 +1,14 @@
 //! The limit of connections.
 
-use std::io::Write;
+use std::io::{ErrorKind, Write};
+use std::time::Duration;
 
 use proxy::{ProxyOptions, Route};
 use tokio::net::TcpSocket;
 
 use super::backend::Backend;
 use super::setup::{block_on, eventually, options, start_with};
+use super::upgrades::UPGRADE;
 
 #[test]
 #[cfg(target_os = "linux")]
@@ -40,4 +42,31 @@ fn parallel_requests_over_http2_count_as_connections() {
     // 28 places, and one of the reserve.
     eventually("71 are refused", || server.metrics().contains("refused_total 71\n"));
     eventually("29 reach the backend", || backend.requests() == 29);
+}
+
+/// Sends the same bytes until the proxy ends the connection, and reads nothing.
+fn is_closed_although_deaf(first: &[u8], repeated: &[u8]) {
+    let backend = Backend::start("one");
+    let limit = base::DurationOption::secs(1);
+    let options = ProxyOptions { keep_alive_timeout: limit, idle_timeout: limit, ..options() };
+    let server = start_with(&options, &[&backend], Route::default());
+    let mut stream = server.connect();
+    stream.set_write_timeout(Some(Duration::from_secs(30))).unwrap();
+    stream.write_all(first).unwrap();
+    // Nobody may speak another protocol before the answer.
+    stream.peek(&mut [0]).unwrap();
+    let repeated = repeated.repeat(10_000);
+    let error = std::iter::repeat_with(|| stream.write_all(&repeated)).find_map(Result::err).unwrap();
+    assert!(matches!(error.kind(), ErrorKind::ConnectionReset | ErrorKind::BrokenPipe), "{error}");
+}
+
+#[test]
+fn a_client_of_http2_that_reads_no_answers_to_its_pings_loses_its_place() {
+    let settings = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0";
+    is_closed_although_deaf(settings, b"\0\0\x08\x06\0\0\0\0\x0012345678");
+}
+
+#[test]
+fn an_upgraded_client_that_reads_nothing_loses_its_place_before_a_silent_one_would() {
+    is_closed_although_deaf(UPGRADE.as_bytes(), b"quiet ");
 }

@@ -6,7 +6,8 @@ use std::net::Shutdown;
 use super::backend::Backend;
 use super::setup::{Answer, eventually, start};
 
-const UPGRADE: &str = "GET /upgrade HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: shout\r\n\r\n";
+pub(super) const UPGRADE: &str =
+    "GET /upgrade HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: shout\r\n\r\n";
 
 #[test]
 fn an_upgraded_connection_carries_bytes_in_both_directions() {

@@ -31,7 +31,7 @@ const SOURCES: &[&str] = &["src", "crates"];
 const LONG_FILES: &[(&str, usize)] = &[
     ("crates/protocol/src/json/decode.rs", 346),
     ("crates/protocol/src/json/scan.rs", 394),
-    ("crates/session/src/connection.rs", 383),
+    ("crates/session/src/connection.rs", 378),
     ("crates/session/src/websocket/decoder.rs", 339),
 ];
 

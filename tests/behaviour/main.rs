@@ -99,6 +99,7 @@ mod second_user;
 mod secrets;
 mod server_events;
 mod sessions;
+mod time_slices;
 mod tls;
 mod topic_stream;
 mod topics;

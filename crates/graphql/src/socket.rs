@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use super::operations::Operations;
 use super::schema::error;
 use session::websocket::Opcode;
-use session::{Caller, Link, SessionCaller, SocketMessages, VirtualConnection};
+use session::{Caller, Link, SessionCaller, SocketMessages, TimeSlice, VirtualConnection};
 
 /// The name of the subprotocol.
 pub const SUBPROTOCOL: &str = "graphql-transport-ws";
@@ -55,6 +55,7 @@ pub async fn serve_socket(
         }),
     );
     let serving = async {
+        let mut slice = TimeSlice::begin();
         while let Some(reply) = replies.next().await {
             match reply {
                 // If the client does not read, the link closes itself.
@@ -71,6 +72,7 @@ pub async fn serve_socket(
                     link.close_with(code, reason.into());
                 }
             }
+            slice.yield_if_used().await;
         }
     };
     let late = async {

@@ -22,6 +22,7 @@ use super::link::{Link, NextWrite};
 use super::options::ConnectionOptions;
 use super::outbox;
 use super::read_time::ReadScope;
+use super::time_slice::{TimeSlice, wake_after_others};
 use super::websocket::{Decoder, Event, FrameLimits, Opcode};
 use crate::ConnectionMetrics;
 
@@ -62,12 +63,6 @@ enum Phase {
     },
 }
 
-/// What the actor does after a poll.
-enum PollOutcome {
-    Wait,
-    Stop,
-}
-
 /// The result of a flush.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Flushed {
@@ -80,6 +75,8 @@ enum Flushed {
 
 enum Reading {
     Some,
+    /// Handling it has used up a time slice.
+    Long,
     Nothing,
     Ended,
 }
@@ -130,32 +127,34 @@ impl<T: SocketStream, S: ConnectionHandler> Connection<T, S> {
         link
     }
 
-    fn drive(&mut self, cx: &mut TaskContext<'_>) -> PollOutcome {
+    /// Reads and writes. Ready when the connection has ended.
+    fn drive(&mut self, cx: &mut TaskContext<'_>) -> Poll<()> {
         self.link.arm(cx.waker());
-        let mut reads = 0;
+        let (mut reads, mut slice) = (0, None);
         loop {
             let flushed = self.flush(cx);
             if flushed == Flushed::Broken || self.link.is_expired() {
-                return PollOutcome::Stop;
+                return Poll::Ready(());
             }
             if !self.close_watched && self.link.is_closing() {
                 self.close_watched = true;
                 heartbeat::watch_close(&self.link, self.timing);
             }
             if flushed == Flushed::Closed && self.after_close_frame(cx) {
-                return PollOutcome::Stop;
+                return Poll::Ready(());
             }
             let blocked = flushed == Flushed::Blocked;
             if blocked && self.link.waiting() > self.read_pause_bytes && self.phase == Phase::Open {
                 return self.wait(true);
             }
             if reads == READS_PER_POLL {
-                cx.waker().wake_by_ref();
+                wake_after_others(cx);
                 return self.wait(blocked);
             }
-            match self.read(cx) {
+            match self.read(cx, &mut slice) {
                 Reading::Some => reads += 1,
-                Reading::Ended => return PollOutcome::Stop,
+                Reading::Long => reads = READS_PER_POLL,
+                Reading::Ended => return Poll::Ready(()),
                 Reading::Nothing
                     if blocked || self.link.prepare_to_wait(false, std::mem::take(&mut self.written)) =>
                 {
@@ -166,9 +165,9 @@ impl<T: SocketStream, S: ConnectionHandler> Connection<T, S> {
         }
     }
 
-    fn wait(&mut self, blocked: bool) -> PollOutcome {
+    fn wait(&mut self, blocked: bool) -> Poll<()> {
         self.link.prepare_to_wait(blocked, std::mem::take(&mut self.written));
-        PollOutcome::Wait
+        Poll::Pending
     }
 
     /// Writes until the outbox is empty or the socket takes no more.
@@ -238,7 +237,7 @@ impl<T: SocketStream, S: ConnectionHandler> Connection<T, S> {
         self.phase == Phase::Open && self.handler.is_full()
     }
 
-    fn read(&mut self, cx: &mut TaskContext<'_>) -> Reading {
+    fn read(&mut self, cx: &mut TaskContext<'_>, slice: &mut Option<TimeSlice>) -> Reading {
         if self.is_full() {
             return Reading::Nothing;
         }
@@ -251,8 +250,7 @@ impl<T: SocketStream, S: ConnectionHandler> Connection<T, S> {
             Poll::Ready(0) => Reading::Ended,
             Poll::Ready(count) => {
                 self.link.metrics().received_bytes.inc_by(count as u64);
-                self.handle_bytes(&mut buffer[..count]);
-                Reading::Some
+                self.handle_bytes(&mut buffer[..count], slice.get_or_insert_with(TimeSlice::begin))
             }
         };
         READ_BUFFER.set(buffer);
@@ -274,8 +272,8 @@ impl<T: SocketStream, S: ConnectionHandler> Connection<T, S> {
         Poll::Ready(read.map_or(0, |()| target.filled().len()))
     }
 
-    fn handle_bytes(&mut self, mut bytes: &mut [u8]) {
-        let (_read, mut spoken) = (ReadScope::enter(), false);
+    fn handle_bytes(&mut self, mut bytes: &mut [u8], slice: &TimeSlice) -> Reading {
+        let (_read, mut spoken, mut is_long) = (ReadScope::enter(), false, false);
         while !bytes.is_empty() && !matches!(self.phase, Phase::Discarding { .. }) {
             // Once a close was requested, no message is handled any more.
             if self.phase == Phase::Open && self.link.is_closing() {
@@ -312,13 +310,16 @@ impl<T: SocketStream, S: ConnectionHandler> Connection<T, S> {
                 }
             }
             bytes = &mut std::mem::take(&mut bytes)[consumed..];
+            is_long = slice.is_used();
             // Answers go first: the rest is handled after the next write to the socket.
-            if !bytes.is_empty() && (self.is_full() || self.link.waiting() > self.read_pause_bytes) {
+            if !bytes.is_empty() && (is_long || self.is_full() || self.link.waiting() > self.read_pause_bytes)
+            {
                 self.put_back(bytes);
                 break;
             }
         }
         self.link.heard(spoken, heartbeat::now());
+        if is_long { Reading::Long } else { Reading::Some }
     }
 
     /// Keeps bytes that were read and not handled. They are handled before all others.
@@ -372,12 +373,6 @@ impl<T: SocketStream, S: ConnectionHandler> ActorFuture<Connection<T, S>> for Pu
         ctx: &mut Context<Connection<T, S>>,
         task: &mut TaskContext<'_>,
     ) -> Poll<()> {
-        match connection.drive(task) {
-            PollOutcome::Wait => Poll::Pending,
-            PollOutcome::Stop => {
-                ctx.terminate();
-                Poll::Ready(())
-            }
-        }
+        connection.drive(task).map(|()| ctx.terminate())
     }
 }

@@ -5,12 +5,10 @@
 //! message. The messages behind it are buffered until the session is resumed.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::rc::{Rc, Weak};
 use std::sync::Arc;
 use std::time::Duration;
-
-use serde::Deserialize;
 
 use super::connection_traits::ConnectionHandler;
 use super::inbound::InboundMessages;
@@ -18,10 +16,11 @@ use super::link::Link;
 use super::manager::{ConnectionSlot, Starlings};
 use super::message_counters::close_code_label;
 use super::recovery::{OpenedSession, ResumeRequest};
-use super::session::INSTANCE_MAX;
+use super::resume_message::parse_resume_request;
+use super::time_slice::TimeSlice;
 use base::StarlingId;
 use identity::Principal;
-use protocol::{Decoded, Dialect, Incoming, TOPIC_AUTH_EXPIRED, TOPIC_RESUME};
+use protocol::{Dialect, TOPIC_AUTH_EXPIRED};
 
 /// The handler of a connection that belongs to a session.
 #[derive(Debug)]
@@ -84,26 +83,6 @@ impl BufferedFrame {
 /// The limits of the buffer: frames, and their bytes.
 const FRAMES_MAX: usize = 10_000;
 const BYTES_MAX: usize = 16 << 20;
-
-/// The data of the first message, `starling:resume`.
-#[derive(Default, Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct ResumeData {
-    #[serde(default)]
-    token: String,
-    #[serde(default)]
-    position: Option<u64>,
-    #[serde(default)]
-    instance: Option<String>,
-    #[serde(default)]
-    attempt: u64,
-    #[serde(default)]
-    topics: Option<BTreeMap<String, String>>,
-    #[serde(default)]
-    only: bool,
-    #[serde(default)]
-    access_token: Option<String>,
-}
 
 impl ConnectionSession {
     /// Creates the handler for a connection whose session is known.
@@ -179,25 +158,6 @@ impl BufferedMessages {
     }
 }
 
-/// The resume request in the first message, if it is one.
-fn parse_resume_request(dialect: Dialect, frame: &BufferedFrame) -> Option<ResumeRequest> {
-    let decoded = match frame {
-        BufferedFrame::Text(text) => dialect.decode_text(text),
-        BufferedFrame::Binary(bytes) => dialect.decode_binary(bytes),
-        BufferedFrame::TooLong(..) => return None,
-    };
-    let Decoded::Message(Incoming::Notification(notification)) = decoded else { return None };
-    if notification.topic != TOPIC_RESUME {
-        return None;
-    }
-    // Unreadable data counts as an invalid token: the peer gets a new session and the reason.
-    let resume = notification.data.and_then(|data| data.read::<ResumeData>().ok());
-    let ResumeData { token, position, instance, attempt, topics, only, access_token } =
-        resume.unwrap_or_default();
-    let instance = instance.map(|name| name.chars().take(INSTANCE_MAX).collect());
-    Some(ResumeRequest { token, position, instance, attempt, topics, only_topics: only, access_token })
-}
-
 /// Finds or creates the session, binds the socket to it, and handles the buffered frames.
 async fn resolve_session(pending: PendingSession, claim: Option<ResumeRequest>, starlings: Starlings) {
     let (dialect, known) = {
@@ -223,9 +183,18 @@ async fn resolve_session(pending: PendingSession, claim: Option<ResumeRequest>, 
         inbound.session.notify_credentials(TOPIC_AUTH_EXPIRED, &data);
     }
     let frames = std::mem::take(&mut pending.borrow_mut().frames);
-    frames.iter().for_each(|frame| inbound.handle_frame(frame));
+    let (sequencer, mut pause) = (inbound.sequencer.clone(), None);
+    let slice = TimeSlice::begin();
+    for frame in frames {
+        inbound.handle_frame(&frame);
+        // The rest is queued behind a reserved place, and runs in later slices.
+        pause = pause.or_else(|| slice.is_used().then(|| sequencer.reserve()));
+    }
     pending.borrow_mut().found = Some(inbound);
     link.resume_reading();
+    if let Some(slot) = pause {
+        sequencer.mark_ready(slot, Box::new(|| {}), &link).await;
+    }
 }
 
 /// Gives a new session to a peer that has announced a token and sends nothing within `limit`. Very

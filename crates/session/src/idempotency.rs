@@ -93,30 +93,17 @@ impl InboundMessages {
         let link = Arc::clone(&self.link);
         actix_rt::spawn(async move {
             let persisted = in_flight.session.persist_call((id, sum), None).await;
-            let was_full = sequencer.is_full();
-            sequencer.mark_ready(
-                slot,
-                Box::new(move || match persisted {
-                    Ok(()) => {
-                        call.run_delayed(payload.as_ref().map(|it| it.as_raw()), move |answer, context| {
-                            actix_rt::spawn(persist_and_respond(
-                                in_flight,
-                                idempotent,
-                                answer,
-                                context.clone(),
-                            ));
-                        })
-                    }
-                    Err(_) => {
-                        in_flight.session.undo_call(&id);
-                        let error = MethodError::from(ErrorCode::StoreUnavailable);
-                        in_flight.session.reject_request(&id, error);
-                    }
+            let start = Box::new(move || match persisted {
+                Ok(()) => call.run_delayed(payload.as_ref().map(|it| it.as_raw()), move |answer, context| {
+                    actix_rt::spawn(persist_and_respond(in_flight, idempotent, answer, context.clone()));
                 }),
-            );
-            if was_full {
-                link.resume_reading();
-            }
+                Err(_) => {
+                    in_flight.session.undo_call(&id);
+                    let error = MethodError::from(ErrorCode::StoreUnavailable);
+                    in_flight.session.reject_request(&id, error);
+                }
+            });
+            sequencer.mark_ready(slot, start, &link).await;
         });
     }
 }

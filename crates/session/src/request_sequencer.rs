@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use tokio::sync::Notify;
 
 use super::link::Link;
+use super::time_slice::TimeSlice;
 
 /// Processes a message or starts a call.
 type Work = Box<dyn FnOnce()>;
@@ -23,6 +24,8 @@ pub(super) struct RequestSequencer(Rc<RefCell<SequencerQueue>>);
 struct SequencerQueue {
     slots: VecDeque<Slot>,
     next: u64,
+    /// A task runs the ready work, in time slices.
+    is_running: bool,
     /// The size of the messages that wait behind requests.
     bytes: usize,
     /// How many there are, for the next connection of the session.
@@ -56,7 +59,8 @@ impl RequestBacklog {
         self.messages.load(Ordering::SeqCst) == 0
     }
 
-    fn is_done(&self) -> bool {
+    /// Whether this connection and all before it have processed their messages.
+    pub(super) fn is_done(&self) -> bool {
         self.is_empty() && self.before.as_ref().is_none_or(|before| before.is_done())
     }
 
@@ -93,6 +97,28 @@ pub(super) struct ReservedSlot {
 impl Drop for ReservedSlot {
     fn drop(&mut self) {
         drop(self.unfilled_in.as_ref().map(|sequencer| std::mem::take(&mut sequencer.0.borrow_mut().slots)));
+    }
+}
+
+/// The right to run the ready work. It counts as a request in flight, so that a graceful drain
+/// waits for messages that are counted as received and have not begun.
+struct RunningQueue<'a>(&'a RequestSequencer, &'a Link);
+
+impl<'a> RunningQueue<'a> {
+    /// `None` if another task has it.
+    fn begin(sequencer: &'a RequestSequencer, link: &'a Link) -> Option<Self> {
+        if std::mem::replace(&mut sequencer.0.borrow_mut().is_running, true) {
+            return None;
+        }
+        link.metrics().in_flight.inc();
+        Some(Self(sequencer, link))
+    }
+}
+
+impl Drop for RunningQueue<'_> {
+    fn drop(&mut self) {
+        self.0.0.borrow_mut().is_running = false;
+        self.1.metrics().in_flight.dec();
     }
 }
 
@@ -135,11 +161,7 @@ impl RequestSequencer {
         let (slot, sequencer) = (self.reserve(), self.clone());
         actix_rt::spawn(async move {
             previous.drained().await;
-            let was_full = sequencer.is_full();
-            sequencer.mark_ready(slot, Box::new(|| {}));
-            if was_full {
-                link.resume_reading();
-            }
+            sequencer.mark_ready(slot, Box::new(|| {}), &link).await;
         });
     }
 
@@ -169,28 +191,41 @@ impl RequestSequencer {
         queue.slots.push_back(Slot { number: 0, work: Some(work), bytes });
     }
 
-    /// Fills a reserved place. Its work runs as soon as it is first in the queue.
-    pub(super) fn mark_ready(&self, mut reserved: ReservedSlot, work: Work) {
-        reserved.unfilled_in = None;
+    /// Fills a reserved place. Its work runs as soon as it is first in the queue. Lets `link` read
+    /// again if that makes room.
+    pub(super) async fn mark_ready(&self, mut reserved: ReservedSlot, work: Work, link: &Link) {
         let number = reserved.number;
         if let Some(slot) = self.0.borrow_mut().slots.iter_mut().find(|slot| slot.number == number) {
             slot.work = Some(work);
         }
-        self.run_ready();
+        if let Some(_running) = RunningQueue::begin(self, link) {
+            self.run_ready(link).await;
+        }
+        reserved.unfilled_in = None;
     }
 
     /// Runs the queued work, up to the first request that is still being persisted.
-    fn run_ready(&self) {
+    async fn run_ready(&self, link: &Link) {
+        let (mut slice, mut was_full) = (TimeSlice::begin(), self.is_full());
         while let Some((work, bytes)) = self.pop_ready() {
-            // The queue is empty meanwhile, so that a message that runs now is not queued again.
-            let behind = std::mem::take(&mut self.0.borrow_mut().slots);
-            work();
-            let mut queue = self.0.borrow_mut();
-            queue.bytes -= bytes;
-            let entered = std::mem::replace(&mut queue.slots, behind);
-            queue.slots.extend(entered);
-            queue.backlog.remove();
+            self.run(work, bytes);
+            slice.yield_if_used().await;
+            was_full |= self.is_full();
         }
+        if was_full {
+            link.resume_reading();
+        }
+    }
+
+    fn run(&self, work: Work, bytes: usize) {
+        // The queue is empty meanwhile, so that a message that runs now is not queued again.
+        let behind = std::mem::take(&mut self.0.borrow_mut().slots);
+        work();
+        let mut queue = self.0.borrow_mut();
+        queue.bytes -= bytes;
+        let entered = std::mem::replace(&mut queue.slots, behind);
+        queue.slots.extend(entered);
+        queue.backlog.remove();
     }
 
     fn pop_ready(&self) -> Option<(Work, usize)> {
@@ -208,70 +243,5 @@ impl fmt::Debug for RequestSequencer {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::heartbeat::Liveness;
-
-    #[test]
-    fn what_comes_behind_a_call_begins_after_it() {
-        let sequencer = RequestSequencer::default();
-        let seen = Rc::new(RefCell::new(Vec::new()));
-        let note = |what: &'static str| {
-            let seen = Rc::clone(&seen);
-            Box::new(move || seen.borrow_mut().push(what)) as Work
-        };
-        let first = sequencer.reserve();
-        sequencer.enqueue(1, note("behind first"));
-        let second = sequencer.reserve();
-        sequencer.enqueue(1, note("behind second"));
-        sequencer.mark_ready(second, note("second"));
-        assert!(seen.borrow().is_empty() && sequencer.is_blocked());
-        sequencer.mark_ready(first, note("first"));
-        assert_eq!(*seen.borrow(), ["first", "behind first", "second", "behind second"]);
-        assert!(!sequencer.is_blocked());
-    }
-
-    #[test]
-    fn the_next_connection_begins_behind_the_one_before() {
-        actix_rt::System::new().block_on(async {
-            let (old, seen) = (RequestSequencer::default(), Rc::new(RefCell::new(Vec::new())));
-            let note = |what: &'static str| {
-                let seen = Rc::clone(&seen);
-                Box::new(move || seen.borrow_mut().push(what)) as Work
-            };
-            let call = old.reserve();
-            old.enqueue(1, note("behind the call"));
-            let link = Link::new(None, 1_000, Arc::default(), Liveness::starting(0));
-            let new = RequestSequencer::after(old.backlog(), &Arc::new(link));
-            let next = new.reserve();
-            new.mark_ready(next, note("on the next connection"));
-            assert!(new.is_blocked() && seen.borrow().is_empty());
-            old.mark_ready(call, note("the call"));
-            while new.is_blocked() {
-                tokio::task::yield_now().await;
-            }
-            assert_eq!(*seen.borrow(), ["the call", "behind the call", "on the next connection"]);
-        });
-    }
-
-    #[test]
-    fn the_messages_behind_a_call_that_is_dropped_are_freed() {
-        let sequencer = RequestSequencer::default();
-        let (call, queue, held) = (sequencer.reserve(), Rc::downgrade(&sequencer.0), sequencer.clone());
-        sequencer.enqueue(1, Box::new(move || drop(held)));
-        drop((sequencer, call));
-        assert!(queue.upgrade().is_none());
-    }
-
-    #[test]
-    fn what_waits_is_bounded() {
-        let sequencer = RequestSequencer::default();
-        let call = sequencer.reserve();
-        sequencer.enqueue(BYTES_MAX - 1, Box::new(|| {}));
-        assert!(!sequencer.is_full());
-        sequencer.enqueue(1, Box::new(|| {}));
-        assert!(sequencer.is_full());
-        sequencer.mark_ready(call, Box::new(|| {}));
-        assert!(!sequencer.is_full());
-    }
-}
+#[path = "request_sequencer_tests.rs"]
+mod tests;

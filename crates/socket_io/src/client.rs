@@ -16,7 +16,7 @@ use super::outgoing::OutgoingPackets;
 use super::packet::{Packet, PacketKind};
 use super::server::SocketIo;
 use protocol::{CloseCode, Decoded, Dialect, Incoming, Notification, RequestId, Response, TOPIC_HELLO};
-use session::{ConnectionSlot, Mailbox, VirtualConnection, VirtualEvent};
+use session::{ConnectionSlot, Mailbox, TimeSlice, VirtualConnection, VirtualEvent};
 
 /// One client in one namespace.
 pub(super) struct NamespaceClient {
@@ -93,7 +93,9 @@ impl NamespaceClient {
     async fn run(mut self: Box<Self>, mut connection: Box<VirtualConnection>) {
         // The client has lost its connection, and may come back until then.
         let mut patience: Option<Instant> = None;
+        let mut slice = TimeSlice::begin();
         loop {
+            slice.yield_if_used().await;
             let is_full = connection.is_full();
             tokio::select! {
                 // Answers are sent before more is asked: many long ones would not fit into the

@@ -11,7 +11,7 @@ use super::events::{self, EventMeaning};
 use super::server::SocketIo;
 use protocol::{CloseCode, Decoded, Dialect, Incoming, RequestId, Response, TOPIC_HELLO};
 use session::websocket::Opcode;
-use session::{Link, SocketMessages, VirtualConnection, VirtualEvent};
+use session::{Link, SocketMessages, TimeSlice, VirtualConnection, VirtualEvent};
 
 /// The subprotocol by which clients ask for it.
 pub const SUBPROTOCOL_EVENTS: &str = "helios-events.v1";
@@ -53,7 +53,9 @@ impl EventClient {
             let payload = json!({ "topic": topic });
             events::log_lost(connection.call(&RequestId::generate(), "topic:subscribe", Some(&payload)));
         }
+        let mut slice = TimeSlice::begin();
         loop {
+            slice.yield_if_used().await;
             let is_full = connection.is_full();
             tokio::select! {
                 // Answers are sent before more is asked: many long ones would not fit into the

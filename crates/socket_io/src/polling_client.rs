@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::engine::Engine;
 use super::engine_packet::EnginePacket;
-use session::{Mailbox, Unread, VirtualConnection, VirtualEvent};
+use session::{Mailbox, TimeSlice, Unread, VirtualConnection, VirtualEvent};
 
 /// The messages of such a client, which numbers its requests: browsers and proxies may repeat one
 /// whose answer was lost. Number 0 is a request without one, which is never taken for a repetition.
@@ -55,7 +55,9 @@ impl PollingClient {
 
     /// Carries messages between the client and its session.
     pub(super) async fn carry(self: Arc<Self>, engine: Arc<Engine>, mut connection: Box<VirtualConnection>) {
+        let mut slice = TimeSlice::begin();
         loop {
+            slice.yield_if_used().await;
             let is_full = connection.is_full();
             tokio::select! {
                 // Answers are sent before more is asked: many long ones would not fit into the

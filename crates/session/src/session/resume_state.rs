@@ -152,9 +152,10 @@ impl Session {
             // Running requests end with the process, so the peer must send them again. And counts
             // that became unknown by a crash stay unknown until the peer is heard.
             let unknown = resume.restarted.is_some_and(|restarted| !restarted.is_exact_at(rest.received));
+            let is_idle = self.requests.is_empty() && state.backlog.as_ref().is_none_or(|it| it.is_done());
             let rest = match before {
                 Some((_, before)) => before,
-                None => Some(rest).filter(|_| all && self.requests.is_empty() && !unknown),
+                None => Some(rest).filter(|_| all && is_idle && !unknown),
             };
             changes.push(SessionChange::Session(self.record(resume, rest)));
         }

@@ -89,15 +89,14 @@ pub(super) fn run(args: KvArgs) -> anyhow::Result<ExitCode> {
 
 async fn work(command: Command, peer: &mut Client) -> anyhow::Result<ExitCode> {
     match command {
-        Command::Get { key } => match peer.call(api::KV_GET.with(&OneKey { key, universe: None })).await? {
-            Some(KvEntry {
-                value: Some(Value::String(text)),
-                encoding: Some(Encoding::Utf8 | Encoding::Base64),
-                ..
-            }) => out!("{text}"),
-            Some(entry) => print_json(&entry.value)?,
-            None => return Ok(ExitCode::FAILURE),
-        },
+        Command::Get { key } => {
+            let found = peer.call(api::KV_GET.with(&OneKey { key, universe: None })).await?;
+            let Some(KvEntry { value, encoding, .. }) = found else { return Ok(ExitCode::FAILURE) };
+            match (serde_json::to_value(value)?, encoding) {
+                (Value::String(text), Some(Encoding::Utf8 | Encoding::Base64)) => out!("{text}"),
+                (value, _) => print_json(&value)?,
+            }
+        }
         Command::Set { key, value, ttl } => {
             let (value, encoding) = match serde_json::from_str(&value) {
                 Ok(json) => (json, Encoding::Json),

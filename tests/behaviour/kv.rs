@@ -283,6 +283,41 @@ async fn what_disconnected_sessions_miss_alike_is_in_memory_once() {
 }
 
 #[tokio::test]
+async fn other_clients_are_served_between_the_watches_of_a_large_commit() {
+    const WATCHES: usize = 50;
+    let server = TestServer::start_with(|config| config.gateway.workers = 1, |builder| builder);
+    let (mut watcher, mut other) = (server.peer().await, server.peer().await);
+    for _ in 0..WATCHES {
+        ask(&mut watcher, "kv:watch", json!({"prefix": "large"})).await;
+    }
+    let value = helios::store::Value::json(json!(vec![0; 600_000]).to_string().into_bytes());
+    server.store().run(helios::store::Command::set(b"kv:large".to_vec(), value)).await.unwrap().unwrap();
+    changes(&mut watcher).await;
+    let mut answered = 0;
+    let ping = async {
+        loop {
+            ask(&mut other, "system:ping", Value::Null).await;
+            answered += 1;
+        }
+    };
+    tokio::select! {
+        biased;
+        () = async { for _ in 1..WATCHES { changes(&mut watcher).await; } } => {}
+        () = ping => {}
+    }
+    assert!(answered >= 3, "{answered} requests were answered meanwhile");
+}
+
+#[tokio::test]
+async fn json_that_a_client_could_not_parse_is_shown_as_text() {
+    let server = TestServer::start();
+    let value = helios::store::Value::json(br#""\ud800""#.to_vec());
+    server.store().run(helios::store::Command::set(b"kv:odd".to_vec(), value)).await.unwrap().unwrap();
+    let entry = ask(&mut server.peer().await, "kv:get", json!({"key": "odd"})).await;
+    assert_eq!((&entry["value"], &entry["encoding"]), (&json!(r#""\ud800""#), &json!("utf8")));
+}
+
+#[tokio::test]
 async fn what_is_too_long_for_a_message_is_reported_without_its_value() {
     let server = TestServer::start();
     let set = |key: &str, bytes: usize| {

@@ -64,7 +64,8 @@ pub(super) struct WatchQueue {
 
 #[derive(Debug, Default)]
 struct PendingCommits {
-    commits: VecDeque<Arc<CommitRecord>>,
+    /// Each with its size.
+    commits: VecDeque<(Arc<CommitRecord>, usize)>,
     bytes: usize,
     /// The revision of the last commit pushed. A commit may match the watch by several keys.
     last_revision: u64,
@@ -77,7 +78,8 @@ impl WatchQueue {
         Self { prefix: prefix.into(), queue: Mutex::default(), arrived: Notify::new(), limit }
     }
 
-    pub(super) fn push(&self, commit: &Arc<CommitRecord>) {
+    /// Queues a commit of so many bytes, unless it is queued already.
+    pub(super) fn push(&self, commit: &Arc<CommitRecord>, bytes: usize) {
         let mut queue = self.queue.lock();
         if queue.lagged || queue.last_revision == commit.revision {
             return;
@@ -88,8 +90,8 @@ impl WatchQueue {
         if queue.commits.len() >= commits_max || queue.bytes > bytes_max {
             queue.lagged = true;
         } else {
-            queue.bytes += commit.bytes();
-            queue.commits.push_back(Arc::clone(commit));
+            queue.bytes += bytes;
+            queue.commits.push_back((Arc::clone(commit), bytes));
         }
         drop(queue);
         self.arrived.notify_one();
@@ -160,18 +162,32 @@ impl Watch {
         }
     }
 
+    /// Waits until commits are queued or the watch has ended. Returns their size in bytes, without
+    /// the work of taking one.
+    pub async fn wait_for_backlog(&self) -> usize {
+        loop {
+            {
+                let queue = self.shared.queue.lock();
+                if !queue.commits.is_empty() || queue.lagged || queue.closed {
+                    return queue.bytes;
+                }
+            }
+            self.shared.arrived.notified().await;
+        }
+    }
+
     /// Returns the next event, if one is queued.
     pub fn try_next(&mut self) -> Option<Result<WatchEvent, WatchError>> {
         loop {
             let mut queue = self.shared.queue.lock();
-            let Some(commit) = queue.commits.pop_front() else {
+            let Some((commit, bytes)) = queue.commits.pop_front() else {
                 return match (queue.lagged, queue.closed) {
                     (true, _) => Some(Err(WatchError::Lagged(self.position))),
                     (_, true) => Some(Err(WatchError::Closed)),
                     _ => None,
                 };
             };
-            queue.bytes -= commit.bytes();
+            queue.bytes -= bytes;
             drop(queue);
             self.position.revision = commit.revision;
             let concerns = |change: &&Change| self.shared.concerns(change);

@@ -1,6 +1,6 @@
 //! The registry of watches, with fan-out of commits and a replay buffer for watches that resume.
 
-use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
 use std::mem;
 use std::sync::Arc;
 
@@ -121,7 +121,7 @@ impl WatchRegistry {
         let limit = (commits_max, inner.bytes_max.saturating_add(missed_bytes));
         let shared = Arc::new(WatchQueue::new(prefix, limit));
         for commit in missed.into_iter().flatten() {
-            shared.push(&commit);
+            shared.push(&commit, commit.bytes());
         }
         inner.watches.entry(prefix.into()).or_default().insert(address(&shared), Arc::clone(&shared));
         *inner.lengths.entry(prefix.len()).or_default() += 1;
@@ -186,7 +186,14 @@ impl Inner {
     }
 
     fn notify(&self, commit: &Arc<CommitRecord>) {
-        let notify = |group: &Group| group.values().for_each(|watch| watch.push(commit));
+        // Each group once: otherwise the writer would visit each watch for each change.
+        let (mut notified, mut bytes) = (HashSet::with_hasher(foldhash::fast::FixedState::default()), None);
+        let mut notify = |group: &Group| {
+            if commit.changes.len() == 1 || notified.insert(std::ptr::from_ref(group)) {
+                let bytes = *bytes.get_or_insert_with(|| commit.bytes());
+                group.values().for_each(|watch| watch.push(commit, bytes));
+            }
+        };
         for change in &*commit.changes {
             let Some(key) = change.key() else {
                 let concerned = self.watches.iter().filter(|(prefix, _)| change.concerns(prefix));
@@ -194,7 +201,7 @@ impl Inner {
                 continue;
             };
             let prefixes = self.lengths.keys().filter_map(|length| key.get(..*length));
-            prefixes.filter_map(|prefix| self.watches.get(prefix)).for_each(notify);
+            prefixes.filter_map(|prefix| self.watches.get(prefix)).for_each(&mut notify);
         }
     }
 

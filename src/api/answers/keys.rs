@@ -3,6 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use serde_json::value::RawValue;
 
 answers! {
     /// A key with its value.
@@ -12,7 +13,8 @@ answers! {
         /// The key in base64, if it is not text.
         key_base64?: Option<String>,
         /// The value: any JSON, text, or base64, as `encoding` says.
-        value?: Option<Value>,
+        #[schemars(with = "Option<Value>")]
+        value?: Option<Box<RawValue>>,
         encoding?: Option<Encoding>,
         /// The value is too large for a message: get it by its key.
         value_omitted?: Option<bool>,

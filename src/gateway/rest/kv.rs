@@ -5,6 +5,7 @@ use actix_web::http::header::{ETAG, HeaderName, IF_MATCH, IF_NONE_MATCH};
 use actix_web::web::{Path, Payload};
 use schemars::JsonSchema;
 use serde::Deserialize;
+use serde_json::value::to_raw_value;
 
 use super::answer::{RestError, RestResult, bare, no_store};
 use super::body;
@@ -104,7 +105,7 @@ async fn set(rest: RestRequest, key: Path<String>, payload: Payload) -> RestResu
         Ok((done, version))
     };
     let (_, version) = change(&rest, precondition, write).await?;
-    let (key, value, tag) = (params.key, Some(params.value), format!("\"{version}\""));
+    let (key, value, tag) = (params.key, to_raw_value(&params.value).ok(), format!("\"{version}\""));
     let response =
         KeyAndValue { key, ttl, key_base64: None, value, value_omitted: None, encoding: None, version };
     Ok(no_store(StatusCode::OK).insert_header((ETAG, tag)).json(response))

@@ -4,6 +4,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
+use serde_json::value::RawValue;
 
 use crate::api::{Encoding, KvEntry};
 
@@ -29,7 +30,8 @@ pub(super) struct KeyAndValue {
     /// The value: JSON or text, or base64 if `encoding` says so. Missing if only keys were
     /// requested.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) value: Option<Json>,
+    #[schemars(with = "Option<Json>")]
+    pub(super) value: Option<Box<RawValue>>,
     /// Whether the value was omitted because it is too long for a page; request it by its key.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) value_omitted: Option<bool>,

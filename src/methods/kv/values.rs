@@ -5,9 +5,11 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde::Serialize;
 use serde_json::Value as Json;
+use serde_json::value::{RawValue, to_raw_value};
 
 use super::SPACE;
 use crate::api::{Encoding, KvEntry};
+use protocol::{Codec, Raw};
 use store::{Change, StoreEntry, Value, ValueKind};
 
 impl Encoding {
@@ -25,15 +27,21 @@ impl Encoding {
     }
 }
 
-/// A value as JSON, with its encoding.
-fn shown(value: &Value) -> (Json, Encoding) {
+/// A value as JSON text, with its encoding. A tree of it could take a hundred times its bytes.
+fn shown(value: &Value) -> (Box<RawValue>, Encoding) {
     let bytes = value.as_bytes();
-    let json = || (value.kind() == ValueKind::Json).then(|| protocol::parse_json(bytes).ok())?;
-    let text = || std::str::from_utf8(bytes).ok().map(Json::from);
-    match (json(), text()) {
-        (Some(json), _) => (json, Encoding::Json),
-        (None, Some(text)) => (text, Encoding::Utf8),
-        (None, None) => (STANDARD.encode(bytes).into(), Encoding::Base64),
+    // A message with a lone surrogate, say, could not be read as a whole. Huge numbers are fine.
+    let raw = Raw { codec: Codec::Json, bytes };
+    if value.kind() == ValueKind::Json
+        && (raw.check_portable().is_ok() || raw.read::<Json>().is_ok())
+        && let Ok(json) = raw.read()
+    {
+        return (json, Encoding::Json);
+    }
+    let quoted = |text: &str| to_raw_value(text).unwrap_or_default();
+    match std::str::from_utf8(bytes) {
+        Ok(text) => (quoted(text), Encoding::Utf8),
+        Err(_) => (quoted(&STANDARD.encode(bytes)), Encoding::Base64),
     }
 }
 
@@ -46,7 +54,7 @@ pub(super) fn shown_key(key: &[u8]) -> (String, Option<String>) {
 }
 
 /// Removes a value. Returns whether there was one.
-fn omit(value: &mut Option<Json>) -> Option<bool> {
+fn omit(value: &mut Option<Box<RawValue>>) -> Option<bool> {
     value.take().map(|_| true)
 }
 
@@ -85,7 +93,7 @@ pub(super) struct KvChange {
     #[serde(skip_serializing_if = "Option::is_none")]
     key_base64: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    value: Option<Json>,
+    value: Option<Box<RawValue>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     encoding: Option<Encoding>,
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -2,9 +2,12 @@
 //! without gaps.
 
 use std::collections::HashMap;
+use std::rc::Rc;
 use std::time::{Duration, Instant};
 
+use serde::Serialize;
 use serde_json::json;
+use tokio::sync::Mutex;
 use tokio_util::sync::CancellationToken;
 
 use super::super::errors;
@@ -14,12 +17,31 @@ use super::values::KvChange;
 use super::{CHANGES, ENDED, READ, stored};
 use crate::api::{Ended, KvUnwatchParams, KvWatch, KvWatchParams};
 use protocol::ErrorCode;
+use session::TimeSlice;
 use session::dispatch::{Context, MethodError, SendError, Starling};
-use store::{Change, Key, StorePosition, Watch, WatchError, WatchEvent};
+use store::{Key, StorePosition, Watch, WatchError, WatchEvent};
 
 /// How often a watch without changes reports its position, so that the client can resume from
 /// there.
 const PROGRESS: Duration = Duration::from_secs(10);
+
+/// The size of its waiting commits from which a watch takes turns with others.
+const LARGE_BYTES: usize = 64 * 1024;
+
+thread_local! {
+    /// The time slice that such watches of a thread share.
+    static SLICE: Rc<Mutex<TimeSlice>> = Rc::new(Mutex::new(TimeSlice::begin()));
+}
+
+/// A notification about a commit.
+#[derive(Serialize)]
+struct KvChanges<'a> {
+    watch: u64,
+    position: String,
+    revision: u64,
+    at: u64,
+    changes: &'a [KvChange],
+}
 
 /// The watches of a session.
 #[derive(Default)]
@@ -60,7 +82,7 @@ pub(super) fn watch(
         let (entries, cursor) = fitting(page, view.now_ms(), true);
         (answer.entries, answer.cursor) = (Some(entries), Some(cursor));
     }
-    actix_rt::spawn(send_changes(ctx.clone(), deps.clone(), watch, number, ended, only));
+    actix_rt::spawn(run_watch(ctx.clone(), deps.clone(), watch, number, ended, only));
     Ok(answer)
 }
 
@@ -91,7 +113,7 @@ fn unregister_watch(starling: &Starling, number: u64) -> bool {
 }
 
 /// Sends changes to the session until the watch, the session or its page ends.
-async fn send_changes(
+async fn run_watch(
     ctx: Context,
     deps: KvDeps,
     mut watch: Watch,
@@ -100,87 +122,94 @@ async fn send_changes(
     only: Option<Key>,
 ) {
     let starling = ctx.starling().clone();
-    tokio::select! {
-        () = ended.cancelled() => {
-            unregister_watch(ctx.starling(), number);
-            return;
-        }
-        () = ctx.answer_sent() => {}
+    let send = async {
+        ctx.answer_sent().await;
+        drop(ctx);
+        send_changes(&starling, &deps, &mut watch, number, only.as_ref()).await
+    };
+    let reason = tokio::select! {
+        biased;
+        () = ended.cancelled() => None,
+        reason = send => reason,
+    };
+    if let Some(reason) = reason {
+        let position = watch.position().to_string();
+        let _ = starling.notify(ENDED, &json!({ "watch": number, "reason": reason, "position": position }));
     }
-    drop(ctx);
+    unregister_watch(&starling, number);
+}
+
+/// Sends changes until that fails. Returns the reason, if the client can be told.
+async fn send_changes(
+    starling: &Starling,
+    deps: &KvDeps,
+    watch: &mut Watch,
+    number: u64,
+    only: Option<&Key>,
+) -> Option<&'static str> {
     let mut reported = Instant::now();
     loop {
-        let next = tokio::select! {
-            biased;
-            () = ended.cancelled() => {
-                unregister_watch(&starling, number);
-                return;
-            }
-            next = watch.next() => next,
-            () = tokio::time::sleep(PROGRESS) => match starling.is_connected().then(|| watch.caught_up()).flatten() {
-                Some(progress) => Ok(progress),
-                None => continue,
-            },
-        };
+        let next = next_event(watch, starling).await;
         // The caller may have lost the permission since the watch began.
-        if !deps.may(&starling.principal(), READ) {
-            let _ = notify_end(&starling, number, &watch, "permission");
-            unregister_watch(&starling, number);
-            return;
+        let principal = starling.principal();
+        if !deps.may(&principal, READ) {
+            return Some("permission");
         }
-        let sent = match next {
-            Ok(mut changes) => {
-                let principal = starling.principal();
-                let mine = |change: &Change| {
-                    let wanted = |key| only.as_ref().is_none_or(|only| only == key);
-                    change.key().is_none_or(|key| wanted(key) && deps.rules.may_read(&principal, key))
-                };
-                changes.changes.retain(mine);
-                // Without changes for this caller, the notification only reports the position.
-                if changes.changes.is_empty() && (reported.elapsed() < PROGRESS || !starling.is_connected()) {
-                    continue;
-                }
-                reported = Instant::now();
-                notify(&starling, number, &changes)
-            }
-            Err(reason) => {
-                let _ = notify_end(&starling, number, &watch, reason_code(&reason));
-                unregister_watch(&starling, number);
-                return;
-            }
+        let mut event = match next {
+            Ok(event) => event,
+            Err(reason) => return Some(reason_code(&reason)),
         };
-        if let Err(SendError::Encode(_)) = sent {
-            // Even without its values, the commit is too large for a message.
-            let _ = notify_end(&starling, number, &watch, "too large");
-            unregister_watch(&starling, number);
-            return;
+        let is_mine = |key: &Key| only.is_none_or(|it| it == key) && deps.rules.may_read(&principal, key);
+        event.changes.retain(|change| change.key().is_none_or(is_mine));
+        // Without changes for this caller, the notification only reports the position.
+        if event.changes.is_empty() && (reported.elapsed() < PROGRESS || !starling.is_connected()) {
+            continue;
         }
-        if let Err(error) = sent {
-            // The client is disconnected or too slow; the session has already handled that.
-            tracing::debug!(%error, "cannot send a change to a watch");
-            unregister_watch(&starling, number);
-            return;
+        reported = Instant::now();
+        match notify(starling, number, &event) {
+            Ok(()) => {}
+            // Even without its values, the commit is too large for a message.
+            Err(SendError::Encode(_)) => return Some("too large"),
+            Err(error) => {
+                // The client is disconnected or too slow; the session has already handled that.
+                tracing::debug!(%error, "cannot send a change to a watch");
+                return None;
+            }
+        }
+    }
+}
+
+/// Waits for the next commit, or for the time to report a newer position. A large commit wakes all
+/// its watches at once, so they take turns, between which the thread serves its sockets.
+async fn next_event(watch: &mut Watch, starling: &Starling) -> Result<WatchEvent, WatchError> {
+    loop {
+        let next = match tokio::time::timeout(PROGRESS, watch.wait_for_backlog()).await {
+            Ok(bytes) => {
+                if bytes >= LARGE_BYTES {
+                    SLICE.with(Rc::clone).lock().await.yield_if_used().await;
+                }
+                watch.try_next()
+            }
+            Err(_) => starling.is_connected().then(|| watch.caught_up()).flatten().map(Ok),
+        };
+        if let Some(next) = next {
+            return next;
         }
     }
 }
 
 /// Sends the changes of a commit, without their values if they are too large for one message.
-fn notify(starling: &Starling, number: u64, changes: &WatchEvent) -> Result<(), SendError> {
-    let mut reported: Vec<KvChange> = changes.changes.iter().map(KvChange::of).collect();
-    let send_changes = |reported: &[KvChange]| {
-        let data = json!({
-            "watch": number,
-            "position": changes.position.to_string(),
-            "revision": changes.revision,
-            "at": changes.at,
-            "changes": reported,
-        });
-        starling.notify_at(CHANGES, &data, changes.at)
+fn notify(starling: &Starling, watch: u64, event: &WatchEvent) -> Result<(), SendError> {
+    let WatchEvent { position, revision, at, .. } = *event;
+    let mut reported: Vec<KvChange> = event.changes.iter().map(KvChange::of).collect();
+    let send = |reported: &[KvChange]| {
+        let data = KvChanges { watch, position: position.to_string(), revision, at, changes: reported };
+        starling.notify_at(CHANGES, &data, at)
     };
-    match send_changes(&reported) {
+    match send(&reported) {
         Err(SendError::Encode(_)) => {
             reported.iter_mut().for_each(KvChange::omit_value);
-            send_changes(&reported)
+            send(&reported)
         }
         sent => sent,
     }
@@ -192,9 +221,4 @@ fn reason_code(reason: &WatchError) -> &'static str {
         WatchError::Closed => "closed",
         WatchError::TooOld(_) | WatchError::Ahead(_) => "position lost",
     }
-}
-
-fn notify_end(starling: &Starling, number: u64, watch: &Watch, reason: &str) -> Result<(), SendError> {
-    let position = watch.position().to_string();
-    starling.notify(ENDED, &json!({ "watch": number, "reason": reason, "position": position }))
 }

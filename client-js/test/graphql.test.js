@@ -115,6 +115,9 @@ test('GraphQL', async (t) => {
     assert.deepEqual(await Promise.all([read(), read(), read()]), [true, true, true]);
     const { data, errors } = await ask(server, { query: times(30) });
     assert.deepEqual([Object.values(data).filter(Boolean).length, errors.length, errors[0].extensions.code], [18, 12, 'RESPONSE_TOO_LARGE']);
+    await ask(server, { query: 'mutation ($value: JSON) { kvSet(key: "long", value: $value) { version } }', variables: { value: Array(30_000).fill({ a: 0 }) } });
+    const versions = await ask(server, { query: times(30).replaceAll('value', 'version') });
+    assert.equal(Object.values(versions.data).filter(Boolean).length, 6, 'small objects count by their memory');
     assert.match((await ask(server, { query: `{ demoEcho } #${'x'.repeat(100_000)}` })).errors[0].message, /at most 100000 bytes/);
   });
 

@@ -95,7 +95,7 @@ impl Dashboard {
                     None => return Ok(()),
                 },
                 Some(item) = events.next() => if let FeedItem::Event(event) = item? {
-                    self.pass_on(&event["data"]).await;
+                    self.pass_on(&event.parse()["data"]).await;
                 },
             }
         }

@@ -65,7 +65,7 @@ async fn talk(caller: &Caller, link: &Link, messages: SocketMessages, mut follow
             }
             event = events.next() => match event {
                 Some(Ok(FeedItem::Event(event))) => {
-                    let event = &event["data"];
+                    let event = &event.parse()["data"];
                     let channels = channels_of(event);
                     if followed.iter().any(|it| channels.contains(&it.as_str())) {
                         pass_on(caller, link, event, &mut closed).await;

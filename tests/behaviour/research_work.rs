@@ -288,6 +288,31 @@ async fn six_hundred_idle_followers_do_not_stop_the_next_one() {
 }
 
 #[tokio::test]
+async fn a_follower_whose_events_each_need_a_call_gets_through_a_burst() {
+    use futures_util::StreamExt;
+
+    let server = open();
+    let url = format!("ws://{}/stream", server.address());
+    let (mut follower, _) = tokio_tungstenite::connect_async(url).await.unwrap();
+    let follow = json!({ "action": "subscribe", "channels": ["hypotheses"] });
+    futures_util::SinkExt::send(&mut follower, follow.to_string().into()).await.unwrap();
+    follower.next().await.unwrap().unwrap();
+    let publish = async |data: Value| {
+        let event = helios::protocol::Payload::json(&json!({ "type": "hypothesis.created", "data": data }));
+        server
+            .hub()
+            .publish(helios::hub::PublishRequest::new("research:events", event.unwrap()))
+            .await
+            .unwrap();
+    };
+    // Events with only an id make the server ask for the hypothesis.
+    futures_util::future::join_all((0..500).map(|_| publish(json!({ "id": "hyp_0" })))).await;
+    publish(json!({ "domain": "ml", "text": "The last one" })).await;
+    let last = tokio::time::timeout(crate::wait::PATIENCE, follower.next()).await.unwrap().unwrap().unwrap();
+    assert!(last.to_text().unwrap().contains("The last one"), "{last}");
+}
+
+#[tokio::test]
 async fn the_log_has_the_beginning_and_the_end_of_each_examination() {
     let server = Process::with_variables("examinations", &[("HELIOS__AUTH__ANONYMOUS", "admin:logs")]);
     let mut peer = Client::connect(&server.url, &ClientOptions::default()).await.unwrap();

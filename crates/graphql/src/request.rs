@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use async_graphql::Request;
 use serde_json::Value;
+use serde_json::value::RawValue;
 
 use super::cost_limits::BatchBytes;
 use super::query_shape::QueryShape;
@@ -21,6 +22,9 @@ const NAME_BYTES_MAX: usize = 200;
 /// The most bytes that the results of one request have together: a short query can ask for a long
 /// value many times.
 const RESULTS_BYTES_MAX: usize = 16 << 20;
+
+/// A result that grows more than so many times when it is parsed counts as longer than its text.
+const PARSED_RATIO_MAX: usize = 8;
 
 /// Prepares a request.
 ///
@@ -56,27 +60,16 @@ pub fn prepare_batch(requests: Vec<Request>) -> Result<Vec<Request>, String> {
 pub(crate) struct ResultBytes(AtomicUsize);
 
 impl ResultBytes {
-    /// Counts a result. The first one may have any length.
-    pub(crate) fn admit(&self, result: Value) -> Result<Value, MethodFailure> {
-        let bytes = length(&result);
+    /// Counts a result, and then parses it. The first one may have any length.
+    pub(crate) fn admit(&self, result: &RawValue) -> Result<Value, MethodFailure> {
+        let text = result.get().as_bytes();
+        let bytes = text.len().max(protocol::parsed_size(text) / PARSED_RATIO_MAX);
         let before = self.0.fetch_add(bytes, Ordering::Relaxed);
         if before == 0 || before.saturating_add(bytes) <= RESULTS_BYTES_MAX {
-            return Ok(result);
+            return Ok(protocol::parse_json(text).unwrap_or_default());
         }
         let message =
             format!("the results of this request have more than {RESULTS_BYTES_MAX} bytes together");
         Err(MethodFailure { code: "RESPONSE_TOO_LARGE".to_owned(), message, details: None })
-    }
-}
-
-/// About how many bytes a value has as text.
-fn length(value: &Value) -> usize {
-    match value {
-        Value::String(text) => text.len() + 2,
-        Value::Array(items) => items.iter().map(|item| length(item) + 1).sum::<usize>() + 2,
-        Value::Object(members) => {
-            members.iter().map(|(name, value)| name.len() + length(value) + 4).sum::<usize>() + 2
-        }
-        Value::Null | Value::Bool(_) | Value::Number(_) => 4,
     }
 }

@@ -129,9 +129,9 @@ async fn call<'a>(
     method: &str,
     payload: Option<Json>,
 ) -> Result<Option<FieldValue<'a>>, Error> {
-    let answered = context.data::<Caller>()?.call(method, payload).await;
+    let answered = context.data::<Caller>()?.call_raw(method, payload).await;
     let results = context.data::<ResultBytes>()?;
-    match answered.and_then(|answer| results.admit(answer)) {
+    match answered.and_then(|answer| results.admit(&answer)) {
         Ok(answer) => {
             let answer = Value::from_json(answer)?;
             Ok(Some(answer).filter(|answer| *answer != Value::Null).map(FieldValue::value))

@@ -66,7 +66,7 @@ fn field(
             let events = context.data::<Caller>()?.follow(feed?);
             Ok(events.filter_map(async |event| match event {
                 Ok(FeedItem::Event(event)) => {
-                    Some(Value::from_json(event).map(FieldValue::value).map_err(Error::from))
+                    Some(Value::from_json(event.parse()).map(FieldValue::value).map_err(Error::from))
                 }
                 Ok(FeedItem::Subscribed(subscribed)) if subscribed["recovered"] == false => {
                     Some(Err(error(MethodFailure::missed(subscribed))))

@@ -8,11 +8,13 @@ const ARRAY_BYTES: usize = 128;
 const ITEM_BYTES: usize = 48;
 
 /// Whether a JSON text takes more than about `bytes_max` bytes once it is parsed.
-pub fn exceeds_when_parsed(mut text: &[u8], bytes_max: usize) -> bool {
+pub fn exceeds_when_parsed(text: &[u8], bytes_max: usize) -> bool {
     // `{"":` and `}` are five bytes.
-    if text.len() < bytes_max / (OBJECT_BYTES / 4) {
-        return false;
-    }
+    text.len() >= bytes_max / (OBJECT_BYTES / 4) && parsed_size(text) > bytes_max
+}
+
+/// About how many bytes a JSON text takes once it is parsed.
+pub fn parsed_size(mut text: &[u8]) -> usize {
     let mut bytes = text.len();
     while let [first, ..] = text {
         bytes += match first {
@@ -23,7 +25,7 @@ pub fn exceeds_when_parsed(mut text: &[u8], bytes_max: usize) -> bool {
         };
         text = &text[if *first == b'"' { string_end(text) } else { 1 }..];
     }
-    bytes > bytes_max
+    bytes
 }
 
 #[cfg(test)]

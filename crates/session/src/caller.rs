@@ -2,7 +2,10 @@
 
 use futures_util::{Stream, stream};
 use serde_json::Value;
+use serde_json::value::RawValue;
 use tokio::sync::{mpsc, oneshot};
+
+use super::feed_data::FeedData;
 
 /// Calls methods and follows feeds for one client. Clones serve the same one.
 #[derive(Clone, Debug)]
@@ -18,14 +21,14 @@ pub enum CallerCommand {
         /// Its parameters.
         payload: Option<Value>,
         /// Receives the answer.
-        answer: oneshot::Sender<Result<Value, MethodFailure>>,
+        answer: oneshot::Sender<CallerAnswer>,
     },
     /// Follows a feed until nobody receives its events.
     Follow {
         /// The feed.
         feed: Feed,
-        /// Receives the events.
-        events: mpsc::Sender<FeedEvent>,
+        /// Receives the events. The sender bounds the bytes that wait in all feeds.
+        events: mpsc::UnboundedSender<FeedEvent>,
     },
     /// A feed has lost its receiver.
     Release,
@@ -52,18 +55,21 @@ pub enum Feed {
     },
 }
 
+/// The answer of a method as JSON text, which its reader can measure before it is parsed.
+pub type CallerAnswer = Result<Box<RawValue>, MethodFailure>;
+
 /// An event of a feed, or why it has ended.
 pub type FeedEvent = Result<FeedItem, MethodFailure>;
 
 /// An event of a feed.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, Debug)]
 pub enum FeedItem {
     /// The feed has begun: what the subscription was answered with.
     Subscribed(Value),
     /// A publication, or changes of keys.
-    Event(Value),
+    Event(FeedData),
     /// Members have come or gone.
-    Presence(Value),
+    Presence(FeedData),
 }
 
 /// Why a method has failed.
@@ -76,10 +82,6 @@ pub struct MethodFailure {
     /// More about it.
     pub details: Option<Value>,
 }
-
-/// Events that wait for a client that reads slowly. Then its session waits, and ends if it is too
-/// slow.
-const EVENTS_MAX: usize = 64;
 
 impl MethodFailure {
     /// Events were missed, so the feed ends: a reader that continued would have a gap without
@@ -110,6 +112,14 @@ impl Caller {
     /// # Errors
     /// If it fails, or nobody executes it any more.
     pub async fn call(&self, method: &str, payload: Option<Value>) -> Result<Value, MethodFailure> {
+        Ok(protocol::parse_json(self.call_raw(method, payload).await?.get()).unwrap_or_default())
+    }
+
+    /// Calls a method, and leaves its answer unparsed.
+    ///
+    /// # Errors
+    /// As [`Caller::call`].
+    pub async fn call_raw(&self, method: &str, payload: Option<Value>) -> CallerAnswer {
         let (answer, answered) = oneshot::channel();
         let _ = self.0.send(CallerCommand::Call { method: method.to_owned(), payload, answer });
         answered.await.unwrap_or_else(|_| Err(MethodFailure::closed()))
@@ -118,7 +128,7 @@ impl Caller {
     /// Follows a feed until the stream is dropped. If it ends by itself, its last event is an
     /// error.
     pub fn follow(&self, feed: Feed) -> impl Stream<Item = FeedEvent> + Send + use<> {
-        let (events, receiver) = mpsc::channel(EVENTS_MAX);
+        let (events, receiver) = mpsc::unbounded_channel();
         let _ = self.0.send(CallerCommand::Follow { feed, events });
         let following = Following { events: receiver, commands: self.0.clone() };
         stream::unfold(Some(following), async |following| {
@@ -133,7 +143,7 @@ impl Caller {
 
 /// The events of a feed, which ends when this is dropped.
 struct Following {
-    events: mpsc::Receiver<FeedEvent>,
+    events: mpsc::UnboundedReceiver<FeedEvent>,
     commands: mpsc::UnboundedSender<CallerCommand>,
 }
 
@@ -155,6 +165,6 @@ mod tests {
         let (caller, commands) = Caller::new();
         let feed = caller.follow(Feed::Keys { prefix: String::new() });
         drop(commands);
-        assert_eq!(feed.collect::<Vec<_>>().await, [Err(MethodFailure::closed())]);
+        assert_eq!(feed.map(Result::unwrap_err).collect::<Vec<_>>().await, [MethodFailure::closed()]);
     }
 }

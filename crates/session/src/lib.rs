@@ -22,6 +22,7 @@ mod connection_traits;
 #[cfg(any(debug_assertions, feature = "testing"))]
 mod consistency;
 pub mod dispatch;
+mod feed_data;
 mod heartbeat;
 mod hooks;
 mod idempotency;
@@ -53,12 +54,13 @@ mod unread;
 mod virtual_connection;
 pub mod websocket;
 
-pub use caller::{Caller, CallerCommand, Feed, FeedEvent, FeedItem, MethodFailure};
+pub use caller::{Caller, CallerAnswer, CallerCommand, Feed, FeedEvent, FeedItem, MethodFailure};
 pub use capabilities::{Capabilities, Features, ProtocolInfo};
 pub use connection::Connection;
 pub use connection_metrics::ConnectionMetrics;
 pub use connection_session::ConnectionSession;
 pub use connection_traits::{ConnectionHandler, SocketStream};
+pub use feed_data::FeedData;
 pub use hooks::{
     ConnectHook, ConnectRequest, Handshake, Hooks, IdentityHook, ProxyHook, ProxyKind, ProxyRequest,
 };

@@ -2,47 +2,76 @@
 //! as the client.
 
 use std::collections::HashMap;
+use std::sync::Arc;
 
+use serde::Deserialize;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::{Value, json};
 use tokio::sync::{mpsc, oneshot};
 
-use super::caller::{CallerCommand, Feed, FeedEvent, FeedItem, MethodFailure};
+use super::caller::{CallerAnswer, CallerCommand, Feed, FeedEvent, FeedItem, MethodFailure};
+use super::feed_data::{FeedBacklog, FeedData};
+use super::time_slice::TimeSlice;
 use super::virtual_connection::{VirtualConnection, VirtualEvent};
 use protocol::{
-    Codec, Decoded, Dialect, ErrorCode, Failure, Incoming, Notification, RequestId, Response, TOPIC_ENDED,
-    TOPIC_GAP, TOPIC_PRESENCE,
+    CloseCode, Codec, Decoded, Dialect, ErrorCode, Failure, Incoming, Notification, Raw, RequestId, Response,
+    TOPIC_ENDED, TOPIC_GAP, TOPIC_PRESENCE,
 };
 
 /// The most feeds of one client.
 const FEEDS_MAX: usize = 1_000;
 
+/// From so many bytes in its feeds on, the session of a slow reader waits, and ends if it is too
+/// slow.
+const BACKLOG_BYTES_HIGH: usize = 256 << 10;
+
+/// A reader may wait for an answer that is behind further events. Up to here, they are taken too.
+const BACKLOG_BYTES_MAX: usize = 16 << 20;
+
 /// Notifications about watched keys.
 const CHANGES: &str = "kv:changes";
 const CHANGES_ENDED: &str = "kv:ended";
+
+type FeedSender = mpsc::UnboundedSender<FeedEvent>;
 
 /// The session of a client, and what it waits for.
 pub struct SessionCaller {
     connection: Box<VirtualConnection>,
     calls: HashMap<RequestId, Waiting>,
     topics: HashMap<String, FollowedTopic>,
-    watches: HashMap<u64, mpsc::Sender<FeedEvent>>,
+    watches: HashMap<u64, FeedSender>,
+    backlog: Arc<FeedBacklog>,
+}
+
+/// What is read of a message of the server to find its feed.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct FeedAddress {
+    topic: String,
+    watch: Option<u64>,
+    changes: Vec<IgnoredAny>,
 }
 
 /// A topic that the session is subscribed to, for everybody who wants the same of it.
 struct FollowedTopic {
     /// The filter, and whether presence is wanted.
     options: Value,
-    events: Vec<mpsc::Sender<FeedEvent>>,
+    events: Vec<FeedSender>,
     /// What the subscription was answered with.
     subscribed: Option<Value>,
 }
 
 enum Waiting {
-    Call(oneshot::Sender<Result<Value, MethodFailure>>),
+    Call(oneshot::Sender<CallerAnswer>),
     Topic(String),
-    Keys(mpsc::Sender<FeedEvent>),
+    Keys(FeedSender),
     /// Nobody waits.
     Ended,
+}
+
+/// Decodes data, or gives the default if there is none or it cannot be read.
+fn read<T: DeserializeOwned + Default>(data: Option<Raw<'_>>) -> T {
+    data.and_then(|data| data.read().ok()).unwrap_or_default()
 }
 
 fn error(failure: &Failure<'_>) -> MethodFailure {
@@ -61,19 +90,28 @@ impl SessionCaller {
         mut commands: mpsc::UnboundedReceiver<CallerCommand>,
     ) -> Option<(u16, String)> {
         let (calls, topics, watches) = (HashMap::new(), HashMap::new(), HashMap::new());
-        let mut own = Self { connection: Box::new(connection), calls, topics, watches };
+        let mut own =
+            Self { connection: Box::new(connection), calls, topics, watches, backlog: Arc::default() };
+        let mut slice = TimeSlice::begin();
         loop {
-            let is_full = own.connection.is_full();
+            slice.yield_if_used().await;
+            let (is_full, backlog) = (own.connection.is_full(), own.backlog.bytes());
+            if backlog > BACKLOG_BYTES_MAX.saturating_add(own.connection.message_bytes_max()) {
+                own.connection.close();
+                return Some((CloseCode::SlowConsumer.code(), "slow consumer".to_owned()));
+            }
+            let is_paused = backlog > BACKLOG_BYTES_HIGH && own.calls.is_empty();
             tokio::select! {
                 // Answers are read before more is asked: many long ones would not fit into the
                 // outbox.
                 biased;
-                event = own.connection.next() => match event {
-                    VirtualEvent::Message(text) => own.receive(&text).await,
+                event = own.connection.next(), if !is_paused => match event {
+                    VirtualEvent::Message(text) => own.receive(&text),
                     VirtualEvent::Room => {}
                     VirtualEvent::Ping => own.connection.answer_ping(),
                     VirtualEvent::Closed(code, reason) => return Some((code, reason)),
                 },
+                () = own.backlog.shrunk.notified(), if is_paused => {}
                 command = commands.recv(), if !is_full => match command {
                     Some(CallerCommand::Call { method, payload, answer }) => {
                         own.call(&method, payload, Waiting::Call(answer));
@@ -99,9 +137,9 @@ impl SessionCaller {
         self.calls.insert(id, waiting);
     }
 
-    fn follow(&mut self, feed: Feed, events: mpsc::Sender<FeedEvent>) {
-        let refuse = |events: mpsc::Sender<FeedEvent>, code: &str, message: String| {
-            drop(events.try_send(Err(MethodFailure { code: code.to_owned(), message, details: None })));
+    fn follow(&mut self, feed: Feed, events: FeedSender) {
+        let refuse = |events: FeedSender, code: &str, message: String| {
+            drop(events.send(Err(MethodFailure { code: code.to_owned(), message, details: None })));
         };
         let count = self.topics.values().map(|topic| topic.events.len()).sum::<usize>() + self.watches.len();
         if count >= FEEDS_MAX {
@@ -118,7 +156,7 @@ impl SessionCaller {
                         return refuse(events, "CONFLICT", text);
                     }
                     if let Some(subscribed) = followed.subscribed.clone() {
-                        drop(events.try_send(Ok(FeedItem::Subscribed(subscribed))));
+                        drop(events.send(Ok(FeedItem::Subscribed(subscribed))));
                     }
                     return followed.events.push(events);
                 }
@@ -149,109 +187,109 @@ impl SessionCaller {
         }
     }
 
-    fn answer(&mut self, waiting: Waiting, result: Result<Value, MethodFailure>) {
+    fn answer(&mut self, waiting: Waiting, result: Result<Option<Raw<'_>>, MethodFailure>) {
         match (waiting, result) {
             // The caller may be gone.
-            (Waiting::Call(answer), result) => drop(answer.send(result)),
+            (Waiting::Call(answer), result) => drop(answer.send(result.map(read))),
             (Waiting::Topic(topic), Err(error)) => {
                 let followers = self.topics.remove(&topic).map(|topic| topic.events).unwrap_or_default();
-                followers.into_iter().for_each(|events| drop(events.try_send(Err(error.clone()))));
+                followers.into_iter().for_each(|events| drop(events.send(Err(error.clone()))));
             }
             (Waiting::Topic(topic), Ok(subscribed)) => {
                 if let Some(topic) = self.topics.get_mut(&topic) {
-                    let report = |events: &mpsc::Sender<_>| {
-                        drop(events.try_send(Ok(FeedItem::Subscribed(subscribed.clone()))))
-                    };
+                    let subscribed: Value = read(subscribed);
+                    let report =
+                        |events: &FeedSender| drop(events.send(Ok(FeedItem::Subscribed(subscribed.clone()))));
                     topic.events.iter().for_each(report);
                     topic.subscribed = Some(subscribed);
                 }
             }
             (Waiting::Keys(events), Ok(watch)) => {
                 let is_left = events.is_closed();
-                self.watches.extend(watch["watch"].as_u64().map(|number| (number, events)));
+                self.watches.extend(read::<FeedAddress>(watch).watch.map(|number| (number, events)));
                 if is_left {
                     self.release();
                 }
             }
-            (Waiting::Keys(events), Err(error)) => drop(events.try_send(Err(error))),
+            (Waiting::Keys(events), Err(error)) => drop(events.send(Err(error))),
             (Waiting::Ended, _) => {}
         }
     }
 
-    async fn receive(&mut self, text: &str) {
+    fn receive(&mut self, text: &str) {
         let dialect = Dialect { codec: Codec::Json, extensions: true };
         let Decoded::Message(message) = dialect.decode_text(text) else { return };
         match message {
             Incoming::Response(Response { id, result, .. }) => {
                 let result = result.map_err(|failure| error(&failure));
-                let result = result.map(|data| data.and_then(|data| data.read().ok()).unwrap_or_default());
                 if let Some(waiting) = self.calls.remove(&id) {
                     self.answer(waiting, result);
                 }
             }
-            Incoming::Notification(notification) => self.notified(notification).await,
+            Incoming::Notification(notification) => self.notified(notification),
             Incoming::Request(_) | Incoming::Error(_) | Incoming::Ack => {}
         }
     }
 
-    async fn notified(&mut self, notification: Notification<'_>) {
+    fn notified(&mut self, notification: Notification<'_>) {
         let Notification { topic, data, published, .. } = notification;
-        let data = data.and_then(|data| data.read::<Value>().ok()).unwrap_or_default();
+        let address = || read::<FeedAddress>(data);
         match (&*topic, published) {
             (CHANGES, _) => {
-                let events = data["watch"].as_u64().and_then(|number| self.watches.get(&number));
-                if let Some(events) = events.filter(|_| data["changes"] != json!([])) {
+                let FeedAddress { watch, changes, .. } = address();
+                let events = watch.and_then(|number| self.watches.get(&number));
+                if let Some(events) = events.filter(|_| !changes.is_empty()) {
                     // A reader that is gone has released the feed.
-                    let _ = events.send(Ok(FeedItem::Event(data))).await;
+                    let _ = events.send(Ok(FeedItem::Event(self.backlog.add(data, None, 1))));
                 }
             }
             (CHANGES_ENDED, _) => {
-                let events = data["watch"].as_u64().and_then(|number| self.watches.remove(&number));
-                if let Some(events) = events {
-                    let _ = events.send(Err(MethodFailure::missed(data))).await;
+                if let Some(events) = address().watch.and_then(|number| self.watches.remove(&number)) {
+                    let _ = events.send(Err(MethodFailure::missed(read(data))));
                 }
             }
-            (TOPIC_PRESENCE, _) => {
-                let topic = data["topic"].as_str().unwrap_or_default().to_owned();
-                self.publish(&topic, FeedItem::Presence(data)).await;
-            }
+            (TOPIC_PRESENCE, _) => self.publish(&address().topic, FeedItem::Presence, data, None),
             (TOPIC_GAP, _) => {
-                let topic = data["topic"].as_str().unwrap_or_default().to_owned();
-                self.end_topic(&topic, MethodFailure::missed(data)).await;
+                let topic = address().topic;
+                self.end_topic(&topic, MethodFailure::missed(read(data)));
                 self.call("topic:unsubscribe", Some(json!({ "topic": topic })), Waiting::Ended);
             }
             (TOPIC_ENDED, _) => {
-                let topic = data["topic"].as_str().unwrap_or_default().to_owned();
+                let topic = address().topic;
                 let message = format!("the permission to subscribe to {topic} was revoked");
                 let code = ErrorCode::PermissionDenied.as_str().to_owned();
-                self.end_topic(&topic, MethodFailure { code, message, details: None }).await;
+                self.end_topic(&topic, MethodFailure { code, message, details: None });
             }
             (topic, Some(about)) => {
-                let followed = about.pattern.as_deref().unwrap_or(topic).to_owned();
-                let json = |raw: Option<protocol::Raw<'_>>| raw.and_then(|raw| raw.read::<Value>().ok());
-                let (tags, from) = (json(about.tags), json(about.from));
-                let publication = json!({
-                    "topic": topic, "position": about.position, "at": about.at_ms, "data": data, "tags": tags,
-                    "from": from,
+                let followed = about.pattern.as_deref().unwrap_or(topic);
+                let (tags, from): (Value, Value) = (read(about.tags), read(about.from));
+                let envelope = json!({
+                    "topic": topic, "position": about.position, "at": about.at_ms, "tags": tags, "from": from,
                 });
-                self.publish(&followed, FeedItem::Event(publication)).await;
+                self.publish(followed, FeedItem::Event, data, Some(envelope));
             }
             _ => {}
         }
     }
 
     /// Tells everybody who follows a topic why it has ended for them.
-    async fn end_topic(&mut self, topic: &str, error: MethodFailure) {
+    fn end_topic(&mut self, topic: &str, error: MethodFailure) {
         for events in self.topics.remove(topic).into_iter().flat_map(|topic| topic.events) {
-            let _ = events.send(Err(error.clone())).await;
+            let _ = events.send(Err(error.clone()));
         }
     }
 
-    async fn publish(&mut self, topic: &str, item: FeedItem) {
-        for events in self.topics.get(topic).into_iter().flat_map(|topic| &topic.events) {
-            // If one reads slowly, the session waits, and the server closes it in the end.
-            let _ = events.send(Ok(item.clone())).await;
-        }
+    /// Passes an event on to everybody who follows a topic.
+    fn publish(
+        &self,
+        topic: &str,
+        item: fn(FeedData) -> FeedItem,
+        data: Option<Raw<'_>>,
+        envelope: Option<Value>,
+    ) {
+        let Some(FollowedTopic { events, .. }) = self.topics.get(topic) else { return };
+        let data = self.backlog.add(data, envelope, events.len());
+        events.iter().for_each(|events| drop(events.send(Ok(item(data.clone())))));
     }
 }
 

@@ -113,6 +113,11 @@ impl VirtualConnection {
         Ok(())
     }
 
+    /// The size of the longest message.
+    pub(super) fn message_bytes_max(&self) -> usize {
+        self.message_bytes_max
+    }
+
     /// Whether the server has not closed the connection.
     pub fn is_open(&self) -> bool {
         self.link.is_open()

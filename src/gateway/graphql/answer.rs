@@ -14,7 +14,7 @@ use crate::gateway::state::GatewayState;
 use crate::gateway::validators;
 use ::graphql::{Request, Response, Schema};
 use session::dispatch::{MethodError, Transport};
-use session::{Caller, CallerCommand, MethodFailure};
+use session::{Caller, CallerAnswer, CallerCommand, MethodFailure};
 
 const JSON: &str = "application/json";
 const GRAPHQL: &str = "application/graphql-response+json";
@@ -94,7 +94,7 @@ async fn call(
     sender: &MethodCaller<'_>,
     method: String,
     payload: Option<Json>,
-    answer: oneshot::Sender<Result<Json, MethodFailure>>,
+    answer: oneshot::Sender<CallerAnswer>,
 ) {
     let result = sender.call(&method, &payload.unwrap_or_default(), None).await.read();
     // The request may have failed meanwhile.

@@ -88,13 +88,14 @@ async fn next(
 fn write(format: EventFormat, item: &FeedItem, is_pattern: bool) -> String {
     match item {
         FeedItem::Subscribed(_) => format.quiet(),
-        FeedItem::Presence(members) => format.event(None, "presence", members),
+        FeedItem::Presence(members) => format.event(None, "presence", &members.parse()),
         FeedItem::Event(publication) => {
+            let mut publication = publication.parse();
+            if let Json::Object(members) = &mut publication {
+                members.retain(|name, value| name == "data" || !value.is_null());
+            }
             // A pattern has no position to go on from.
             let position = publication["position"].as_str().filter(|_| !is_pattern);
-            let members = publication.as_object().into_iter().flatten();
-            let known = members.filter(|(name, value)| *name == "data" || !value.is_null());
-            let publication: Json = known.map(|(name, value)| (name.clone(), value.clone())).collect();
             format.event(position, "", &publication)
         }
     }

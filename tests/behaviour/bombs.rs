@@ -190,3 +190,19 @@ async fn persisted_queries_take_memory_like_their_text() {
     assert!(grown < 15, "{grown} MiB for 380 KiB of text");
 }
 
+#[tokio::test]
+async fn a_filter_counts_once_for_each_topic_of_a_session() {
+    let open = |config: &mut helios::config::Config| {
+        config.topics.namespaces.insert("room".into(), helios::hub::NamespaceOptions::open());
+    };
+    let server = TestServer::start_with(open, |builder| builder);
+    let (mut peer, filter) = (server.peer().await, json!({ "tag": vec!["a".repeat(256); 100] }));
+    let mut subscribe = async |rooms: std::ops::Range<usize>| {
+        let topics = Vec::from_iter(rooms.map(|number| format!("room:r{number}")));
+        peer.request("topic:subscribe", &json!({ "topics": topics, "filter": filter })).await
+    };
+    subscribe(0..100).await.unwrap();
+    subscribe(0..140).await.unwrap();
+    let error = subscribe(140..150).await.unwrap_err();
+    assert!(format!("{error:?}").contains("in all subscriptions of a session"), "{error:?}");
+}

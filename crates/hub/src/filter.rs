@@ -37,20 +37,27 @@ impl Filter {
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
+
+    /// About how many bytes of memory it takes.
+    pub fn bytes(&self) -> usize {
+        let texts = self.0.keys().chain(self.0.values().flatten());
+        texts.map(|text| text.len() + 2 * size_of::<Box<str>>()).sum()
+    }
 }
 
 impl TryFrom<Value> for Filter {
+    /// What is wrong, after its place in the filter: a JSON Pointer and a colon.
     type Error = String;
 
     fn try_from(value: Value) -> Result<Self, String> {
         let Value::Object(members) = value else {
-            return Err("a filter is an object: {\"tag\": \"text\"} or {\"tag\": [\"text\", ...]}".to_owned());
+            return Err(": must be an object: {\"tag\": \"text\"} or {\"tag\": [\"text\", ...]}".to_owned());
         };
         if let Some(name) = members.keys().find(|name| name.len() > BYTES_MAX) {
             return Err(format!("/{}…: a tag may have at most {BYTES_MAX} bytes", short(name)));
         }
         if members.len() > NAMES_MAX {
-            return Err(format!("a filter may have at most {NAMES_MAX} names"));
+            return Err(format!(": may have at most {NAMES_MAX} names"));
         }
         let text = |name: &str, value: Value| match value {
             Value::String(text) if text.len() <= BYTES_MAX => Ok(text.into_boxed_str()),

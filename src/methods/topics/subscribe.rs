@@ -1,6 +1,6 @@
 //! `topic:subscribe` and `topic:unsubscribe`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::sync::Arc;
 
 use serde_json::Value;
@@ -23,10 +23,17 @@ const ABOUT_BYTES_MAX: usize = 1_024;
 /// Far from the depth that JSON parsers refuse, because it is read within other messages.
 const ABOUT_LEVELS_MAX: usize = 32;
 
+/// The memory of the filters and `about`s of one session. Each topic of a request has a copy.
+const OPTION_BYTES_MAX: usize = 4 << 20;
+
 fn names(topic: Option<String>, topics: Option<Vec<String>>) -> Result<Vec<String>, MethodError> {
     match (topic, topics) {
         (Some(topic), None) => Ok(vec![topic]),
-        (None, Some(topics)) if !topics.is_empty() => Ok(topics),
+        (None, Some(mut topics)) if !topics.is_empty() => {
+            let mut seen = HashSet::new();
+            topics.retain(|topic| seen.insert(topic.clone()));
+            Ok(topics)
+        }
         _ => Err(MethodError::invalid(["payload: give either topic or topics"])),
     }
 }
@@ -105,6 +112,21 @@ fn check(deps: &TopicDeps, before: &[String], names: &[String]) -> Result<(), Se
     if before.len() + new.len() > max { Err(SessionSubscribeError::TooMany(max)) } else { Ok(()) }
 }
 
+/// Checks that a session has room for these options on all these topics.
+fn check_options(session: &Session, names: &[String], options: &SubscribeOptions) -> Result<(), MethodError> {
+    let new = options.bytes().saturating_mul(names.len());
+    if new == 0 {
+        return Ok(());
+    }
+    let replaced: HashSet<&str> = names.iter().map(String::as_str).collect();
+    match new.saturating_add(session.subscription_option_bytes(|topic| replaced.contains(topic))) {
+        ..=OPTION_BYTES_MAX => Ok(()),
+        bytes => Err(MethodError::invalid([format!(
+            "payload: filter and about may take {OPTION_BYTES_MAX} bytes in all subscriptions of a session, not {bytes}"
+        )])),
+    }
+}
+
 /// Subscriptions whose answer is not sent yet: topic and number of each.
 pub(in super::super) type Unconfirmed = Vec<(String, u32)>;
 
@@ -119,6 +141,7 @@ fn subscribe_all(
 ) -> Result<(BTreeMap<String, TopicSubscription>, Unconfirmed), MethodError> {
     let before = session.subscriptions();
     check(deps, &before, names).map_err(|error| errors::unsubscribed(&error))?;
+    check_options(session, names, options)?;
     let (mut results, mut all) = (BTreeMap::new(), Unconfirmed::new());
     for name in names {
         match session.subscribe(name, since, options) {

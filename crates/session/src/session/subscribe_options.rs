@@ -27,6 +27,15 @@ pub struct SubscribeOptions {
     pub about: Option<Arc<Value>>,
 }
 
+impl SubscribeOptions {
+    /// About how many bytes of memory they take.
+    pub fn bytes(&self) -> usize {
+        let about =
+            self.about.as_ref().map_or(0, |about| protocol::parsed_size(about.to_string().as_bytes()));
+        self.filter.bytes() + about
+    }
+}
+
 /// A subscription of a session.
 #[derive(Debug)]
 pub(super) struct SessionSubscription {

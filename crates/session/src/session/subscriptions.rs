@@ -80,6 +80,15 @@ impl Session {
         }
     }
 
+    /// The memory of the options of all subscriptions, except those to the `replaced` topics.
+    pub fn subscription_option_bytes(&self, replaced: impl Fn(&str) -> bool) -> usize {
+        let mut inner = self.subscriptions.0.lock();
+        let all = inner.iter_mut().flat_map(|inner| inner.all.iter_mut());
+        all.filter(|(topic, _)| !replaced(topic))
+            .filter_map(|(_, held)| Some(held.options.as_ref()?.bytes()))
+            .sum()
+    }
+
     /// Subscribes without options, for methods that take no position: an existing subscription goes
     /// on without a gap.
     ///

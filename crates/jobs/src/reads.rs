@@ -104,6 +104,14 @@ impl JobQueue {
         Ok(job)
     }
 
+    /// Reads a job without a payload that is stored beside it, as large ones are.
+    ///
+    /// # Errors
+    /// If there is no such job.
+    pub fn job_record(&self, id: JobId) -> Result<Job, QueueError> {
+        read(&self.store().view(), id).ok_or(QueueError::NotFound(id))
+    }
+
     /// Lists jobs. With a status, the next ones to run or the first ones to finish come first;
     /// without one they are sorted by age. `from` is the cursor of the previous page. The page ends
     /// early, but not before its first job, at a job that `fits_in` refuses.

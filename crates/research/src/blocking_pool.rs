@@ -1,27 +1,24 @@
 //! A bulkhead for work that blocks a thread: a limit for all users, and a smaller one for each, so
 //! that a flood of requests neither exhausts the memory nor delays others.
 
-use std::collections::HashMap;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 
-use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use tokio::task::JoinError;
 
 use crate::actor::Actor;
+use crate::user_shares::UserShares;
 
 /// Clones share the limits.
 #[derive(Clone, Debug)]
 pub(crate) struct BlockingPool {
     threads: Arc<Semaphore>,
-    per_user: usize,
-    /// The shares of users whose work runs or waits. Anonymous callers have one together.
-    shares: Arc<Mutex<HashMap<Option<String>, Weak<Semaphore>>>>,
+    shares: UserShares,
 }
 
 impl BlockingPool {
     pub(crate) fn new(threads: usize, per_user: usize) -> Self {
-        Self { threads: Arc::new(Semaphore::new(threads)), per_user, shares: Arc::default() }
+        Self { threads: Arc::new(Semaphore::new(threads)), shares: UserShares::new(per_user) }
     }
 
     /// Runs `work` on a blocking thread when it is its turn.
@@ -33,7 +30,7 @@ impl BlockingPool {
         actor: &Actor,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, JoinError> {
-        let share = self.share_of(actor).acquire_owned().await;
+        let share = self.shares.acquire(actor).await;
         let thread = Arc::clone(&self.threads).acquire_owned().await;
         let work = move || {
             // Held until the work has ended, even if the caller is gone.
@@ -41,16 +38,6 @@ impl BlockingPool {
             work()
         };
         tokio::task::spawn_blocking(work).await
-    }
-
-    fn share_of(&self, actor: &Actor) -> Arc<Semaphore> {
-        let mut shares = self.shares.lock();
-        shares.get(&actor.subject).and_then(Weak::upgrade).unwrap_or_else(|| {
-            shares.retain(|_, share| share.strong_count() > 0);
-            let share = Arc::new(Semaphore::new(self.per_user));
-            shares.insert(actor.subject.clone(), Arc::downgrade(&share));
-            share
-        })
     }
 }
 

@@ -41,6 +41,7 @@ mod studies;
 mod test_races;
 #[cfg(test)]
 mod test_workspace;
+mod user_shares;
 mod webhooks;
 
 use std::sync::Arc;
@@ -139,6 +140,7 @@ impl Research {
             metrics: Arc::clone(&metrics),
             model: model::model(&options.model),
             model_calls: BlockingPool::new(16, 4),
+            validations: user_shares::UserShares::new(16),
             plugins: plugins.cloned(),
         };
         // Each search and each export holds many records in memory.

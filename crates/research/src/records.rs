@@ -125,13 +125,7 @@ impl RecordStore {
         view: &View,
         ids: &[RecordId<T>],
     ) -> Result<Vec<T>, ResearchError> {
-        let bytes: usize = ids.iter().filter_map(|id| view.value(key(*id).as_bytes())).map(Value::len).sum();
-        if bytes > PAGE_BYTES_MAX {
-            return Err(ResearchError::invalid(
-                "limit",
-                "these records have more than 16 MiB: ask for fewer",
-            ));
-        }
+        check_page(view, ids.iter().map(|id| key(*id)))?;
         Ok(self.each(view, ids).map(|(_, record)| record).collect())
     }
 
@@ -241,5 +235,13 @@ impl RecordStore {
             CommitOutcome::Refused { refusal, .. } => Err(ResearchError::Full(refusal.to_string())),
             _ => Ok(()),
         }
+    }
+}
+
+/// Checks that the records at these keys are not too large for one page.
+pub(crate) fn check_page(view: &View, keys: impl Iterator<Item = String>) -> Result<(), ResearchError> {
+    match keys.filter_map(|key| view.value(key.as_bytes())).map(Value::len).sum() {
+        ..=PAGE_BYTES_MAX => Ok(()),
+        _ => Err(ResearchError::invalid("limit", "these records have more than 16 MiB: ask for fewer")),
     }
 }

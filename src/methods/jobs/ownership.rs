@@ -42,7 +42,8 @@ pub(super) fn owner_filter(deps: &JobDeps, ctx: &Context, permission: &str) -> O
     (!all).then(|| principal.subject().unwrap_or_default())
 }
 
-/// A job that a caller may access. A job of another owner looks like one that does not exist.
+/// A job that a caller may access, without a large payload. A job of another owner looks like one
+/// that does not exist.
 ///
 /// # Errors
 /// If there is no such job, or another caller owns it.
@@ -52,9 +53,18 @@ pub(super) fn accessible_job(
     id: JobId,
     permission: &str,
 ) -> Result<Job, QueueError> {
-    let job = deps.queue.job(id)?;
+    check_owner(deps, ctx, deps.queue.job_record(id)?, permission)
+}
+
+/// Returns a job if a caller may access it.
+pub(super) fn check_owner(
+    deps: &JobDeps,
+    ctx: &Context,
+    job: Job,
+    permission: &str,
+) -> Result<Job, QueueError> {
     match owner_filter(deps, ctx, permission) {
-        Some(subject) if !job.is_owned_by(&subject) => Err(QueueError::NotFound(id)),
+        Some(subject) if !job.is_owned_by(&subject) => Err(QueueError::NotFound(job.id)),
         _ => Ok(job),
     }
 }

@@ -1,7 +1,7 @@
 //! Queries: `jobs:get`, `jobs:list` and `jobs:stats`.
 
 use super::super::errors;
-use super::ownership::{accessible_job, owner_filter};
+use super::ownership::{check_owner, owner_filter};
 use super::{JobDeps, VIEW};
 use crate::api::{
     ANSWER_BYTES_MAX, EmptyParams, JobList, JobShape, JobStats, JobsListParams, OneJob, json_bytes,
@@ -15,7 +15,8 @@ const LIMIT: usize = 50;
 const LIMIT_MAX: usize = 500;
 
 pub(super) async fn get(ctx: Context, deps: JobDeps, params: OneJob) -> Result<JobShape, MethodError> {
-    let mut job = accessible_job(&deps, &ctx, params.id, VIEW).map_err(|error| errors::queue(&error))?;
+    let job = deps.queue.job(params.id).and_then(|job| check_owner(&deps, &ctx, job, VIEW));
+    let mut job = job.map_err(|error| errors::queue(&error))?;
     let long = [&job.payload, &job.result].map(|text| text.as_ref().map_or(0, |text| text.get().len()));
     if long.iter().sum::<usize>() > ANSWER_BYTES_MAX {
         // Otherwise they might not fit into a message.

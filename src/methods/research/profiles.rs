@@ -1,7 +1,6 @@
 //! Profiles, notifications and recommendations.
 
 use super::super::errors;
-use super::projects::recheck;
 use super::topics::topic_of_user;
 use super::{Methods, READ, ResearchDeps, WRITE, actor_of, page, reads, writes};
 use crate::api::{
@@ -41,10 +40,13 @@ async fn profile(
 }
 
 async fn update(ctx: Context, deps: ResearchDeps, edit: ProfileEdit) -> Result<Profile, MethodError> {
+    let changes_team = edit.organization.is_some();
     let changed = deps.research.profiles.update(&actor_of(&ctx), edit).await;
     let profile = changed.map_err(|error| errors::research(&error))?;
     // The projects of an organization are not those of another.
-    recheck(&ctx, &deps);
+    if changes_team {
+        deps.topics.recheck_namespace(ctx.starling().server(), "research");
+    }
     Ok(profile)
 }
 

@@ -8,7 +8,7 @@ use crate::api::{
     ResearchEditCommentParams, ResearchInvitations, ResearchInvited, ResearchPageParams, ResearchProjects,
     ResearchReactParams, ResearchRemoveMemberParams, ResearchShareParams, ResearchUpdateProjectParams,
 };
-use research::{Comment, Invitation, Project, ProjectEdit};
+use research::{Comment, Invitation, Project, ProjectEdit, RecordId};
 use session::dispatch::{Context, MethodError};
 
 pub(super) fn add(to: &mut Methods<'_>) {
@@ -102,20 +102,20 @@ async fn update(
     let change = ProjectEdit { name, description, visibility, internal_notes, owner_id };
     let updated = deps.research.projects.update(&actor_of(&ctx), id, change).await;
     let project = updated.map_err(|error| errors::research(&error))?;
-    recheck(&ctx, &deps);
+    recheck(&ctx, &deps, id);
     Ok(project)
 }
 
 async fn delete(ctx: Context, deps: ResearchDeps, it: OneProject) -> Result<Done, MethodError> {
     let deleted = deps.research.projects.delete(&actor_of(&ctx), it.id).await;
     deleted.map_err(|error| errors::research(&error))?;
-    recheck(&ctx, &deps);
+    recheck(&ctx, &deps, it.id);
     Ok(DONE)
 }
 
-/// Ends subscriptions to the events of projects that their subscribers may not see any more.
-pub(super) fn recheck(ctx: &Context, deps: &ResearchDeps) {
-    deps.topics.recheck_namespace(ctx.starling().server(), "research");
+/// Ends the subscriptions to the events of a project of those who may not see it any more.
+fn recheck(ctx: &Context, deps: &ResearchDeps, project: RecordId<Project>) {
+    deps.topics.recheck_topic(ctx.starling().server(), &super::topics::topic_of(project));
 }
 
 async fn set_member(ctx: Context, deps: ResearchDeps, it: MemberParams) -> Result<Project, MethodError> {
@@ -155,7 +155,7 @@ async fn remove_member(
 ) -> Result<Project, MethodError> {
     let changed = deps.research.projects.remove_collaborator(&actor_of(&ctx), it.id, &it.user_id).await;
     let project = changed.map_err(|error| errors::research(&error))?;
-    recheck(&ctx, &deps);
+    recheck(&ctx, &deps, it.id);
     Ok(project)
 }
 

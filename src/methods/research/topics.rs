@@ -19,7 +19,7 @@ const EVENTS: &str = "research:events";
 pub(in super::super) const MAY_SUBSCRIBE: &str = "research:maySubscribe";
 
 /// The topic of a project, for callers who may read the project.
-fn topic_of(project: RecordId<Project>) -> String {
+pub(super) fn topic_of(project: RecordId<Project>) -> String {
     // A segment has only letters and digits.
     format!("research:{}", project.to_string().replace('_', ""))
 }
@@ -66,7 +66,9 @@ fn may_subscribe(deps: &ResearchDeps, ctx: &Context, topic: &str) -> bool {
     }
     let digits = topic.strip_prefix("research:proj").unwrap_or_default();
     let project = format!("proj_{digits}").parse::<RecordId<Project>>();
-    project.is_ok_and(|project| deps.research.projects.get(&actor, project).is_ok())
+    project.is_ok_and(|project| {
+        topic == topic_of(project) && deps.research.projects.get(&actor, project).is_ok()
+    })
 }
 
 /// Publishes the events of research until the workspace ends.

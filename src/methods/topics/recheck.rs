@@ -22,6 +22,11 @@ impl TopicDeps {
         self.recheck_all(server, |topic| topic.split(':').next() == Some(namespace));
     }
 
+    /// The same for one topic.
+    pub(crate) fn recheck_topic(&self, server: &ServerState, affected: &str) {
+        self.recheck_all(server, |topic| topic == affected);
+    }
+
     /// Ends the restored subscriptions that are no longer allowed: the configuration may be
     /// stricter now, or a crash has come between a loss of access and their removal. Methods of the
     /// application are not asked, or each fail-over would call them for all subscriptions.

@@ -5,7 +5,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::similarity::{Corpus, jaccard, words};
+use super::failure_ranking::most_similar;
+use super::similarity::words;
 use crate::actor::Actor;
 use crate::blocking_pool::BlockingPool;
 use crate::error::ResearchError;
@@ -76,7 +77,9 @@ impl NewFailure {
             ("context", &self.context, 0..=20_000),
         ];
         for (field, text, allowed) in texts {
-            let length = text.trim().chars().count();
+            // White space counts against the maximum too, because it is stored.
+            let whole = text.chars().count();
+            let length = if whole > *allowed.end() { whole } else { text.trim().chars().count() };
             if !allowed.contains(&length) {
                 let (least, most) = allowed.into_inner();
                 let problem = format!("must have from {least} to {most} characters, not {length}");
@@ -158,10 +161,6 @@ pub struct SimilarFailures {
     /// What was learned from them.
     pub lessons: Vec<String>,
 }
-
-/// The least similarity, and the most failures that are returned.
-const SIMILAR: f64 = 0.3;
-const SIMILAR_MAX: usize = 5;
 
 /// Similarities from which on the risk is medium and high.
 const MEDIUM: f64 = 0.4;
@@ -263,30 +262,11 @@ impl Failures {
 
     fn compare(&self, to: &NewFailure) -> SimilarFailures {
         let view = self.records.view();
-        let ids =
-            records::newest::<RecordedFailure>(&view, &records::all::<RecordedFailure>(), 0, FAILURES_MAX)
-                .ids;
-        let known: Vec<RecordedFailure> =
-            self.records.get_all(&view, &ids).into_iter().map(|(_, it)| it).collect();
-        let texts: Vec<Vec<String>> = known.iter().map(|it| words(&it.hypothesis)).collect();
-        let (corpus, mine, hash) = (Corpus::new(&texts), words(&to.hypothesis), hash(&to.hypothesis));
-        let weights = corpus.weights(&mine);
-        let mut found: Vec<SimilarFailure> = Vec::new();
-        for (failure, text) in known.into_iter().zip(&texts) {
-            let similarity = match failure.similarity_hash == hash {
-                true => 1.0,
-                false => {
-                    0.5 * corpus.cosine(&weights, text)
-                        + 0.3 * jaccard(&mine, text)
-                        + 0.2 * same_context(to, &failure)
-                }
-            };
-            if similarity >= SIMILAR {
-                found.push(SimilarFailure { similarity: (similarity * 1_000.0).round() / 1_000.0, failure });
-            }
-        }
-        found.sort_by(|a, b| b.similarity.total_cmp(&a.similarity));
-        found.truncate(SIMILAR_MAX);
+        let all = records::newest(&view, &records::all::<RecordedFailure>(), 0, FAILURES_MAX).ids;
+        let read = |(id, similarity): (_, f64)| {
+            Some(SimilarFailure { similarity, failure: self.records.get(&view, id).ok()? })
+        };
+        let found = Vec::from_iter(most_similar(to, self.records.each(&view, &all)).filter_map(read));
         let risk = match found.first().map_or(0.0, |it| it.similarity) {
             HIGH.. => FailureRisk::High,
             MEDIUM.. => FailureRisk::Medium,
@@ -302,14 +282,6 @@ impl Failures {
     }
 }
 
-/// How much the circumstances are alike: the type, the severity and the causes.
-fn same_context(to: &NewFailure, failure: &RecordedFailure) -> f64 {
-    let causes = |list: &[String]| words(&list.join(" "));
-    0.5 * f64::from(u8::from(to.failure_type == failure.failure_type))
-        + 0.2 * f64::from(u8::from(to.severity == failure.severity))
-        + 0.3 * jaccard(&causes(&to.root_causes), &causes(&failure.root_causes))
-}
-
-fn hash(text: &str) -> String {
+pub(super) fn hash(text: &str) -> String {
     blake3::hash(words(text).join(" ").as_bytes()).to_hex()[..16].to_owned()
 }

@@ -1,5 +1,6 @@
 //! Hypotheses: what somebody claims, and what its examination has found.
 
+mod failure_ranking;
 mod failures;
 mod generator;
 mod hypothesis;
@@ -31,6 +32,7 @@ use crate::metrics::ResearchMetrics;
 use crate::model::{self, LanguageModel, Opinion};
 use crate::projects::{Project, ProjectRole, Projects, noted};
 use crate::records::{self, RecordChange, RecordStore};
+use crate::user_shares::UserShares;
 use plugins::Plugins;
 use store::{Command, View};
 
@@ -64,6 +66,8 @@ pub struct Hypotheses {
     pub(crate) metrics: Arc<ResearchMetrics>,
     pub(crate) model: Option<Arc<dyn LanguageModel>>,
     pub(crate) model_calls: BlockingPool,
+    /// Each holds its hypothesis until it is written.
+    pub(crate) validations: UserShares,
     pub(crate) plugins: Option<Plugins>,
 }
 
@@ -182,6 +186,7 @@ impl Hypotheses {
         id: RecordId<Hypothesis>,
         by: &ExaminationOptions,
     ) -> Result<Examination, ResearchError> {
+        let _share = self.validations.acquire(actor).await;
         let mut hypothesis = self.get(actor, id)?;
         if let Some(project) = hypothesis.project {
             self.projects.needs(&self.records.view(), actor, project, ProjectRole::Editor)?;

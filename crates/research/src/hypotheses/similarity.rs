@@ -51,9 +51,10 @@ impl Corpus {
 }
 
 /// The share of words that stand in both texts (Jaccard).
-pub(super) fn jaccard(one: &[String], other: &[String]) -> f64 {
-    let (one, other): (BTreeSet<_>, BTreeSet<_>) = (one.iter().collect(), other.iter().collect());
-    one.intersection(&other).count() as f64 / one.union(&other).count().max(1) as f64
+pub(super) fn jaccard(one: &BTreeSet<String>, other: &[String]) -> f64 {
+    let other: BTreeSet<_> = other.iter().collect();
+    let both = other.iter().filter(|word| one.contains(**word)).count();
+    both as f64 / (one.len() + other.len() - both).max(1) as f64
 }
 
 #[cfg(test)]
@@ -67,6 +68,6 @@ mod tests {
         assert!((corpus.cosine(&corpus.weights(&texts[0]), &texts[0]) - 1.0).abs() < 1e-9);
         let of = |text: &str| corpus.cosine(&corpus.weights(&words(text)), &texts[0]);
         assert!(of("an optimum") > of("the search") * 0.5 && of("nothing here") == 0.0);
-        assert_eq!(jaccard(&words("one two two"), &words("two six")), 1.0 / 3.0);
+        assert_eq!(jaccard(&words("one two two").into_iter().collect(), &words("two six")), 1.0 / 3.0);
     }
 }

@@ -211,7 +211,7 @@ impl Webhooks {
     /// Lists the deliveries of a webhook, newest first, and returns how many there are.
     ///
     /// # Errors
-    /// If the caller has no such webhook.
+    /// If the caller has no such webhook, or the page is too large.
     pub fn deliveries(
         &self,
         actor: &Actor,
@@ -221,10 +221,12 @@ impl Webhooks {
         let (view, prefix) = (self.records.view(), deliveries_of(id));
         self.own(&view, actor, id)?;
         let page = records::newest::<Delivery>(&view, &prefix, offset, limit);
-        let read = |id: &RecordId<Delivery>| {
-            self.records.read(format!("{prefix}{}", id.digits()).as_bytes(), &view).ok().flatten()
-        };
-        Ok((page.ids.iter().filter_map(read).collect(), page.total))
+        let keys = page.ids.iter().map(|id| format!("{prefix}{}", id.digits()));
+        records::check_page(&view, keys.clone())?;
+        Ok((
+            keys.filter_map(|key| self.records.read(key.as_bytes(), &view).ok().flatten()).collect(),
+            page.total,
+        ))
     }
 
     /// Keeps what is to be sent, and enqueues the job that sends it. `requested`: also if the

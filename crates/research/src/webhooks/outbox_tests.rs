@@ -83,3 +83,18 @@ async fn a_user_who_outruns_the_relay_is_refused_and_others_are_not() {
     while research.relay_batch().await.unwrap() > 0 {}
     assert!(stored(&research, "research:outbox").is_empty());
 }
+
+#[tokio::test]
+async fn a_page_of_large_deliveries_is_refused_before_it_is_read() {
+    let (_dir, research) = open();
+    let (webhooks, id) = (&research.webhooks, add_webhook(&research).await);
+    let webhook = webhooks.all(&webhooks.records.view()).remove(0);
+    for _ in 0..4 {
+        webhooks
+            .enqueue(&webhook, RecordId::generate(), (String::new(), "a".repeat(4 << 20)), true)
+            .await
+            .unwrap();
+    }
+    assert_eq!(webhooks.deliveries(&Actor::default(), id, (0, 1)).unwrap().1, 4);
+    assert!(webhooks.deliveries(&Actor::default(), id, (0, 4)).is_err());
+}

@@ -20,19 +20,32 @@ use crate::client_descriptors;
 /// clients, none would finish.
 const STALE_AFTER: Duration = Duration::from_secs(2);
 
-/// The most TLS handshakes of a port.
+/// The same for a handshake that has begun, and so has cost a signature.
+const BEGUN_STALE_AFTER: Duration = Duration::from_secs(5);
+
+/// The most TLS handshakes of a port that wait for their clients.
 const HANDSHAKES_MAX: usize = 4_096;
 
 /// The handshakes that begin between two looks at the sockets.
 const TURNS: usize = 32;
 
-/// A bounded set of pending connections. Beyond the limit, the address with the most of them loses
-/// one: its oldest if that is stale, otherwise its newest. Clones share the set.
+/// A set of pending connections. Beyond its limit, the address with the most of them loses one: its
+/// oldest if that is stale, otherwise its newest. Clones share the set.
 #[derive(Clone, Debug)]
 pub struct PendingConnections {
     table: Arc<Mutex<Table>>,
+    /// Handshakes that wait for their turn. They cannot hold a place by silence, so only the share
+    /// of an address is limited: in a storm from many addresses, none is refused.
+    waiting: Arc<Mutex<Table>>,
     turns: Arc<Semaphore>,
     max: usize,
+}
+
+/// How many connections a table may have.
+#[derive(Clone, Copy)]
+enum Capacity {
+    Total(usize),
+    PerAddress(usize),
 }
 
 #[derive(Debug, Default)]
@@ -47,8 +60,8 @@ struct Table {
 
 #[derive(Debug)]
 struct Pending {
-    /// From when on it yields to any new connection.
-    stale_at: Option<Instant>,
+    /// From when on it yields to any new one, if it is the oldest of the address with the most.
+    stale_at: Instant,
     /// Dropping it evicts the connection.
     _alive: oneshot::Sender<()>,
 }
@@ -69,7 +82,12 @@ impl PendingConnections {
     /// Creates a set for a port that has a limit of its own, and calls
     /// [`PendingConnections::make_room`] when it is full.
     pub fn unbounded() -> Self {
-        Self { table: Arc::default(), turns: Arc::new(Semaphore::new(TURNS)), max: usize::MAX }
+        Self {
+            table: Arc::default(),
+            waiting: Arc::default(),
+            turns: Arc::new(Semaphore::new(TURNS)),
+            max: usize::MAX,
+        }
     }
 
     /// Creates a set for the TLS handshakes of a port, which may be half of its connections.
@@ -102,14 +120,21 @@ impl PendingConnections {
         let address = tcp.peer_addr()?.ip();
         let turn = async {
             self.run(address, Duration::MAX, tcp.peek(&mut [0])).await?;
-            // Not counted meanwhile: it waits for the server, and cannot hold its place by silence.
-            let _turn = self.turns.acquire().await;
-            tokio::task::yield_now().await;
-            io::Result::Ok(())
+            let wait = async {
+                let _turn = self.turns.acquire().await;
+                tokio::task::yield_now().await;
+                Ok(())
+            };
+            count(&self.waiting, Capacity::PerAddress(self.max.div_ceil(2)), (address, STALE_AFTER), wait)
+                .await
         };
         Box::pin(timeout(limit, turn)).await??;
-        // Never stale, or slow clients would displace each other after their signatures.
-        let handshake = self.count(address, None, timeout(limit, accept(tcp)));
+        let handshake = count(
+            &self.table,
+            Capacity::Total(self.max),
+            (address, BEGUN_STALE_AFTER),
+            timeout(limit, accept(tcp)),
+        );
         handshake.await?
     }
 
@@ -123,49 +148,59 @@ impl PendingConnections {
         limit: Duration,
         work: F,
     ) -> impl Future<Output = io::Result<T>> + use<T, F> {
-        let counted = self.count(address, Some(Instant::now() + STALE_AFTER), timeout(limit, work));
+        let counted =
+            count(&self.table, Capacity::Total(self.max), (address, STALE_AFTER), timeout(limit, work));
         async move { counted.await? }
     }
+}
 
-    /// Counts a connection while `work` runs. Fails if it is evicted.
-    fn count<T, F: Future<Output = Result<T, Elapsed>>>(
-        &self,
-        address: IpAddr,
-        stale_at: Option<Instant>,
-        work: F,
-    ) -> impl Future<Output = io::Result<T>> + use<T, F> {
-        let (address, (alive, evicted)) = (base::network(address), oneshot::channel());
-        let number = self.table.lock().add(address, Pending { stale_at, _alive: alive }, self.max);
-        let place = Place { table: Arc::clone(&self.table), address, number };
-        // Boxed, or a task would keep the room for a handshake as long as its connection lasts.
-        let work = Box::pin(work);
-        async move {
-            let _place = place;
-            tokio::select! {
-                biased;
-                _ = evicted => Err(io::Error::other("too many connections are pending")),
-                done = work => Ok(done?),
-            }
+/// Counts a connection in a table while `work` runs. Fails if it is evicted.
+fn count<T, F: Future<Output = Result<T, Elapsed>>>(
+    table: &Arc<Mutex<Table>>,
+    capacity: Capacity,
+    (address, stale_after): (IpAddr, Duration),
+    work: F,
+) -> impl Future<Output = io::Result<T>> + use<T, F> {
+    let (address, (alive, evicted)) = (base::network(address), oneshot::channel());
+    let pending = Pending { stale_at: Instant::now() + stale_after, _alive: alive };
+    let place =
+        Place { table: Arc::clone(table), address, number: table.lock().add(address, pending, capacity) };
+    // Boxed, or a task would keep the room for a handshake as long as its connection lasts.
+    let work = Box::pin(work);
+    async move {
+        let _place = place;
+        tokio::select! {
+            biased;
+            _ = evicted => Err(io::Error::other("too many connections are pending")),
+            done = work => Ok(done?),
         }
     }
 }
 
 impl Table {
     /// Adds a connection and returns its number. Without room, it is evicted at once.
-    fn add(&mut self, address: IpAddr, pending: Pending, max: usize) -> u64 {
+    fn add(&mut self, address: IpAddr, pending: Pending, capacity: Capacity) -> u64 {
         self.last_number += 1;
         let number = self.last_number;
-        if self.count < max || self.make_room(address) {
+        let has_room = match capacity {
+            Capacity::Total(max) => self.count < max || self.make_room(address),
+            Capacity::PerAddress(max) => self.count_of(address) < max,
+        };
+        if has_room {
             self.edit(address, |queue| drop(queue.insert(number, pending)));
         }
         number
     }
 
+    fn count_of(&self, address: IpAddr) -> usize {
+        self.queues.get(&address).map_or(0, BTreeMap::len)
+    }
+
     fn make_room(&mut self, newcomer: IpAddr) -> bool {
         let Some(&(most, Reverse(oldest), heaviest)) = self.ranks.last() else { return false };
-        if self.queues[&heaviest][&oldest].stale_at.is_some_and(|at| at <= Instant::now()) {
+        if self.queues[&heaviest][&oldest].stale_at <= Instant::now() {
             self.edit(heaviest, |queue| drop(queue.pop_first()));
-        } else if self.queues.get(&newcomer).map_or(0, BTreeMap::len) + 1 < most {
+        } else if self.count_of(newcomer) + 1 < most {
             self.edit(heaviest, |queue| drop(queue.pop_last()));
         } else {
             return false;

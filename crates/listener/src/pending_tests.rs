@@ -50,10 +50,10 @@ async fn spoken(clients: usize) -> Vec<TcpStream> {
 }
 
 #[tokio::test]
-async fn in_a_storm_handshakes_begin_by_turns_and_none_is_refused_for_waiting() {
+async fn in_a_storm_handshakes_begin_by_turns() {
     let sockets = spoken(5 * TURNS).await;
     let (set, begun) = (
-        PendingConnections { max: 3 * TURNS, ..PendingConnections::unbounded() },
+        PendingConnections { max: 10 * TURNS, ..PendingConnections::unbounded() },
         Arc::new(AtomicUsize::new(0)),
     );
     let handshake = |tcp| {
@@ -81,7 +81,7 @@ async fn nothing_is_left_of_connections_that_finish_or_time_out() {
 }
 
 #[tokio::test]
-async fn a_handshake_that_has_begun_is_not_displaced_by_the_next_one() {
+async fn a_handshake_that_has_begun_is_stale_later_than_a_silent_one() {
     let (set, mut sockets, limit) = (PendingConnections::new(1), spoken(2).await, Duration::from_secs(60));
     tokio::time::pause();
     let slow = set.handshake(sockets.remove(0), limit, async |_| {
@@ -94,4 +94,20 @@ async fn a_handshake_that_has_begun_is_not_displaced_by_the_next_one() {
     };
     let (slow, next) = tokio::join!(slow, next);
     assert!(slow.is_ok() && next.is_err(), "{slow:?} {next:?}");
+}
+
+#[tokio::test]
+async fn waiting_for_a_turn_takes_no_place_but_counts_for_its_address() {
+    let (set, mut waiting) = (PendingConnections::new(2), Vec::new());
+    let turns = set.turns.acquire_many(TURNS as u32).await.unwrap();
+    for tcp in spoken(2).await {
+        let set = set.clone();
+        waiting.push(tokio::spawn(async move {
+            set.handshake(tcp, Duration::from_secs(60), async |_| Ok(())).await
+        }));
+    }
+    assert!(waiting.pop().unwrap().await.unwrap().is_err());
+    assert_eq!(set.table.lock().count, 0);
+    drop(turns);
+    waiting.pop().unwrap().await.unwrap().unwrap();
 }

@@ -101,8 +101,7 @@ impl SchemaGraph {
         Err(format!("{problem} ($ref, allOf, anyOf and the like), or they form a cycle"))
     }
 
-    /// From how many subschemas each one applies to its value down to some level, computes the same
-    /// for one level more.
+    /// Given the expanded size of each subschema at some depth, returns it at the next depth.
     fn expand(&self, sizes: &[usize]) -> Vec<usize> {
         let size = |node: &Subschema| {
             let whole =

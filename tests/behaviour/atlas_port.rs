@@ -119,14 +119,18 @@ async fn at_the_end_what_was_asked_is_answered_and_connections_are_closed() {
     tokio::task::spawn_blocking(move || drained.recv()).await.unwrap().unwrap();
 }
 
-#[tokio::test]
-async fn a_caller_that_does_not_say_the_password_in_time_leaves_the_place_to_others() {
+fn server_with_login_timeout() -> TestServer {
     let change = |config: &mut helios::config::Config| {
         config.atlas.listen = "127.0.0.1:0".into();
         config.atlas.password = "p".into();
         config.atlas.login_timeout = DurationOption::secs(2);
     };
-    let server = TestServer::start_with(change, |builder| builder);
+    TestServer::start_with(change, |builder| builder)
+}
+
+#[tokio::test]
+async fn a_caller_that_does_not_say_the_password_in_time_leaves_the_place_to_others() {
+    let server = server_with_login_timeout();
     let connect = async || TcpStream::connect(server.atlas_address().unwrap()).await.unwrap();
     let (mut silent, mut noisy, mut known) = (connect().await, connect().await, connect().await);
     known.write_all(b"AUTH p\r\n").await.unwrap();
@@ -146,12 +150,7 @@ async fn a_caller_that_does_not_say_the_password_in_time_leaves_the_place_to_oth
 
 #[tokio::test]
 async fn the_time_to_log_in_also_ends_for_a_caller_that_reads_no_answers() {
-    let change = |config: &mut helios::config::Config| {
-        config.atlas.listen = "127.0.0.1:0".into();
-        config.atlas.password = "p".into();
-        config.atlas.login_timeout = DurationOption::secs(2);
-    };
-    let server = TestServer::start_with(change, |builder| builder);
+    let server = server_with_login_timeout();
     let mut deaf = TcpStream::connect(server.atlas_address().unwrap()).await.unwrap();
     // Long errors fill the buffers of the socket well within that time.
     let commands = b"HELLO\r\n".repeat(10_000);

@@ -145,7 +145,7 @@ async fn copy(
         // Boxed, so that only a blocked connection has a timer.
         Box::pin(timeout(STALLED, write)).await??;
     }
-    // With TLS, this writes too.
+    // With TLS, a shutdown writes close_notify, and can block.
     Box::pin(timeout(STALLED, poll_fn(|cx| Pin::new(&mut *to.lock()).poll_shutdown(cx)))).await?
 }
 

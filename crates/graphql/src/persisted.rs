@@ -38,7 +38,7 @@ impl PersistedQueries {
     /// Fills in the query of a request that has none, and keeps that of any other.
     fn resolve(&self, request: &mut Request, hash: String) -> ServerResult<()> {
         if request.query.is_empty() {
-            // Clients know this text.
+            // Clients match the text of this error.
             let known = self.0.lock().get(&hash).cloned().ok_or_else(|| error("PersistedQueryNotFound"))?;
             request.query = known;
             return Ok(());

@@ -38,7 +38,7 @@ impl Filter {
         self.0.is_empty()
     }
 
-    /// About how many bytes of memory it takes.
+    /// About how many bytes of memory the filter takes.
     pub fn bytes(&self) -> usize {
         let texts = self.0.keys().chain(self.0.values().flatten());
         texts.map(|text| text.len() + 2 * size_of::<Box<str>>()).sum()

@@ -104,7 +104,7 @@ impl JobQueue {
         Ok(job)
     }
 
-    /// Reads a job without a payload that is stored beside it, as large ones are.
+    /// Reads the record of a job. A large payload has a key of its own, and is left out.
     ///
     /// # Errors
     /// If there is no such job.

@@ -20,7 +20,7 @@ use crate::client_descriptors;
 /// clients, none would finish.
 const STALE_AFTER: Duration = Duration::from_secs(2);
 
-/// The same for a handshake that has begun, and so has cost a signature.
+/// The age at which a handshake that has begun is stale: later, because it has cost a signature.
 const BEGUN_STALE_AFTER: Duration = Duration::from_secs(5);
 
 /// The most TLS handshakes of a port that wait for their clients.
@@ -35,7 +35,7 @@ const TURNS: usize = 32;
 pub struct PendingConnections {
     table: Arc<Mutex<Table>>,
     /// Handshakes that wait for their turn. They cannot hold a place by silence, so only the share
-    /// of an address is limited: in a storm from many addresses, none is refused.
+    /// of an address is limited: a storm from many addresses is queued here, not refused.
     waiting: Arc<Mutex<Table>>,
     turns: Arc<Semaphore>,
     max: usize,
@@ -60,7 +60,7 @@ struct Table {
 
 #[derive(Debug)]
 struct Pending {
-    /// From when on it yields to any new one, if it is the oldest of the address with the most.
+    /// From this time on, the oldest connection of the heaviest address yields to any new one.
     stale_at: Instant,
     /// Dropping it evicts the connection.
     _alive: oneshot::Sender<()>,

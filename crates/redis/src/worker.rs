@@ -182,7 +182,7 @@ impl ClientGuard {
             let _counted = self;
             let served = tokio::select! {
                 biased;
-                () = evicted => Err(io::Error::other("it had to make room before its login")),
+                () = evicted => Err(io::Error::other("the connection was evicted before its login")),
                 served = serving => served,
             };
             if let Err(error) = served {

@@ -75,7 +75,7 @@ enum Flushed {
 
 enum Reading {
     Some,
-    /// Handling it has used up a time slice.
+    /// Bytes were read, and handling them has used up the time slice.
     Long,
     Nothing,
     Ended,

@@ -10,8 +10,9 @@ use serde_json::{Value, json};
 use tokio::sync::{mpsc, oneshot};
 
 use super::caller::{CallerAnswer, CallerCommand, Feed, FeedEvent, FeedItem, MethodFailure};
-use super::feed_data::{FeedBacklog, FeedData};
+use super::feed_data::FeedData;
 use super::time_slice::TimeSlice;
+use super::unread::Backlog;
 use super::virtual_connection::{VirtualConnection, VirtualEvent};
 use protocol::{
     CloseCode, Codec, Decoded, Dialect, ErrorCode, Failure, Incoming, Notification, Raw, RequestId, Response,
@@ -21,11 +22,8 @@ use protocol::{
 /// The most feeds of one client.
 const FEEDS_MAX: usize = 1_000;
 
-/// From so many bytes in its feeds on, the session of a slow reader waits, and ends if it is too
-/// slow.
-const BACKLOG_BYTES_HIGH: usize = 256 << 10;
-
-/// A reader may wait for an answer that is behind further events. Up to here, they are taken too.
+/// The backlog at which a client is closed. It is only reached during a call, whose answer may be
+/// behind further events.
 const BACKLOG_BYTES_MAX: usize = 16 << 20;
 
 /// Notifications about watched keys.
@@ -40,7 +38,7 @@ pub struct SessionCaller {
     calls: HashMap<RequestId, Waiting>,
     topics: HashMap<String, FollowedTopic>,
     watches: HashMap<u64, FeedSender>,
-    backlog: Arc<FeedBacklog>,
+    backlog: Arc<Backlog>,
 }
 
 /// What is read of a message of the server to find its feed.
@@ -100,7 +98,8 @@ impl SessionCaller {
                 own.connection.close();
                 return Some((CloseCode::SlowConsumer.code(), "slow consumer".to_owned()));
             }
-            let is_paused = backlog > BACKLOG_BYTES_HIGH && own.calls.is_empty();
+            // Back-pressure: the outbox then fills, as that of any slow consumer.
+            let is_paused = own.backlog.is_full() && own.calls.is_empty();
             tokio::select! {
                 // Answers are read before more is asked: many long ones would not fit into the
                 // outbox.
@@ -111,7 +110,7 @@ impl SessionCaller {
                     VirtualEvent::Ping => own.connection.answer_ping(),
                     VirtualEvent::Closed(code, reason) => return Some((code, reason)),
                 },
-                () = own.backlog.shrunk.notified(), if is_paused => {}
+                () = own.backlog.has_room(), if is_paused => {}
                 command = commands.recv(), if !is_full => match command {
                     Some(CallerCommand::Call { method, payload, answer }) => {
                         own.call(&method, payload, Waiting::Call(answer));
@@ -240,7 +239,7 @@ impl SessionCaller {
                 let events = watch.and_then(|number| self.watches.get(&number));
                 if let Some(events) = events.filter(|_| !changes.is_empty()) {
                     // A reader that is gone has released the feed.
-                    let _ = events.send(Ok(FeedItem::Event(self.backlog.add(data, None, 1))));
+                    let _ = events.send(Ok(FeedItem::Event(FeedData::new(&self.backlog, data, None, 1))));
                 }
             }
             (CHANGES_ENDED, _) => {
@@ -288,7 +287,7 @@ impl SessionCaller {
         envelope: Option<Value>,
     ) {
         let Some(FollowedTopic { events, .. }) = self.topics.get(topic) else { return };
-        let data = self.backlog.add(data, envelope, events.len());
+        let data = FeedData::new(&self.backlog, data, envelope, events.len());
         events.iter().for_each(|events| drop(events.send(Ok(item(data.clone())))));
     }
 }

@@ -10,7 +10,7 @@ use tokio::task::yield_now;
 /// How long one client may keep its thread, unless a single message takes longer.
 const SLICE: Duration = Duration::from_millis(10);
 
-/// The time since a task has last let the others of its thread run, or more.
+/// The time since a task has last yielded for fairness. It includes time that the task was idle.
 #[derive(Debug)]
 pub struct TimeSlice(Instant);
 

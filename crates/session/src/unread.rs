@@ -1,4 +1,4 @@
-//! Backpressure: how much a client has sent that nobody has read yet.
+//! Backpressure: how much a client has sent, or its feeds have for it, that is not read yet.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -8,7 +8,7 @@ use tokio::sync::Notify;
 
 use super::link::Link;
 
-/// Nothing more is read from a client while so much waits.
+/// Nothing more is taken in while so much waits.
 const BYTES_MAX: usize = 256 * 1024;
 /// What a packet takes besides its text.
 const PACKET_BYTES: usize = 256;
@@ -40,7 +40,12 @@ struct Counted {
 impl Backlog {
     /// Whether so much waits that nothing more may come.
     pub fn is_full(&self) -> bool {
-        self.bytes.load(Ordering::Relaxed) >= BYTES_MAX
+        self.bytes() >= BYTES_MAX
+    }
+
+    /// How many bytes wait.
+    pub(crate) fn bytes(&self) -> usize {
+        self.bytes.load(Ordering::Relaxed)
     }
 
     /// Waits until there is room.

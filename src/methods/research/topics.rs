@@ -67,6 +67,7 @@ fn may_subscribe(deps: &ResearchDeps, ctx: &Context, topic: &str) -> bool {
     let digits = topic.strip_prefix("research:proj").unwrap_or_default();
     let project = format!("proj_{digits}").parse::<RecordId<Project>>();
     project.is_ok_and(|project| {
+        // Only the canonical name of the topic is checked again when the project changes.
         topic == topic_of(project) && deps.research.projects.get(&actor, project).is_ok()
     })
 }

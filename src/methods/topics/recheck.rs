@@ -22,7 +22,7 @@ impl TopicDeps {
         self.recheck_all(server, |topic| topic.split(':').next() == Some(namespace));
     }
 
-    /// The same for one topic.
+    /// Ends the subscriptions of all sessions to one topic that are no longer allowed.
     pub(crate) fn recheck_topic(&self, server: &ServerState, affected: &str) {
         self.recheck_all(server, |topic| topic == affected);
     }

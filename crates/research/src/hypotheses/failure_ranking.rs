@@ -11,7 +11,7 @@ const SIMILAR: f64 = 0.3;
 const SIMILAR_MAX: usize = 5;
 
 /// The most similar failures, the best first, each with its similarity. Only the words of their
-/// hypotheses are in memory together: whole records are a hundred times as large.
+/// hypotheses are in memory together: whole records can be far larger.
 pub(super) fn most_similar(
     to: &NewFailure,
     known: impl Iterator<Item = (RecordId<RecordedFailure>, RecordedFailure)>,

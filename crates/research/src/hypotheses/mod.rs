@@ -66,7 +66,7 @@ pub struct Hypotheses {
     pub(crate) metrics: Arc<ResearchMetrics>,
     pub(crate) model: Option<Arc<dyn LanguageModel>>,
     pub(crate) model_calls: BlockingPool,
-    /// Each holds its hypothesis until it is written.
+    /// Limits the validations of a user: each holds its hypothesis until that is written.
     pub(crate) validations: UserShares,
     pub(crate) plugins: Option<Plugins>,
 }

@@ -63,8 +63,8 @@ impl DynamicMethods {
     ///
     /// # Errors
     /// If the name is invalid or in use, or the schema is not a JSON Schema, has `$dynamicRef` or
-    /// `unevaluated…`, or applies more than 10,000 subschemas to one value or more than 16 within
-    /// each other.
+    /// `unevaluated…`, or applies more than 10,000 subschemas to one value, or nests more than
+    /// 16 through `$ref`, `allOf` and the like.
     pub fn method<P, R, F, Fut>(
         &self,
         name: &str,

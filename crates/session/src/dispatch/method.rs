@@ -106,9 +106,9 @@ impl Method {
         self.validator().map(drop).map_err(|problem| self.invalid_schema(problem))
     }
 
-    /// The same for a schema that may come from a client, and must not overflow the stack.
+    /// Compiles a schema that may come from a client, and so must be within the limits.
     pub(super) fn compile_untrusted(&self) -> Result<(), RegistryError> {
-        // First, because the compiler follows references too.
+        // The limits come first, because the compiler follows references too.
         let check = |schema| SchemaGraph::of(schema).map_err(|error| error.to_string())?.check_limits();
         self.options
             .schema

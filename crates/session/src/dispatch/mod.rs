@@ -9,7 +9,7 @@ mod call;
 mod context;
 mod dynamic_methods;
 mod error;
-mod error_budget;
+mod error_cost;
 mod events;
 mod extensions;
 mod handler;

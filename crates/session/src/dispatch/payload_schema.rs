@@ -6,7 +6,7 @@ use jsonschema::error::ValidationErrorKind;
 use jsonschema::{ValidationError, Validator};
 use serde_json::Value;
 
-use super::error_budget::ErrorBudget;
+use super::error_cost::AffordableErrors;
 use super::schema_graph::SchemaGraph;
 
 /// The errors of a payload that are reported.
@@ -36,10 +36,10 @@ impl PayloadSchema {
         if self.validator.is_valid(payload) {
             return Ok(());
         }
-        let errors: Vec<_> = match ErrorBudget::of(&self.graph, payload) {
-            ErrorBudget::All => self.validator.iter_errors(payload).take(ERRORS_MAX).collect(),
-            ErrorBudget::First => self.validator.validate(payload).err().into_iter().collect(),
-            ErrorBudget::Nothing => return Err(vec![located("", UNLOCATED)]),
+        let errors: Vec<_> = match AffordableErrors::of(&self.graph, payload) {
+            AffordableErrors::All => self.validator.iter_errors(payload).take(ERRORS_MAX).collect(),
+            AffordableErrors::First => self.validator.validate(payload).err().into_iter().collect(),
+            AffordableErrors::Nothing => return Err(vec![located("", UNLOCATED)]),
         };
         let mut texts = Vec::new();
         errors.iter().for_each(|error| add(&mut texts, error, secret));

@@ -9,7 +9,7 @@ use std::collections::HashMap;
 use jsonschema::{Draft, ReferencingError, Registry, uri};
 use serde_json::Value;
 
-/// The most subschemas that apply to the same value within each other. A payload has 128 levels,
+/// The most subschemas that may be nested on the same value. A payload has 128 levels,
 /// and the stack needs room for that many on each.
 const NESTING_MAX: usize = 16;
 
@@ -24,7 +24,7 @@ const UNBOUNDED: [&str; 4] = ["$dynamicRef", "$recursiveRef", "unevaluatedProper
 #[derive(Debug)]
 pub(super) struct SchemaGraph(pub(super) Vec<Subschema>);
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Subschema {
     /// About how many errors its own keywords may report.
     pub(super) errors: usize,

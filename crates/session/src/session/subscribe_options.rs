@@ -28,7 +28,7 @@ pub struct SubscribeOptions {
 }
 
 impl SubscribeOptions {
-    /// About how many bytes of memory they take.
+    /// About how many bytes of memory the filter and `about` take.
     pub fn bytes(&self) -> usize {
         let about =
             self.about.as_ref().map_or(0, |about| protocol::parsed_size(about.to_string().as_bytes()));

@@ -17,13 +17,13 @@ const ERROR_COST: usize = 4;
 /// The bytes of text that cost as much as a value.
 const VALUE_BYTES: usize = 64;
 
-/// The most subschemas within each other. Errors are collected with larger stack frames than
+/// The most nested subschemas. Errors are collected with larger stack frames than
 /// validation needs.
 const DEPTH_MAX: usize = 256;
 
 /// The errors that can be afforded.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum ErrorBudget {
+pub(super) enum AffordableErrors {
     All,
     First,
     /// Even the first may be that of a choice, which has all errors of all its branches.
@@ -37,7 +37,7 @@ struct Estimate<'a> {
     choice_began: Option<usize>,
 }
 
-impl ErrorBudget {
+impl AffordableErrors {
     pub(super) fn of(graph: &SchemaGraph, payload: &Value) -> Self {
         let mut estimate = Estimate { graph, total: 0, choice_began: None };
         match estimate.visit(0, payload, (0, 0)) {

@@ -143,8 +143,8 @@ fn administrators_see_and_change_the_nodes() {
         (answered.count() == 2).then_some(())
     });
     let follower = &cluster.members[(leader + 1) % 3].name;
-    let uptime = get(&cluster, &format!("uptime?node={follower}"));
-    assert!(uptime["role_seconds"]["follower"].is_u64(), "{uptime}");
+    let uptime = || get(&cluster, &format!("uptime?node={follower}"));
+    wait_for("it has counted its role", || uptime()["role_seconds"]["follower"].as_u64());
     get(&cluster, "uptime/history?max_events=1");
     get(&cluster, "snapshot");
 

@@ -171,9 +171,12 @@ impl World {
 
     async fn settle(&mut self) {
         while self.deliver().await {}
-        self.mirror.queue_all();
-        for _ in 0..6 {
-            self.exchange().await;
+        // The first pass may append what only a former owner had, and the second finds that out.
+        for _ in 0..2 {
+            self.mirror.queue_all();
+            for _ in 0..6 {
+                self.exchange().await;
+            }
         }
     }
 }
@@ -212,6 +215,13 @@ fn what_has_arrived_of_a_new_history_follows_its_gap() {
         let steps = vec![Restart, Publish, Lose, Publish, Deliver, Exchange, Publish, Deliver];
         assert_eq!(actix_rt::System::new().block_on(run(history, steps)), [None, Some(1), Some(2), Some(3)]);
     }
+}
+
+#[test]
+fn a_publication_that_the_next_owner_lacks_is_followed_by_a_gap() {
+    use Step::{Crash, Lose, Publish, Replicate};
+    let received = actix_rt::System::new().block_on(run(2, vec![Publish, Lose, Replicate, Publish, Crash]));
+    assert_eq!(received, [Some(0), Some(1), None, Some(2)]);
 }
 
 fn steps(faults: &'static [Step]) -> impl Strategy<Value = Vec<Step>> {

@@ -12,6 +12,7 @@ mod accounts_edges;
 mod accounts_races;
 mod accounts_sockets;
 mod api;
+mod atlas_bombs;
 mod atlas_doors;
 mod atlas_lines;
 mod atlas_port;

@@ -16,6 +16,7 @@ mod random;
 mod secret;
 mod size;
 mod terminal;
+mod time_slice;
 mod timer_wheel;
 mod token_bucket;
 
@@ -33,5 +34,6 @@ pub use random::Random;
 pub use secret::Secret;
 pub use size::ByteSize;
 pub use terminal::{escape_for_terminal, replaced_line, shows_progress};
+pub use time_slice::{TimeSlice, wake_after_others};
 pub use timer_wheel::TimerWheel;
 pub use token_bucket::{BucketLevel, TokenBucket};

@@ -12,8 +12,9 @@ use serde_json::{Value, json};
 
 use super::operations::Operations;
 use super::schema::error;
+use base::TimeSlice;
 use session::websocket::Opcode;
-use session::{Caller, Link, SessionCaller, SocketMessages, TimeSlice, VirtualConnection};
+use session::{Caller, Link, SessionCaller, SocketMessages, VirtualConnection};
 
 /// The name of the subprotocol.
 pub const SUBPROTOCOL: &str = "graphql-transport-ws";

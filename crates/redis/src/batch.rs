@@ -140,6 +140,7 @@ impl ResponseBatch {
         } else {
             let mut answers = ResponseBuffer::new(self.answers.resp3);
             write(&mut answers);
+            self.weight = self.weight.saturating_add(answers.bytes.len() / WEIGHT_BYTES);
             self.slots.push(Slot::Ready { command, bytes: answers.bytes });
         }
     }
@@ -184,11 +185,11 @@ impl ResponseBatch {
     }
 
     /// Counts the existing values of some keys, and a gap to fill, as work: a short request can
-    /// write them all again.
+    /// write or return them all, with what the writes before it have added.
     pub(super) fn weigh<'a>(&mut self, keys: impl Iterator<Item = &'a [u8]>, gap: usize) {
         let bytes = self.value_bytes(keys).saturating_add(gap);
-        self.weight = self.weight.saturating_add(bytes / WEIGHT_BYTES);
         self.written_bytes = self.written_bytes.saturating_add(bytes);
+        self.weight = self.weight.saturating_add(self.written_bytes / WEIGHT_BYTES);
     }
 
     fn value_bytes<'a>(&self, keys: impl Iterator<Item = &'a [u8]>) -> usize {
@@ -200,6 +201,11 @@ impl ResponseBatch {
     pub(super) fn note_written(&mut self, args: Args<'_>) {
         let bytes: usize = args.from(1).map(<[u8]>::len).sum();
         self.written_bytes = self.written_bytes.saturating_add(bytes);
+    }
+
+    /// Lets no further request join the batch, after one that may take the store long.
+    pub(super) fn seal(&mut self) {
+        self.weight = self.weight.max(WORK_MAX);
     }
 
     /// Queues work for the store.

@@ -16,6 +16,7 @@ use super::port::PortState;
 use super::prefetch::Prefetcher;
 use super::request::{self, Args, ParseProgress, Parsed, RequestLimits};
 use super::session::RedisSession;
+use base::TimeSlice;
 
 /// How long a client has to read its last responses when the port closes.
 const GRACE: Duration = Duration::from_secs(2);
@@ -26,6 +27,9 @@ const LOOK: Duration = Duration::from_secs(1);
 
 /// Capacity that an empty buffer keeps; the memory of larger requests is released.
 const IDLE_BYTES: usize = 16 * 1024;
+
+/// Requests of a pipeline between two checks of its time slice.
+const REQUESTS_PER_CLOCK_READ: usize = 8;
 
 /// Limits of a request before authentication, which needs no more.
 pub(super) const UNAUTHENTICATED_LIMITS: RequestLimits =
@@ -95,7 +99,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
         }
         loop {
             self.batch.begin();
-            while self.work().await {
+            let mut slice = TimeSlice::begin();
+            while self.work(&mut slice).await {
                 self.send().await?;
             }
             self.session.show_activity(self.batch.answers.resp3);
@@ -190,8 +195,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
 
     /// Processes the received requests. Returns `true` if more are left once the responses are
     /// sent.
-    async fn work(&mut self) -> bool {
-        let mut more = true;
+    async fn work(&mut self, slice: &mut TimeSlice) -> bool {
+        let (mut more, mut requests) = (true, 0_usize);
         while more && !self.session.closing && !self.batch.is_full() {
             more = match self.protocol() {
                 Some(Protocol::Redis) => self.request().await,
@@ -206,6 +211,10 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
             };
             if self.session.authenticated {
                 self.pending_login = None;
+            }
+            requests += 1;
+            if requests.is_multiple_of(REQUESTS_PER_CLOCK_READ) {
+                slice.yield_if_used().await;
             }
         }
         self.batch.finish().await;
@@ -224,11 +233,16 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
             Some(Protocol::Redis) if self.session.speaks_redis => {}
             Some(Protocol::Lines) => {}
             _ => {
-                self.protocol = self
-                    .buffer
-                    .iter()
-                    .find(|byte| !byte.is_ascii_whitespace())
-                    .map(|byte| if begins(byte) { Protocol::Lines } else { Protocol::Redis });
+                let first = self.buffer.iter().position(|byte| !byte.is_ascii_whitespace());
+                self.protocol =
+                    first.map(|at| if begins(&self.buffer[at]) { Protocol::Lines } else { Protocol::Redis });
+                // Otherwise each blank line would have those behind it searched again.
+                if let (Some(Protocol::Redis), Some(at)) = (self.protocol, first)
+                    && let Some(end) = memchr::memrchr(b'\n', &self.buffer[..at])
+                {
+                    request::consume(&mut self.buffer, end + 1);
+                    self.progress.restart();
+                }
             }
         }
         self.protocol

@@ -49,8 +49,9 @@ impl PendingLogins {
         route: ClientRoute,
     ) -> (PendingLogin, impl Future<Output = ()> + use<>) {
         let (login, dropped) = oneshot::channel();
+        let dropped = dropped.shared();
         let counted = self.requires_auth.then(|| {
-            let mut logged_in = dropped.map(|_| Ok(())).boxed();
+            let mut logged_in = dropped.clone().map(|_| Ok(())).boxed();
             if route == ClientRoute::Forwarded {
                 logged_in = self.forwarded.run(client.ip(), Duration::MAX, logged_in).boxed();
             }
@@ -58,10 +59,27 @@ impl PendingLogins {
         });
         let evicted = async move {
             let Some(counted) = counted else { return pending().await };
-            if counted.await.is_ok() {
+            // It still counts for a moment after its login, and must not be closed then.
+            if counted.await.is_ok() || dropped.now_or_never().is_some() {
                 pending().await
             }
         };
         (login, evicted)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_connection_that_has_just_logged_in_is_not_evicted() {
+        let logins =
+            PendingLogins::new(&AtlasOptions { password: "secret".into(), ..AtlasOptions::default() });
+        let add = || logins.add(([10, 0, 0, 1], 1).into(), ClientRoute::Direct);
+        let (_oldest, (_pending, evicted), (login, kept)) = (add(), add(), add());
+        drop(login);
+        assert!((0..2).all(|_| logins.make_room(([10, 0, 0, 2], 1).into())));
+        assert_eq!([evicted.now_or_never(), kept.now_or_never()], [Some(()), None]);
     }
 }

@@ -172,7 +172,7 @@ impl RedisSession {
             CommandKind::Write(plan) => match plan(args, self.store().now_ms()) {
                 Ok(planned) => {
                     batch.note_written(args);
-                    if planned.rewrites() {
+                    if planned.copies_value() {
                         batch.weigh(spec.keys(args), planned.gap);
                     }
                     batch.plan(command, planned);
@@ -180,7 +180,10 @@ impl RedisSession {
                 Err(text) => batch.answer(command, |to| to.error(&text)),
             },
             CommandKind::Flush => match commands::flush(args) {
-                Ok(planned) => batch.plan(command, planned(&self.port)),
+                Ok(planned) => {
+                    batch.plan(command, planned(&self.port));
+                    batch.seal();
+                }
                 Err(text) => batch.answer(command, |to| to.error(&text)),
             },
             CommandKind::Session(local) => self.local(command, local, args, batch).await,

@@ -24,6 +24,8 @@ pub(super) struct QueuedTransaction {
     bytes: usize,
     /// Whether one of them was refused, so that EXEC runs none.
     aborted: bool,
+    /// Whether one of them is FLUSHALL, each of which copies the server's own keys.
+    flushes: bool,
     /// What plugins were shown of them, to report the outcome to them.
     shown: Vec<StoreCommand>,
 }
@@ -87,6 +89,10 @@ impl RedisSession {
             }
         }
         let Some(transaction) = &mut self.transaction else { return false };
+        if matches!(kind, CommandKind::Flush) && std::mem::replace(&mut transaction.flushes, true) {
+            self.refuse(command, "ERR a transaction may flush only once", batch);
+            return true;
+        }
         let owned = args.to_owned();
         transaction.bytes += owned.size();
         if transaction.queued.len() == QUEUED_MAX || transaction.bytes > QUEUED_BYTES_MAX {
@@ -155,6 +161,9 @@ impl RedisSession {
             plans.push((asked.len(), render));
             commands.extend(asked);
             publications.extend(Some(args).filter(|_| render == Render::Publish));
+        }
+        if transaction.flushes {
+            batch.seal();
         }
         transaction.shown.into_iter().for_each(|shown| batch.observe(shown));
         let commit = AtomicCommit { checks, commands, keep_going: true };

@@ -22,9 +22,9 @@ use super::link::{Link, NextWrite};
 use super::options::ConnectionOptions;
 use super::outbox;
 use super::read_time::ReadScope;
-use super::time_slice::{TimeSlice, wake_after_others};
 use super::websocket::{Decoder, Event, FrameLimits, Opcode};
 use crate::ConnectionMetrics;
+use base::{TimeSlice, wake_after_others};
 
 /// The actor of one socket.
 pub struct Connection<T: SocketStream, S: ConnectionHandler> {

@@ -17,8 +17,7 @@ use super::manager::{ConnectionSlot, Starlings};
 use super::message_counters::close_code_label;
 use super::recovery::{OpenedSession, ResumeRequest};
 use super::resume_message::parse_resume_request;
-use super::time_slice::TimeSlice;
-use base::StarlingId;
+use base::{StarlingId, TimeSlice};
 use identity::Principal;
 use protocol::{Dialect, TOPIC_AUTH_EXPIRED};
 

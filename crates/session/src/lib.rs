@@ -49,7 +49,6 @@ mod route;
 mod session;
 mod session_caller;
 mod shared;
-mod time_slice;
 mod unread;
 mod virtual_connection;
 pub mod websocket;
@@ -85,6 +84,5 @@ pub use session::{
 };
 pub use session_caller::SessionCaller;
 pub use shared::{DrainPhase, Leadership, ServerState, SessionDeps};
-pub use time_slice::TimeSlice;
 pub use unread::{Backlog, Unread};
 pub use virtual_connection::{VirtualConnection, VirtualEvent};

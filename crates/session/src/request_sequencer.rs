@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use tokio::sync::Notify;
 
 use super::link::Link;
-use super::time_slice::TimeSlice;
+use base::TimeSlice;
 
 /// Processes a message or starts a call.
 type Work = Box<dyn FnOnce()>;

@@ -11,9 +11,9 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::caller::{CallerAnswer, CallerCommand, Feed, FeedEvent, FeedItem, MethodFailure};
 use super::feed_data::FeedData;
-use super::time_slice::TimeSlice;
 use super::unread::Backlog;
 use super::virtual_connection::{VirtualConnection, VirtualEvent};
+use base::TimeSlice;
 use protocol::{
     CloseCode, Codec, Decoded, Dialect, ErrorCode, Failure, Incoming, Notification, Raw, RequestId, Response,
     TOPIC_ENDED, TOPIC_GAP, TOPIC_PRESENCE,

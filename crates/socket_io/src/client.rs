@@ -15,8 +15,9 @@ use super::events::{self, EventMeaning};
 use super::outgoing::OutgoingPackets;
 use super::packet::{Packet, PacketKind};
 use super::server::SocketIo;
+use base::TimeSlice;
 use protocol::{CloseCode, Decoded, Dialect, Incoming, Notification, RequestId, Response, TOPIC_HELLO};
-use session::{ConnectionSlot, Mailbox, TimeSlice, VirtualConnection, VirtualEvent};
+use session::{ConnectionSlot, Mailbox, VirtualConnection, VirtualEvent};
 
 /// One client in one namespace.
 pub(super) struct NamespaceClient {

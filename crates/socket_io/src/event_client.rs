@@ -9,9 +9,10 @@ use serde_json::{Value, json};
 use super::asked_calls::AskedCalls;
 use super::events::{self, EventMeaning};
 use super::server::SocketIo;
+use base::TimeSlice;
 use protocol::{CloseCode, Decoded, Dialect, Incoming, RequestId, Response, TOPIC_HELLO};
 use session::websocket::Opcode;
-use session::{Link, SocketMessages, TimeSlice, VirtualConnection, VirtualEvent};
+use session::{Link, SocketMessages, VirtualConnection, VirtualEvent};
 
 /// The subprotocol by which clients ask for it.
 pub const SUBPROTOCOL_EVENTS: &str = "helios-events.v1";

@@ -8,7 +8,8 @@ use serde_json::json;
 
 use super::engine::Engine;
 use super::engine_packet::EnginePacket;
-use session::{Mailbox, TimeSlice, Unread, VirtualConnection, VirtualEvent};
+use base::TimeSlice;
+use session::{Mailbox, Unread, VirtualConnection, VirtualEvent};
 
 /// The messages of such a client, which numbers its requests: browsers and proxies may repeat one
 /// whose answer was lost. Number 0 is a request without one, which is never taken for a repetition.

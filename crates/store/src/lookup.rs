@@ -30,6 +30,7 @@ impl KeyLookup {
 
 /// Parses an integer in its canonical form: no plus sign, no leading zeros, no spaces.
 pub(super) fn whole_number(text: &[u8]) -> Result<i64, CommandError> {
-    let number = std::str::from_utf8(text).ok().and_then(|text| text.parse::<i64>().ok());
+    let short = Some(text).filter(|text| text.len() <= "-9223372036854775808".len());
+    let number = short.and_then(|text| std::str::from_utf8(text).ok()?.parse::<i64>().ok());
     number.filter(|number| number.to_string().as_bytes() == text).ok_or(CommandError::NotANumber)
 }

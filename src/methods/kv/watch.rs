@@ -16,8 +16,8 @@ use super::target::KvDeps;
 use super::values::KvChange;
 use super::{CHANGES, ENDED, READ, stored};
 use crate::api::{Ended, KvUnwatchParams, KvWatch, KvWatchParams};
+use base::TimeSlice;
 use protocol::ErrorCode;
-use session::TimeSlice;
 use session::dispatch::{Context, MethodError, SendError, Starling};
 use store::{Key, StorePosition, Watch, WatchError, WatchEvent};
 

@@ -32,7 +32,8 @@ pub(super) fn incrbyfloat(args: Args<'_>, _: u64) -> Result<PlannedWork, String>
 }
 
 fn parse(text: &[u8]) -> Result<f64, &'static str> {
-    let text = std::str::from_utf8(text).ok().filter(|text| text.len() <= TEXT_MAX);
+    let text =
+        Some(text).filter(|text| text.len() <= TEXT_MAX).and_then(|text| std::str::from_utf8(text).ok());
     let number = text.and_then(|text| text.parse::<f64>().ok()).filter(|number| !number.is_nan());
     number.ok_or("ERR value is not a valid float")
 }

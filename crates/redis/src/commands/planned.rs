@@ -2,6 +2,7 @@
 
 use super::super::answer::ResponseBuffer;
 use super::super::request::Args;
+use super::strings::RESPONSE_BYTES_MAX;
 use store::{AtomicCommit, Command, CommandError, CommandOutcome, StoreEntry, StoreWork, Transaction, View};
 
 /// Work for the store, and how its outcome is written.
@@ -43,10 +44,12 @@ impl PlannedWork {
         Self { work: StoreWork::Commit(AtomicCommit { commands, ..AtomicCommit::default() }), render, gap: 0 }
     }
 
-    /// Whether it may write an existing value again, which can be much longer than the request.
-    pub(crate) fn rewrites(&self) -> bool {
+    /// Whether it may return an existing value or write it again, which can be much longer than the
+    /// request.
+    pub(crate) fn copies_value(&self) -> bool {
         let StoreWork::One(command) = &self.work else { return false };
-        matches!(command, Command::Append { .. } | Command::SetRange { .. } | Command::Transact(_))
+        self.render == Render::Previous
+            || matches!(command, Command::Append { .. } | Command::SetRange { .. } | Command::Transact(_))
     }
 
     /// The commands alone, as part of a transaction.
@@ -100,6 +103,9 @@ impl Render {
                 to.integer(i64::from(previous.is_some_and(|entry| entry.expires_at != 0)));
             }
             (Self::OkOrNil, Some(CommandOutcome::Written { done: false, .. })) => to.nil(),
+            (Self::Previous, _) if to.bytes.len() > RESPONSE_BYTES_MAX => {
+                to.error("ERR the command was executed, but the response of its transaction is too large");
+            }
             (Self::Previous, Some(CommandOutcome::Written { previous, .. })) => {
                 to.bulk_or_nil(previous.as_ref().map(|StoreEntry { value, .. }| value.as_bytes()));
             }

@@ -10,16 +10,16 @@ pub(super) fn get(context: &ReadContext<'_>, args: Args<'_>, to: &mut ResponseBu
     to.bulk_or_nil(context.view.value(args.get(1)).map(Value::as_bytes));
 }
 
-/// Maximum bytes of all values of one MGET.
-const MGET_BYTES_MAX: usize = 256 << 20;
+/// Maximum bytes of all values of one MGET, and of the previous values of one transaction.
+pub(super) const RESPONSE_BYTES_MAX: usize = 256 << 20;
 
 pub(super) fn mget(context: &ReadContext<'_>, args: Args<'_>, to: &mut ResponseBuffer) {
     context.view.prefetch(args.from(1));
     let values: Vec<_> = args.from(1).map(|key| context.view.value(key).map(Value::as_bytes)).collect();
     let bytes: usize = values.iter().flatten().map(|value| value.len()).sum();
-    if bytes > MGET_BYTES_MAX {
+    if bytes > RESPONSE_BYTES_MAX {
         let text =
-            format!("ERR the values have {bytes} bytes, more than {MGET_BYTES_MAX}: ask for fewer keys");
+            format!("ERR the values have {bytes} bytes, more than {RESPONSE_BYTES_MAX}: ask for fewer keys");
         return to.error(&text);
     }
     to.array(values.len());

@@ -28,13 +28,14 @@ impl TimeSlice {
         }
     }
 
-    pub(crate) fn is_used(&self) -> bool {
+    /// Whether the slice is used up.
+    pub fn is_used(&self) -> bool {
         self.0.elapsed() >= SLICE
     }
 }
 
 /// Wakes a task once its thread has looked at all sockets. One that wakes itself at once would run
 /// many times before that.
-pub(crate) fn wake_after_others(cx: &mut Context<'_>) {
+pub fn wake_after_others(cx: &mut Context<'_>) {
     let _pending = pin!(yield_now()).poll(cx);
 }

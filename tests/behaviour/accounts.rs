@@ -1,5 +1,6 @@
 //! Accounts: registering, logging in, tokens, keys; over a socket and over HTTP.
 
+use helios::app::HeliosBuilder;
 use helios::base::DurationOption;
 use helios::client::{Client, ClientError, ClientOptions, Credential};
 use helios::config::Config;
@@ -12,6 +13,14 @@ pub(crate) const PASSWORD: &str = "correct horse";
 
 /// A server whose hashes cost little, and which counts no failures.
 pub(crate) fn server_with(configure: impl FnOnce(&mut Config)) -> TestServer {
+    server_of(configure, |builder| builder)
+}
+
+/// The same, with methods of the test.
+pub(crate) fn server_of(
+    configure: impl FnOnce(&mut Config),
+    build: impl FnOnce(HeliosBuilder) -> HeliosBuilder + Send + 'static,
+) -> TestServer {
     TestServer::start_with(
         |config| {
             config.auth.bcrypt_cost = 4;
@@ -22,7 +31,7 @@ pub(crate) fn server_with(configure: impl FnOnce(&mut Config)) -> TestServer {
             config.limits.enabled = false;
             configure(config);
         },
-        |builder| builder,
+        build,
     )
 }
 

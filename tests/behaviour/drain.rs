@@ -9,7 +9,7 @@ use helios::testing::{MockFrame, MockStarling, MockWebSocket, TestServer};
 use serde_json::json;
 
 use crate::http::{ask, get};
-use crate::wait::{PATIENCE, found, gated_server};
+use crate::wait::{PATIENCE, found, gated_server, slow_disk, until};
 
 #[tokio::test]
 async fn peers_are_told_requests_are_finished_and_everybody_is_closed() {
@@ -39,6 +39,21 @@ async fn peers_are_told_requests_are_finished_and_everybody_is_closed() {
     }
     let drained = tokio::task::spawn_blocking(move || drained.recv_timeout(PATIENCE)).await.unwrap();
     assert_eq!(drained.unwrap(), DrainOutcome::Completely);
+}
+
+#[tokio::test]
+async fn a_request_that_waits_between_two_writes_is_not_refused() {
+    let mut server = TestServer::start();
+    let (mut ann, mut other) = (MockStarling::connect(server.ws_url()).await, server.peer().await);
+    let (disk, mut ids) = (slow_disk(&server).await, Vec::new());
+    for method in ["demo:progress", "demo:echo", "demo:progress"] {
+        ids.push(ann.peer().send_request(method, Some(&json!({}))).await.unwrap());
+    }
+    until("both writes wait", || server.connection_metrics().in_flight.get() == 2).await;
+    let _drained = server.drain();
+    found("requests are refused", async || other.request("demo:echo", &json!(1)).await.err()).await;
+    drop(disk);
+    assert_eq!(ann.peer().answer(&ids[1]).await.unwrap(), json!({}));
 }
 
 #[tokio::test]

@@ -94,6 +94,7 @@ impl InboundMessages {
         actix_rt::spawn(async move {
             let persisted = in_flight.session.persist_call((id, sum), None).await;
             let start = Box::new(move || match persisted {
+                Ok(()) if !in_flight.session.admits_queued() => {}
                 Ok(()) => call.run_delayed(payload.as_ref().map(|it| it.as_raw()), move |answer, context| {
                     actix_rt::spawn(persist_and_respond(in_flight, idempotent, answer, context.clone()));
                 }),

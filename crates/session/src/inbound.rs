@@ -33,6 +33,8 @@ pub(super) struct InboundMessages {
     pub(super) sequencer: RequestSequencer,
     /// The number of the current message, if it was delayed: later ones are counted already.
     pub(super) number: Option<u64>,
+    /// The current message was delayed, and has arrived before the server began to refuse requests.
+    pub(super) arrived_in_time: bool,
 }
 
 impl InboundMessages {
@@ -52,7 +54,8 @@ impl InboundMessages {
         let (starlings, link) = (starlings.clone(), Arc::clone(link));
         let sequencer = session.next_sequencer(&link);
         let (starling, number) = (session.starling(), None);
-        let inbound = Self { starling, session, starlings, link, epoch, sequencer, number };
+        let inbound =
+            Self { starling, session, starlings, link, epoch, sequencer, number, arrived_in_time: false };
         inbound.notify_drain();
         inbound
     }
@@ -79,6 +82,9 @@ impl InboundMessages {
 
     /// Handles a frame that was counted when it arrived, and then delayed.
     fn handle_delayed(&self, frame: &BufferedFrame) {
+        if !self.session.admits_queued() {
+            return;
+        }
         match frame {
             BufferedFrame::Text(text) => self.handle_text(text, self.session.dialect().decode_text(text)),
             BufferedFrame::Binary(bytes) => {
@@ -176,7 +182,8 @@ impl InboundMessages {
 
     fn delay(&self, frame: BufferedFrame) {
         let number = Some(self.session.received());
-        let (inbound, length) = (Self { number, ..self.clone() }, frame.len());
+        let arrived_in_time = self.session.shared.drain_phase() != DrainPhase::Refusing;
+        let (inbound, length) = (Self { number, arrived_in_time, ..self.clone() }, frame.len());
         self.sequencer.enqueue(length, Box::new(move || inbound.handle_delayed(&frame)));
     }
 

@@ -8,6 +8,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use prometheus::IntGauge;
 use tokio::sync::Notify;
 
 use super::link::Link;
@@ -100,25 +101,37 @@ impl Drop for ReservedSlot {
     }
 }
 
-/// The right to run the ready work. It counts as a request in flight, so that a graceful drain
-/// waits for messages that are counted as received and have not begun.
-struct RunningQueue<'a>(&'a RequestSequencer, &'a Link);
+/// Counts as a request in flight, so that a graceful drain waits for messages that are counted as
+/// received and have not begun.
+struct DrainGuard(IntGauge);
+
+impl DrainGuard {
+    fn new(link: &Link) -> Self {
+        link.metrics().in_flight.inc();
+        Self(link.metrics().in_flight.clone())
+    }
+}
+
+impl Drop for DrainGuard {
+    fn drop(&mut self) {
+        self.0.dec();
+    }
+}
+
+/// The right to run the ready work.
+struct RunningQueue<'a>(&'a RequestSequencer);
 
 impl<'a> RunningQueue<'a> {
     /// `None` if another task has it.
-    fn begin(sequencer: &'a RequestSequencer, link: &'a Link) -> Option<Self> {
-        if std::mem::replace(&mut sequencer.0.borrow_mut().is_running, true) {
-            return None;
-        }
-        link.metrics().in_flight.inc();
-        Some(Self(sequencer, link))
+    fn begin(sequencer: &'a RequestSequencer) -> Option<Self> {
+        let was_running = std::mem::replace(&mut sequencer.0.borrow_mut().is_running, true);
+        (!was_running).then(|| Self(sequencer))
     }
 }
 
 impl Drop for RunningQueue<'_> {
     fn drop(&mut self) {
         self.0.0.borrow_mut().is_running = false;
-        self.1.metrics().in_flight.dec();
     }
 }
 
@@ -159,7 +172,9 @@ impl RequestSequencer {
             return;
         }
         let (slot, sequencer) = (self.reserve(), self.clone());
+        let counted = DrainGuard::new(&link);
         actix_rt::spawn(async move {
+            let _counted = counted;
             previous.drained().await;
             sequencer.mark_ready(slot, Box::new(|| {}), &link).await;
         });
@@ -198,7 +213,8 @@ impl RequestSequencer {
         if let Some(slot) = self.0.borrow_mut().slots.iter_mut().find(|slot| slot.number == number) {
             slot.work = Some(work);
         }
-        if let Some(_running) = RunningQueue::begin(self, link) {
+        if let Some(_running) = RunningQueue::begin(self) {
+            let _counted = DrainGuard::new(link);
             self.run_ready(link).await;
         }
         reserved.unfilled_in = None;
@@ -223,8 +239,9 @@ impl RequestSequencer {
         work();
         let mut queue = self.0.borrow_mut();
         queue.bytes -= bytes;
+        // A message that turns out to need a write keeps its place.
         let entered = std::mem::replace(&mut queue.slots, behind);
-        queue.slots.extend(entered);
+        entered.into_iter().rev().for_each(|slot| queue.slots.push_front(slot));
         queue.backlog.remove();
     }
 

@@ -26,6 +26,16 @@ async fn what_comes_behind_a_call_begins_after_it() {
     assert!(!sequencer.is_blocked());
 }
 
+#[tokio::test]
+async fn a_queued_message_that_turns_out_to_need_a_write_keeps_its_place() {
+    let (sequencer, reserved) = (RequestSequencer::default(), Rc::new(RefCell::new(None)));
+    let (first, queue, kept) = (sequencer.reserve(), sequencer.clone(), Rc::clone(&reserved));
+    sequencer.enqueue(1, Box::new(move || *kept.borrow_mut() = Some(queue.reserve())));
+    sequencer.enqueue(1, Box::new(|| panic!("it has overtaken the write")));
+    sequencer.mark_ready(first, Box::new(|| {}), &link()).await;
+    assert!(reserved.borrow().is_some());
+}
+
 #[test]
 fn the_next_connection_begins_behind_the_one_before() {
     actix_rt::System::new().block_on(async {
@@ -36,15 +46,18 @@ fn the_next_connection_begins_behind_the_one_before() {
         };
         let call = old.reserve();
         old.enqueue(1, note("behind the call"));
-        let new = RequestSequencer::after(old.backlog(), &Arc::new(link()));
+        let waiting = Arc::new(link());
+        let new = RequestSequencer::after(old.backlog(), &waiting);
         let next = new.reserve();
         new.mark_ready(next, note("on the next connection"), &link()).await;
         assert!(new.is_blocked() && seen.borrow().is_empty());
+        assert_eq!(waiting.metrics().in_flight.get(), 1, "a drain waits");
         old.mark_ready(call, note("the call"), &link()).await;
         while new.is_blocked() {
             tokio::task::yield_now().await;
         }
         assert_eq!(*seen.borrow(), ["the call", "behind the call", "on the next connection"]);
+        assert_eq!(waiting.metrics().in_flight.get(), 0);
     });
 }
 

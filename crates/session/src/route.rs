@@ -68,7 +68,7 @@ impl InboundMessages {
             return self.session.reject_request(&id, too_many_requests(&self.session));
         };
         // Checked only after the request was counted: the drain waits until no request is counted.
-        if shared.drain_phase() == DrainPhase::Refusing && !self.session.admit_nested_request() {
+        if shared.drain_phase() == DrainPhase::Refusing && !self.runs_during_drain() {
             self.forget_call(idempotent);
             return self.session.reject_request(&id, ErrorCode::ServerDraining.into());
         }
@@ -90,6 +90,12 @@ impl InboundMessages {
                 in_flight.session.respond(&id, Err(refused.0));
             }
         }
+    }
+
+    /// Whether a request runs although the server refuses new ones. One that has only waited in the
+    /// queue does: writes behind it were admitted when they arrived, and must not overtake it.
+    fn runs_during_drain(&self) -> bool {
+        (self.arrived_in_time && !self.session.shared.is_deposed()) || self.session.admit_nested_request()
     }
 
     fn forget_call(&self, idempotent: Option<IdempotentCall>) {

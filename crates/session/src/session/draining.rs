@@ -1,6 +1,7 @@
 //! A session on a server, or behind a node, that stops.
 
 use super::Session;
+use super::state::SessionState;
 use crate::dispatch::Peer;
 use crate::shared::DrainPhase;
 
@@ -14,6 +15,11 @@ struct Draining {
 }
 
 impl Session {
+    /// Whether no request is running, and no message waits in a queue.
+    pub(super) fn is_idle(&self, state: &SessionState) -> bool {
+        self.requests.is_empty() && state.backlog.as_ref().is_none_or(|backlog| backlog.is_done())
+    }
+
     /// Decides whether a request runs although the server refuses new ones: the drain waits for an
     /// answer of this peer, which may depend on it.
     pub(crate) fn admit_nested_request(&self) -> bool {

@@ -12,6 +12,7 @@ impl Session {
     /// Revokes the tokens and ends the session with its connection, or now if it has none.
     pub(super) fn revoke_and_close(&self, code: CloseCode, reason: &'static str) {
         self.revoke_tokens();
+        self.tokens.mark_closed();
         self.close_link(code, reason);
         self.end_if_disconnected();
     }
@@ -61,6 +62,16 @@ impl Session {
             self.state.lock().events.push(SessionEvent::Closed { reason });
             self.emit_events();
         }
+    }
+
+    /// Whether a message that has waited in a queue may still run: not once the server has closed
+    /// the session, as it does when the credentials of its owner are revoked.
+    pub(crate) fn admits_queued(self: &Arc<Self>) -> bool {
+        // Changes of accounts do not reach a session that has ended.
+        if self.has_ended() && !self.tokens.is_closed() {
+            self.renew_principal();
+        }
+        !self.tokens.is_closed()
     }
 
     /// Whether the tokens of the session are revoked. A session that the application has closed

@@ -35,7 +35,7 @@ impl Session {
             // Existing clients do not send a request again, and most would not get its answer on a
             // new connection.
             let deadline = Instant::now() + LAST_ANSWERS;
-            while !self.requests.is_empty() && Instant::now() < deadline {
+            while !self.is_idle(&self.state.lock()) && Instant::now() < deadline {
                 sleep(STEP).await;
             }
             self.mark_sent_away();

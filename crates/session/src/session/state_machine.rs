@@ -171,6 +171,7 @@ pub(super) struct TokenState(AtomicU8);
 
 const ISSUED: u8 = 1;
 const REVOKED: u8 = 2;
+const CLOSED: u8 = 4;
 
 impl TokenState {
     pub(super) fn get(&self) -> ResumeTokens {
@@ -189,6 +190,15 @@ impl TokenState {
     /// Revokes all tokens. Returns whether they were not revoked yet.
     pub(super) fn revoke(&self) -> bool {
         self.0.fetch_or(REVOKED, Ordering::SeqCst) & REVOKED == 0
+    }
+
+    /// Notes that they were revoked because the server has closed the session.
+    pub(super) fn mark_closed(&self) {
+        self.0.fetch_or(REVOKED | CLOSED, Ordering::SeqCst);
+    }
+
+    pub(super) fn is_closed(&self) -> bool {
+        self.0.load(Ordering::SeqCst) & CLOSED != 0
     }
 }
 

@@ -14,8 +14,8 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use hub::{AppendFuture, HistoryStore, Hub, NotPersisted, StoredHistory};
 use store::{
-    AtomicCommit, Change, Command, CommandOutcome, CommitOutcome, Condition, Expiry, Key, Store, StoreEntry,
-    StoreError, Value, Watch, WatchError,
+    AtomicCommit, Change, Command, CommandError, CommandOutcome, CommitOutcome, Condition, Expiry, Key,
+    Store, StoreEntry, StoreError, Value, Watch, WatchError,
 };
 
 /// The durable history of topics, kept in the store.
@@ -100,7 +100,7 @@ impl StoreHistories {
                 let Some((topic, Ok(offset))) = place.map(|(topic, offset)| (topic, offset.parse())) else {
                     return;
                 };
-                hub.deliver_persisted(topic, offset, value.as_bytes());
+                hub.deliver_persisted(topic, offset, value.as_bytes()).await;
             }
             Change::Clear { .. } => self.start_new_epoch(hub).await,
             Change::Delete { .. } | Change::Expire { .. } | Change::Emit { .. } => {}
@@ -161,16 +161,20 @@ impl HistoryStore for StoreHistories {
             match store.commit(commit).await {
                 Ok(CommitOutcome::Done { outcomes, .. }) => match outcomes.first() {
                     Some(Ok(CommandOutcome::Number(offset))) => Ok(offset.unsigned_abs()),
-                    _ => Err(NotPersisted),
+                    _ => Err(NotPersisted::Unavailable),
                 },
+                Ok(CommitOutcome::Refused { refusal: CommandError::Quota { .. }, .. }) => {
+                    Err(NotPersisted::Full)
+                }
                 Ok(CommitOutcome::Refused { refusal, .. }) => {
                     tracing::error!(%refusal, "the store rejected a publication");
-                    Err(NotPersisted)
+                    Err(NotPersisted::Unavailable)
                 }
-                Ok(CommitOutcome::Conflict { .. }) => Err(NotPersisted),
+                Ok(CommitOutcome::Conflict { .. }) => Err(NotPersisted::Unavailable),
+                Err(StoreError::OutcomeUnknown) => Err(NotPersisted::OutcomeUnknown),
                 Err(error) => {
                     tracing::error!(%error, "cannot write a publication");
-                    Err(NotPersisted)
+                    Err(NotPersisted::Unavailable)
                 }
             }
         })

@@ -123,7 +123,7 @@ pub(super) fn publish(error: &PublishError) -> MethodError {
         }
         PublishError::NotPortable(_) => MethodError::invalid([error]),
         PublishError::Tags => MethodError::invalid([format!("/tags: {error}")]),
-        PublishError::NotPersisted(_) => ErrorCode::StoreUnavailable.into(),
+        PublishError::NotPersisted(cause) => cause.code().into(),
         PublishError::NotReplicated => ErrorCode::RequestInterrupted.into(),
         PublishError::Stopped => ErrorCode::ServerDraining.into(),
     }

@@ -23,6 +23,7 @@ use super::publish::{PublishRequest, Sender};
 use super::publish_error::PublishError;
 use super::topic::Topic;
 use base::StarlingId;
+use protocol::ErrorCode;
 use protocol::{Codec, Payload};
 
 /// Stores durable histories; implemented over the key-value store in `methods/topics`. Every
@@ -52,8 +53,28 @@ pub struct StoredHistory {
 
 /// The publication was not persisted; the implementation has logged the cause.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Error)]
-#[error("the history of the topic cannot be written at the moment")]
-pub struct NotPersisted;
+pub enum NotPersisted {
+    /// The store takes no writes now.
+    #[error("the history of the topic cannot be written at the moment")]
+    Unavailable,
+    /// The store has no room for it.
+    #[error("the store is full (store.data_bytes_max)")]
+    Full,
+    /// The leader of a cluster has changed meanwhile. The next one may have the publication.
+    #[error("it is unknown whether the publication was written")]
+    OutcomeUnknown,
+}
+
+impl NotPersisted {
+    /// The error code for a client.
+    pub fn code(self) -> ErrorCode {
+        match self {
+            Self::Unavailable => ErrorCode::StoreUnavailable,
+            Self::Full => ErrorCode::QuotaExceeded,
+            Self::OutcomeUnknown => ErrorCode::RequestInterrupted,
+        }
+    }
+}
 
 /// A publication as it is stored.
 #[derive(Clone, Debug)]
@@ -149,7 +170,7 @@ impl Hub {
         receipt: oneshot::Sender<usize>,
     ) -> Result<(Position, PendingPublish), PublishError> {
         let namespace = self.require_namespace(&request.topic)?;
-        let histories = self.0.deps.histories.as_ref().ok_or(NotPersisted)?;
+        let histories = self.0.deps.histories.as_ref().ok_or(NotPersisted::Unavailable)?;
         let number = self.0.last_publish_id.fetch_add(1, Ordering::Relaxed) & u64::from(u32::MAX);
         let id = u64::from(self.0.epoch) << 32 | number;
         let entry = self.entry(&request, Some(id));
@@ -168,12 +189,14 @@ impl Hub {
         Ok((Position { epoch: namespace.epoch(), offset }, asked))
     }
 
-    /// Delivers a publication that the store has persisted. Called once for each, in order.
-    pub fn deliver_persisted(&self, name: &str, offset: u64, line: &[u8]) {
+    /// Delivers a publication that the store has persisted. Called once for each, in order. Waits
+    /// while too many are on their way (backpressure): a commit does not wait for its subscribers.
+    pub async fn deliver_persisted(&self, name: &str, offset: u64, line: &[u8]) {
         let Some(entry) = PublicationRecord::read(line) else {
             return tracing::error!(topic = name, offset, "a stored publication cannot be decoded");
         };
-        let fanout = self.fanout_for_publisher(entry.id);
+        let permit = Arc::clone(&self.0.persisted_in_flight).acquire_owned().await.ok();
+        let fanout = self.fanout_for_publisher(entry.id, permit);
         if let Some(topic) = self.0.table.get(name) {
             self.publish_persisted(&topic, offset, entry.clone(), &fanout);
         }
@@ -201,7 +224,7 @@ impl Hub {
             let last = topic.state.lock().history.offset();
             for (offset, line) in histories.load(&topic.name, last).entries {
                 let Some(entry) = PublicationRecord::read(&line) else { continue };
-                let fanout = self.fanout_for_publisher(entry.id);
+                let fanout = self.fanout_for_publisher(entry.id, None);
                 self.publish_persisted(&topic, offset, entry, &fanout);
             }
         }

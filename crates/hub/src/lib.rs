@@ -115,6 +115,8 @@ struct Inner {
     tasks_changed: Notify,
     /// Publications whose fan-out is running; bounds the queues of the shards.
     in_flight: Arc<Semaphore>,
+    /// The same for persisted ones. Their publishers may hold all of `in_flight` meanwhile.
+    persisted_in_flight: Arc<Semaphore>,
     /// Distinguishes topics of this process from those of an earlier one.
     epoch: u32,
     /// Global sequence number: orders publications of all topics.
@@ -141,6 +143,7 @@ impl Hub {
             tasks: Mutex::new(Tasks::new()),
             tasks_changed: Notify::new(),
             in_flight: Arc::new(Semaphore::new(options.in_flight_max)),
+            persisted_in_flight: Arc::new(Semaphore::new(options.in_flight_max)),
             epoch,
             sequence: AtomicU64::new(0),
             history_bytes: AtomicU64::new(0),

@@ -99,6 +99,7 @@ impl Hub {
         self.0.closed.store(true, Ordering::SeqCst);
         self.0.tasks_changed.notify_one();
         self.0.in_flight.close();
+        self.0.persisted_in_flight.close();
         self.0.changes.close();
         self.0.shards.read().iter().for_each(|shard| shard.close());
         self.0.pending_publishes.lock().clear();

@@ -212,9 +212,13 @@ impl Hub {
 
     /// Starts the fan-out of a persisted publication. On completion its publisher, if it still
     /// waits, gets the count.
-    pub(super) fn fanout_for_publisher(&self, id: Option<u64>) -> Arc<Fanout> {
+    pub(super) fn fanout_for_publisher(
+        &self,
+        id: Option<u64>,
+        permit: Option<OwnedSemaphorePermit>,
+    ) -> Arc<Fanout> {
         let receipt = id.and_then(|id| self.0.pending_publishes.lock().remove(&id));
-        self.fanout(FanoutCompletion { receipt, _permit: None })
+        self.fanout(FanoutCompletion { receipt, _permit: permit })
     }
 
     /// Publishes a persisted publication at its stored offset, unless the topic has it already.

@@ -126,7 +126,7 @@ pub(crate) fn publish(
             Ok(published) => {
                 Ok(PublishResult { position: published.position.to_string(), delivered: published.delivered })
             }
-            Err(PublishError::NotPersisted(_)) => Err(ErrorCode::StoreUnavailable.into()),
+            Err(PublishError::NotPersisted(cause)) => Err(cause.code().into()),
             Err(PublishError::NotReplicated) => Err(ErrorCode::RequestInterrupted.into()),
             Err(PublishError::Stopped) => Err(ErrorCode::ServerDraining.into()),
             // An error of the application, not of the caller.

@@ -70,7 +70,7 @@ impl AuditLog {
 
     /// Deletes the oldest segment if it has expired.
     async fn delete_expired(&self) -> io::Result<bool> {
-        let (head, version) = AuditHead::of(&self.view());
+        let (head, _) = AuditHead::of(&self.view());
         let (oldest, segments, keep_ms) = (head.oldest(), self.segments(), self.keep_ms());
         let old = self.store().now_ms().checked_sub(keep_ms).filter(|_| keep_ms > 0);
         let end = head.first;
@@ -89,7 +89,11 @@ impl AuditLog {
         });
         let Some(first) = found.await? else { return Ok(false) };
         let _guard = self.write_lock().await;
-        let segments = self.segments();
+        // Records may have been appended meanwhile.
+        let (segments, (head, version)) = (self.segments(), AuditHead::of(&self.view()));
+        if head.oldest() != oldest {
+            return Ok(false);
+        }
         // The head is written first: a segment that is missing without that was removed by someone
         // else.
         let done = self.replace(&AuditHead { oldest: first.last + 1, ..head }, version, Vec::new()).await?;

@@ -136,6 +136,10 @@ async fn segments_go_for_their_age_alone() {
     let (page, next) = audit.page(None, 100, |_| true);
     assert_eq!((page.len(), next), (35, None));
     clock.advance_ms(86_400_000);
+    let caller = AuditCaller::cli();
+    let (deleted, _) =
+        tokio::join!(audit.seal_or_delete(), audit.record(&caller, AuditEntry::done("x", "45")));
+    assert!(deleted.unwrap(), "also while a record is appended");
     while audit.seal_or_delete().await.unwrap() {}
     assert_eq!(audit.verify().unwrap().first, 31, "the ring stays");
 }

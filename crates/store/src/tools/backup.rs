@@ -5,7 +5,7 @@
 //! server. If a file disappears meanwhile, a newer snapshot has replaced it, and the copy starts
 //! again.
 
-use std::fs::{self, File};
+use std::fs;
 use std::io;
 use std::path::Path;
 use std::thread;
@@ -18,7 +18,7 @@ use super::super::error::OpenError;
 use super::super::manifest::{self, ManifestError, StoreManifest};
 use super::super::state::View;
 use super::super::{Store, archive, log, snapshot};
-use super::files::{clear, copy, files_of, hash, length, make_empty};
+use super::files::{clear, copy, copy_opened, files_of, hash, length, make_empty, open};
 use super::node::copy_node;
 use super::objects::{copy_objects, hold};
 use super::{ToolError, check, name, recover, state};
@@ -213,15 +213,16 @@ fn copy_store(from: &Path, to: &Path, known: u64) -> Result<(), ToolError> {
     let base = manifest.snapshots.first().copied().unwrap_or(0);
     let needed = manifest.segments.iter().rposition(|first| *first <= base + 1).unwrap_or(0);
     manifest.segments.drain(..needed);
+    // All are opened first: under steady writes, the server would delete them during the copy.
+    let mut files = Vec::new();
     if let Some(revision) = manifest.snapshots.first() {
-        let path = snapshot::path(from, *revision);
-        copy(&path, &snapshot::path(to, *revision), u64::MAX)?;
+        files.push((open(&snapshot::path(from, *revision))?, snapshot::path(to, *revision), u64::MAX));
     }
     for first in &manifest.segments {
         let path = log::segment_path(from, *first);
-        let whole = whole_bytes(&path)?;
-        copy(&path, &log::segment_path(to, *first), whole)?;
+        files.push((open(&path)?, log::segment_path(to, *first), whole_bytes(&path)?));
     }
+    files.into_iter().try_for_each(|(file, target, bytes)| copy_opened(file, &target, bytes))?;
     copy_beside(from, to)?;
     manifest.clean = true;
     manifest.write(&RealDisk, to).map_err(ToolError::io(to, "written to"))
@@ -240,7 +241,7 @@ fn copy_beside(from: &Path, to: &Path) -> Result<(), ToolError> {
 fn whole_bytes(path: &Path) -> Result<u64, ToolError> {
     let mut tried = 0;
     loop {
-        let file = File::open(path).map_err(ToolError::io(path, "opened"))?;
+        let file = open(path)?;
         let scan = log::scan(file, |_| {}).map_err(ToolError::io(path, "read"))?;
         match scan.damage {
             // An incomplete record may be complete by now; damage stays.

@@ -33,7 +33,16 @@ pub(super) fn files_of(directory: &Path) -> Result<Vec<PathBuf>, ToolError> {
 
 /// Copies the first `bytes` of a file and flushes the copy to disk.
 pub(super) fn copy(from: &Path, to: &Path, bytes: u64) -> Result<(), ToolError> {
-    let source = File::open(from).map_err(ToolError::io(from, "opened"))?;
+    copy_opened(open(from)?, to, bytes)
+}
+
+/// Opens a file, which stays readable then although the server deletes it.
+pub(super) fn open(path: &Path) -> Result<File, ToolError> {
+    File::open(path).map_err(ToolError::io(path, "opened"))
+}
+
+/// As [`copy`], for a file that is open.
+pub(super) fn copy_opened(source: File, to: &Path, bytes: u64) -> Result<(), ToolError> {
     let mut target =
         private::options().write(true).create_new(true).open(to).map_err(ToolError::io(to, "created"))?;
     let mut limited = io::Read::take(source, bytes);
@@ -46,7 +55,7 @@ pub(super) fn length(path: &Path) -> Result<u64, ToolError> {
 
 pub(super) fn hash(path: &Path) -> Result<String, ToolError> {
     let mut hasher = blake3::Hasher::new();
-    let mut file = File::open(path).map_err(ToolError::io(path, "opened"))?;
+    let mut file = open(path)?;
     hasher.update_reader(&mut file).map_err(ToolError::io(path, "read"))?;
     Ok(hasher.finalize().to_hex().to_string())
 }

@@ -10,7 +10,7 @@ use super::super::manifest::{self, StoreManifest};
 use super::super::replicated::{LogContent, LogPayload, ReplicaManifest};
 use super::super::{log, snapshot};
 use super::ToolError;
-use super::files::copy;
+use super::files::{copy_opened, open};
 
 /// Copies the files of a node, which may be running. `known` is a revision up to which the log is
 /// committed: the files say so a moment later. Returns whether the directory is that of a node.
@@ -27,12 +27,14 @@ pub(super) fn copy_node(from: &Path, to: &Path, known: u64) -> Result<bool, Tool
     let next = base.unwrap_or(0) + 1;
     let mut copied = StoreManifest::new(0);
     (copied.segments, copied.clean, copied.anew) = (vec![next], true, true);
-    if let Some(revision) = base {
-        copy(&snapshot::path(from, revision), &snapshot::path(to, revision), u64::MAX)?;
+    let opened = base.map(|revision| open(&snapshot::path(from, revision))).transpose()?;
+    let after = snapshot.map_or(0, |record| record.at.index + 1);
+    // Before the snapshot is copied: under steady writes, the log would be purged by then.
+    let segment = records_after(from, after, (next, known))?;
+    if let Some((revision, file)) = base.zip(opened) {
+        copy_opened(file, &snapshot::path(to, revision), u64::MAX)?;
         copied.snapshots = vec![revision];
     }
-    let after = snapshot.map_or(0, |record| record.at.index + 1);
-    let segment = records_after(from, after, (next, known))?;
     let path = log::segment_path(to, next);
     disk::replace(&RealDisk, &path, &segment).map_err(ToolError::io(&path, "written"))?;
     copied.write(&RealDisk, to).map_err(ToolError::io(to, "written to")).map(|()| true)

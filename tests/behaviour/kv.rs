@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 use std::time::Duration;
 
-use helios::base::ByteSize;
+use helios::base::{ByteSize, DurationOption};
 use helios::client::{Client, ClientError, ClientOptions, Received, Resume, TokenPlacement};
 use helios::dispatch::Starling;
 use helios::testing::TestServer;
@@ -195,6 +195,38 @@ async fn changes(peer: &mut Client) -> Value {
         }
         other => panic!("{other:?}"),
     }
+}
+
+#[tokio::test]
+async fn a_watch_resumes_with_more_than_its_outbox_takes_at_once() {
+    let server =
+        TestServer::start_with(|config| config.connections.outbox_bytes_max = ByteSize::kib(64), |it| it);
+    let mut writer = server.peer().await;
+    let position = ask(&mut writer, "kv:watch", json!({"prefix": "other:"})).await["position"].clone();
+    for number in 0..100 {
+        ask(&mut writer, "kv:set", json!({"key": number.to_string(), "value": "x".repeat(16_000)})).await;
+    }
+    let mut watcher = server.peer().await;
+    ask(&mut watcher, "kv:watch", json!({"from": position})).await;
+    for number in 0..100 {
+        assert_eq!(changes(&mut watcher).await["changes"][0]["key"], number.to_string());
+    }
+}
+
+#[tokio::test]
+async fn a_watch_that_resumes_does_not_wait_for_ever_for_a_client_that_reads_nothing() {
+    let server = TestServer::start_with(
+        |config| config.connections.close_timeout = DurationOption::millis(100),
+        |it| it,
+    );
+    let mut writer = server.peer().await;
+    let position = ask(&mut writer, "kv:watch", json!({"prefix": "other:"})).await["position"].clone();
+    for _ in 0..150 {
+        ask(&mut writer, "kv:set", json!({"key": "a", "value": "x".repeat(100_000)})).await;
+    }
+    let mut watcher = server.peer().await;
+    ask(&mut watcher, "kv:watch", json!({"from": position})).await;
+    until("it is closed", || server.starlings().count() == 1).await;
 }
 
 #[tokio::test]

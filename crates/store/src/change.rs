@@ -65,7 +65,7 @@ impl Change {
     }
 
     /// Returns its approximate size in memory.
-    pub(super) fn bytes(&self) -> usize {
+    pub fn bytes(&self) -> usize {
         let value = match self {
             Self::Put { value, .. } | Self::Emit { data: value, .. } => value.len(),
             _ => 0,

@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
+use futures_util::FutureExt;
 use serde::Serialize;
 use serde_json::json;
 use tokio::sync::Mutex;
@@ -19,11 +20,14 @@ use crate::api::{Ended, KvUnwatchParams, KvWatch, KvWatchParams};
 use base::TimeSlice;
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError, SendError, Starling};
-use store::{Key, StorePosition, Watch, WatchError, WatchEvent};
+use store::{Change, Key, StorePosition, Watch, WatchError, WatchEvent};
 
 /// How often a watch without changes reports its position, so that the client can resume from
 /// there.
 const PROGRESS: Duration = Duration::from_secs(10);
+
+/// How long a watch that is behind waits for its client.
+const CATCH_UP_MAX: Duration = Duration::from_secs(10);
 
 /// The size of its waiting commits from which a watch takes turns with others.
 const LARGE_BYTES: usize = 64 * 1024;
@@ -147,9 +151,12 @@ async fn send_changes(
     number: u64,
     only: Option<&Key>,
 ) -> Option<&'static str> {
-    let mut reported = Instant::now();
+    let (mut reported, mut behind_since) = (Instant::now(), None);
     loop {
         let next = next_event(watch, starling).await;
+        if let Ok(event) = &next {
+            pace(watch, starling, event, &mut behind_since).await;
+        }
         // The caller may have lost the permission since the watch began.
         let principal = starling.principal();
         if !deps.may(&principal, READ) {
@@ -176,6 +183,21 @@ async fn send_changes(
                 return None;
             }
         }
+    }
+}
+
+/// Waits for room in the outbox while further commits wait, as after a resume. They stay in memory
+/// meanwhile, so a client that takes too long is treated as any slow consumer.
+async fn pace(watch: &Watch, starling: &Starling, event: &WatchEvent, behind_since: &mut Option<Instant>) {
+    if watch.wait_for_backlog().now_or_never().is_none() {
+        *behind_since = None;
+        return;
+    }
+    let left = CATCH_UP_MAX.saturating_sub(behind_since.get_or_insert_with(Instant::now).elapsed());
+    if !left.is_zero() {
+        // Encoded, the changes may be twice as long.
+        let bytes = 2 * event.changes.iter().map(Change::bytes).sum::<usize>();
+        let _ = tokio::time::timeout(left, starling.wait_for_room(bytes)).await;
     }
 }
 

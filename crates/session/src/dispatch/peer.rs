@@ -117,6 +117,8 @@ pub trait SessionPeer: Send + Sync {
     fn state_token(&self, request: TokenRequest) -> BoxFuture<Result<IssuedToken, MethodError>>;
     /// Returns whether a socket is connected.
     fn is_connected(&self) -> bool;
+    /// Returns whether the socket, if there is one, has room to spare for so many bytes.
+    fn has_spare_room(&self, bytes: usize) -> bool;
     /// Returns a receiver of the connection state and its changes.
     fn presence(&self) -> watch::Receiver<bool>;
     /// Requests a heartbeat and waits until the peer has answered it.

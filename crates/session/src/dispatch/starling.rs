@@ -196,7 +196,7 @@ impl Starling {
     }
 
     /// Waits until all state so far is on disk. Returns `false` if the session has no token, so
-    /// that it is not persisted, or the store is not writable.
+    /// that it is not persisted, or the store is not writable or has no room for its values.
     pub async fn saved(&self) -> bool {
         match self.0.session() {
             Some(session) => session.saved().await,
@@ -234,7 +234,7 @@ impl Starling {
         }
     }
 
-    /// Ends the session and closes its connection.
+    /// Ends the session and closes its connection. Its messages that have not begun are dropped.
     pub fn close(&self, code: CloseCode, reason: &'static str) {
         if let Some(session) = self.0.session() {
             session.close(code, reason);
@@ -244,6 +244,15 @@ impl Starling {
     /// Returns whether a socket is connected.
     pub fn is_connected(&self) -> bool {
         self.0.session().is_some_and(SessionPeer::is_connected)
+    }
+
+    /// Backpressure for a stream of notifications, which would close a client that reads slowly:
+    /// waits until there is room for one of about `bytes`, for 10 seconds at most.
+    pub async fn wait_for_room(&self, bytes: usize) {
+        let has_room = || self.0.session().is_none_or(|session| session.has_spare_room(bytes));
+        if !has_room() {
+            crate::wait_for_room(has_room).await;
+        }
     }
 
     /// Returns a receiver of the connection state and its changes.

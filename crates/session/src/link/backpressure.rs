@@ -31,6 +31,11 @@ impl Link {
         self.send(opcode, payload)
     }
 
+    /// Whether a message of `length` bytes leaves half of the outbox to others.
+    pub(crate) fn has_spare_room(&self, length: usize) -> bool {
+        self.has_room(length.saturating_add(self.outbox_bytes_max / 2))
+    }
+
     /// Whether the outbox has room for a message of `length` bytes, or the connection is closing.
     pub fn has_room(&self, length: usize) -> bool {
         let state = self.state.lock();

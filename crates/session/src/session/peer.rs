@@ -127,6 +127,10 @@ impl SessionPeer for Session {
         self.state.lock().is_connected()
     }
 
+    fn has_spare_room(&self, bytes: usize) -> bool {
+        self.link().is_none_or(|link| link.has_spare_room(bytes))
+    }
+
     fn presence(&self) -> watch::Receiver<bool> {
         // Every change of the connection is made under this lock.
         let state = self.state.lock();

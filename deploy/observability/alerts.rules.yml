@@ -83,6 +83,15 @@ groups:
           summary: "The disk of {{ $labels.instance }} will be full within a day"
           runbook: "Make room, or enlarge the disk. Without space the store refuses writes, and loses nothing."
 
+      - alert: HeliosStoreFillsUp
+        expr: atlas_store_usage_ratio > 0.9
+        for: 10m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "The store of {{ $labels.instance }} has {{ $value | humanizePercentage }} of its limit"
+          runbook: "Delete keys, jobs or universes, or raise store.data_bytes_max. A full store refuses what makes it grow."
+
       - alert: HeliosFlushesAreSlow
         expr: >-
           histogram_quantile(0.99, sum by (job, instance, le) (rate(atlas_fsync_duration_seconds_bucket[5m]))) > 0.1

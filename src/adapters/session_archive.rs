@@ -24,15 +24,15 @@ use session::{
     JournalEntry, SessionChange, SessionRecord, SessionStorage, SessionStorageError, StoredContents,
 };
 use store::{
-    AtomicCommit, Command, CommitOutcome, Condition, Expiry, Key, Store, StoreEntry, StoreWork, Value, View,
-    WorkResult,
+    AtomicCommit, Command, CommitOutcome, Condition, Expiry, Headroom, Key, Store, StoreEntry, StoreError,
+    StoreWork, Value, View, WorkResult,
 };
 
 /// A session archive in the key-value store.
 #[derive(Clone, Debug)]
 pub(crate) struct SessionArchive(Store);
 
-/// The maximum number and size of commands in one commit.
+/// The number and size of commands from which a commit takes no further session.
 const COMMANDS_MAX: usize = 4_000;
 const BYTES_MAX: usize = 8 << 20;
 
@@ -48,89 +48,97 @@ impl SessionArchive {
         Self(store.clone())
     }
 
-    /// Writes commands in commits of limited size.
-    async fn commit(&self, commands: Vec<Command>) -> Result<(), SessionStorageError> {
-        let mut written = Ok(());
-        let mut rest = commands.into_iter().peekable();
+    /// Stores `entries` in commits of limited size. Returns the refused entries.
+    async fn commit(
+        &self,
+        writes: Vec<IndexedWrite>,
+        entries: &[JournalEntry],
+    ) -> Result<Vec<usize>, StoreError> {
+        let mut refused = Vec::new();
+        let mut rest = writes.into_iter().peekable();
         while rest.peek().is_some() {
-            let mut bytes = 0;
-            let mut part = Vec::new();
-            while part.len() < COMMANDS_MAX && bytes < BYTES_MAX {
-                let Some(command) = rest.next() else { break };
-                if let Command::Set { value, .. } = &command {
-                    bytes += value.len();
-                }
-                part.push(command);
+            let (mut bytes, mut part) = (0, Vec::<IndexedWrite>::new());
+            while let Some((index, write)) = rest.next_if(|next| {
+                let has_room = part.len() < COMMANDS_MAX && bytes < BYTES_MAX;
+                has_room || part.last().is_some_and(|last| entries[last.0].is_atomic_with(&entries[next.0]))
+            }) {
+                bytes += write.1.as_ref().map_or(0, |(value, _)| value.len());
+                part.push((index, write));
             }
-            match self.commit_part(part).await {
-                Err(SessionStorageError::Unavailable) => return Err(SessionStorageError::Unavailable),
-                Err(refused) => written = Err(refused),
-                Ok(()) => {}
+            if !matches!(self.0.commit(commit_of(&part)).await?, CommitOutcome::Done { .. }) {
+                refused.extend(self.commit_separately(&part, entries).await?);
             }
         }
-        written
+        Ok(refused)
     }
 
-    /// Writes one commit. If the store rejects it because of a single command, the others are
-    /// executed one by one.
-    async fn commit_part(&self, commands: Vec<Command>) -> Result<(), SessionStorageError> {
-        let again: Vec<Command> = commands.iter().filter_map(copy_command).collect();
-        match self.0.commit(AtomicCommit { checks: Vec::new(), commands, keep_going: false }).await {
-            Ok(CommitOutcome::Done { .. }) => return Ok(()),
-            Ok(_) => {}
-            Err(error) => {
-                tracing::error!(%error, "cannot save the changes of sessions");
-                return Err(SessionStorageError::Unavailable);
-            }
-        }
-        let mut written = Ok(());
-        for done in self
-            .0
-            .run_all(again.into_iter().map(StoreWork::One).collect())
-            .await
-            .map_err(|_| SessionStorageError::Unavailable)?
-        {
+    /// Writes the change of each session in a commit of its own, after the store has refused them
+    /// together. Returns the refused entries.
+    async fn commit_separately(
+        &self,
+        writes: &[IndexedWrite],
+        entries: &[JournalEntry],
+    ) -> Result<Vec<usize>, StoreError> {
+        let groups = || writes.chunk_by(|(a, _), (b, _)| entries[*a].is_atomic_with(&entries[*b]));
+        let work = groups().map(|group| StoreWork::Commit(commit_of(group))).collect();
+        let mut refused = Vec::new();
+        for (done, group) in self.0.run_all(work).await?.into_iter().zip(groups()) {
             match done {
-                WorkResult::One(Ok(_)) | WorkResult::Commit(_) => {}
-                WorkResult::One(Err(refusal)) => {
-                    tracing::error!(%refusal, "the store rejected a change of a session");
-                    written = Err(SessionStorageError::Refused);
+                WorkResult::Commit(CommitOutcome::Refused { refusal, .. }) => {
+                    let session = entries[group[0].0].session;
+                    tracing::error!(%refusal, %session, "the store rejected a change of a session");
+                    refused.extend(group.iter().map(|(index, _)| *index));
                 }
-                WorkResult::Failed(_) => return Err(SessionStorageError::Unavailable),
+                WorkResult::Failed(error) => return Err(error),
+                WorkResult::Commit(_) | WorkResult::One(_) => {}
             }
         }
-        written
+        Ok(refused)
     }
 }
 
-/// Copies a command. The archive uses only these two kinds.
-fn copy_command(command: &Command) -> Option<Command> {
-    match command {
-        Command::Set { key, value, condition, expiry } => Some(Command::Set {
-            key: Arc::clone(key),
-            value: value.clone(),
-            condition: *condition,
-            expiry: *expiry,
-        }),
-        Command::Delete { key, condition } => {
-            Some(Command::Delete { key: Arc::clone(key), condition: *condition })
+/// A key, and its new value or its deletion. Unlike a command, it can be executed again.
+struct KeyWrite(Key, Option<(Value, Expiry)>);
+
+/// A write, with the index of the journal entry that it belongs to.
+type IndexedWrite = (usize, KeyWrite);
+
+impl KeyWrite {
+    fn command(&self) -> Command {
+        let key = Arc::clone(&self.0);
+        match self.1.clone() {
+            Some((value, expiry)) => Command::Set { key, value, condition: Condition::Always, expiry },
+            None => Command::delete(key),
         }
-        _ => None,
+    }
+}
+
+fn commit_of(writes: &[IndexedWrite]) -> AtomicCommit {
+    AtomicCommit {
+        commands: writes.iter().map(|(_, write)| write.command()).collect(),
+        ..AtomicCommit::default()
     }
 }
 
 impl SessionStorage for SessionArchive {
-    fn write(&self, notes: Arc<[JournalEntry]>) -> BoxFuture<Result<(), SessionStorageError>> {
+    fn write(&self, entries: Arc<[JournalEntry]>) -> BoxFuture<Result<Vec<usize>, SessionStorageError>> {
         let archive = self.clone();
         Box::pin(async move {
-            let view = archive.0.view();
-            let mut commands = Vec::new();
-            for note in &*notes {
-                command(&view, note, &mut commands);
+            let (view, mut writes, mut of_entry) = (archive.0.view(), Vec::new(), Vec::new());
+            for (index, entry) in entries.iter().enumerate() {
+                add_writes(&view, entry, &mut of_entry);
+                writes.extend(of_entry.drain(..).map(|write| (index, write)));
             }
             drop(view);
-            archive.commit(commands).await
+            archive.commit(writes, &entries).await.map_err(|error| {
+                tracing::error!(%error, "cannot save the changes of sessions");
+                SessionStorageError::Unavailable
+            })
         })
+    }
+
+    fn has_room(&self) -> bool {
+        self.0.check_headroom(Headroom::Sessions).is_ok()
     }
 
     fn sessions(&self) -> Vec<(StarlingId, SessionRecord)> {
@@ -195,13 +203,13 @@ impl SessionStorage for SessionArchive {
     }
 
     fn write_uptime(&self, uptime_ms: Option<u64>) -> BoxFuture<Result<(), SessionStorageError>> {
-        let command = match uptime_ms {
+        let write = match uptime_ms {
             Some(ms) => set(UPTIME.into(), Value::json(ms.to_string().into_bytes()), Expiry::Never),
             None => delete(UPTIME.into()),
         };
         let store = self.0.clone();
         Box::pin(async move {
-            let done = store.run(command).await.map_err(|_| SessionStorageError::Unavailable)?;
+            let done = store.run(write.command()).await.map_err(|_| SessionStorageError::Unavailable)?;
             done.map(drop).map_err(|_| SessionStorageError::Refused)
         })
     }
@@ -242,16 +250,16 @@ fn call(id: StarlingId, request: RequestId) -> Key {
     format!("{}{id}:{request}", PARTS[1]).into_bytes().into()
 }
 
-fn set(key: Key, value: Value, expiry: Expiry) -> Command {
-    Command::Set { key, value, condition: Condition::Always, expiry }
+fn set(key: Key, value: Value, expiry: Expiry) -> KeyWrite {
+    KeyWrite(key, Some((value, expiry)))
 }
 
-fn delete(key: Key) -> Command {
-    Command::Delete { key, condition: Condition::Always }
+fn delete(key: Key) -> KeyWrite {
+    KeyWrite(key, None)
 }
 
 /// Sets the value of a name, or deletes it.
-fn set_or_delete(part: &str, id: StarlingId, name: &str, json: Option<String>) -> Command {
+fn set_or_delete(part: &str, id: StarlingId, name: &str, json: Option<String>) -> KeyWrite {
     let key: Key = format!("{part}{id}:{name}").into_bytes().into();
     match json {
         Some(text) => set(key, Value::json(text.into_bytes()), Expiry::Never),
@@ -259,8 +267,8 @@ fn set_or_delete(part: &str, id: StarlingId, name: &str, json: Option<String>) -
     }
 }
 
-/// Appends the commands that store a change of a session.
-fn command(view: &View, note: &JournalEntry, to: &mut Vec<Command>) {
+/// Appends the writes that store a change of a session.
+fn add_writes(view: &View, note: &JournalEntry, to: &mut Vec<KeyWrite>) {
     let id = note.session;
     match &note.change {
         SessionChange::Session(session) => match serde_json::to_vec(session) {

@@ -125,6 +125,9 @@ async fn open_accounts(
                     "cannot look up the administrator: continuing with the existing accounts"
                 );
             }
+            Err(error @ AccountError::Limit(_)) => {
+                tracing::error!(%error, "cannot create the administrator: continuing with the existing accounts");
+            }
             Err(error) => return Err(OpenAccountsError::Admin(error).into()),
         }
     }

@@ -179,7 +179,10 @@ fn server(url: &str, is_own: bool) -> Finding {
     let (own, version) = (env!("CARGO_PKG_VERSION"), health["version"].as_str().unwrap_or("unknown"));
     let text = format!("{} at {url}, version {version}", health["status"].as_str().unwrap_or("unknown"));
     match (version == own, health["status"] == "healthy") {
-        (_, false) => error(CHECK, text),
+        (_, false) => match health["components"]["store"]["reason"].as_str() {
+            Some(reason) => error(CHECK, format!("{text}: {reason}")),
+            None => error(CHECK, text),
+        },
         (false, _) => warning(CHECK, format!("{text}; this program has {own}")),
         (true, true) => ok(CHECK, text),
     }

@@ -25,6 +25,7 @@ pub(super) fn store(error: &StoreError) -> MethodError {
         // Nothing was done: another node, or this one in a moment, can do it.
         StoreError::NotLeader { .. } => ErrorCode::StoreUnavailable.into(),
         StoreError::OutcomeUnknown => ErrorCode::RequestInterrupted.into(),
+        StoreError::Refused(cause) => refusal("/", cause),
     }
 }
 

@@ -51,6 +51,7 @@ mod console;
 mod drain;
 mod embedding;
 mod framing;
+mod full_store;
 mod golden_data;
 mod hooks;
 mod http;

@@ -275,6 +275,7 @@ async fn every_metric_of_the_store_moves() {
         "atlas_snapshot_duration_seconds_count",
         "atlas_store_keys",
         "atlas_store_bytes",
+        "atlas_store_usage_ratio",
         r#"atlas_commands_total{cmd="get",result="ok"}"#,
         r#"atlas_commands_total{cmd="get",result="error"}"#,
         r#"atlas_command_duration_seconds_count{cmd="get"}"#,

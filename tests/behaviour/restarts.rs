@@ -57,7 +57,7 @@ impl Server {
     }
 
     /// As an operator does it.
-    async fn stop(mut self) {
+    pub(crate) async fn stop(mut self) {
         let pid = self.child.id().to_string();
         assert!(Command::new("kill").args(["-TERM", &pid]).status().unwrap().success());
         while self.child.try_wait().unwrap().is_none() {

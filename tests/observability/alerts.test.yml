@@ -79,6 +79,14 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'atlas_store_usage_ratio{job="helios",instance="a"}', values: '0.95x20'}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="HeliosStoreFillsUp",alertstate="firing"})
+        eval_time: 15m
+        exp_samples: [{labels: "{}", value: 1}]
+
+  - interval: 1m
+    input_series:
       - {series: 'atlas_fsync_duration_seconds_bucket{job="helios",instance="a",le="0.1"}', values: '0x20'}
       - {series: 'atlas_fsync_duration_seconds_bucket{job="helios",instance="a",le="0.5"}', values: '0+100x20'}
       - {series: 'atlas_fsync_duration_seconds_bucket{job="helios",instance="a",le="+Inf"}', values: '0+100x20'}

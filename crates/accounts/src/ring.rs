@@ -55,8 +55,10 @@ impl KeyRing {
         let keys = Arc::new(ArcSwap::from_pointee(keys.behind(&shared)));
         let (options, clock) = (options.clone(), store.clock().clone());
         let ring = Self { store: store.clone(), keys, options, shared, clock };
-        if ring.is_due() {
+        if ring.keys.load().signing().is_none() {
             ring.rotate().await?;
+        } else {
+            ring.rotate_if_due().await;
         }
         Ok(ring)
     }

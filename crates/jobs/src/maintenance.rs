@@ -62,6 +62,7 @@ impl JobQueue {
                         // cannot be written.
                         batch = (batch / 2).max(1);
                         wait = PAUSE;
+                        self.enforce_retention().await;
                     }
                 }
             }
@@ -73,6 +74,16 @@ impl JobQueue {
                 () = self.store().ended() => return,
             }
         }
+    }
+
+    /// Deletes the oldest completed jobs in a commit of their own, which a full store accepts.
+    async fn enforce_retention(&self) {
+        let deleted = self.transact(|step| {
+            step.forget_beyond(&mut { tick::BATCH });
+            Ok(())
+        });
+        // If the store takes no writes at all, that is logged already.
+        let _ = deleted.await;
     }
 
     /// Plans schedules again if their next run was planned by a clock that was ahead.

@@ -45,7 +45,7 @@ impl JobStep<'_> {
     }
 
     /// Deletes the oldest completed jobs of each type that has too many.
-    fn forget_beyond(&mut self, left: &mut usize) {
+    pub(super) fn forget_beyond(&mut self, left: &mut usize) {
         let (family, most) = (keys::DONE, self.options.retention_max);
         for kind in self.heads.types_beyond(self.view, most) {
             let beyond = self.count(family, &kind).saturating_sub(most).min(*left);

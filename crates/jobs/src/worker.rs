@@ -247,11 +247,11 @@ async fn attempt(
     };
     match settled {
         Ok(_) => {}
-        // The result cannot be stored, and a retry would return the same one.
         Err(error @ (QueueError::TooLarge { .. } | QueueError::Refused(_))) => {
-            // Declined means that a job among the effects was refused, which may succeed the next
-            // time.
-            let permanent = !matches!(error, QueueError::Refused(CommandError::Declined));
+            // A retry would return the same result, so it only helps if the queue (`Declined`) or
+            // the store was full.
+            let permanent =
+                !matches!(error, QueueError::Refused(CommandError::Declined | CommandError::Quota { .. }));
             let reported = queue.nack(id, token, Some(error.to_string()), permanent, None).await;
             reported
                 .err()

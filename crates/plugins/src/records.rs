@@ -44,11 +44,7 @@ impl PluginRecord {
     pub(crate) async fn write(&self, store: &Store, name: &str) -> Result<(), StoreError> {
         let value = Value::json(serde_json::to_vec(self).unwrap_or_default());
         let key = format!("{PREFIX}{name}").into_bytes();
-        store
-            .run(Command::set(key, value))
-            .await?
-            .map(drop)
-            .map_err(|error| StoreError::Broken(error.to_string()))
+        store.run(Command::set(key, value)).await?.map(drop).map_err(StoreError::Refused)
     }
 }
 

@@ -83,6 +83,7 @@ impl ResponseBuffer {
             // Many clients try again by themselves.
             StoreError::NotLeader { leader: None } => self.error(&format!("TRYAGAIN {error}")),
             StoreError::OutcomeUnknown => self.error(&format!("UNCERTAIN {error}")),
+            StoreError::Refused(refusal) => self.refusal(refusal),
             StoreError::Closed | StoreError::Snapshot(_) => self.error(&format!("ERR {error}")),
         }
     }

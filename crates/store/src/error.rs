@@ -5,6 +5,8 @@ use std::path::{Path, PathBuf};
 
 use thiserror::Error;
 
+use super::outcome::CommandError;
+
 /// Why the store could not execute a request.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum StoreError {
@@ -31,6 +33,9 @@ pub enum StoreError {
     /// may have been executed or not.
     #[error("the outcome is unknown: the request may have been executed; read before trying it again")]
     OutcomeUnknown,
+    /// The write exceeds a limit; nothing was done.
+    #[error(transparent)]
+    Refused(CommandError),
 }
 
 fn leader_text(leader: Option<&str>) -> String {

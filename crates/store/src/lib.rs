@@ -26,6 +26,7 @@ mod engine;
 mod error;
 mod events;
 mod explicit_sync;
+mod headroom;
 mod health;
 mod limits;
 mod log;
@@ -73,6 +74,7 @@ pub use change::{Change, ChangeList, CommitRecord};
 pub use command::{AtomicCommit, Check, Command, Condition, Expiry, StoreWork, WEIGHT_BYTES};
 pub use deps::StoreDeps;
 pub use error::{OpenError, StoreError};
+pub use headroom::Headroom;
 pub use health::Health;
 pub use metrics::AtlasMetrics;
 pub use objects::{CacheStats, ObjectStore, ObjectStoreError, ObjectStoreStats, ObjectTotals};
@@ -274,11 +276,6 @@ impl Store {
     /// Returns the clock that the store uses.
     pub fn clock(&self) -> &Clock {
         &self.0.shared.clock
-    }
-
-    /// Returns the bytes that are free on the disk of the data directory, if the system knows.
-    pub fn disk_free_bytes(&self) -> Option<u64> {
-        self.0.shared.disk.free_bytes(&self.0.options.data_dir)
     }
 
     /// Returns the metrics of the server.

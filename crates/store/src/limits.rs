@@ -1,7 +1,8 @@
 //! Size limits of keys, values, commits and the whole store.
 
+use super::Store;
 use super::command::Command;
-use super::objects::OBJECT_PREFIXES;
+use super::headroom::Headroom;
 use super::options::StoreOptions;
 use super::outcome::CommandError;
 use super::state::{StoreState, View};
@@ -29,11 +30,6 @@ const DATA_BYTES_UNKNOWN: usize = 4 << 30;
 
 /// Digits of the number at the end of an entry's key in a numbered list.
 const NUMBER_DIGITS: usize = 20;
-
-/// Accounts, roles and the audit log may exceed the limit of the whole store by an eighth: a client
-/// that fills it must not lock out those who can stop it. Nor may it cost a cluster the standby of
-/// its topics.
-const ADMINISTRATION: [&str; 4] = ["auth:", "rbac:", "audit:", "topic:standby"];
 
 impl StoreLimits {
     /// Checks the size of a commit, which becomes one log record and one piece of memory.
@@ -91,30 +87,49 @@ impl StoreLimits {
         let after = (before + grows).saturating_sub(existing.unwrap_or(0));
         let kept = !matches!(command, Command::Emit { .. });
         // Writes that shrink the data are allowed even above the limit.
-        let excess = after.saturating_sub(self.data_bytes);
-        if kept && excess > 0 && after > before && excess > self.headroom(key, existing.is_some()) {
-            return Err(CommandError::Quota { limit: self.data_bytes });
+        if kept && after > self.data_bytes && after > before {
+            return self.check_total(after, Headroom::of(key, existing.is_some()));
         }
         Ok(())
     }
 
-    /// By how much the write of a key may exceed the limit of the whole store. Objects get some
-    /// too: they must leave the log before garbage collection can make room. So do jobs that exist:
-    /// they grow before they are deleted.
-    fn headroom(&self, key: &[u8], exists: bool) -> usize {
-        let is_in = |families: &[&str]| families.iter().any(|family| key.starts_with(family.as_bytes()));
-        let moves_job = is_in(&["queue:"]) || (exists && is_in(&["job:"]));
-        match (is_in(&ADMINISTRATION), is_in(&OBJECT_PREFIXES) || moves_job) {
-            (true, _) => self.data_bytes / 8,
-            (_, true) => self.data_bytes / 16,
-            _ => 0,
-        }
-    }
-
     /// Checks that a store has room for so many more bytes, without any headroom.
     pub(super) fn check_room(&self, view: &View, bytes: usize) -> Result<(), CommandError> {
-        let after = view.bytes() + self.entry_bytes * view.len() + bytes;
-        if after > self.data_bytes { Err(CommandError::Quota { limit: self.data_bytes }) } else { Ok(()) }
+        self.check_total(self.counted(view) + bytes, Headroom::None)
+    }
+
+    fn check_total(&self, bytes: usize, headroom: Headroom) -> Result<(), CommandError> {
+        let fits = bytes.saturating_sub(self.data_bytes) <= headroom.bytes(self.data_bytes);
+        if fits { Ok(()) } else { Err(CommandError::Quota { limit: self.data_bytes }) }
+    }
+
+    fn counted(&self, view: &View) -> usize {
+        view.bytes() + self.entry_bytes * view.len()
+    }
+
+    pub(super) fn usage(&self, view: &View) -> f64 {
+        self.counted(view) as f64 / self.data_bytes as f64
+    }
+}
+
+impl Store {
+    /// Returns how full the store is: 1.0 at `data_bytes_max`.
+    pub fn usage(&self) -> f64 {
+        StoreLimits::of(self.options()).usage(&self.view())
+    }
+
+    /// Returns the bytes that are free on the disk of the data directory, if the system knows.
+    pub fn disk_free_bytes(&self) -> Option<u64> {
+        self.0.shared.disk.free_bytes(&self.0.options.data_dir)
+    }
+
+    /// Checks that the store exceeds its limit by no more than `headroom`.
+    ///
+    /// # Errors
+    /// [`CommandError::Quota`] if it does.
+    pub fn check_headroom(&self, headroom: Headroom) -> Result<(), CommandError> {
+        let limits = StoreLimits::of(self.options());
+        limits.check_total(limits.counted(&self.view()), headroom)
     }
 }
 

@@ -58,7 +58,7 @@ impl StoreWriter {
 
     /// Updates the gauges of the metrics.
     pub(super) fn measure(&self) {
-        self.shared.measure(&self.options.data_dir);
+        self.shared.measure(&self.options);
         if !self.options.in_memory {
             self.shared.atlas.aof_size_bytes.set(self.log_writer.log_bytes() as i64);
         }

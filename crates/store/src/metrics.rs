@@ -31,6 +31,8 @@ pub struct AtlasMetrics {
     pub store_keys: IntGauge,
     /// Bytes of keys and values.
     pub store_bytes: IntGauge,
+    /// How full the store is: 1 at `data_bytes_max`.
+    pub store_usage: Gauge,
     /// Commands on the TCP port, by command and result: ok, error.
     pub commands: IntCounterVec,
     /// Time of a command on the TCP port, from its last byte to its answer. Pipelined commands
@@ -83,6 +85,7 @@ impl MetricGroup for AtlasMetrics {
             ),
             store_keys: gauge(of, "atlas_store_keys", "Keys"),
             store_bytes: gauge(of, "atlas_store_bytes", "Bytes of keys and values"),
+            store_usage: gauge_f64(of, "atlas_store_usage_ratio", "How full the store is: 1 at its limit"),
             commands: counters(of, "atlas_commands_total", "Commands on the TCP port", &["cmd", "result"]),
             command_duration: histograms(
                 of,

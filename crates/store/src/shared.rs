@@ -10,7 +10,9 @@ use tokio_util::sync::CancellationToken;
 use super::clock_correction::is_correction;
 use super::disk::Disk;
 use super::health::SharedHealth;
+use super::limits::StoreLimits;
 use super::metrics::AtlasMetrics;
+use super::options::StoreOptions;
 use super::queue::WriterQueue;
 use super::replicated::ReadGate;
 use super::snapshot;
@@ -85,13 +87,14 @@ impl StoreShared {
         View::new((**self.published.load()).clone(), self.clock.now_ms())
     }
 
-    /// Updates the gauges of the metrics, for the log's directory.
-    pub(super) fn measure(&self, directory: &Path) {
+    /// Updates the gauges of the metrics.
+    pub(super) fn measure(&self, options: &StoreOptions) {
         let (atlas, view) = (&self.atlas, self.view());
         atlas.store_keys.set(view.len() as i64);
         atlas.store_bytes.set(view.bytes() as i64);
+        atlas.store_usage.set(StoreLimits::of(options).usage(&view));
         atlas.watches.set(self.watches.len() as i64);
-        if let Some(bytes) = self.disk.free_bytes(directory) {
+        if let Some(bytes) = self.disk.free_bytes(&options.data_dir) {
             atlas.disk_free_bytes.set(bytes as i64);
         }
     }

@@ -7,6 +7,7 @@
 //! `explain` explains permissions, and `changes` notifies open sessions. Every check reads the
 //! current version of the store: there is no cache that could be stale.
 
+mod administrator;
 mod authentication;
 mod authorization;
 mod changes;
@@ -34,6 +35,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use tokio::sync::{oneshot, watch};
 
+pub(crate) use administrator::is_administrator;
 pub use authorization::Requirement;
 pub use error::OpenAccountsError;
 pub use explain::{GrantedBy, PermissionExplanation};

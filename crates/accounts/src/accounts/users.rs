@@ -13,7 +13,6 @@ use super::{Accounts, PlannedChange, Role};
 use crate::audit::{AuditCaller, AuditEntry};
 use base::UserId;
 use identity::AccountError;
-use identity::EVERYTHING;
 use store::{Command, View};
 
 /// Users that a search looks at for one page.
@@ -301,10 +300,8 @@ impl Accounts {
         roles: &[String],
         changed: &dyn Fn(&Role) -> Role,
     ) -> Result<bool, AccountError> {
-        let grants =
-            |role: Role| changed(&role).permissions.iter().any(|grant| grant == EVERYTHING || grant == "*");
         for role in roles {
-            if self.role_in(view, role)?.is_some_and(grants) {
+            if self.role_in(view, role)?.is_some_and(|role| changed(&role).grants_everything()) {
                 return Ok(true);
             }
         }

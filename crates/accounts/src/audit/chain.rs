@@ -13,7 +13,9 @@ use super::segments::{SegmentReader, Segments};
 use super::verify::{AuditVerification, AuditVerifyError, verify};
 use super::{HEAD, key_of};
 use crate::error::StoreFailure;
-use store::{AtomicCommit, Check, Command, CommitOutcome, Condition, Store, StoreError, Value, View};
+use store::{
+    AtomicCommit, Check, Command, CommitOutcome, Condition, Headroom, Store, StoreError, Value, View,
+};
 
 /// The audit log of a store. Clones share it.
 #[derive(Clone, Debug)]
@@ -26,6 +28,9 @@ pub struct AuditLog {
     /// Held while a record is appended, because the next one needs its hash.
     write_lock: Arc<Mutex<()>>,
 }
+
+/// Actions that every user may take in a full store, as long as there is a credential to end.
+const REVOCATIONS: [&str; 4] = ["auth.logout", "auth.logout_everywhere", "auth.refresh.reused", "key.revoke"];
 
 /// The head of the log: its last record, and where store and segments begin.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -117,6 +122,7 @@ impl AuditLog {
         let plan = |_: &View| Ok((entry, AtomicCommit::default()));
         match self.commit(caller, plan).await {
             Ok(CommitOutcome::Done { .. }) => Ok(()),
+            Ok(CommitOutcome::Refused { refusal, .. }) => Err(StoreError::Refused(refusal)),
             Ok(_) => Err(StoreError::Broken("another process writes to the audit log".to_owned())),
             Err(error) => Err(error),
         }
@@ -162,6 +168,14 @@ impl AuditLog {
             let _guard = write_lock;
             let view = audit.store.view();
             let (entry, commit) = plan(&view)?;
+            if let Err(refusal) = audit.store.check_headroom(Headroom::Users)
+                && (commit.commands.is_empty() || !REVOCATIONS.contains(&entry.action))
+                && !caller.is_administrative(&view)
+            {
+                let AuditEntry { action, target, .. } = entry;
+                tracing::warn!(action, target, "the store is too full for the audit record of a user");
+                return Ok(CommitOutcome::Refused { command: 0, refusal });
+            }
             let commit = audit.with_record(&view, &caller, entry, commit);
             audit.store.commit(commit).await.map_err(|error| StoreFailure(error).into())
         });

@@ -9,8 +9,10 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use crate::accounts::is_administrator;
 use base::UserId;
 use identity::Principal;
+use store::View;
 
 /// Who performed an action, and from where.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, JsonSchema)]
@@ -39,6 +41,11 @@ impl AuditCaller {
     /// The server itself.
     pub fn server() -> Self {
         Self { face: Cow::Borrowed("server"), ..Self::default() }
+    }
+
+    /// Whether it is the server, its command line, or a user with all permissions.
+    pub(super) fn is_administrative(&self, view: &View) -> bool {
+        matches!(&*self.face, "server" | "cli") || self.user.is_some_and(|user| is_administrator(view, user))
     }
 
     /// The same caller, with the name and the account of the user who has just logged in.

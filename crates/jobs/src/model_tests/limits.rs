@@ -1,16 +1,25 @@
 //! The queue at its limits: a full store, and the share of an owner.
 
+use std::time::Duration;
+
+use serde_json::json;
 use serde_json::value::RawValue;
+use tokio_util::sync::CancellationToken;
 
 use super::super::*;
-use base::ByteSize;
+use base::{ByteSize, Clock};
 use store::testing::MemoryDisk;
 use store::{CommandError, StoreDeps, StoreOptions};
 
 fn queue_in(data_bytes_max: ByteSize) -> JobQueue {
+    queue_with(data_bytes_max, &QueueOptions::default())
+}
+
+fn queue_with(data_bytes_max: ByteSize, queue: &QueueOptions) -> JobQueue {
     let options = StoreOptions { data_dir: "/store".into(), data_bytes_max, ..StoreOptions::default() };
-    let deps = StoreDeps { disk: Arc::new(MemoryDisk::new(1)), ..StoreDeps::default() };
-    JobQueue::new(&Store::open(&options, deps).unwrap(), &QueueOptions::default(), Random::seeded(1))
+    let (disk, clock) = (Arc::new(MemoryDisk::new(1)), Clock::manual(1_000_000));
+    let deps = StoreDeps { disk, clock, ..StoreDeps::default() };
+    JobQueue::new(&Store::open(&options, deps).unwrap(), queue, Random::seeded(1))
 }
 
 fn job_of(subject: &str) -> NewJob {
@@ -24,12 +33,55 @@ async fn jobs_that_have_filled_the_store_still_run() {
     let last = queue.enqueue_each(vec![job_of("ann"); 1_000]).await.pop().unwrap();
     assert!(matches!(last, Err(QueueError::Refused(CommandError::Quota { .. }))), "{last:?}");
     let worker = WorkerRegistration { worker: "w".into(), concurrency: 10, ..Default::default() };
-    let leases = queue.lease(worker, std::time::Duration::ZERO).await.unwrap();
+    let leases = queue.lease(worker, Duration::ZERO).await.unwrap();
     assert_eq!(leases.len(), 10);
     for Lease { job, token, .. } in leases {
         queue.ack(Ack { id: job.id, token, result: None, effects: Vec::new() }).await.unwrap();
     }
     assert!(queue.enqueue(job_of("ann")).await.is_err());
+}
+
+async fn until(holds: impl Fn() -> bool) {
+    let wait = async {
+        while !holds() {
+            tokio::time::sleep(Duration::from_millis(2)).await;
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(20), wait).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_job_whose_effects_do_not_fit_is_retried() {
+    let queue = queue_in(ByteSize(100_000));
+    let id = queue.enqueue(job_of("ann")).await.unwrap().id;
+    let options =
+        WorkerOptions { worker: "w".into(), types: Vec::new(), concurrency: 1, grace: Duration::ZERO };
+    let handler = |_| async {
+        Ok(JobReply { result: None, effects: vec![Command::set(*b"a", Value::bytes(vec![0; 100_000]))] })
+    };
+    tokio::spawn(queue.clone().run_maintenance());
+    tokio::spawn(run_worker(queue.clone(), options, CancellationToken::new(), handler));
+    until(|| queue.job(id).is_ok_and(|job| job.attempts > 0 && job.status != Status::InProgress)).await;
+    assert_eq!(queue.job(id).unwrap().status, Status::Pending);
+}
+
+#[tokio::test]
+async fn a_schedule_whose_job_does_not_fit_does_not_keep_old_jobs() {
+    let queue = queue_with(ByteSize(100_000), &QueueOptions { retention_max: 1, ..QueueOptions::default() });
+    let schedule = json!({
+        "name": "s", "cron": "* * * * *", "timezone": "UTC", "type": "b", "payload": "x".repeat(60_000),
+        "created_at": 0,
+    });
+    queue.set_schedule(serde_json::from_str(&schedule.to_string()).unwrap()).await.unwrap();
+    queue.enqueue_each(vec![job_of("ann"); 3]).await;
+    let worker = WorkerRegistration { worker: "w".into(), concurrency: 3, ..Default::default() };
+    for Lease { job, token, .. } in queue.lease(worker, Duration::ZERO).await.unwrap() {
+        queue.ack(Ack { id: job.id, token, result: None, effects: Vec::new() }).await.unwrap();
+    }
+    assert_eq!(queue.totals().done, 3);
+    queue.store().clock().advance_ms(60_000);
+    tokio::spawn(queue.clone().run_maintenance());
+    until(|| queue.totals().done == 1).await;
 }
 
 #[tokio::test]

@@ -212,9 +212,8 @@ impl Starlings {
         let sessions = self.take_sessions();
         let journal = &self.shared.journal;
         if journal.is_persisted() {
-            sessions.iter().flat_map(|session| session.collect(true)).for_each(|entry| journal.append(entry));
-            if journal.write(None).await.is_err() {
-                tracing::error!("the sessions could not be persisted; their clients must start new ones");
+            if let Err(error) = journal.write_final(sessions).await {
+                tracing::error!(%error, "not all sessions were persisted with their last changes");
             }
         } else {
             sessions.iter().for_each(|session| session.end(SessionEndReason::Stopped));

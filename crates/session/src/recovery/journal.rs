@@ -13,10 +13,11 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 
-use super::storage::{JournalEntry, SessionStorage, SessionStorageError};
+use super::storage::{JournalEntry, SessionChange, SessionStorage, SessionStorageError};
 use crate::dispatch::Peer;
 use crate::session::Session;
 use base::StarlingId;
+use protocol::RequestId;
 
 /// The journal. Without a storage, nothing is written and no caller waits.
 #[derive(Clone, Debug, Default)]
@@ -38,13 +39,32 @@ struct Inner {
 struct JournalQueue {
     sessions: Vec<Arc<Session>>,
     entries: Vec<JournalEntry>,
-    waiters: Vec<oneshot::Sender<Result<(), SessionStorageError>>>,
+    waiters: Vec<(Awaited, oneshot::Sender<Result<(), SessionStorageError>>)>,
+    /// The process ends, so the sessions report all that the next one needs.
+    is_final: bool,
+}
+
+/// The records whose refusal a caller is told of.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(crate) enum Awaited {
+    Request(StarlingId, RequestId),
+    /// All changes of its state, and its end.
+    Changes(StarlingId),
+    /// Only that the session is stored, be it as incomplete.
+    Existence(StarlingId),
+    All,
+}
+
+impl Awaited {
+    fn of(entry: &JournalEntry) -> Self {
+        entry.request().map_or(Self::Changes(entry.session), |id| Self::Request(entry.session, id))
+    }
 }
 
 /// The pause after a failed write.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// The maximum number of records in one write. The rest follows at once.
+/// The number of records from which a write takes no further session. The rest follows at once.
 const BATCH: usize = 4_000;
 
 impl SessionJournal {
@@ -76,11 +96,7 @@ impl SessionJournal {
         let Some(inner) = &self.0 else { return };
         // Under the lock, so that a write that is requested after this includes the change.
         let mut queue = inner.queue.lock();
-        if inner.closed.load(Ordering::SeqCst) || !session.mark_dirty() {
-            return;
-        }
-        queue.sessions.push(session);
-        if queue.sessions.len() == 1 {
+        if !inner.closed.load(Ordering::SeqCst) && queue.add(session) && queue.sessions.len() == 1 {
             inner.has_work.notify_one();
         }
     }
@@ -99,9 +115,42 @@ impl SessionJournal {
     }
 
     /// Writes a record with all earlier changes. Completes when they are durable.
-    pub(crate) async fn write(
+    pub(crate) async fn write(&self, entry: JournalEntry) -> Result<(), SessionStorageError> {
+        self.wait_for(Awaited::of(&entry), |queue| queue.entries.push(entry)).await
+    }
+
+    /// Writes all changes so far. What was refused of this session before is tried again, apart
+    /// from messages.
+    pub(crate) async fn flush(
         &self,
-        entry: impl Into<Option<JournalEntry>>,
+        session: &Arc<Session>,
+        awaited: Awaited,
+    ) -> Result<(), SessionStorageError> {
+        let add = |queue: &mut JournalQueue| {
+            // Also if it is marked: the mark may be that of a batch whose outcome is not awaited.
+            session.mark_dirty();
+            queue.sessions.push(Arc::clone(session));
+            queue.entries.extend(session.is_revoked().then(|| session.end_entry()));
+        };
+        self.wait_for(awaited, add).await
+    }
+
+    /// Writes all that the next process needs of these sessions.
+    pub(crate) async fn write_final(&self, sessions: Vec<Arc<Session>>) -> Result<(), SessionStorageError> {
+        let add = |queue: &mut JournalQueue| {
+            for session in &sessions {
+                session.mark_dirty();
+            }
+            // Any other that waits has ended.
+            (queue.sessions, queue.is_final) = (sessions, true);
+        };
+        self.wait_for(Awaited::All, add).await
+    }
+
+    async fn wait_for(
+        &self,
+        awaited: Awaited,
+        add: impl FnOnce(&mut JournalQueue),
     ) -> Result<(), SessionStorageError> {
         let Some(inner) = &self.0 else { return Ok(()) };
         let (sender, written) = oneshot::channel();
@@ -110,8 +159,8 @@ impl SessionJournal {
             if inner.closed.load(Ordering::SeqCst) {
                 return Err(SessionStorageError::Unavailable);
             }
-            queue.entries.extend(entry.into());
-            queue.waiters.push(sender);
+            add(&mut queue);
+            queue.waiters.push((awaited, sender));
         }
         inner.has_work.notify_one();
         inner.urgent.notify_one();
@@ -131,20 +180,27 @@ impl SessionJournal {
                     () = inner.urgent.notified() => {}
                 }
             }
-            if inner.write_batch().await == Err(SessionStorageError::Unavailable) {
+            if inner.write_batch().await.is_err() {
                 tokio::time::sleep(PAUSE).await;
                 inner.has_work.notify_one();
             }
         }
     }
 
-    /// Stops the journal. Call [`SessionJournal::write`] before, to write what is still waiting.
+    /// Stops the journal. Call [`SessionJournal::write_final`] before, or changes may be lost.
     pub(crate) fn close(&self) {
         if let Some(inner) = &self.0 {
             inner.closed.store(true, Ordering::SeqCst);
             inner.has_work.notify_one();
             inner.urgent.notify_one();
         }
+    }
+}
+
+impl JournalQueue {
+    /// Adds a changed session. `false` if it waits already.
+    fn add(&mut self, session: Arc<Session>) -> bool {
+        session.mark_dirty().then(|| self.sessions.push(session)).is_some()
     }
 }
 
@@ -169,39 +225,68 @@ impl Inner {
     /// Writes one batch. Failed changes are retried with a later one, and waiting callers get the
     /// error.
     async fn write_batch(&self) -> Result<(), SessionStorageError> {
-        let JournalQueue { sessions, entries, waiters } = std::mem::take(&mut *self.queue.lock());
+        let JournalQueue { sessions, entries, waiters, is_final } = std::mem::take(&mut *self.queue.lock());
         // The changes of sessions go first, because the other records may depend on them.
-        let mut all: Vec<JournalEntry> = sessions.iter().flat_map(|session| session.collect(false)).collect();
+        let mut all: Vec<JournalEntry> =
+            sessions.iter().flat_map(|session| session.collect(is_final)).collect();
         all.extend(entries);
         // Of an ended session only the end is written, so that nothing of it is left.
         let over: HashSet<StarlingId> =
             all.iter().filter(|entry| entry.is_end()).map(|entry| entry.session).collect();
         all.retain(|entry| entry.is_end() || !over.contains(&entry.session));
-        let mut written = Ok(());
-        let mut rest = all.into_iter();
-        while written != Err(SessionStorageError::Unavailable) {
-            let batch: Arc<[JournalEntry]> = rest.by_ref().take(BATCH).collect();
-            if batch.is_empty() {
-                break;
-            }
-            if let Err(failed) = self.storage.write(Arc::clone(&batch)).await {
-                written = Err(failed);
-                match failed {
-                    SessionStorageError::Unavailable => {
-                        self.retry_write(&sessions, batch.iter().cloned().chain(rest.by_ref()));
-                    }
-                    // It is unknown which ones: the session records are written again later.
-                    SessionStorageError::Refused => {
-                        sessions.iter().for_each(|session| session.retry_record())
-                    }
+        let written = self.store_or_mark_incomplete(&sessions, all).await;
+        for (awaited, waiter) in waiters {
+            // The caller may have stopped waiting.
+            let _ = waiter.send(match &written {
+                Ok(refused) if refused.contains(&awaited) => Err(SessionStorageError::Refused),
+                Ok(_) => Ok(()),
+                Err(error) => Err(*error),
+            });
+        }
+        written.map(drop)
+    }
+
+    /// Writes records, and then marks the stored sessions that lack some. Returns what was refused.
+    async fn store_or_mark_incomplete(
+        &self,
+        sessions: &[Arc<Session>],
+        entries: Vec<JournalEntry>,
+    ) -> Result<HashSet<Awaited>, SessionStorageError> {
+        let refused = self.store(sessions, entries).await?;
+        if refused.is_empty() {
+            return Ok(HashSet::new());
+        }
+        let mut awaited: HashSet<_> = refused.iter().map(Awaited::of).chain([Awaited::All]).collect();
+        let mut changes: HashMap<StarlingId, Vec<SessionChange>> = HashMap::new();
+        for entry in refused.into_iter().filter(JournalEntry::is_state) {
+            changes.entry(entry.session).or_default().push(entry.change);
+        }
+        let mark = |session: &Arc<Session>| Some(session.mark_incomplete(changes.remove(&session.id())?));
+        let unstored = self.store(sessions, sessions.iter().filter_map(mark).flatten().collect()).await?;
+        awaited.extend(unstored.iter().map(|entry| Awaited::Existence(entry.session)));
+        Ok(awaited)
+    }
+
+    /// Writes records, and returns those that were refused.
+    async fn store(
+        &self,
+        sessions: &[Arc<Session>],
+        entries: Vec<JournalEntry>,
+    ) -> Result<Vec<JournalEntry>, SessionStorageError> {
+        let (mut rest, mut refused) = (entries.into_iter(), Vec::new());
+        while let all @ [_, ..] = rest.as_slice() {
+            let end = (BATCH..all.len()).find(|at| !all[at - 1].is_atomic_with(&all[*at]));
+            let length = end.unwrap_or(all.len());
+            let batch: Arc<[JournalEntry]> = rest.by_ref().take(length).collect();
+            match self.storage.write(Arc::clone(&batch)).await {
+                Ok(indices) => refused.extend(indices.into_iter().filter_map(|at| batch.get(at).cloned())),
+                Err(error) => {
+                    self.retry_write(sessions, refused.into_iter().chain(batch.iter().cloned()).chain(rest));
+                    return Err(error);
                 }
             }
         }
-        for waiter in waiters {
-            // The caller may have stopped waiting.
-            let _ = waiter.send(written);
-        }
-        written
+        Ok(refused)
     }
 
     /// Returns failed changes to their sessions, which report them again in their current state.
@@ -221,9 +306,7 @@ impl Inner {
         let mut queue = self.queue.lock();
         queue.entries.splice(0..0, ends);
         for session in sessions {
-            if session.mark_dirty() {
-                queue.sessions.push(Arc::clone(session));
-            }
+            queue.add(Arc::clone(session));
         }
     }
 }

@@ -7,29 +7,31 @@ mod journal;
 mod providers;
 mod refusal;
 mod storage;
+mod token;
 
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 
 pub(super) use checkpoint::write_checkpoints;
 pub(super) use events::emit;
 pub use events::{SessionEndReason, SessionEvent};
-pub(super) use journal::SessionJournal;
+pub(super) use journal::{Awaited, SessionJournal};
 pub use providers::{InvalidNamespace, StateProvider, check_namespaces};
 pub use refusal::ResumeRefusal;
 pub use storage::{
     DisconnectTime, JournalEntry, MessageCounts, SessionChange, SessionRecord, SessionStorage,
     SessionStorageError, StoredContents,
 };
+pub(super) use token::issue;
 
 use super::manager::Starlings;
 use super::session::{ResumePositions, ResumingClient, Session};
-use crate::dispatch::{MethodError, Peer, TokenRequest};
-use identity::{IssuedToken, Principal, StateClaims, StateToken, TokenIssueError};
-use protocol::{Dialect, ErrorCode};
+use crate::dispatch::Peer;
+use identity::{Principal, StateClaims};
+use protocol::Dialect;
 
 /// The request of a peer to resume its session.
 #[derive(Clone, PartialEq, Eq, Default)]
@@ -260,56 +262,9 @@ async fn restore_stored(
             restarted.restored = false;
         }
         // The messages have new numbers, which must be on the disk before the peer gets them.
-        session.schedule_write();
-        if shared.journal.write(None).await.is_err() {
+        if shared.journal.flush(session, Awaited::Changes(session.id())).await.is_err() {
             tracing::warn!(session = %session.id(), "a resumed session could not be persisted");
         }
     }
     (Some(ResumeRefusal::State).filter(|_| !restarted.restored), true, restarted.exact)
-}
-
-/// Issues a token for a session and makes it resumable. If the client gives its name, no other
-/// client can resume the session while this one is connected.
-pub(super) async fn issue(
-    session: &Arc<Session>,
-    TokenRequest { client, lifetime, claims: more }: TokenRequest,
-) -> Result<IssuedToken, MethodError> {
-    let (shared, starling) = (&session.shared, session.starling());
-    let mut states = Map::from_iter([
-        ("connection".to_owned(), json!({ "connected": true, "lastConnected": null })),
-        ("info".to_owned(), json!({ "id": session.id().to_string(), "createdAt": session.created_at() })),
-    ]);
-    states.extend(providers::save(shared, &starling).await?);
-    let mut claims = match &shared.hooks.token_claims {
-        Some(hook) => super::hooks::catch_panic("tokenClaims", || hook(&starling)).unwrap_or_default(),
-        None => Map::new(),
-    };
-    claims.extend(more);
-    let principal = session.principal().subject();
-    let lifetime_s = lifetime.map(|lifetime| lifetime.as_secs().max(1));
-    let token = StateToken { starling: session.id(), principal, states, claims, lifetime_s };
-    let issued = shared.tokens.issue(&token).map_err(|error| not_issued(&error))?;
-    session.make_resumable();
-    if let Some(client) = client {
-        session.name_client(&client);
-    }
-    // The token must survive a crash, so the session is persisted before the token is sent.
-    if shared.journal.write(None).await.is_err() {
-        return Err(ErrorCode::StoreUnavailable.into());
-    }
-    shared.session_metrics.tokens.inc();
-    Ok(issued)
-}
-
-fn not_issued(error: &TokenIssueError) -> MethodError {
-    match error {
-        TokenIssueError::TooLarge { bytes, limit } => {
-            let details: Value = json!({ "bytes": bytes, "limit": limit });
-            MethodError::of(ErrorCode::StateTooLarge, error.to_string()).with_details(&details)
-        }
-        TokenIssueError::Reserved(_) | TokenIssueError::Unsigned => {
-            tracing::error!(%error, "a state token cannot be made");
-            ErrorCode::InternalError.into()
-        }
-    }
 }

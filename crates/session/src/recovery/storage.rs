@@ -15,8 +15,12 @@ use protocol::{Codec, Dialect, RequestId};
 /// Stores sessions. `methods/sessions` implements it on the store; this crate only relies on
 /// written records being there for the next process.
 pub trait SessionStorage: Send + Sync + Debug + 'static {
-    /// Writes records in their order. Completes once they are as durable as the store promises.
-    fn write(&self, entries: Arc<[JournalEntry]>) -> BoxFuture<Result<(), SessionStorageError>>;
+    /// Writes records in their order. Completes once they are as durable as the store promises,
+    /// with the indices of those that it has refused because they are too long or it is full.
+    /// Neighbours that are [`JournalEntry::is_atomic_with`] each other are refused together.
+    fn write(&self, entries: Arc<[JournalEntry]>) -> BoxFuture<Result<Vec<usize>, SessionStorageError>>;
+    /// Whether it has room for another session, and for its first requests.
+    fn has_room(&self) -> bool;
     /// All stored sessions that have not ended.
     fn sessions(&self) -> Vec<(StarlingId, SessionRecord)>;
     /// The subscriptions of all sessions: the topic, and the stored subscription.
@@ -39,8 +43,8 @@ pub enum SessionStorageError {
     /// The storage takes no writes now. A later retry may succeed.
     #[error("the session storage is unavailable")]
     Unavailable,
-    /// Some records are invalid, for example too long. The others were written.
-    #[error("the session storage rejects some records")]
+    /// A record is too long, or the storage is full.
+    #[error("the session storage has refused a record")]
     Refused,
 }
 
@@ -57,6 +61,20 @@ impl JournalEntry {
     /// Whether the record ends the session.
     pub fn is_end(&self) -> bool {
         matches!(self.change, SessionChange::Ended { .. })
+    }
+
+    /// Whether both are part of one change of a session's state. A request stands alone, and so
+    /// does each deletion at the end of a session.
+    pub fn is_atomic_with(&self, other: &Self) -> bool {
+        self.session == other.session && self.is_state() && other.is_state()
+    }
+
+    pub(super) fn is_state(&self) -> bool {
+        !self.is_end() && self.request().is_none()
+    }
+
+    pub(super) fn request(&self) -> Option<RequestId> {
+        if let SessionChange::Call { id, .. } = self.change { Some(id) } else { None }
     }
 }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::Session;
 use super::state_machine::{LifecycleEvent, ResumeTokens};
 use crate::dispatch::Peer;
-use crate::recovery::{SessionChange, SessionEndReason, SessionEvent};
+use crate::recovery::{JournalEntry, SessionChange, SessionEndReason, SessionEvent};
 use protocol::CloseCode;
 
 impl Session {
@@ -25,10 +25,14 @@ impl Session {
     }
 
     fn persist_end(&self) {
-        let shared = &self.shared;
-        let until_ms = shared.clock.now_ms() + shared.tokens.lifetime_ms();
+        self.shared.journal.append(self.end_entry());
+    }
+
+    /// The record of the end of the session, with the revocation of its tokens.
+    pub(crate) fn end_entry(&self) -> JournalEntry {
+        let until_ms = self.shared.clock.now_ms() + self.shared.tokens.lifetime_ms();
         let revoked_until_ms = self.is_revoked().then_some(until_ms);
-        shared.journal.append(self.journal_entry(SessionChange::Ended { revoked_until_ms }));
+        self.journal_entry(SessionChange::Ended { revoked_until_ms })
     }
 
     pub(super) fn end_if_disconnected(&self) {

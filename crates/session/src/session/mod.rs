@@ -9,6 +9,7 @@ mod consistency;
 mod draining;
 mod ending;
 mod event_queue;
+mod failed_writes;
 mod handover;
 mod in_flight;
 mod inbound_counter;

@@ -13,6 +13,7 @@ use crate::dispatch::{
     BoxFuture, CallError, Extensions, MethodError, Peer, PeerCall, RunningCalls, SendError, SessionData,
     SessionPeer, TokenRequest, Transport,
 };
+use crate::recovery::Awaited;
 use crate::shared::ServerState;
 use crate::{pending, read_time, recovery};
 use base::StarlingId;
@@ -159,7 +160,10 @@ impl SessionPeer for Session {
     }
 
     fn saved(&self) -> BoxFuture<bool> {
-        let (journal, kept) = (self.shared.journal.clone(), self.is_persisted());
-        Box::pin(async move { kept && journal.write(None).await.is_ok() })
+        let me = self.me().filter(|me| me.is_persisted());
+        Box::pin(async move {
+            let Some(me) = me else { return false };
+            me.shared.journal.flush(&me, Awaited::Changes(me.id())).await.is_ok()
+        })
     }
 }

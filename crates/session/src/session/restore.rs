@@ -60,7 +60,7 @@ impl Session {
         if let Some(record) = state.dormant.take() {
             let position = position.map(|number| number.min(POSITION_MAX));
             resume.restarted = Some(self.load_contents(&mut state, &mut resume, &record, position));
-            resume.unwritten = true;
+            (resume.unwritten, resume.refused) = (true, 0);
         } else if let Some(restarted) = &mut resume.restarted {
             restarted.first = false;
             if state.inbound.counted() != restarted.counted {

@@ -32,6 +32,8 @@ pub(super) struct ResumeState {
     pub(super) reserved_at: Option<Instant>,
     /// The number of the last message that is lost to the peer, as it was persisted.
     pub(super) lost: u64,
+    /// The number of the last message that the storage has refused.
+    pub(super) refused: u64,
     /// The current disconnect, once a checkpoint has it.
     pub(super) disconnected: Option<DisconnectTime>,
     /// The record itself must be written.
@@ -143,19 +145,24 @@ impl Session {
         rest: MessageCounts,
         lost: u64,
     ) -> Vec<SessionChange> {
+        let is_idle = all && self.is_idle(state);
         let Some(resume) = &mut state.resume else { return Vec::new() };
         let mut changes = Vec::new();
         let before = state.dormant.as_ref().map(|record| (record.lost, record.rest));
+        if all {
+            resume.refused = 0;
+        }
+        let lost =
+            if resume.refused >= rest.first { lost.max(self.lost_without(resume.refused)) } else { lost };
         let lost = before.map_or(lost, |(before, _)| before.max(lost));
         resume.unwritten |= std::mem::replace(&mut resume.lost, lost) != lost;
         if std::mem::take(&mut resume.unwritten) || (all && before.is_none()) {
             // Running requests end with the process, so the peer must send them again. And counts
             // that became unknown by a crash stay unknown until the peer is heard.
             let unknown = resume.restarted.is_some_and(|restarted| !restarted.is_exact_at(rest.received));
-            let is_idle = self.requests.is_empty() && state.backlog.as_ref().is_none_or(|it| it.is_done());
             let rest = match before {
                 Some((_, before)) => before,
-                None => Some(rest).filter(|_| all && is_idle && !unknown),
+                None => Some(rest).filter(|_| is_idle && !unknown),
             };
             changes.push(SessionChange::Session(self.record(resume, rest)));
         }
@@ -172,35 +179,6 @@ impl Session {
         self.written(&message).unwrap_or_default().into()
     }
 
-    /// Marks a change for another write, because its write has failed.
-    pub(crate) fn retry_write(&self, change: &SessionChange) {
-        match change {
-            SessionChange::Message { number, .. } => {
-                if let Some(replay_buffer) = &mut self.state.lock().replay_buffer {
-                    replay_buffer.retry_write(*number);
-                }
-            }
-            SessionChange::Delivered { number } => {
-                if let Some(replay_buffer) = &mut self.state.lock().replay_buffer {
-                    replay_buffer.retry_delete(*number);
-                }
-            }
-            SessionChange::Data { name, .. } => self.data.mark_changed(name),
-            SessionChange::Subscription { topic, .. } => self.subscription_changed(topic),
-            SessionChange::Session(_) => self.retry_record(),
-            SessionChange::Call { .. }
-            | SessionChange::CallForgotten { .. }
-            | SessionChange::Ended { .. } => {}
-        }
-    }
-
-    /// Marks the record for another write.
-    pub(crate) fn retry_record(&self) {
-        if let Some(resume) = &mut self.state.lock().resume {
-            resume.unwritten = true;
-        }
-    }
-
     /// Persists the time of the disconnect with this number. Returns whether that still lasts.
     pub(crate) fn record_disconnect(&self, number: u32, time: DisconnectTime) -> bool {
         let mut state = self.state.lock();
@@ -212,7 +190,7 @@ impl Session {
         true
     }
 
-    fn record(&self, resume: &ResumeState, rest: Option<MessageCounts>) -> SessionRecord {
+    pub(super) fn record(&self, resume: &ResumeState, rest: Option<MessageCounts>) -> SessionRecord {
         let dialect = self.dialect();
         SessionRecord {
             principal: (*self.principal()).clone(),

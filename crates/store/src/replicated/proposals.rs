@@ -101,7 +101,7 @@ impl Replica {
         let mut measured = self.0.measured.lock();
         if measured.is_none_or(|at| at.elapsed() >= MAINTENANCE_INTERVAL) {
             *measured = Some(Instant::now());
-            self.0.shared.measure(&self.0.options.data_dir);
+            self.0.shared.measure(&self.0.options);
         }
     }
 

@@ -1,0 +1,61 @@
+//! Issues state tokens.
+
+use std::sync::Arc;
+
+use serde_json::{Map, Value, json};
+
+use super::{Awaited, providers};
+use crate::dispatch::{MethodError, Peer, TokenRequest};
+use crate::session::Session;
+use identity::{IssuedToken, StateToken, TokenIssueError};
+use protocol::ErrorCode;
+
+/// Issues a token for a session and makes it resumable. If the client gives its name, no other
+/// client can resume the session while this one is connected.
+pub(crate) async fn issue(
+    session: &Arc<Session>,
+    TokenRequest { client, lifetime, claims: more }: TokenRequest,
+) -> Result<IssuedToken, MethodError> {
+    let (shared, starling) = (&session.shared, session.starling());
+    let mut states = Map::from_iter([
+        ("connection".to_owned(), json!({ "connected": true, "lastConnected": null })),
+        ("info".to_owned(), json!({ "id": session.id().to_string(), "createdAt": session.created_at() })),
+    ]);
+    states.extend(providers::save(shared, &starling).await?);
+    let mut claims = match &shared.hooks.token_claims {
+        Some(hook) => crate::hooks::catch_panic("tokenClaims", || hook(&starling)).unwrap_or_default(),
+        None => Map::new(),
+    };
+    claims.extend(more);
+    let principal = session.principal().subject();
+    let lifetime_s = lifetime.map(|lifetime| lifetime.as_secs().max(1));
+    let token = StateToken { starling: session.id(), principal, states, claims, lifetime_s };
+    let issued = shared.tokens.issue(&token).map_err(|error| not_issued(&error))?;
+    // A session with a token must store its requests, also those that would make room.
+    if !session.is_resumable() && shared.journal.storage().is_some_and(|storage| !storage.has_room()) {
+        return Err(ErrorCode::StoreUnavailable.into());
+    }
+    session.make_resumable();
+    if let Some(client) = client {
+        session.name_client(&client);
+    }
+    // The token must survive a crash, so the session is persisted before the token is sent.
+    if shared.journal.flush(session, Awaited::Existence(session.id())).await.is_err() {
+        return Err(ErrorCode::StoreUnavailable.into());
+    }
+    shared.session_metrics.tokens.inc();
+    Ok(issued)
+}
+
+fn not_issued(error: &TokenIssueError) -> MethodError {
+    match error {
+        TokenIssueError::TooLarge { bytes, limit } => {
+            let details: Value = json!({ "bytes": bytes, "limit": limit });
+            MethodError::of(ErrorCode::StateTooLarge, error.to_string()).with_details(&details)
+        }
+        TokenIssueError::Reserved(_) | TokenIssueError::Unsigned => {
+            tracing::error!(%error, "a state token cannot be made");
+            ErrorCode::InternalError.into()
+        }
+    }
+}

@@ -31,6 +31,11 @@ pub(super) enum WriterMessage {
 }
 
 impl WriterMessage {
+    /// The queue capacity that it holds.
+    pub(super) fn permits(&self) -> usize {
+        if let Self::Work { permits, .. } = self { *permits as usize } else { 0 }
+    }
+
     /// The keys that its commands name.
     pub(super) fn keys(&self) -> impl Iterator<Item = &[u8]> {
         let work = if let Self::Work { work, .. } = self { &work[..] } else { &[] };
@@ -172,23 +177,32 @@ impl WriterQueue {
         messages
     }
 
-    /// [`Self::wait`] and [`Self::take`] for a task. Cancelling the call loses nothing.
+    /// [`Self::wait`] and [`Self::take`] for a task. The messages keep their permits until
+    /// [`Self::finish`]. Cancelling the call loses nothing.
     pub(super) async fn take_async(&self, timeout: Duration) -> Vec<WriterMessage> {
         let empty = self.pending.lock().messages.is_empty();
         if let (true, Arrived::Task(arrived)) = (empty, &self.arrived) {
             // A message that arrives in between is remembered.
             let _ = tokio::time::timeout(timeout, arrived.notified()).await;
         }
-        self.take()
+        let mut pending = self.pending.lock();
+        pending.woken = false;
+        mem::take(&mut pending.messages)
+    }
+
+    /// Releases the permits of the messages that a task has executed, and puts the rest back in
+    /// front.
+    pub(super) fn finish(&self, permits: usize, rest: impl Iterator<Item = WriterMessage>) {
+        self.capacity.add_permits(permits);
+        let mut pending = self.pending.lock();
+        if !pending.closed {
+            pending.messages.splice(..0, rest);
+        }
     }
 
     /// Lets callers in for messages that were taken.
     fn release(&self, messages: &[WriterMessage]) {
-        let capacity = messages.iter().map(|message| match message {
-            WriterMessage::Work { permits, .. } => *permits as usize,
-            _ => 0,
-        });
-        self.capacity.add_permits(capacity.sum());
+        self.capacity.add_permits(messages.iter().map(WriterMessage::permits).sum());
     }
 
     /// Closes the queue and drops its messages: their callers get [`StoreError::Closed`].

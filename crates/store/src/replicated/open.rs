@@ -13,6 +13,7 @@ use super::entry::Members;
 use super::flusher::FlushMode;
 use super::log::ReplicatedLog;
 use super::manifest::{ReplicaManifest, SnapshotRecord};
+use super::proposals::VALUE_BYTES_MAX;
 use super::{Inner, LogContent, ReadGate, Replica};
 use crate::deps::StoreDeps;
 use crate::disk::{self, Disk};
@@ -57,6 +58,10 @@ pub fn open_replica(
             key: "in_memory",
             text: "a node of a cluster needs its disk".to_owned(),
         });
+    }
+    if options.value_bytes_max > VALUE_BYTES_MAX {
+        let text = format!("must be at most {VALUE_BYTES_MAX} on a cluster");
+        return Err(OpenError::Options { key: "value_bytes_max", text });
     }
     if let Some((key, text)) = options.problems().into_iter().next() {
         return Err(OpenError::Options { key, text });

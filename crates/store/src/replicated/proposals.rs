@@ -1,7 +1,6 @@
 //! The leader's side: executes waiting requests on its newest state, and proposes their changes to
 //! the cluster as one entry (group commit). The next ones gather while that is under way.
 
-use std::mem;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -15,12 +14,13 @@ use crate::change::CommitRecord;
 use crate::clock_correction::is_correction;
 use crate::command::StoreWork;
 use crate::error::StoreError;
-use crate::outcome::WorkResult;
+use crate::outcome::{CommandError, WorkResult};
 use crate::queue::WriterMessage;
 use crate::reply_batching::{self, ReplyTo};
 use crate::state::StoreState;
 use crate::writer::{BATCH_BYTES_MAX, MAINTENANCE_INTERVAL, SWEEP_INTERVAL, SWEEP_KEYS_MAX};
 use crate::{events, log};
+use base::ByteSize;
 
 /// Changes to append to the replicated log, if this node still leads in the term.
 #[derive(Clone, Debug)]
@@ -86,13 +86,24 @@ impl Replica {
     /// Waits for requests and executes them. Cancelling the call loses nothing.
     pub async fn next_events(&self) -> Vec<ReplicaEvent> {
         loop {
-            let idle = if self.0.state.lock().committed.has_deadlines() { SWEEP_INTERVAL } else { IDLE };
-            let messages = self.0.shared.queue.take_async(idle).await;
+            let messages = self.0.shared.queue.take_async(self.until_sweep()).await;
             self.measure_at_times();
             let events = self.execute(messages);
             if !events.is_empty() {
                 return events;
             }
+        }
+    }
+
+    /// How long to wait for requests before expired keys are deleted.
+    fn until_sweep(&self) -> Duration {
+        let state = self.0.state.lock();
+        let is_behind =
+            || state.engine.state.overdue(self.0.shared.clock.now_ms()).nth(SWEEP_KEYS_MAX).is_some();
+        match state.committed.has_deadlines() {
+            true if state.leads() && is_behind() => Duration::ZERO,
+            true => SWEEP_INTERVAL,
+            false => IDLE,
         }
     }
 
@@ -105,19 +116,22 @@ impl Replica {
         }
     }
 
+    /// Executes messages until one batch is full. The others stay in the queue (backpressure): a
+    /// short request may rewrite a large value, and each batch is in memory until it is applied.
     fn execute(&self, messages: Vec<WriterMessage>) -> Vec<ReplicaEvent> {
         let mut state = self.0.state.lock();
         let (mut events, mut batch) = (Vec::new(), Batch::default());
         state.prepare(self.0.shared.clock.now_ms(), &mut batch);
         state.engine.state.prefetch(messages.iter().flat_map(WriterMessage::keys));
-        for message in messages {
+        let (mut messages, mut permits) = (messages.into_iter(), 0);
+        while batch.records.len() < BATCH_BYTES_MAX
+            && let Some(message) = messages.next()
+        {
+            permits += message.permits();
             match message {
                 WriterMessage::Work { work, tenure, answer, .. } => {
                     let done = state.execute(work, tenure, self, &mut batch);
                     batch.answers.push((answer, done));
-                    if batch.records.len() >= BATCH_BYTES_MAX {
-                        events.extend(state.propose(mem::take(&mut batch), self.0.shared.reads.as_ref()));
-                    }
                 }
                 // Every answered write has been flushed.
                 WriterMessage::Sync { answer } => drop(answer.send(self.0.shared.health.get().check())),
@@ -128,6 +142,8 @@ impl Replica {
             }
         }
         events.extend(state.propose(batch, self.0.shared.reads.as_ref()));
+        drop(state);
+        self.0.shared.queue.finish(permits, messages);
         events
     }
 
@@ -202,6 +218,13 @@ impl Replica {
 /// How long to wait for requests if no key expires.
 const IDLE: Duration = Duration::from_secs(1);
 
+/// Requests that arrive together have one outcome, and so are one entry. Beyond this size their
+/// further writes are refused: with one more commit, encoded, it must fit a message of 1 GiB.
+const ENTRY_BYTES_MAX: usize = 128 << 20;
+
+/// The largest `value_bytes_max` with which that holds.
+pub(super) const VALUE_BYTES_MAX: ByteSize = ByteSize::mib(64);
+
 impl ReplicaState {
     /// Deletes expired keys, and follows a clock that is far behind the last commit: perhaps that
     /// of another leader.
@@ -241,6 +264,10 @@ impl ReplicaState {
         let mut execute = |work: StoreWork| {
             if let (Some(error), false) = (&refused, work.is_read()) {
                 return WorkResult::Failed(error.clone());
+            }
+            if batch.records.len() > ENTRY_BYTES_MAX && !work.is_read() {
+                let refusal = CommandError::CommitBytes { limit: ENTRY_BYTES_MAX };
+                return WorkResult::Failed(StoreError::Refused(refusal));
             }
             let (done, commit) = self.engine.apply(work, at);
             events::refused(&shared.atlas, &done);
@@ -285,3 +312,8 @@ impl ReplicaState {
         Some(ReplicaEvent::Propose(Proposal { term, records }))
     }
 }
+
+#[cfg(test)]
+#[cfg(feature = "testing")]
+#[path = "proposals_tests.rs"]
+mod tests;

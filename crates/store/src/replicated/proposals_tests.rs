@@ -1,0 +1,96 @@
+//! How much a leader proposes at once.
+
+use std::sync::Arc;
+
+use super::*;
+use crate::replicated::{FlushMode, LogEntry, LogPayload, LogPosition, open_replica};
+use crate::testing::MemoryDisk;
+use crate::{Command, CommandOutcome, Condition, Expiry, StoreDeps, StoreOptions, Value};
+use base::Clock;
+
+const LARGE: usize = 9 << 20;
+
+fn deps() -> StoreDeps {
+    StoreDeps { disk: Arc::new(MemoryDisk::new(1)), clock: Clock::manual(1), ..StoreDeps::default() }
+}
+
+fn leader() -> Replica {
+    let replica = open_replica(&StoreOptions::default(), deps(), FlushMode::Caller).unwrap().replica;
+    replica.set_leader(Some(1), None);
+    apply(&replica, LogPayload::Blank);
+    replica
+}
+
+fn apply(replica: &Replica, payload: LogPayload) {
+    let index = replica.applied().0.map_or(1, |at| at.index + 1);
+    replica.apply(&[LogEntry { at: LogPosition { term: 1, index }, payload }]).unwrap();
+}
+
+/// Commits what is proposed next, which is one entry. Returns its size.
+async fn commit(replica: &Replica) -> usize {
+    let events = replica.next_events().await;
+    let [ReplicaEvent::Propose(Proposal { records, .. })] = &events[..] else {
+        panic!("{} events", events.len())
+    };
+    apply(replica, LogPayload::Records(records.clone()));
+    records.len()
+}
+
+fn rewrite() -> StoreWork {
+    StoreWork::One(Command::SetRange { key: b"a"[..].into(), offset: LARGE, bytes: vec![1] })
+}
+
+#[tokio::test]
+async fn the_requests_of_one_caller_cannot_make_an_entry_of_any_size() {
+    let (replica, work) = (leader(), (0..30).map(|_| rewrite()).collect());
+    let store = replica.store();
+    let (done, bytes) = tokio::join!(store.run_all(work), commit(&replica));
+    assert!(bytes < ENTRY_BYTES_MAX + 2 * LARGE);
+    assert!(matches!(
+        done.unwrap()[..],
+        [WorkResult::One(Ok(_)), .., WorkResult::Failed(StoreError::Refused(_))]
+    ));
+}
+
+#[tokio::test]
+async fn other_callers_wait_in_their_order_while_a_full_batch_is_replicated() {
+    let replica = leader();
+    let store = replica.store();
+    let count = || {
+        store
+            .run_all(vec![rewrite(), StoreWork::One(Command::Append { key: b"n"[..].into(), tail: vec![0] })])
+    };
+    let commits = async {
+        for _ in 0..3 {
+            assert!(commit(&replica).await < 2 * LARGE);
+        }
+    };
+    let (first, second, third, ()) = tokio::join!(biased; count(), count(), count(), commits);
+    for (done, place) in [first, second, third].into_iter().zip(1..) {
+        assert!(matches!(done.unwrap()[1], WorkResult::One(Ok(CommandOutcome::Number(n))) if n == place));
+    }
+}
+
+#[tokio::test]
+async fn many_expired_keys_are_deleted_without_pauses() {
+    let replica = leader();
+    let store = replica.store();
+    let set = |number: u32| {
+        let (key, value) = (number.to_be_bytes().into(), Value::bytes([]));
+        StoreWork::One(Command::Set { key, value, condition: Condition::Always, expiry: Expiry::At(2) })
+    };
+    tokio::join!(store.run_all((0..5_000).map(set).collect()), commit(&replica)).0.unwrap();
+    store.clock().advance_ms(1);
+    assert_eq!(replica.until_sweep(), Duration::ZERO);
+    while store.view().count(b"") > SWEEP_KEYS_MAX {
+        commit(&replica).await;
+    }
+    assert_eq!(replica.until_sweep(), SWEEP_INTERVAL);
+}
+
+#[test]
+fn values_must_fit_into_an_entry() {
+    let options = StoreOptions { value_bytes_max: ByteSize::mib(65), ..StoreOptions::default() };
+    let refused = open_replica(&options, deps(), FlushMode::Caller).err().unwrap();
+    assert_eq!(refused.to_string(), "store.value_bytes_max: must be at most 64MiB on a cluster");
+}

@@ -116,7 +116,7 @@ impl RaftNode {
         let current = self.replica.snapshot_file().map(|file| file.meta);
         SnapshotReport {
             log_bytes: self.log.bytes() as u64,
-            threshold_bytes: self.options.log_bytes_max.0 as u64,
+            threshold_bytes: self.snapshot_threshold() as u64,
             ..self.statistics.snapshots(current.as_ref(), events)
         }
     }

@@ -22,6 +22,7 @@ mod departure;
 mod disk_stall;
 mod error;
 mod handler;
+mod lagging;
 mod lease;
 mod log_compaction;
 mod log_storage;

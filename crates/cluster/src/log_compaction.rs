@@ -6,15 +6,36 @@ use crate::node::{HOUSEKEEPING, RaftNode};
 use crate::state_machine::SNAPSHOT_RETRY;
 use store::StoreError;
 
+/// A large store gets a snapshot only once its log has this part of its size (write amplification).
+const STORE_PART: usize = 16;
+
+/// For followers that catch up, the log may be so many times as long.
+const CATCH_UP_FACTOR: usize = 4;
+
 impl RaftNode {
+    /// The size of the log at which a snapshot replaces it.
+    pub(crate) fn snapshot_threshold(&self) -> usize {
+        self.options.log_bytes_max.0.max(self.replica.bytes() / STORE_PART)
+    }
+
     /// Removes entries that a snapshot has, or asks for one if the log is too long. `asked` is when
     /// that was last. Returns whether the consensus still runs.
     pub(crate) async fn compact_log(&self, asked: &mut Option<Instant>) -> bool {
-        let bytes_max = self.options.log_bytes_max.0;
+        let bytes_max = self.snapshot_threshold();
+        let is_overlong = self.log.bytes() > bytes_max.saturating_mul(CATCH_UP_FACTOR);
         let snapshot = self.replica.snapshot_file().map(|file| file.meta.at);
         let surplus = snapshot.and_then(|snapshot| self.log.surplus(snapshot, bytes_max / 4));
+        self.lagging.give_up_below(surplus.filter(|_| is_overlong));
+        // Without the entries behind its snapshot, a follower would need the next one, and so on.
+        if self.lagging.take_need_for_log() && !is_overlong {
+            return true;
+        }
         if let Some(index) = surplus {
-            return self.raft.trigger().purge_log(index).await.is_ok();
+            let runs = self.raft.trigger().purge_log(index).await.is_ok();
+            // A purge that a leader has postponed is resumed by a follower only after a snapshot.
+            if !is_overlong {
+                return runs;
+            }
         }
         let waits =
             || self.replica.last_snapshot_failed() && asked.is_some_and(|at| at.elapsed() < SNAPSHOT_RETRY);

@@ -23,6 +23,7 @@ use store::{FlushMode, SnapshotFile, encode_entries};
 use tokio::time::Instant;
 
 use crate::append_stream::join_commits;
+use crate::lagging::LaggingFollowers;
 use crate::raft_types::{Member, RaftTypes, entry, log_id, position, raft_vote, vote};
 use crate::state_machine::blocking;
 use crate::statistics::{RequestKind, Statistics};
@@ -71,6 +72,7 @@ pub(crate) struct Network<D> {
     pub(crate) node: u64,
     pub(crate) dial: Arc<D>,
     pub(crate) members: CurrentMembers,
+    pub(crate) lagging: Arc<LaggingFollowers>,
     pub(crate) mode: FlushMode,
     pub(crate) statistics: Arc<Statistics>,
 }
@@ -160,6 +162,7 @@ impl<D: Dial> RaftPeer<D> {
         let (length, mut reader) =
             blocking(self.network.mode, move || Ok((file.length()?, file.open()?))).await?;
         let (mut offset, mut piece) = (None, Vec::new());
+        let (lagging, mut transfer) = (Arc::clone(&self.network.lagging), None);
         loop {
             let begins = offset.unwrap_or(0);
             let (vote, meta) = (vote(from), meta.clone());
@@ -171,6 +174,8 @@ impl<D: Dial> RaftPeer<D> {
             match tokio::time::timeout(limit, call).await??.0 {
                 NodeResponse::SnapshotInstalled { vote } => return Ok(raft_vote(vote)),
                 NodeResponse::SnapshotReceived { offset: next } => {
+                    // Not before its first answer: the log is not kept for a node that is down.
+                    transfer.get_or_insert_with(|| lagging.begin_transfer());
                     let skipped = if offset.replace(next).is_none() { next } else { 0 };
                     (reader, piece) =
                         blocking(self.network.mode, move || read_piece(reader, skipped)).await?;
@@ -212,6 +217,13 @@ impl<D: Dial> RaftNetworkV2<RaftTypes> for RaftPeer<D> {
         rpc: AppendEntriesRequest<RaftTypes>,
         option: RPCOption,
     ) -> Result<AppendEntriesResponse<RaftTypes>, RPCError<RaftTypes>> {
+        if !rpc.entries.is_empty()
+            && self.network.lagging.is_given_up(rpc.prev_log_id.map_or(0, |id| id.index))
+        {
+            return Err(unreachable(&io::Error::other(
+                "the follower is too far behind, and needs a snapshot",
+            )));
+        }
         let entries: Vec<_> = rpc.entries.into_iter().map(entry).collect();
         let mut bytes = Vec::new();
         encode_entries(&entries, &mut bytes);

@@ -17,6 +17,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::error::ClusterError;
 use crate::handler::ArrivingSnapshot;
+use crate::lagging::LaggingFollowers;
 use crate::log_storage::LogStorage;
 use crate::maintenance::STATISTICS;
 use crate::members::{AskAnyone, ask_anyone};
@@ -41,6 +42,7 @@ pub(crate) struct RaftNode {
     pub(crate) member: Member,
     pub(crate) options: ClusterOptions,
     pub(crate) arriving: ArrivingSnapshot,
+    pub(crate) lagging: Arc<LaggingFollowers>,
     /// One change of the members at a time.
     pub(crate) changing: tokio::sync::Mutex<()>,
     /// When the leader was last heard.
@@ -109,11 +111,12 @@ impl RaftNode {
         let (registry, clock) = (store.metrics().registry(), store.clock().clone());
         let statistics = Statistics::new(&member.name, registry, clock, replica.read_note(STATISTICS));
         let statistics = Arc::new(statistics.map_err(|error| ClusterError::Raft(error.to_string()))?);
-        let members = CurrentMembers::default();
+        let (members, lagging) = (CurrentMembers::default(), Arc::default());
         let network = Arc::new(Network {
             node: id,
             dial: Arc::clone(&dial),
             members: Arc::clone(&members),
+            lagging: Arc::clone(&lagging),
             mode,
             statistics: Arc::clone(&statistics),
         });
@@ -133,6 +136,7 @@ impl RaftNode {
             member,
             options,
             arriving,
+            lagging,
             changing,
             heard: Mutex::default(),
             has_predecessor: AtomicBool::new(false),

@@ -45,7 +45,8 @@ pub struct ClusterOptions {
     pub election_timeout: DurationOption,
     /// How long a write may wait for a majority; then its outcome is unknown.
     pub commit_timeout: DurationOption,
-    /// Size of the replicated log in memory at which a snapshot replaces it.
+    /// Size of the replicated log in memory at which a snapshot replaces it; a sixteenth of the
+    /// store if that is more. For followers that catch up, the leader keeps four times as much.
     pub log_bytes_max: ByteSize,
     /// Maximum number of connections from other nodes. Clients that they forward count where they
     /// arrive.

@@ -3,6 +3,7 @@
 //! Clients write down what they were told, and it must be what a single store could have told them.
 
 mod history;
+mod lagging;
 mod membership;
 mod trouble;
 mod wire;

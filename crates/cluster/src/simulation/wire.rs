@@ -48,7 +48,8 @@ impl WireTo {
 impl NodeLink for WireTo {
     async fn call(&mut self, request: NodeRequest, bytes: Vec<u8>) -> io::Result<(NodeResponse, Bytes)> {
         let (world, from, to) = (Arc::clone(&self.wire.world), self.wire.from, self.to);
-        sleep(world.delay(DELAY)).await;
+        let slow = world.slow.lock().get(&to).map(|delay| delay(&request, bytes.len()));
+        sleep(world.delay(DELAY) + slow.unwrap_or_default()).await;
         if !world.passes(from, to) {
             // Nobody tells the sender.
             return std::future::pending().await;

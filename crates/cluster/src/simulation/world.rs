@@ -15,6 +15,7 @@ use tokio::time::sleep;
 use crate::node::RaftNode;
 use crate::options::ClusterOptions;
 use crate::raft_types::FEATURE_LEVEL;
+use crate::wire::NodeRequest;
 
 /// A key of a store that existed before the cluster.
 const BEFORE: &[u8] = b"before";
@@ -58,11 +59,16 @@ impl Rule {
         [Self::Flush, Self::OneVote, Self::Majority, Self::Confirmation, Self::Refusal];
 }
 
+/// The extra delay of a request, by its number of bytes.
+type ExtraDelay = fn(&NodeRequest, usize) -> Duration;
+
 pub(super) struct World {
     broken: Option<Rule>,
     pub(super) machines: Mutex<Vec<Machine>>,
     /// From whom to whom messages are lost.
     pub(super) cut: Mutex<Vec<(usize, usize)>>,
+    /// Machines that requests take longer to reach.
+    pub(super) slow: Mutex<HashMap<usize, ExtraDelay>>,
     /// One message in so many is lost; 0 is none.
     pub(super) loss: Mutex<u64>,
     /// Whether bad things happen.
@@ -108,6 +114,7 @@ impl World {
             broken,
             machines: Mutex::new((0..machines).map(machine).collect()),
             cut: Mutex::default(),
+            slow: Mutex::default(),
             loss: Mutex::default(),
             trouble: AtomicBool::default(),
             random: Mutex::new(Random::seeded(seed)),

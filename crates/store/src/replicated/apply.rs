@@ -146,6 +146,11 @@ impl Replica {
         self.0.shared.published.load().at
     }
 
+    /// Returns the total size of the keys and values that were applied.
+    pub fn bytes(&self) -> usize {
+        self.0.shared.published.load().bytes()
+    }
+
     /// Applies committed entries, publishes the new version, and replies to the callers that wait
     /// for it.
     ///

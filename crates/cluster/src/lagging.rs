@@ -1,0 +1,48 @@
+//! What log compaction and the connections to lagging followers tell each other.
+
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+
+/// The followers that are behind the log of the leader.
+#[derive(Debug, Default)]
+pub(crate) struct LaggingFollowers {
+    /// Snapshots that are being sent, and that were sent since the last look.
+    sending: AtomicUsize,
+    sent: AtomicUsize,
+    /// Followers without this entry get no more entries.
+    required: AtomicU64,
+}
+
+/// Counts a snapshot as being sent, until it is dropped.
+pub(crate) struct SnapshotTransfer<'a>(&'a LaggingFollowers);
+
+impl LaggingFollowers {
+    pub(crate) fn begin_transfer(&self) -> SnapshotTransfer<'_> {
+        self.sending.fetch_add(1, Ordering::SeqCst);
+        SnapshotTransfer(self)
+    }
+
+    /// Whether a follower receives a snapshot, or has since the last call: Openraft only keeps
+    /// entries for it once it has begun to send them.
+    pub(crate) fn take_need_for_log(&self) -> bool {
+        let is_sending = self.sending.load(Ordering::SeqCst) > 0;
+        self.sent.swap(0, Ordering::SeqCst) > 0 || is_sending
+    }
+
+    /// Gives up the followers that lack an entry. Openraft purges no entry that it is sending, and
+    /// falls back to a snapshot only after an error.
+    pub(crate) fn give_up_below(&self, index: Option<u64>) {
+        self.required.store(index.unwrap_or(0), Ordering::SeqCst);
+    }
+
+    /// Whether a follower whose last entry has this index is given up.
+    pub(crate) fn is_given_up(&self, index: u64) -> bool {
+        index < self.required.load(Ordering::SeqCst)
+    }
+}
+
+impl Drop for SnapshotTransfer<'_> {
+    fn drop(&mut self) {
+        self.0.sent.fetch_add(1, Ordering::SeqCst);
+        self.0.sending.fetch_sub(1, Ordering::SeqCst);
+    }
+}

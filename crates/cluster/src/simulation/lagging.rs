@@ -1,0 +1,87 @@
+//! Followers that are slower than the writes of their cluster.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use store::{Command, Value};
+use tokio::time::sleep;
+
+use super::world::World;
+use super::{in_simulated_time, until};
+use crate::network::transmission_time;
+use crate::node::RaftNode;
+use crate::wire::NodeRequest;
+
+/// A cluster whose leader writes `bytes` after each `pause`, with that leader and a follower.
+async fn writing(bytes: usize, pause: Duration) -> (Arc<World>, Arc<RaftNode>, usize) {
+    let world = World::new(3, 1, None);
+    world.heal().await;
+    world.agree().await;
+    let leader = (0..3).find(|machine| world.node(*machine).unwrap().leads()).unwrap();
+    let node = world.node(leader).unwrap();
+    let store = node.store();
+    tokio::spawn(async move {
+        while store.run(Command::set(*b"key", Value::bytes(vec![b'x'; bytes]))).await.is_ok() {
+            sleep(pause).await;
+        }
+    });
+    (world, node, (leader + 1) % 3)
+}
+
+#[test]
+fn a_follower_catches_up_although_the_log_fills_while_it_gets_a_snapshot() {
+    in_simulated_time(async {
+        let (world, leader, follower) = writing(200, Duration::from_millis(100)).await;
+        world.power_off(follower);
+        sleep(Duration::from_secs(10)).await;
+        // Twice the time in which the log fills.
+        world.slow.lock().insert(follower, |request, bytes| match request {
+            NodeRequest::Snapshot { .. } if bytes > 0 => Duration::from_secs(3),
+            _ => Duration::ZERO,
+        });
+        world.power_on(follower).await;
+        let revision = |node: &RaftNode| node.store().view().revision();
+        until("it has caught up", || revision(&world.node(follower).unwrap()) + 2 > revision(&leader)).await;
+        world.stop().await;
+    });
+}
+
+#[test]
+fn a_leader_that_has_kept_entries_for_a_follower_compacts_its_log_once_it_follows() {
+    in_simulated_time(async {
+        let (world, former, slow) = writing(100_000, Duration::ZERO).await;
+        world.slow.lock().insert(slow, |_, bytes| transmission_time(bytes));
+        sleep(Duration::from_secs(3)).await;
+        let next = world.node((slow + 1) % 3).unwrap();
+        former.raft.trigger().transfer_leader(next.id()).await.unwrap();
+        until("another one leads", || next.leads()).await;
+        for _ in 0..100 {
+            next.store()
+                .run(Command::set(*b"key", Value::bytes(vec![b'x'; 100_000])))
+                .await
+                .unwrap()
+                .unwrap();
+        }
+        until("its log is short", || former.log.bytes() < 1_000_000).await;
+        world.stop().await;
+    });
+}
+
+#[test]
+fn a_slow_follower_does_not_make_the_log_of_the_leader_grow_without_bound() {
+    in_simulated_time(async {
+        let (world, leader, follower) = writing(100_000, Duration::ZERO).await;
+        // Just fast enough that no request times out.
+        world.slow.lock().insert(follower, |_, bytes| transmission_time(bytes));
+        // 120 MB are written. The log grows while one request is under way, which takes 4 s.
+        for _ in 0..300 {
+            sleep(Duration::from_millis(100)).await;
+            assert!(leader.log.bytes() < 50_000_000, "{} bytes", leader.log.bytes());
+        }
+        world.slow.lock().clear();
+        let written = leader.store().view().revision();
+        until("it has caught up", || world.node(follower).unwrap().store().view().revision() >= written)
+            .await;
+        world.stop().await;
+    });
+}

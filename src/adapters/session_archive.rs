@@ -32,7 +32,7 @@ use store::{
 #[derive(Clone, Debug)]
 pub(crate) struct SessionArchive(Store);
 
-/// The number and size of commands from which a commit takes no further session.
+/// Commands and bytes in one commit. Only the changes of its last session may exceed them.
 const COMMANDS_MAX: usize = 4_000;
 const BYTES_MAX: usize = 8 << 20;
 

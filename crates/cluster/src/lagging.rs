@@ -1,14 +1,14 @@
-//! What log compaction and the connections to lagging followers tell each other.
+//! Log retention for lagging followers: the state that log compaction and replication share.
 
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 /// The followers that are behind the log of the leader.
 #[derive(Debug, Default)]
 pub(crate) struct LaggingFollowers {
-    /// Snapshots that are being sent, and that were sent since the last look.
+    /// Snapshots that are being sent, and that were sent since the last compaction check.
     sending: AtomicUsize,
     sent: AtomicUsize,
-    /// Followers without this entry get no more entries.
+    /// The log index that a follower must have, or it gets a snapshot instead of entries.
     required: AtomicU64,
 }
 

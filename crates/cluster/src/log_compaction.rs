@@ -6,10 +6,11 @@ use crate::node::{HOUSEKEEPING, RaftNode};
 use crate::state_machine::SNAPSHOT_RETRY;
 use store::StoreError;
 
-/// A large store gets a snapshot only once its log has this part of its size (write amplification).
+/// The snapshot threshold is at least the size of the store divided by this, which bounds write
+/// amplification.
 const STORE_PART: usize = 16;
 
-/// For followers that catch up, the log may be so many times as long.
+/// For followers that catch up, the log may grow to this multiple of the snapshot threshold.
 const CATCH_UP_FACTOR: usize = 4;
 
 impl RaftNode {

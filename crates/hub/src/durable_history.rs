@@ -23,8 +23,7 @@ use super::publish::{PublishRequest, Sender};
 use super::publish_error::PublishError;
 use super::topic::Topic;
 use base::StarlingId;
-use protocol::ErrorCode;
-use protocol::{Codec, Payload};
+use protocol::{Codec, ErrorCode, Payload};
 
 /// Stores durable histories; implemented over the key-value store in `methods/topics`. Every
 /// publication that is written, by this hub or in another commit, comes back through
@@ -51,10 +50,10 @@ pub struct StoredHistory {
     pub entries: Vec<(u64, Vec<u8>)>,
 }
 
-/// The publication was not persisted; the implementation has logged the cause.
+/// Why a publication was not persisted.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Error)]
 pub enum NotPersisted {
-    /// The store takes no writes now.
+    /// The store takes no writes now. The implementation has logged the cause.
     #[error("the history of the topic cannot be written at the moment")]
     Unavailable,
     /// The store has no room for it.

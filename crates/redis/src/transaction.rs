@@ -24,7 +24,7 @@ pub(super) struct QueuedTransaction {
     bytes: usize,
     /// Whether one of them was refused, so that EXEC runs none.
     aborted: bool,
-    /// Whether one of them is FLUSHALL, each of which copies the server's own keys.
+    /// Whether one of them is FLUSHALL or FLUSHDB, which copy the server's own keys.
     flushes: bool,
     /// What plugins were shown of them, to report the outcome to them.
     shown: Vec<StoreCommand>,

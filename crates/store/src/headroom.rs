@@ -17,7 +17,7 @@ pub enum Headroom {
     /// 4/64: jobs, which grow before they are deleted; objects, which must leave the log before
     /// garbage collection can make room; revocations of sessions.
     Maintenance,
-    /// 8/64: accounts, the audit log, the configuration, plugins, and what a cluster notes.
+    /// 8/64: accounts, the audit log, the configuration, plugins, cluster events, the standby.
     Administration,
     /// The record of a stored session, which must be able to say that its changes were refused.
     Unlimited,

@@ -48,9 +48,9 @@ struct JournalQueue {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) enum Awaited {
     Request(StarlingId, RequestId),
-    /// All changes of its state, and its end.
+    /// All changes of the session's state, and its end.
     Changes(StarlingId),
-    /// Only that the session is stored, be it as incomplete.
+    /// Only the session record, even if it says that changes are missing.
     Existence(StarlingId),
     All,
 }
@@ -64,7 +64,7 @@ impl Awaited {
 /// The pause after a failed write.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// The number of records from which a write takes no further session. The rest follows at once.
+/// Records in one write. Only the changes of its last session may exceed this.
 const BATCH: usize = 4_000;
 
 impl SessionJournal {
@@ -127,7 +127,7 @@ impl SessionJournal {
         awaited: Awaited,
     ) -> Result<(), SessionStorageError> {
         let add = |queue: &mut JournalQueue| {
-            // Also if it is marked: the mark may be that of a batch whose outcome is not awaited.
+            // Also if it is dirty: it may be in the batch being written, and miss this one.
             session.mark_dirty();
             queue.sessions.push(Arc::clone(session));
             queue.entries.extend(session.is_revoked().then(|| session.end_entry()));

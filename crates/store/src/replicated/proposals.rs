@@ -222,7 +222,7 @@ const IDLE: Duration = Duration::from_secs(1);
 /// further writes are refused: with one more commit, encoded, it must fit a message of 1 GiB.
 const ENTRY_BYTES_MAX: usize = 128 << 20;
 
-/// The largest `value_bytes_max` with which that holds.
+/// The largest `value_bytes_max` with which an entry fits such a message.
 pub(super) const VALUE_BYTES_MAX: ByteSize = ByteSize::mib(64);
 
 impl ReplicaState {

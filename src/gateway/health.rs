@@ -13,9 +13,6 @@ use session::DrainPhase;
 use store::{Health, Store};
 use telemetry::Metrics;
 
-/// The usage from which the store counts as full: it refuses writes before the last byte is taken.
-const FULL: f64 = 0.99;
-
 /// `GET /health`: liveness check. One object for all clients, with the field names that each of
 /// them expects.
 pub(super) async fn health(gateway: Data<GatewayState>, request: HttpRequest) -> impl Responder {
@@ -36,7 +33,7 @@ pub(super) fn store_health(store: &Store) -> Json {
     let (view, health, metrics) = (store.view(), store.health(), store.metrics());
     let (status, healthy, reason) = match &health {
         Health::Writable if store.is_disk_stalled() => ("degraded", "degraded", Some("the disk is stalled")),
-        Health::Writable if store.usage() >= FULL => {
+        Health::Writable if store.is_full() => {
             ("degraded", "degraded", Some("the store is full (store.data_bytes_max)"))
         }
         Health::Writable => ("ok", "healthy", None),

@@ -160,6 +160,7 @@ async fn operators_and_publishers_are_told() {
     let (status, health) = with(&server, "").get("/health").await;
     assert_eq!((status, &health["status"]), (200, &json!("degraded")));
     assert_eq!(health["components"]["store"]["reason"], "the store is full (store.data_bytes_max)");
+    assert_eq!(root.request("system:status", &Value::Null).await.unwrap()["writable"], false);
     until("it is measured", || server.store().atlas_metrics().store_usage.get() > 0.99).await;
 }
 

@@ -113,9 +113,9 @@ impl StoreLimits {
 }
 
 impl Store {
-    /// Returns how full the store is: 1.0 at `data_bytes_max`.
-    pub fn usage(&self) -> f64 {
-        StoreLimits::of(self.options()).usage(&self.view())
+    /// Whether 99 % of `data_bytes_max` are used: writes are refused before the last byte is taken.
+    pub fn is_full(&self) -> bool {
+        StoreLimits::of(self.options()).usage(&self.view()) >= 0.99
     }
 
     /// Returns the bytes that are free on the disk of the data directory, if the system knows.

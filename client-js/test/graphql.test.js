@@ -82,12 +82,18 @@ test('GraphQL', async (t) => {
       [`{ __typename } ${times(2_500, (i) => `fragment F${i} on Query { ...F${i + 1} }`)}`, /too deep|too complex/],
       [`{ ...F0 } ${times(30, (i) => `fragment F${i} on Query { ${`...F${i + 1} `.repeat(4)}}`)} fragment F30 on Query { __typename }`, /too complex/],
       [`query ($v: String!) { kvGet(key: [${'$v '.repeat(2_000)}]) { key } }`, /arguments are too large/],
-      [`{ x(${'a: 1 '.repeat(3_000)}) ${'x '.repeat(3_000)}}`, /too complex/],
+      [`{ x(${'a: 1 '.repeat(3_000)}) }`, /100 arguments/],
+      [`{ x(${'a: 1 '.repeat(100)}) ${'x '.repeat(900)}}`, /fragments expanded/],
+      [`{ x ... on Query { x(${'a: 1 '.repeat(100)}) ${'x '.repeat(900)}} }`, /fragments expanded/],
+      [`${times(100, (i) => `query q${i} { ...F }`)} fragment F on Query @d(a: [${times(1_000, (i) => `$v${i}`)}]) { __typename }`, /fragments expanded/],
+      [`query (${times(1_001, (i) => `$v${i}: ID`)}) { __typename }`, /1,000 variables/],
+      [`{ a(b: ["""${'\\"""""'.repeat(1_000)}x"]) }`, /block string/],
+      [`{ ${times(101, (i) => `a${i}: __schema { __typename }`)} }`, /100 fields __schema/],
       [`{ __schema { types { fields { ${'a'.repeat(80_000)}: name } } } }`, /200 characters/],
       [wide('name'), /response is too large/],
       [wide('__typename'), /response is too large/],
       ['subscription { topic(name: "demo:a") { data } }', /too large for a subscription/],
-      ['query ($v: String, $m: Boolean = true) { __schema { types { fields { args(includeDeprecated: [$v, $m]) { name } } } } }', /response is too large/],
+      ['query ($v: String, $m: Boolean = true) { __schema { types { fields { args(includeDeprecated: [$v, $m]) { name } } } } }', /true or false/],
       ['query ($a: [Nope] = 1) { __typename }', /Unknown type/],
     ];
     for (const [query, error] of bombs) {
@@ -99,6 +105,10 @@ test('GraphQL', async (t) => {
     const batch = await ask(server, Array(10).fill({ query: `{ __schema { types { fields { ${times(30, (i) => `a${i}: name`)} } } } }` }));
     assert.deepEqual([batch[0].errors, batch[9].errors[0].extensions.code], [undefined, 'RESPONSE_TOO_LARGE']);
     assert.equal((await ask(server, { query: wide('__typename') })).data, null, 'it was executed in part');
+    const padded = { query: `mutation ($v: JSON) { call(method: "x", payload: [${'$v '.repeat(400)}]) }`, variables: { pad: Array(300_000).fill(0), v: Array(1_000).fill(0) } };
+    assert.match((await ask(server, padded)).errors[0].message, /arguments are too large/);
+    const { errors } = await ask(server, { query: `{ ${times(500, (i) => `kvGet${i}`)} }` });
+    assert.deepEqual([errors.length, errors[0].message], [100, 'Unknown field "kvGet0" on type "Query".']);
     const both = 'query Echo { __typename } subscription Watch { topic(name: "a:b") { data } }';
     assert.equal((await ask(server, { query: both, operationName: 'Echo', variables: { v: 'x'.repeat(800_000) } })).errors, undefined);
     assert.ok((await ask(server, { query: getIntrospectionQuery() })).data.__schema.types.length > 100);

@@ -8,10 +8,12 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use async_graphql::async_trait::async_trait;
 use async_graphql::extensions::{
     Extension, ExtensionContext, ExtensionFactory, NextExecute, NextPrepareRequest, NextResolve,
-    NextSubscribe, ResolveInfo,
+    NextSubscribe, NextValidation, ResolveInfo,
 };
 use async_graphql::parser::types::{BaseType, OperationType, Type};
-use async_graphql::{ErrorExtensionValues, Name, Request, Response, ServerError, ServerResult, Value};
+use async_graphql::{
+    ErrorExtensionValues, Name, Request, Response, ServerError, ServerResult, ValidationResult, Value,
+};
 use futures_util::stream::{self, BoxStream, StreamExt};
 use tokio::sync::Notify;
 
@@ -27,6 +29,11 @@ const FIELD_BYTES: usize = 256;
 
 /// The memory of the variables of a subscription, which it keeps as long as it runs.
 const SUBSCRIPTION_BYTES_MAX: usize = 128 << 10;
+
+/// The most validation errors of a response, as in graphql-js, and the length of one: it may quote
+/// a variable.
+const ERRORS_MAX: usize = 100;
+const ERROR_BYTES_MAX: usize = 1_000;
 
 /// Creates the limits of each request.
 pub(crate) struct CostLimits {
@@ -77,6 +84,18 @@ impl Extension for RequestCost {
             return Err(ServerError::new("the variables are too large for a subscription", None));
         }
         next.run(context, request.variables(variables)).await
+    }
+
+    async fn validation(
+        &self,
+        context: &ExtensionContext<'_>,
+        next: NextValidation<'_>,
+    ) -> Result<ValidationResult, Vec<ServerError>> {
+        let shortened = |mut error: ServerError| {
+            error.message.truncate(error.message.floor_char_boundary(ERROR_BYTES_MAX));
+            error
+        };
+        next.run(context).await.map_err(|errors| errors.into_iter().take(ERRORS_MAX).map(shortened).collect())
     }
 
     /// Queries over a WebSocket or an event stream come this way, and not through `execute`.

@@ -19,20 +19,37 @@ const ARGUMENT_BYTES_MAX: usize = 8 << 20;
 /// What a value counts beside its text.
 const NODE_BYTES: usize = 64;
 
+/// The library searches variable definitions and the arguments of a field linearly for each use.
+const VARIABLES_MAX: usize = 1_000;
+const ARGUMENTS_MAX: usize = 100;
+
+/// The most `__schema` and `__type` fields: each walks all types before any resolver runs.
+const INTROSPECTIONS_MAX: usize = 100;
+
+/// The size of `includeDeprecated`, which is evaluated for each object and may escape validation.
+const FLAG_BYTES_MAX: usize = 4 * NODE_BYTES;
+
 /// What is left of the limits.
 struct Expansion<'a> {
     document: &'a ExecutableDocument,
-    variable_bytes: HashMap<&'a Name, usize>,
+    variables: HashMap<&'a Name, VariableUse>,
     selections: usize,
+    introspections: usize,
     argument_bytes: usize,
     /// The most `unresolved` selections of an object.
     unresolved_max: usize,
 }
 
+#[derive(Default)]
+struct VariableUse {
+    bytes: usize,
+    times: usize,
+}
+
 /// The selections of one object, with those of its fragments.
 #[derive(Default)]
 struct ObjectSelections<'a> {
-    /// For each name in the response, the number of arguments of its first field.
+    /// For each name in the response, the most arguments of one of its fields.
     arguments: HashMap<&'a Name, usize>,
     /// Fragments and `__typename`, which take time for each object and call no resolver.
     unresolved: usize,
@@ -53,12 +70,21 @@ pub(crate) fn check_expansion(
     let operations = || document.operations.iter().map(|(_, operation)| &operation.node);
     let defaults = variable_definitions(document)
         .filter_map(|it| Some((&it.name.node, &it.default_value.as_ref()?.node)));
-    let mut variable_bytes = HashMap::new();
-    for (name, value) in variables.iter().chain(defaults) {
-        *variable_bytes.entry(name).or_default() += memory_of(value);
+    if variable_definitions(document).count() > VARIABLES_MAX {
+        return Err("a query may define at most 1,000 variables");
     }
-    let argument_bytes = ARGUMENT_BYTES_MAX + 2 * variable_bytes.values().sum::<usize>();
-    let mut left = Expansion { document, variable_bytes, selections, argument_bytes, unresolved_max: 0 };
+    let mut left = Expansion {
+        document,
+        variables: HashMap::new(),
+        selections,
+        introspections: INTROSPECTIONS_MAX,
+        argument_bytes: ARGUMENT_BYTES_MAX,
+        unresolved_max: 0,
+    };
+    for (name, value) in variables.iter().chain(defaults) {
+        let used = left.variables.entry(name).or_default();
+        used.bytes = used.bytes.max(memory_of(value));
+    }
     variable_definitions(document).try_for_each(|it| left.directives(&it.directives))?;
     // Fragments are validated by themselves too, also those that nobody spreads.
     let fragments = document.fragments.values().map(|it| (&it.node.directives, &it.node.selection_set));
@@ -103,11 +129,12 @@ impl<'a> Expansion<'a> {
                     continue;
                 }
                 Selection::InlineFragment(fragment) => Some(&fragment.node.selection_set),
-                Selection::FragmentSpread(spread) => self
-                    .document
-                    .fragments
-                    .get(&spread.node.fragment_name.node)
-                    .map(|it| &it.node.selection_set),
+                Selection::FragmentSpread(spread) => {
+                    let fragment = self.document.fragments.get(&spread.node.fragment_name.node);
+                    // Their variables are validated for each operation that gets here.
+                    fragment.map_or(Ok(()), |it| self.directives(&it.node.directives))?;
+                    fragment.map(|it| &it.node.selection_set)
+                }
             };
             object.unresolved += 1;
             inner.map_or(Ok(()), |inner| {
@@ -124,20 +151,34 @@ impl<'a> Expansion<'a> {
         (level, fragments): (usize, usize),
     ) -> Checked {
         object.unresolved += usize::from(field.name.node == "__typename");
+        if ["__schema", "__type"].contains(&field.name.node.as_str()) {
+            let too_many = "a query may have at most 100 fields __schema and __type";
+            self.introspections = self.introspections.checked_sub(1).ok_or(too_many)?;
+        }
         match object.arguments.entry(&field.response_key().node) {
-            // Validation compares it with the first one in each fragment around it, and may report
-            // an error for each argument.
-            Entry::Occupied(first) => self.count((1 + first.get()) * (1 + fragments))?,
+            // In each fragment around it, validation compares it with one of the earlier ones, and
+            // may report an error for each argument of that.
+            Entry::Occupied(mut most) => {
+                self.count((1 + most.get()) * (1 + fragments))?;
+                most.insert(field.arguments.len().max(*most.get()));
+            }
             Entry::Vacant(first) => drop(first.insert(field.arguments.len())),
         }
-        field.arguments.iter().try_for_each(|(_, value)| self.argument(value))?;
+        if field.arguments.len() > ARGUMENTS_MAX {
+            return Err("a field may have at most 100 arguments");
+        }
+        for (name, value) in &field.arguments {
+            if self.argument(value)? > FLAG_BYTES_MAX && name.node == "includeDeprecated" {
+                return Err("includeDeprecated must be true or false");
+            }
+        }
         self.object(&field.selection_set.node, level + 1)
     }
 
     fn directives(&mut self, directives: &[Positioned<Directive>]) -> Checked {
         self.count(directives.len())?;
         let mut arguments = directives.iter().flat_map(|directive| &directive.node.arguments);
-        arguments.try_for_each(|(_, value)| self.argument(value))
+        arguments.try_for_each(|(_, value)| self.argument(value).map(drop))
     }
 
     fn count(&mut self, selections: usize) -> Checked {
@@ -146,17 +187,22 @@ impl<'a> Expansion<'a> {
         Ok(())
     }
 
-    fn argument(&mut self, value: &Positioned<async_graphql_value::Value>) -> Checked {
-        let (mut bytes, mut variables) = (0, 0);
+    /// Counts an argument, and returns its bytes with those of its variables.
+    fn argument(&mut self, value: &Positioned<async_graphql_value::Value>) -> Checked<usize> {
+        let (mut bytes, mut free, mut variables) = (0, 0, 0);
         let Ok(literal) = value.node.clone().into_const_with(|name| {
-            bytes += self.variable_bytes.get(&name).unwrap_or(&0);
+            if let Some(used) = self.variables.get_mut(&name) {
+                used.times += 1;
+                bytes += used.bytes;
+                free += if used.times <= 2 { used.bytes } else { 0 };
+            }
             variables += 1;
             Ok::<_, Infallible>(Value::Null)
         });
         let too_large = "the arguments are too large with each use of a variable or a fragment counted";
-        self.argument_bytes =
-            self.argument_bytes.checked_sub(bytes + memory_of(&literal)).ok_or(too_large)?;
-        self.count(variables.max(1))
+        bytes += memory_of(&literal);
+        self.argument_bytes = self.argument_bytes.checked_sub(bytes - free).ok_or(too_large)?;
+        self.count(variables.max(1)).map(|()| bytes)
     }
 }
 

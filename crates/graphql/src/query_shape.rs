@@ -10,6 +10,8 @@ pub(crate) struct QueryShape {
     pub(crate) depth: usize,
     /// The length of the longest name or number.
     pub(crate) name_bytes: usize,
+    /// Whether a block string has no end. The parser would search for it at each further quote.
+    pub(crate) has_open_block_string: bool,
 }
 
 impl QueryShape {
@@ -27,11 +29,12 @@ impl QueryShape {
             // The parser may read a string without an end differently. From there on, any bracket
             // may open a level, and none is known to close one.
             knows_strings &= next.is_some();
+            most.has_open_block_string |= next.is_none() && rest.starts_with(BLOCK_QUOTE);
             now.depth += usize::from(b"([{".contains(first));
             now.depth = now.depth.saturating_sub(usize::from(knows_strings && b")]}".contains(first)));
             now.name_bytes =
                 if first.is_ascii_alphanumeric() || *first == b'_' { now.name_bytes + 1 } else { 0 };
-            most = Self { depth: most.depth.max(now.depth), name_bytes: most.name_bytes.max(now.name_bytes) };
+            (most.depth, most.name_bytes) = (most.depth.max(now.depth), most.name_bytes.max(now.name_bytes));
             rest = next.unwrap_or(after);
         }
         most

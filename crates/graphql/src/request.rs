@@ -29,8 +29,8 @@ const PARSED_RATIO_MAX: usize = 8;
 /// Prepares a request.
 ///
 /// # Errors
-/// If its query or a name in it is too long, or it is nested too deep, with a sentence for the
-/// client.
+/// If its query or a name in it is too long, it is nested too deep, or a block string has no end,
+/// with a sentence for the client.
 pub fn prepare(request: Request) -> Result<Request, String> {
     if request.query.len() > QUERY_BYTES_MAX {
         return Err(format!("a query has at most {QUERY_BYTES_MAX} bytes: send long values as variables"));
@@ -42,6 +42,7 @@ pub fn prepare(request: Request) -> Result<Request, String> {
         shape if shape.name_bytes > NAME_BYTES_MAX => {
             Err(format!("a name in a query has at most {NAME_BYTES_MAX} characters"))
         }
+        shape if shape.has_open_block_string => Err(r#"a block string has no closing """"#.to_owned()),
         _ => Ok(request.data(ResultBytes::default())),
     }
 }

@@ -51,6 +51,8 @@ pub fn build(registry: &Registry, options: &GraphQlOptions) -> Result<Schema, Sc
         .register(query)
         .register(mutation)
         .register(subscription)
+        // "Did you mean" compares each of thousands of unknown names with all fields.
+        .disable_suggestions()
         .limit_depth(options.depth_max)
         .limit_complexity(options.complexity_max)
         .extension(PersistedQueries::new(options.persisted_max))
@@ -58,7 +60,7 @@ pub fn build(registry: &Registry, options: &GraphQlOptions) -> Result<Schema, Sc
         .extension(CostLimits { selections_max: options.complexity_max.saturating_mul(10) });
     match options.introspection {
         true => builder.finish(),
-        false => builder.disable_introspection().disable_suggestions().finish(),
+        false => builder.disable_introspection().finish(),
     }
 }
 

@@ -20,6 +20,7 @@ use crate::gateway::state::GatewayState;
 use crate::gateway::{other_protocol, validators};
 use ::graphql::parser::types::{ExecutableDocument, OperationType};
 use ::graphql::{BatchRequest, Request, Schema, parser, prepare, prepare_batch};
+use base::TimeSlice;
 use session::{Caller, SessionCaller};
 
 /// The longest body.
@@ -67,8 +68,9 @@ pub(super) async fn answer(request: HttpRequest, body: Payload, gateway: Data<Ga
             format.refuse(StatusCode::BAD_REQUEST, &text)
         }
         Ok(BatchRequest::Batch(all)) => {
-            let mut responses = Vec::with_capacity(all.len());
+            let (mut responses, mut slice) = (Vec::with_capacity(all.len()), TimeSlice::begin());
             for asked in all {
+                slice.yield_if_used().await;
                 match execute(&gateway, &request, schema, asked).await {
                     Ok(response) => responses.push(response),
                     Err(error) => return refused(format, &error),

@@ -43,7 +43,7 @@ pub(super) async fn drain(gateway: &GatewayState) -> DrainOutcome {
     let (starlings, started) = (&gateway.starlings, Instant::now());
     let requests = finish_requests(gateway).await;
     starlings.close_all(CloseCode::Restart, "the server restarts");
-    wait_until(closing_time(gateway), || starlings.count() == 0).await;
+    wait_for_connections(gateway).await;
     let peers = starlings.count();
     if requests == 0 && peers == 0 {
         info!(took_ms = started.elapsed().as_millis() as u64, "drained");
@@ -75,9 +75,12 @@ pub(super) async fn finish_requests(gateway: &GatewayState) -> i64 {
     running.get()
 }
 
-/// How long connections may take to end after they were closed.
-pub(super) fn closing_time(gateway: &GatewayState) -> Duration {
-    gateway.shared.options.get().close_timeout.get() + Duration::from_millis(500)
+/// Waits for the end of connections that were closed, as long as they may take.
+pub(super) async fn wait_for_connections(gateway: &GatewayState) {
+    let limit = gateway.shared.options.get().close_timeout.get() + Duration::from_millis(500);
+    // With GraphQL and Socket.IO, a session ends before its socket has written everything.
+    let unwritten = &gateway.shared.connection_metrics.outbox_bytes;
+    wait_until(limit, || gateway.starlings.count() == 0 && unwritten.get() <= 0).await;
 }
 
 /// Waits until a condition holds, or `limit` is over.

@@ -88,7 +88,7 @@ pub(super) async fn accept_messages<
             let (caller, commands) = Caller::new();
             tokio::select! {
                 () = talk(caller, Arc::clone(&link), messages) => {}
-                Some((code, reason)) = SessionCaller::run(connection, commands) => link.close_with(code, reason.into()),
+                Some(end) = SessionCaller::run(connection, commands) => link.close_with(end.code, end.reason.into()),
             }
         });
     };

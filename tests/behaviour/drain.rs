@@ -1,12 +1,15 @@
 //! The end in order.
 
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use helios::app::DrainOutcome;
 use helios::base::DurationOption;
 use helios::client::{Client, ClientError, ClientOptions, ConnectError, Received};
+use helios::dispatch::Context;
 use helios::testing::{MockFrame, MockStarling, MockWebSocket, TestServer};
-use serde_json::json;
+use serde_json::{Value, json};
+use tokio::sync::Semaphore;
 
 use crate::http::{ask, get};
 use crate::wait::{PATIENCE, found, gated_server, slow_disk, until};
@@ -129,4 +132,45 @@ async fn an_event_source_gets_an_empty_stream_instead_of_503() {
     let is_refusals = |line: &str| line.contains("/stream") && line.contains("503") && line.ends_with(" 4");
     assert!(metrics.lines().any(is_refusals), "{metrics}");
     gate.add_permits(1);
+}
+
+#[tokio::test]
+async fn a_slow_reader_of_graphql_gets_the_results_that_were_finished() {
+    let gate = Arc::new(Semaphore::new(0));
+    let permits = Arc::clone(&gate);
+    let large = move |_: Context, _: Value| {
+        let permit = Arc::clone(&permits).acquire_owned();
+        async move {
+            permit.await.unwrap().forget();
+            Ok("x".repeat(300_000))
+        }
+    };
+    let mut server = TestServer::start_with(|_| {}, |builder| builder.method("gated:large", large));
+    let url = format!("ws://{}/graphql", server.address());
+    let mut socket = MockWebSocket::connect_with(&url, "graphql-transport-ws").await;
+    socket.send_text(r#"{"type":"connection_init"}"#).await;
+    let operation = |id: usize, query: &str| {
+        json!({ "type": "subscribe", "id": id.to_string(), "payload": { "query": query } }).to_string()
+    };
+    socket.send_text(operation(0, r#"subscription { topic(name: "demo:a") { data } }"#)).await;
+    // More than the buffers of the socket hold.
+    for id in 1..=50 {
+        socket.send_text(operation(id, r#"mutation { call(method: "gated:large") }"#)).await;
+    }
+    for running in (1..=50).rev() {
+        until("one more has finished", || server.connection_metrics().in_flight.get() == running).await;
+        gate.add_permits(1);
+    }
+    let (mut other, _drained) = (server.peer().await, server.drain());
+    while other.receive().await.is_ok() {}
+    let mut completed = 0;
+    let end = loop {
+        match socket.receive().await {
+            MockFrame::Text(text) if !text.contains("errors") => {
+                completed += usize::from(text.contains("complete"))
+            }
+            other => break other,
+        }
+    };
+    assert_eq!((completed, end), (50, MockFrame::Close { code: 1012, reason: "the server restarts".into() }));
 }

@@ -9,6 +9,7 @@ use serde::Deserialize;
 use serde::de::Error as _;
 
 use super::request::prepare;
+use session::MethodFailure;
 
 /// The most operations that run at the same time.
 const OPERATIONS_MAX: usize = 100;
@@ -25,12 +26,26 @@ pub(crate) struct Operations(Arc<Mutex<State>>);
 struct State {
     running: HashSet<String>,
     refusal: Option<(u16, String)>,
+    /// Once the session has ended in a graceful shutdown: the operations that have failed by that.
+    interrupted: Option<HashSet<String>>,
 }
 
 /// A message to the client that ends an operation.
 #[derive(Deserialize)]
 struct Complete {
     id: String,
+}
+
+/// A message to the client with a result.
+#[derive(Deserialize)]
+struct Next {
+    id: String,
+    payload: ResultErrors,
+}
+
+#[derive(Deserialize)]
+struct ResultErrors {
+    errors: Vec<serde_json::Value>,
 }
 
 impl Operations {
@@ -58,13 +73,35 @@ impl Operations {
         }
     }
 
-    /// Notices the end of an operation in a message to the client.
-    pub(crate) fn sent(&self, text: &str) {
+    /// Notices the end of an operation in a message to the client, and returns whether to send it.
+    /// An interrupted operation gets no end, so that the client repeats it after its reconnect.
+    pub(crate) fn passes(&self, text: &str) -> bool {
+        let State { running, interrupted, .. } = &mut *self.0.lock();
         if text.starts_with(r#"{"type":"complete""#)
             && let Ok(Complete { id }) = protocol::parse_json(text)
         {
-            self.0.lock().running.remove(&id);
+            running.remove(&id);
+            return !interrupted.as_ref().is_some_and(|all| all.contains(&id));
         }
+        let Some(interrupted) = interrupted else { return true };
+        let Ok(Next { id, payload }) = protocol::parse_json(text) else { return true };
+        let is_closed =
+            payload.errors.iter().any(|error| error["extensions"]["code"] == MethodFailure::CLOSED);
+        interrupted.extend(is_closed.then_some(id));
+        !is_closed
+    }
+
+    /// Notes that the session has ended in a graceful shutdown. Returns whether results may be left
+    /// to send.
+    pub(crate) fn begin_drain(&self) -> bool {
+        self.0.lock().interrupted = Some(HashSet::new());
+        !self.are_drained()
+    }
+
+    /// Whether the last operation has ended after [`Operations::begin_drain`].
+    pub(crate) fn are_drained(&self) -> bool {
+        let state = self.0.lock();
+        state.interrupted.is_some() && state.running.is_empty()
     }
 
     /// Why the connection ends, if that was decided here.

@@ -1,5 +1,6 @@
 //! GraphQL over WebSocket, with the protocol `graphql-transport-ws`.
 
+use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -13,6 +14,7 @@ use serde_json::{Value, json};
 use super::operations::Operations;
 use super::schema::error;
 use base::TimeSlice;
+use protocol::CloseCode;
 use session::websocket::Opcode;
 use session::{Caller, Link, SessionCaller, SocketMessages, VirtualConnection};
 
@@ -22,12 +24,14 @@ pub const SUBPROTOCOL: &str = "graphql-transport-ws";
 /// How long a client may take until it begins.
 const INIT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Serves a client until its socket or its session ends.
+/// Serves a client until its socket or its session ends. When the server stops, the client has
+/// `close_timeout` to read the results that are finished.
 pub async fn serve_socket(
     schema: Schema,
     link: Arc<Link>,
     messages: SocketMessages,
     connection: VirtualConnection,
+    close_timeout: Duration,
 ) {
     let (caller, commands) = Caller::new();
     let (started, refused) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicBool::new(false)));
@@ -55,15 +59,15 @@ pub async fn serve_socket(
             admitted
         }),
     );
-    let serving = async {
+    let mut serving = pin!(async {
         let mut slice = TimeSlice::begin();
         while let Some(reply) = replies.next().await {
             match reply {
                 // If the client does not read, the link closes itself.
-                WsMessage::Text(text) => {
-                    operations.sent(&text);
+                WsMessage::Text(text) if operations.passes(&text) => {
                     let _ = link.send_in_turn(Opcode::Text, text.as_bytes(), || true).await;
                 }
+                WsMessage::Text(_) => {}
                 WsMessage::Close(code, reason) => {
                     if let Some((code, reason)) = operations.refusal() {
                         link.close_with(code, reason.into());
@@ -73,20 +77,27 @@ pub async fn serve_socket(
                     link.close_with(code, reason.into());
                 }
             }
+            if operations.are_drained() {
+                return;
+            }
             slice.yield_if_used().await;
         }
-    };
+    });
     let late = async {
         tokio::time::sleep(INIT_TIMEOUT).await;
         if started.load(Ordering::Relaxed) {
             std::future::pending::<()>().await;
         }
     };
-    tokio::select! {
-        () = serving => {}
-        () = late => link.close_with(INIT_TIMED_OUT, "Connection initialisation timeout".into()),
-        Some((code, reason)) = SessionCaller::run(connection, commands) => link.close_with(code, reason.into()),
+    let end = tokio::select! {
+        () = &mut serving => return,
+        () = late => return link.close_with(INIT_TIMED_OUT, "Connection initialisation timeout".into()),
+        Some(end) = SessionCaller::run(connection, commands) => end,
+    };
+    if end.code == CloseCode::Restart.code() && operations.begin_drain() {
+        let _late = tokio::time::timeout(close_timeout, serving).await;
     }
+    link.close_with(end.code, end.reason.into());
 }
 
 /// Close codes of the protocol.

@@ -82,7 +82,7 @@ pub use session::write_message_frame;
 pub use session::{
     Session, SessionLoad, SessionOptions, SessionSubscribeError, SubscribeOptions, SubscribeResult,
 };
-pub use session_caller::SessionCaller;
+pub use session_caller::{SessionCaller, SessionEnd};
 pub use shared::{DrainPhase, Leadership, ServerState, SessionDeps};
 pub use unread::{Backlog, Unread};
 pub use virtual_connection::{VirtualConnection, VirtualEvent};

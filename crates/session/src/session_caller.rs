@@ -41,6 +41,16 @@ pub struct SessionCaller {
     backlog: Arc<Backlog>,
 }
 
+/// Why the session of a caller has ended. A graceful shutdown waits until this is dropped.
+#[derive(Debug)]
+pub struct SessionEnd {
+    /// The close code.
+    pub code: u16,
+    /// The reason for the close frame.
+    pub reason: String,
+    _connection: Option<Box<VirtualConnection>>,
+}
+
 /// What is read of a message of the server to find its feed.
 #[derive(Default, Deserialize)]
 #[serde(default)]
@@ -81,12 +91,11 @@ fn error(failure: &Failure<'_>) -> MethodFailure {
 }
 
 impl SessionCaller {
-    /// Serves a caller with this connection until the caller or the session ends. Returns why the
-    /// session has ended: its close code, and the reason.
+    /// Serves a caller with this connection until the caller or the session ends.
     pub async fn run(
         connection: VirtualConnection,
         mut commands: mpsc::UnboundedReceiver<CallerCommand>,
-    ) -> Option<(u16, String)> {
+    ) -> Option<SessionEnd> {
         let (calls, topics, watches) = (HashMap::new(), HashMap::new(), HashMap::new());
         let mut own =
             Self { connection: Box::new(connection), calls, topics, watches, backlog: Arc::default() };
@@ -96,7 +105,8 @@ impl SessionCaller {
             let (is_full, backlog) = (own.connection.is_full(), own.backlog.bytes());
             if backlog > BACKLOG_BYTES_MAX.saturating_add(own.connection.message_bytes_max()) {
                 own.connection.close();
-                return Some((CloseCode::SlowConsumer.code(), "slow consumer".to_owned()));
+                let (code, reason) = (CloseCode::SlowConsumer.code(), "slow consumer".to_owned());
+                return Some(SessionEnd { code, reason, _connection: None });
             }
             // Back-pressure: the outbox then fills, as that of any slow consumer.
             let is_paused = own.backlog.is_full() && own.calls.is_empty();
@@ -108,7 +118,9 @@ impl SessionCaller {
                     VirtualEvent::Message(text) => own.receive(&text),
                     VirtualEvent::Room => {}
                     VirtualEvent::Ping => own.connection.answer_ping(),
-                    VirtualEvent::Closed(code, reason) => return Some((code, reason)),
+                    VirtualEvent::Closed(code, reason) => {
+                        return Some(SessionEnd { code, reason, _connection: Some(own.connection) });
+                    }
                 },
                 () = own.backlog.has_room(), if is_paused => {}
                 command = commands.recv(), if !is_full => match command {

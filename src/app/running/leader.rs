@@ -11,7 +11,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
 use super::RunningServer;
-use crate::app::shutdown::{closing_time, finish_requests, reconnect_window, wait_until};
+use crate::app::shutdown::{finish_requests, reconnect_window, wait_for_connections, wait_until};
 use crate::gateway::ForwardedConnections;
 use ::cluster::{ClientPort, Departure, Forwarded};
 use protocol::CloseCode;
@@ -130,7 +130,7 @@ impl RunningServer {
                 () = abandoned.cancelled() => {}
             }
             moving.close();
-            wait_until(closing_time(&self.gateway), || self.gateway.starlings.count() == 0).await;
+            wait_for_connections(&self.gateway).await;
         };
         let time_is_up = async {
             no_leader.await;

@@ -1,12 +1,15 @@
 //! Volatile topics survive the loss of the leader on a standby, or their subscribers learn of a
 //! gap.
 
+use std::time::{Duration, Instant};
+
 use helios::client::{Client, ClientOptions};
 use helios::testing::MockStarling;
 use serde_json::{Value, json};
 
 use crate::cluster_handover::{TOPICS, absent_subscriber, publish};
-use crate::cluster_nodes::{Cluster, ask, wait_for};
+use crate::cluster_nodes::{Cluster, LATE_ELECTIONS, ask, wait_for};
+use crate::wait::found;
 
 impl Cluster {
     fn wait_for_standby(&self, leader: usize) {
@@ -131,4 +134,29 @@ fn a_full_store_still_names_a_standby() {
     (0..5).for_each(|_| drop(cluster.login(leader)));
     cluster.stop(leader);
     cluster.wait_for_standby(cluster.leader());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_standby_that_is_far_away_is_replaced_by_a_nearer_node() {
+    let mut cluster =
+        Cluster::planned("serve", &format!("{LATE_ELECTIONS}cluster.heartbeat = \"500ms\"{TOPICS}"));
+    let cables = cluster.add_cables().await;
+    (0..3).for_each(|node| cluster.run(node));
+    let leader = cluster.leader();
+    let [far, near] = [(leader + 1) % 3, (leader + 2) % 3];
+    cluster.kill(near);
+    cables[far].delay(Duration::from_millis(100));
+    cables[far].cut();
+    publish(&cluster, leader, "chat:probe", [Value::Null]).await;
+    cluster.wait_for_standby(leader);
+    cluster.run(near);
+    let mut bob = Client::connect(&cluster.url(leader), &ClientOptions::default()).await.unwrap();
+    found("a publication is answered sooner than the far node could", async || {
+        cluster.wait_for_standby(leader);
+        let began = Instant::now();
+        bob.request("topic:publish", &json!({ "topic": "chat:a", "data": 1 })).await.unwrap();
+        let is_fast = began.elapsed() < Duration::from_millis(200);
+        (is_fast && cluster.metric(leader, "helios_topic_standbys") == 1).then_some(())
+    })
+    .await;
 }

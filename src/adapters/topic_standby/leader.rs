@@ -2,6 +2,7 @@
 
 use std::convert::Infallible;
 use std::io;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,12 +16,10 @@ use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 use tracing::{debug, info, warn};
 
+use super::candidates::{Candidate, candidates, much_faster};
 use super::{BATCH_BYTES, StandbyRequest};
 
 const KEY: &[u8] = b"topic:standby";
-
-/// The feature level from which on each new leader deletes the key.
-const LEVEL: u32 = 2;
 
 /// How long a new leader fetches the copy at most. All clients wait for that.
 const TAKEOVER_MAX: Duration = Duration::from_secs(2);
@@ -37,8 +36,18 @@ const RETRY: Duration = Duration::from_millis(50);
 /// The end of the exponential backoff after copies that were sent in vain.
 const BACKOFF_MAX: Duration = Duration::from_secs(10);
 
-/// A follower that was silent for so long is not asked.
-const SILENCE_MAX_MS: u64 = 1_000;
+/// How often the latency of the standby is compared with that of the others. It doubles with each
+/// replacement, because the faster node may fail as a standby again and again.
+const COMPARISON_MIN: Duration = Duration::from_secs(5);
+const COMPARISON_MAX: Duration = Duration::from_secs(600);
+
+/// What a leader remembers of its earlier standbys.
+struct StandbySearch {
+    /// The nodes that have failed since there was a standby.
+    tried: Vec<u64>,
+    backoff: Duration,
+    comparison: Duration,
+}
 
 /// The value of the key.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -108,15 +117,18 @@ impl TopicReplicator {
         }
     }
 
-    /// Keeps one follower current, and the next one if that fails.
+    /// Keeps the fastest follower current, and the next one if that fails.
     pub(crate) async fn run(self: Arc<Self>) {
-        let (mut last, mut backoff) = (None, Duration::ZERO);
+        let mut search =
+            StandbySearch { tried: Vec::new(), backoff: Duration::ZERO, comparison: COMPARISON_MIN };
         loop {
-            let candidates = self.candidates();
-            if let Some(peer) = candidates.iter().find(|peer| Some(peer.id) > last).or(candidates.first()) {
-                last = Some(peer.id);
-                let Err(error) = self.replicate_to(peer, &mut backoff).await;
-                debug!(%error, node = peer.name, "a node is no standby of the volatile topics");
+            match candidates(&self.cluster).iter().find(|it| !search.tried.contains(&it.peer.id)) {
+                Some(Candidate { peer, .. }) => {
+                    let Err(error) = self.replicate_to(peer, &mut search).await;
+                    debug!(%error, node = peer.name, "a node is no standby of the volatile topics");
+                    search.tried.push(peer.id);
+                }
+                None => search.tried.clear(),
             }
             sleep(RETRY).await;
         }
@@ -126,34 +138,29 @@ impl TopicReplicator {
     pub(crate) async fn flush(&self) {
         let flushed = self.flushed.notified();
         self.flush_requested.notify_one();
-        if !self.candidates().is_empty() && timeout(FLUSH_MAX, flushed).await.is_err() {
+        if !candidates(&self.cluster).is_empty() && timeout(FLUSH_MAX, flushed).await.is_err() {
             warn!("no standby has all volatile topics: their subscribers may be notified of a gap");
         }
     }
 
-    /// The followers that can be the standby, by id.
-    fn candidates(&self) -> Vec<ClusterPeer> {
-        let status = self.cluster.status();
-        let answers = |peer: &ClusterPeer| peer.contact_ms.is_some_and(|ms| ms < SILENCE_MAX_MS);
-        let is_fit = |peer: &ClusterPeer| status.level >= LEVEL && peer.id != status.node.id && answers(peer);
-        status.peers.into_iter().filter(is_fit).collect()
-    }
-
-    async fn replicate_to(&self, peer: &ClusterPeer, backoff: &mut Duration) -> io::Result<Infallible> {
+    async fn replicate_to(&self, peer: &ClusterPeer, search: &mut StandbySearch) -> io::Result<Infallible> {
         let (mut standby, copy) = (self.channel(peer.id)?, Random::from_system().next_u64());
         StandbyRequest::Begin { copy, term: self.term }.send(&mut standby).await?;
         self.source.start();
-        let Err(error) = self.keep_current(&mut standby, peer, copy).await;
+        let Err(error) = self.keep_current(&mut standby, peer, copy, search).await;
         info!(%error, node = peer.name, "the standby of the volatile topics is given up");
-        let was_current = self.metrics.standbys.get() > 0;
-        *backoff = if was_current { Duration::ZERO } else { (2 * *backoff).clamp(RETRY, BACKOFF_MAX) };
+        if self.metrics.standbys.get() > 0 {
+            (search.tried, search.backoff) = (Vec::new(), Duration::ZERO);
+        } else {
+            search.backoff = (2 * search.backoff).clamp(RETRY, BACKOFF_MAX);
+        }
         self.metrics.standbys.set(0);
         // Without a majority this never succeeds, and the server ends.
         while self.delete_record().await.is_err() {
             sleep(RETRY).await;
         }
         self.source.stop();
-        sleep(*backoff).await;
+        sleep(search.backoff).await;
         Err(error)
     }
 
@@ -162,6 +169,7 @@ impl TopicReplicator {
         standby: &mut NodeChannel,
         peer: &ClusterPeer,
         copy: u64,
+        search: &mut StandbySearch,
     ) -> io::Result<Infallible> {
         // First the bulk, while publishers do not wait; then what they have published meanwhile.
         self.send_pending(standby, copy).await?;
@@ -170,12 +178,17 @@ impl TopicReplicator {
         self.write_record(StandbyRecord { node: peer.id, copy }).await?;
         info!(node = peer.name, "the volatile topics have a standby");
         self.metrics.standbys.set(1);
+        let mut faster = pin!(much_faster(&self.cluster, peer.id, search.comparison));
         while self.store.view().get(KEY).is_some() {
             self.send_pending(standby, copy).await?;
             if self.source.pending() == 0 {
                 self.flushed.notify_waiters();
             }
             tokio::select! {
+                node = &mut faster => {
+                    search.comparison = (2 * search.comparison).min(COMPARISON_MAX);
+                    return Err(io::Error::other(format!("{node} answers much faster")));
+                }
                 () = self.source.changed() => {}
                 () = self.flush_requested.notified() => {}
                 () = sleep(HEARTBEAT) => {}

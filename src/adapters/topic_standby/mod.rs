@@ -5,6 +5,7 @@
 //! publisher was answered. So a leader must delete the key before it answers without the standby,
 //! which one that was deposed cannot.
 
+mod candidates;
 mod follower;
 mod leader;
 

@@ -154,7 +154,8 @@ impl Observed {
     fn problem(&self) -> Option<&'static str> {
         disk_problem(&self.store).or_else(|| {
             let node = self.administrator.as_ref()?;
-            node.status().problem().or(node.lacks_link().then_some("no link to the leader"))
+            let draining = node.is_draining().then_some("draining");
+            draining.or(node.status().problem()).or(node.lacks_link().then_some("no link to the leader"))
         })
     }
 }

@@ -5,6 +5,7 @@ use helios::testing::MockWebSocket;
 
 use crate::cluster_handover::{MOVES, receive, with_token};
 use crate::cluster_nodes::Cluster;
+use crate::http::agent;
 
 fn named_cluster() -> Cluster {
     let mut cluster = Cluster::planned("serve", "");
@@ -59,6 +60,8 @@ async fn a_follower_names_no_node_that_stops_too() {
     cluster.signal(first, "-TERM");
     expect_named(&cluster, &mut ann, &[leader, second]).await;
     // The first one still waits for its client.
+    let ready = agent().get(format!("http://{}/ready", cluster.members[first].metrics)).call().unwrap();
+    assert_eq!(ready.status(), 503);
     cluster.signal(second, "-TERM");
     expect_named(&cluster, &mut bob, &[leader]).await;
 }

@@ -85,20 +85,28 @@ impl RaftNode {
     }
 
     async fn promote(&self, name: &str) -> Result<NodePromoted, String> {
-        let ClusterPeer { id, name, .. } = self.find(name).map_err(|error| error.to_string())?;
         let _changing = self.changing.lock().await;
-        let changed = self.change(ChangeMembers::AddVoterIds(BTreeSet::from([id])), true).await;
-        changed.map(|()| NodePromoted { node: name, votes: true }).map_err(|error| error.to_string())
+        let peer = self.find(name).map_err(|error| error.to_string())?;
+        if !peer.votes {
+            let promoted = self.promote_learner(&peer).await;
+            promoted.map_err(|problem| format!("{} cannot vote yet: {problem}", peer.name))?;
+        }
+        Ok(NodePromoted { node: peer.name, votes: true })
     }
 
     async fn remove(&self, name: &str) -> Result<NodeRemoved, String> {
         let ClusterPeer { id, name, .. } = self.find(name).map_err(|error| error.to_string())?;
         let _changing = self.changing.lock().await;
-        let now = self.metrics().membership_config;
-        let mut voters = now.voter_ids();
-        let votes = voters.any(|voter| voter == id);
-        if votes && now.voter_ids().count() == 1 {
+        let voters = BTreeSet::from_iter(self.metrics().membership_config.voter_ids());
+        let votes = voters.contains(&id);
+        if votes && voters.len() == 1 {
             return Err(format!("{name} is the last node that votes: it cannot be removed"));
+        }
+        if votes {
+            let rest = self.peers().into_iter().filter(|peer| peer.id != id && voters.contains(&peer.id));
+            self.check_quorum(&Vec::from_iter(rest)).await.map_err(|problems| {
+                format!("without {name} there would be no majority: remove or repair the others first ({problems})")
+            })?;
         }
         let change = match votes {
             true => ChangeMembers::RemoveVoters(BTreeSet::from([id])),
@@ -109,7 +117,7 @@ impl RaftNode {
     }
 
     pub(crate) async fn transfer(&self, name: Option<&str>) -> Result<LeaderTransferred, String> {
-        self.transfer_to(self.successor(name).await?).await
+        self.transfer_to(self.successor(name).await?, name).await
     }
 
     fn snapshots(&self, events: usize) -> SnapshotReport {

@@ -67,6 +67,11 @@ impl Administrator {
         self.node.lacks_link.load(Ordering::Relaxed) && !self.node.leads()
     }
 
+    /// Whether this node has closed its ports for clients, because it stops.
+    pub fn is_draining(&self) -> bool {
+        self.node.draining.load(Ordering::Relaxed)
+    }
+
     /// Returns when this node started, in milliseconds since the Unix epoch by the time of the
     /// cluster.
     pub fn started_ms(&self) -> u64 {
@@ -98,12 +103,13 @@ impl Administrator {
     /// transfer fails later.
     ///
     /// # Errors
-    /// If that node is unknown, does not vote or does not answer.
+    /// If that node is unknown, does not vote, does not answer, is behind or is stopping.
     pub async fn begin_transfer(&self, node: Option<&str>) -> Result<LeaderTransferred, AdminError> {
         let successor = self.node.successor(node).await.map_err(AdminError::Refused)?;
         let (own, leader) = (Arc::clone(&self.node), Some(successor.name.clone()));
+        let name = node.map(str::to_owned);
         self.runtime.spawn(async move {
-            if let Err(reason) = own.transfer_to(successor).await {
+            if let Err(reason) = own.transfer_to(successor, name.as_deref()).await {
                 tracing::warn!(reason, "leadership was not handed over");
             }
         });

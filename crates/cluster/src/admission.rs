@@ -12,6 +12,7 @@ use crate::handler::error;
 use crate::members::ANSWER;
 use crate::node::RaftNode;
 use crate::raft_types::{Member, RaftTypes};
+use crate::reports::ClusterPeer;
 use crate::wire::NodeResponse;
 
 /// A node that has not answered for so long may be replaced by another one of its name.
@@ -38,6 +39,19 @@ impl RaftNode {
             Err(problem) => return error(problem),
         };
         changed.map_or_else(error, |()| NodeResponse::Done(true.into()))
+    }
+
+    /// Takes the last step of [`RaftNode::admit`] without waiting for the learner to ask. The
+    /// caller has the lock `changing`.
+    pub(crate) async fn promote_learner(&self, peer: &ClusterPeer) -> Result<(), String> {
+        self.check_eligible(peer).await?;
+        let member = self.metrics().membership_config.membership().get_node(&peer.id).cloned();
+        match self.next_step(peer.id, &member.ok_or("it was removed")?).await? {
+            Some((change @ ChangeMembers::Batch(_), retain)) => {
+                self.change(change, retain).await.map_err(|error| error.to_string())
+            }
+            _ => Err("it is still joining, and is promoted by itself then".to_owned()),
+        }
     }
 
     async fn next_step(&self, node: u64, member: &Member) -> Result<Option<(Change, bool)>, String> {

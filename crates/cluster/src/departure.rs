@@ -17,12 +17,16 @@ const NOTICE_WAIT: Duration = Duration::from_millis(200);
 const PROBE_WAIT: Duration = Duration::from_secs(1);
 
 impl RaftNode {
+    /// Notes that this node stops. It still votes, but as a leader it would serve nobody.
+    pub(crate) fn begin_drain(&self) {
+        self.draining.store(true, Ordering::Relaxed);
+        self.raft.runtime_config().elect(false);
+    }
+
     /// The URL of this node, if it has one and can take clients.
     pub(crate) fn client_url(&self) -> Option<String> {
-        let unable = self.draining.load(Ordering::Relaxed)
-            || self.lacks_link.load(Ordering::Relaxed)
-            || self.replica.is_disk_stalled()
-            || !self.has_majority();
+        let unable =
+            self.problem().is_some() || self.lacks_link.load(Ordering::Relaxed) || !self.has_majority();
         let url = &self.options.client_url;
         (!url.is_empty() && !unable && self.leader().is_some()).then(|| url.clone())
     }

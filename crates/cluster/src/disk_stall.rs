@@ -20,7 +20,8 @@ impl RaftNode {
             tracing::warn!("the disk of this node is stalled: a write to the log does not finish");
             while self.replica.is_disk_stalled() {
                 if self.can_be_replaced()
-                    && let Err(reason) = self.transfer(None).await
+                    && let Ok(successor) = self.successor(None).await
+                    && let Err(reason) = self.transfer_to(successor, None).await
                     // It cannot store the new term, so it does not learn who has taken over.
                     && self.leads()
                 {

@@ -20,6 +20,7 @@ mod clock_skew;
 mod cluster_node;
 mod departure;
 mod disk_stall;
+mod eligibility;
 mod error;
 mod handler;
 mod lagging;

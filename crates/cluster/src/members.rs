@@ -210,6 +210,7 @@ impl RaftNode {
             leader,
             client_url: self.client_url(),
             clock_ms: Some(self.store().clock().unguarded_ms()),
+            problem: self.problem().map(str::to_owned),
         }
     }
 

@@ -81,9 +81,9 @@ impl Relay {
         LeaderLease::new(Arc::clone(&self.node))
     }
 
-    /// Notes that this node stops, so that no other one sends its clients here.
+    /// Notes that this node stops, so that no other one sends its clients here or makes it leader.
     pub fn begin_drain(&self) {
-        self.node.draining.store(true, Ordering::Relaxed);
+        self.node.begin_drain();
     }
 
     /// The `cluster.client_url` of each node that can take clients now; none if this node lacks

@@ -8,7 +8,6 @@ use tokio::sync::{Semaphore, mpsc, oneshot};
 
 use crate::node::RaftNode;
 use crate::reports::{ClusterPeer, LeaderTransferred};
-use crate::wire::NodeRequest;
 
 /// A leadership transfer that waits for the server of this node. To refuse it, drop it.
 #[derive(Debug)]
@@ -70,23 +69,36 @@ impl RaftNode {
         self.leads() && self.transfers.turn.available_permits() > 0
     }
 
-    /// The node that is to lead: the named one if it can, or else the other voter with the most
-    /// entries.
+    /// The node that is to lead: the named one if it is eligible, or else the other eligible voter
+    /// with the most entries.
     pub(crate) async fn successor(&self, name: Option<&str>) -> Result<ClusterPeer, String> {
-        let mut voters = self.peers().into_iter().filter(|peer| peer.votes);
-        let Some(name) = name else {
-            // In an idle cluster, a node that has failed has all entries too.
-            let rank = |peer: &ClusterPeer| (peer.match_index, Reverse(peer.contact_ms.unwrap_or(u64::MAX)));
-            let best = voters.filter(|peer| peer.id != self.id()).max_by_key(rank);
-            return best.ok_or_else(|| "there is no other node that votes".to_owned());
-        };
-        let id = self.find(name).map_err(|error| error.to_string())?.id;
-        let peer = voters.find(|peer| peer.id == id);
-        let peer = peer.ok_or_else(|| format!("{name} cannot lead: it does not vote yet"))?;
-        match self.ask(&peer.address, NodeRequest::Describe).await {
-            Ok(_) => Ok(peer),
-            Err(error) => Err(format!("{name} cannot lead: it does not answer ({error})")),
+        if let Some(name) = name {
+            let peer = self.find(name).map_err(|error| error.to_string())?;
+            return self.check_successor(&peer).await.map(|()| peer);
         }
+        let mut voters = self.peers();
+        voters.retain(|peer| peer.votes && peer.id != self.id());
+        // In an idle cluster, a node that has failed has all entries too.
+        voters.sort_by_key(|peer| (Reverse(peer.match_index), peer.contact_ms.unwrap_or(u64::MAX)));
+        let mut problems = Vec::new();
+        for peer in voters {
+            match self.check_successor(&peer).await {
+                Ok(()) => return Ok(peer),
+                Err(problem) => problems.push(problem),
+            }
+        }
+        Err(if problems.is_empty() {
+            "there is no other node that votes".to_owned()
+        } else {
+            problems.join("; ")
+        })
+    }
+
+    /// Raft never cancels a transfer: it writes nothing more until another node leads.
+    async fn check_successor(&self, peer: &ClusterPeer) -> Result<(), String> {
+        let checked =
+            if peer.votes { self.check_eligible(peer).await } else { Err("it does not vote yet".to_owned()) };
+        checked.map_err(|problem| format!("{} cannot lead: {problem}", peer.name))
     }
 
     /// How long a successor may take to lead.
@@ -94,17 +106,24 @@ impl RaftNode {
         4 * self.options.election_timeout.get()
     }
 
-    /// Hands leadership over, and waits until the successor leads.
-    pub(crate) async fn transfer_to(&self, successor: ClusterPeer) -> Result<LeaderTransferred, String> {
-        let ClusterPeer { id, name, .. } = successor;
-        if id != self.id() {
+    /// Hands leadership over to the [`RaftNode::successor`] for `name`, and waits until it leads.
+    pub(crate) async fn transfer_to(
+        &self,
+        mut successor: ClusterPeer,
+        name: Option<&str>,
+    ) -> Result<LeaderTransferred, String> {
+        if successor.id != self.id() {
             let _turn = self.transfers.turn.acquire().await.map_err(|error| error.to_string())?;
             let _end = self.transfers.prepare().await?;
+            // The server may have taken seconds to finish its requests.
+            if self.check_successor(&successor).await.is_err() {
+                successor = self.successor(name).await?;
+            }
+            let (id, limit) = (successor.id, self.transfer_timeout());
             self.raft.trigger().transfer_leader(id).await.map_err(|error| error.to_string())?;
-            let limit = self.transfer_timeout();
             let took_over = self.raft.wait(Some(limit)).current_leader(id, "a transfer of leadership").await;
-            took_over.map_err(|_| format!("{name} did not take over in time"))?;
+            took_over.map_err(|_| format!("{} did not take over in time", successor.name))?;
         }
-        Ok(LeaderTransferred { leader: Some(name) })
+        Ok(LeaderTransferred { leader: Some(successor.name) })
     }
 }

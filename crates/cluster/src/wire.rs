@@ -233,6 +233,9 @@ pub struct Description {
     /// Its system clock, in milliseconds since the Unix epoch. Older versions do not say it.
     #[serde(default)]
     pub clock_ms: Option<u64>,
+    /// Why it must not lead or count for a quorum now.
+    #[serde(default)]
+    pub problem: Option<String>,
 }
 
 /// Writes a message.

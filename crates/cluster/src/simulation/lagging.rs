@@ -13,7 +13,7 @@ use crate::node::RaftNode;
 use crate::wire::NodeRequest;
 
 /// A cluster whose leader writes `bytes` after each `pause`, with that leader and a follower.
-async fn writing(bytes: usize, pause: Duration) -> (Arc<World>, Arc<RaftNode>, usize) {
+pub(super) async fn writing(bytes: usize, pause: Duration) -> (Arc<World>, Arc<RaftNode>, usize) {
     let world = World::new(3, 1, None);
     world.heal().await;
     world.agree().await;

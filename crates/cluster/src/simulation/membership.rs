@@ -13,7 +13,7 @@ use crate::raft_types::FEATURE_LEVEL;
 use crate::wire::NodeResponse;
 
 /// Waits until the cluster is whole. Returns the machine of the leader, and its node.
-async fn leader_of(world: &Arc<World>) -> (usize, Arc<RaftNode>) {
+pub(super) async fn leader_of(world: &Arc<World>) -> (usize, Arc<RaftNode>) {
     world.heal().await;
     world.agree().await;
     let leading = |machine| Some((machine, world.node(machine).filter(|node| node.leads())?));
@@ -21,7 +21,7 @@ async fn leader_of(world: &Arc<World>) -> (usize, Arc<RaftNode>) {
 }
 
 /// Returns within a millisecond of the condition.
-async fn as_soon_as(holds: impl Fn() -> bool) {
+pub(super) async fn as_soon_as(holds: impl Fn() -> bool) {
     for _ in 0..60_000 {
         if holds() {
             return;

@@ -2,6 +2,7 @@
 //! order, nodes lose their power and come back, parts of the cluster cannot reach each other.
 //! Clients write down what they were told, and it must be what a single store could have told them.
 
+mod eligibility;
 mod history;
 mod lagging;
 mod membership;

@@ -1,0 +1,53 @@
+//! Whether the cluster can count on a node, as its next leader or for its quorum. Raft itself takes
+//! any change of leader or members, and then waits for nodes that may never answer.
+
+use std::sync::atomic::Ordering;
+
+use futures_util::future::join_all;
+use tokio::time::timeout;
+
+use crate::node::RaftNode;
+use crate::reports::ClusterPeer;
+use crate::wire::{NodeRequest, NodeResponse};
+
+impl RaftNode {
+    /// What is wrong with this node although it answers. Heartbeats do not tell the leader.
+    pub(crate) fn problem(&self) -> Option<&'static str> {
+        let stalled = || self.replica.is_disk_stalled().then_some("its disk is stalled");
+        self.draining.load(Ordering::Relaxed).then_some("it is stopping").or_else(stalled)
+    }
+
+    /// On the leader: checks that a node is up, and less than an election timeout behind.
+    pub(crate) async fn check_eligible(&self, peer: &ClusterPeer) -> Result<(), String> {
+        if peer.id == self.id() {
+            return self.problem().map_or(Ok(()), |problem| Err(problem.to_owned()));
+        }
+        match self.ask(&peer.address, NodeRequest::Describe).await {
+            Ok(NodeResponse::Description(found)) if found.node == peer.id => {
+                found.problem.map_or(Ok(()), Err)
+            }
+            Ok(_) => Err("another node has its address".to_owned()),
+            Err(error) => Err(format!("it does not answer ({error})")),
+        }?;
+        let (committed, waiting) = (self.indices().commit_index, self.raft.wait(None));
+        let caught_up = waiting.metrics(
+            |now| {
+                now.replication.as_ref().and_then(|all| *all.get(&peer.id)?).map(|at| at.index) >= committed
+            },
+            "a follower catches up",
+        );
+        match timeout(self.options.election_timeout.get(), caught_up).await {
+            Ok(Ok(_)) => Ok(()),
+            _ => Err("it is behind the leader's log".to_owned()),
+        }
+    }
+
+    /// On the leader: checks that a majority of these voters is eligible.
+    pub(crate) async fn check_quorum(&self, voters: &[ClusterPeer]) -> Result<(), String> {
+        let checks = voters.iter().map(async |peer| {
+            self.check_eligible(peer).await.err().map(|problem| format!("{}: {problem}", peer.name))
+        });
+        let problems = Vec::from_iter(join_all(checks).await.into_iter().flatten());
+        if 2 * problems.len() < voters.len() { Ok(()) } else { Err(problems.join("; ")) }
+    }
+}

@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use prometheus::{IntCounter, IntGauge, Registry};
 use tokio::sync::oneshot;
 
-use super::{BackupError, BackupOptions, BackupSource, Backups, NewBackup, time_of};
+use super::{BackupError, BackupOptions, BackupSource, Backups, NewBackup, time_by, time_of};
 use base::Clock;
 use store::Store;
 use telemetry::register::{counter, gauge};
@@ -104,7 +104,7 @@ pub async fn run_schedule<Patience: Future<Output = Duration>>(
                         tracing::warn!(%problem, "a universe is incomplete in the backup");
                     }
                 }
-                let age = Duration::try_from(Timestamp::now().duration_since(at)).unwrap_or_default();
+                let age = Duration::try_from(time_by(store.clock()).duration_since(at)).unwrap_or_default();
                 every.saturating_sub(age).max(Duration::from_millis(100))
             }
             Ok(Err(error)) => {
@@ -135,7 +135,7 @@ fn back_up_if_due(
     staging: &Path,
 ) -> Result<Made, BackupError> {
     let backups = Backups::open(options)?;
-    let now = Timestamp::now();
+    let now = time_by(clock);
     // Those from the future were made when the clock was wrong.
     let last = backups.list()?.iter().filter_map(|name| time_of(name)).filter(|at| *at <= now).max();
     if let Some(at) = last
@@ -146,6 +146,26 @@ fn back_up_if_due(
     let new = backups.create(source, staging, clock)?;
     let at = time_of(&new.name).unwrap_or(now);
     // Others may have been made by hand meanwhile.
-    backups.keep_newest(options.keep, at.max(Timestamp::now()))?;
+    backups.keep_newest(options.keep, at.max(time_by(clock)))?;
     Ok(Made { at, new: Some(new) })
+}
+
+#[test]
+fn the_age_of_a_backup_is_measured_by_the_clock_that_has_named_it() {
+    let home = tempfile::tempdir().unwrap();
+    let data = store::StoreOptions { data_dir: home.path().join("data"), ..Default::default() };
+    let source = BackupSource::Store(Store::open(&data, store::StoreDeps::default()).unwrap());
+    let every = Duration::from_secs(3_600);
+    // The system's clock is a day ahead of the cluster's, or a day behind.
+    for skew_ms in [-86_400_000, 86_400_000] {
+        let to = home.path().join(skew_ms.to_string()).display().to_string();
+        let options = BackupOptions { to, keep: 2, ..BackupOptions::default() };
+        let clock = Clock::manual(Clock::default().now_ms().saturating_add_signed(skew_ms));
+        for is_due in [true, false, true, false, true] {
+            let made = back_up_if_due((&options, every), &clock, &source, &home.path().join("staging"));
+            assert_eq!(made.unwrap().new.is_some(), is_due);
+            clock.advance_ms(31 * 60_000);
+        }
+        assert_eq!(Backups::open(&options).unwrap().list().unwrap().len(), 2);
+    }
 }

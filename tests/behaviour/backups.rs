@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-use helios::base::DurationOption;
+use helios::base::{ByteSize, DurationOption};
 use helios::client::{Client, ClientOptions};
 use helios::testing::TestServer;
 use serde_json::{Value, json};
@@ -222,4 +222,22 @@ async fn a_bucket_that_never_answers_holds_up_neither_writes_nor_the_end() {
     server.signal("-INT");
     assert_eq!(server.exit_code().await, 0);
     assert!(began.elapsed() < std::time::Duration::from_secs(10), "{:?}", began.elapsed());
+}
+
+#[tokio::test]
+async fn a_log_with_more_segments_than_file_descriptors_is_backed_up() {
+    let home = tempfile::tempdir().unwrap();
+    let (data, to) = (home.path().join("data"), home.path().join("backup"));
+    let server = TestServer::start_with(
+        |config| (config.store.data_dir, config.store.segment_bytes) = (data.clone(), ByteSize::kib(4)),
+        |builder| builder,
+    );
+    let mut peer = server.peer().await;
+    for _ in 0..100 {
+        peer.request("kv:set", &json!({ "key": "a", "value": "x".repeat(5_000) })).await.unwrap();
+    }
+    let script = r#"ulimit -n 80 && exec "$0" backup create --data-dir "$1" "$2""#;
+    let shell =
+        Command::new("sh").args(["-c", script, env!("CARGO_BIN_EXE_helios")]).args([data, to]).output();
+    assert!(shell.as_ref().unwrap().status.success(), "{shell:?}");
 }

@@ -88,6 +88,12 @@ impl AuditLog {
             Ok(last.filter(|at| old.is_some_and(|old| *at < old)).map(|_| first))
         });
         let Some(first) = found.await? else { return Ok(false) };
+        // A backup may have copied a head that names the segment, and not the segment yet.
+        let _no_backup = match self.store().block_backups() {
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(false),
+            // As for a backup, a lock file that cannot be opened is no obstacle.
+            locked => locked.ok(),
+        };
         let _guard = self.write_lock().await;
         // Records may have been appended meanwhile.
         let (segments, (head, version)) = (self.segments(), AuditHead::of(&self.view()));

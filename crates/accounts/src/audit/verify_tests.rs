@@ -130,6 +130,9 @@ async fn segments_go_for_their_age_alone() {
     while audit.seal_or_delete().await.unwrap() {}
     assert_eq!(audit.verify().unwrap().first, 1, "the last of the first segment is 35 minutes old");
     clock.advance_ms(35 * 60_000);
+    let backup = store.block_backups().unwrap();
+    assert!(!audit.seal_or_delete().await.unwrap(), "a backup may have copied a head that names it");
+    drop(backup);
     while audit.seal_or_delete().await.unwrap() {}
     let verified = audit.verify().unwrap();
     assert_eq!((verified.first, verified.records), (11, 35));

@@ -61,6 +61,9 @@ pub(super) const LIST: &str = "backup.json";
 /// The most attempts.
 const TRIES: usize = 10;
 
+/// How many files are opened ahead of their copy. A log can have more than a process may open.
+const OPEN_FILES_MAX: usize = 32;
+
 /// Time between them.
 const PAUSE: Duration = Duration::from_millis(50);
 
@@ -213,16 +216,19 @@ fn copy_store(from: &Path, to: &Path, known: u64) -> Result<(), ToolError> {
     let base = manifest.snapshots.first().copied().unwrap_or(0);
     let needed = manifest.segments.iter().rposition(|first| *first <= base + 1).unwrap_or(0);
     manifest.segments.drain(..needed);
-    // All are opened first: under steady writes, the server would delete them during the copy.
-    let mut files = Vec::new();
-    if let Some(revision) = manifest.snapshots.first() {
-        files.push((open(&snapshot::path(from, *revision))?, snapshot::path(to, *revision), u64::MAX));
-    }
-    for first in &manifest.segments {
+    let snapshot = manifest.snapshots.iter().map(|revision| {
+        Ok((open(&snapshot::path(from, *revision))?, snapshot::path(to, *revision), u64::MAX))
+    });
+    let mut files = snapshot.chain(manifest.segments.iter().map(|first| {
         let path = log::segment_path(from, *first);
-        files.push((open(&path)?, log::segment_path(to, *first), whole_bytes(&path)?));
+        Ok((open(&path)?, log::segment_path(to, *first), whole_bytes(&path)?))
+    }));
+    // They are opened first: under steady writes, the server would delete them during the copy.
+    let opened: Vec<Result<_, ToolError>> = files.by_ref().take(OPEN_FILES_MAX).collect();
+    for file in opened.into_iter().chain(files) {
+        let (file, target, bytes) = file?;
+        copy_opened(file, &target, bytes)?;
     }
-    files.into_iter().try_for_each(|(file, target, bytes)| copy_opened(file, &target, bytes))?;
     copy_beside(from, to)?;
     manifest.clean = true;
     manifest.write(&RealDisk, to).map_err(ToolError::io(to, "written to"))

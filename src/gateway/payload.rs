@@ -15,9 +15,6 @@ use super::validators::is_json;
 use protocol::{Codec, ErrorCode, Raw};
 use session::dispatch::MethodError;
 
-/// The memory that a parsed body may take: about 400,000 objects.
-const PARSED_BYTES_MAX: usize = 256 << 20;
-
 /// The longest time to receive a body.
 const TIME_MAX: Duration = Duration::from_secs(60);
 
@@ -58,7 +55,7 @@ pub(super) async fn read_json(
         }
         PayloadReadError::Broken(error) => invalid(format!("the body cannot be read: {error}")),
     })?;
-    if protocol::exceeds_when_parsed(&bytes, PARSED_BYTES_MAX) {
+    if protocol::exceeds_when_parsed(&bytes, protocol::PARSED_BYTES_MAX) {
         let text = "the body has too many objects and items (over 256 MiB in memory): send it in parts";
         return Err(of(ErrorCode::ValueTooLarge, text.to_owned()));
     }

@@ -106,8 +106,9 @@ async fn a_plugin_decides_about_a_key_whichever_way_leads_there() {
     peer.request("kv:set", &json!({ "key": "m", "value": "loud" })).await.unwrap();
     send(&server, b"SET r loud\r\nSETEX s 10 loud\r\nQUIT\r\n").await;
     send(&server, b"{\"cmd\":\"SET\",\"key\":\"l\",\"value\":\"loud\"}\n").await;
-    let said = send(&server, b"MGET kv:m r s l\r\nQUIT\r\n").await;
-    assert_eq!(said, "*4\r\n$6\r\n\"LOUD\"\r\n$4\r\nLOUD\r\n$4\r\nLOUD\r\n$4\r\nLOUD\r\n+OK\r\n");
+    send(&server, b"{\"cmd\":\"SET\",\"key\":\"o\",\"value\":\"loud\",\"ops\":[{}]}\n").await;
+    let said = send(&server, b"MGET kv:m r s l o\r\nQUIT\r\n").await;
+    assert_eq!(said, format!("*5\r\n$6\r\n\"LOUD\"\r\n{}+OK\r\n", "$4\r\nLOUD\r\n".repeat(4)));
     assert_eq!(http.get("/api/v1/kv/m").await.0, 200);
 }
 

@@ -30,7 +30,7 @@ pub use names::{
     InvalidName, METHOD_NAME_MAX, MethodName, SERVER_TOPIC_NAMESPACES, TOPIC_NAME_RULE, is_method_name,
     is_reserved, is_topic_name,
 };
-pub use parsed_size::{exceeds_when_parsed, parsed_size};
+pub use parsed_size::{PARSED_BYTES_MAX, exceeds_when_parsed, parsed_size};
 pub use pattern::{InvalidPattern, TopicPattern};
 pub use payload::{Payload, PayloadError, Raw};
 pub use request_id::RequestId;

@@ -3,6 +3,9 @@
 
 use super::reserved_key::string_end;
 
+/// The memory that a long request may take once it is parsed: about 400,000 objects.
+pub const PARSED_BYTES_MAX: usize = 256 << 20;
+
 const OBJECT_BYTES: usize = 632;
 const ARRAY_BYTES: usize = 128;
 const ITEM_BYTES: usize = 48;

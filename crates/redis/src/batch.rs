@@ -162,9 +162,7 @@ impl ResponseBatch {
             );
             self.answered.push((command, succeeded(&self.answers.bytes[start..])));
         } else {
-            // It may return an existing value, or what was just written.
-            let bytes = self.value_bytes(COMMANDS[command].keys(args)).saturating_add(self.written_bytes);
-            self.weight = self.weight.saturating_add(bytes / WEIGHT_BYTES);
+            self.weigh_read(command, args);
             let planned = PlannedWork::one(Command::Read(self.reader(run, args)), Render::Read);
             self.push(command, planned.work, OutcomeFormat::Plan(planned.render));
         }
@@ -184,23 +182,27 @@ impl ResponseBatch {
         })
     }
 
-    /// Counts the existing values of some keys, and a gap to fill, as work: a short request can
-    /// write or return them all, with what the writes before it have added.
-    pub(super) fn weigh<'a>(&mut self, keys: impl Iterator<Item = &'a [u8]>, gap: usize) {
-        let bytes = self.value_bytes(keys).saturating_add(gap);
-        self.written_bytes = self.written_bytes.saturating_add(bytes);
-        self.weight = self.weight.saturating_add(self.written_bytes / WEIGHT_BYTES);
+    /// Counts what a read behind the queued work may return: an existing value, or what was just
+    /// written.
+    pub(super) fn weigh_read(&mut self, command: usize, args: Args<'_>) {
+        let bytes = self.value_bytes(COMMANDS[command].keys(args)).saturating_add(self.written_bytes);
+        self.weight = self.weight.saturating_add(bytes / WEIGHT_BYTES);
+    }
+
+    /// Notes how much a write may add to its keys. If it copies their values, those count as work,
+    /// with a gap to fill and what the writes before it have added.
+    pub(super) fn weigh_write(&mut self, command: usize, args: Args<'_>, planned: &PlannedWork) {
+        self.written_bytes = self.written_bytes.saturating_add(args.from(1).map(<[u8]>::len).sum());
+        if planned.copies_value() {
+            let bytes = self.value_bytes(COMMANDS[command].keys(args)).saturating_add(planned.gap);
+            self.written_bytes = self.written_bytes.saturating_add(bytes);
+            self.weight = self.weight.saturating_add(self.written_bytes / WEIGHT_BYTES);
+        }
     }
 
     fn value_bytes<'a>(&self, keys: impl Iterator<Item = &'a [u8]>) -> usize {
         let view = self.port.store.view();
         keys.filter_map(|key| view.value(key)).map(Value::len).sum()
-    }
-
-    /// Notes how much a write may add to its keys.
-    pub(super) fn note_written(&mut self, args: Args<'_>) {
-        let bytes: usize = args.from(1).map(<[u8]>::len).sum();
-        self.written_bytes = self.written_bytes.saturating_add(bytes);
     }
 
     /// Lets no further request join the batch, after one that may take the store long.

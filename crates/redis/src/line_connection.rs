@@ -31,9 +31,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
         };
         let end = self.searched + end;
         self.searched = 0;
-        if end > limit {
+        if let Some(text) = size_problem(&self.buffer[..end], limit) {
             self.refused("line");
-            let text = format!("a line has at most {limit} bytes");
             self.batch.answer(COMMANDS.len(), |to| lines::error(&text, &mut to.bytes));
         } else if self.port.client_list.wait(true, &self.closing).await {
             self.execute_line(end).await;
@@ -103,4 +102,13 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
             error.to_string()
         })
     }
+}
+
+/// Why a line is too large to be parsed.
+fn size_problem(line: &[u8], bytes_max: usize) -> Option<String> {
+    if line.len() > bytes_max {
+        return Some(format!("a line has at most {bytes_max} bytes"));
+    }
+    let text = "the line has too many objects and items (over 256 MiB in memory): send it in parts";
+    protocol::exceeds_when_parsed(line, protocol::PARSED_BYTES_MAX).then(|| text.to_owned())
 }

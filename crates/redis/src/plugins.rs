@@ -89,7 +89,8 @@ impl RedisSession {
             let replaced = plugins.before_command(&mut shown).await.map_err(|refusal| refusal.to_string())?;
             if replaced && let Some(value) = shown.only_value() {
                 let whole = changed.get_or_insert_with(|| protocol::parse_json(line).unwrap_or_default());
-                let part = if parsed.ops.is_empty() { whole } else { &mut whole["ops"][at] };
+                let has_ops = matches!(parsed.cmd.as_deref(), Some("MULTI" | "LOAD"));
+                let part = if has_ops { &mut whole["ops"][at] } else { whole };
                 write_value(part, value);
             }
             batch.observe(shown);

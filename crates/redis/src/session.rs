@@ -171,10 +171,7 @@ impl RedisSession {
             }
             CommandKind::Write(plan) => match plan(args, self.store().now_ms()) {
                 Ok(planned) => {
-                    batch.note_written(args);
-                    if planned.copies_value() {
-                        batch.weigh(spec.keys(args), planned.gap);
-                    }
+                    batch.weigh_write(command, args, &planned);
                     batch.plan(command, planned);
                 }
                 Err(text) => batch.answer(command, |to| to.error(&text)),

@@ -178,19 +178,28 @@ fn refused(text: &str) -> (Vec<Command>, Render) {
     (vec![Command::Read(ReadOp::new(move |_| refused.bytes))], Render::Read)
 }
 
-/// Converts a queued command to commands of the store.
+/// Converts a queued command to commands of the store, and adds its weight to the batch.
 fn planned(
     port: &PortState,
     command: usize,
     args: Args<'_>,
     now: u64,
-    batch: &ResponseBatch,
+    batch: &mut ResponseBatch,
 ) -> (Vec<Command>, Render) {
     let reader = |run| (vec![Command::Read(batch.reader(run, args))], Render::Read);
     match COMMANDS[command].kind {
-        CommandKind::Read(run) => reader(run),
+        CommandKind::Read(run) => {
+            let planned = reader(run);
+            if COMMANDS[command].is_wide() {
+                batch.seal()
+            } else {
+                batch.weigh_read(command, args)
+            }
+            planned
+        }
         CommandKind::Write(plan) => match plan(args, now) {
             Ok(planned) => {
+                batch.weigh_write(command, args, &planned);
                 let render = planned.render;
                 (PlannedWork::into_commands(planned), render)
             }

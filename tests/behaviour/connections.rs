@@ -1,11 +1,15 @@
 //! The life of a connection: signs of life, slow readers, memory of those who left.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use helios::base::{ByteSize, DurationOption};
 use helios::client::{Client, ClientError, ClientOptions, ConnectError};
+use helios::dispatch::Context;
+use helios::protocol::RequestId;
 use helios::testing::{MockStarling, TestServer};
-use serde_json::json;
+use serde_json::{Value, json};
+use tokio::sync::Barrier;
 
 use crate::raw::{Frame, RawSocket, frame};
 use crate::wait::until;
@@ -82,6 +86,42 @@ async fn a_peer_that_reads_too_slowly_is_closed_and_others_do_not_notice() {
     assert_eq!(last.payload[..2], 4008_u16.to_be_bytes());
     until("it is counted", || closed(&server, "4008") == 1).await;
     assert_eq!(server.connection_metrics().outbox_bytes.get(), 0, "nothing waits for it any more");
+}
+
+/// A client that has made so many calls, which end in the same moment with 100 KB each.
+async fn burst_of_answers(count: usize) -> (TestServer, Client, Vec<RequestId>) {
+    let barrier = Arc::new(Barrier::new(count));
+    let large = move |_: Context, _: Value| {
+        let barrier = Arc::clone(&barrier);
+        async move {
+            barrier.wait().await;
+            Ok("x".repeat(100_000))
+        }
+    };
+    let server = TestServer::start_with(|_| {}, |builder| builder.method("test:large", large));
+    let (mut peer, mut ids) = (server.peer().await, Vec::new());
+    for running in 0..count {
+        until("it runs", || server.connection_metrics().in_flight.get() == running as i64).await;
+        ids.push(peer.send_request("test:large", None).await.unwrap());
+    }
+    until("all have ended", || server.connection_metrics().in_flight.get() == 0).await;
+    (server, peer, ids)
+}
+
+#[tokio::test]
+async fn answers_that_finish_together_may_exceed_the_outbox_and_leave_room_for_notifications() {
+    let (server, mut peer, ids) = burst_of_answers(150).await;
+    server.starlings().broadcast("news", &json!("x".repeat(900_000)), |_| true).unwrap();
+    for id in &ids {
+        peer.answer(id).await.unwrap();
+    }
+    assert_eq!(server.connection_metrics().slow_consumers.get(), 0);
+}
+
+#[tokio::test]
+async fn a_burst_of_answers_has_a_limit() {
+    let (server, _peer, _) = burst_of_answers(400).await;
+    assert_eq!(server.connection_metrics().slow_consumers.get(), 1);
 }
 
 #[tokio::test]

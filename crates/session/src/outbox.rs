@@ -46,7 +46,8 @@ pub(super) struct Outbox {
     open: Vec<u8>,
     /// Bytes that were pushed and not yet reported as written.
     waiting: usize,
-    /// Of these, bytes that were replayed after a resume. They do not count against the limit.
+    /// Of these, bytes that do not count against the limit: those replayed after a resume, and a
+    /// burst of answers.
     exempt: usize,
     marks: Option<Box<Marks>>,
     /// Messages that were pushed since they were counted.
@@ -131,6 +132,16 @@ impl Outbox {
         // Without a limit it cannot fail.
         let _ = self.push(opcode, payload, usize::MAX);
         self.exempt += self.waiting - before;
+    }
+
+    /// Stops counting the bytes that wait against the limit.
+    pub(super) fn exempt_all(&mut self) {
+        self.exempt = self.waiting;
+    }
+
+    /// Whether some of the bytes that wait do not count against the limit.
+    pub(super) fn has_exempt(&self) -> bool {
+        self.exempt > 0
     }
 
     /// Starts to count written messages.

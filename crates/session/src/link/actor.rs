@@ -5,7 +5,7 @@ use std::task::Waker;
 use std::time::Duration;
 
 use super::cluster::FORWARDER_LOST;
-use super::{CloseState, Link, NextWrite, PROBE_STEP, wake};
+use super::{CloseState, Link, NextWrite, PROBE_STEP, State, wake};
 use crate::heartbeat::{HeartbeatAction, Liveness, Timing};
 use crate::websocket::{Opcode, close_payload, write_frame};
 use protocol::CloseCode;
@@ -53,13 +53,18 @@ impl Link {
         if more && !blocked {
             return false;
         }
+        self.report_waiting(&mut state);
+        state.awake = blocked;
+        true
+    }
+
+    /// Updates the metric of the bytes in all outboxes.
+    pub(super) fn report_waiting(&self, state: &mut State) {
         let waiting = state.outbox.waiting();
         if waiting != state.reported {
             self.metrics.outbox_bytes.add(waiting as i64 - state.reported as i64);
             state.reported = waiting;
         }
-        state.awake = blocked;
-        true
     }
 
     /// Bytes that wait to be written.

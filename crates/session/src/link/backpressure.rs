@@ -1,5 +1,5 @@
-//! Backpressure for long answers: they wait for room in the outbox, where other messages would
-//! close a slow consumer.
+//! Backpressure for long answers: they wait for room in the outbox or exceed its limit in a burst,
+//! where other messages would close a slow consumer.
 
 use std::time::Duration;
 
@@ -10,7 +10,39 @@ use hub::DeliveryError;
 /// How long a message waits for a peer that reads slowly.
 const ROOM_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// How many times its limit an outbox may hold in a burst of answers.
+const BURST_FACTOR: usize = 16;
+
+/// There are no bursts while all outboxes of the server have so many bytes.
+const BURST_TOTAL_BYTES_MAX: i64 = 256 << 20;
+
 impl Link {
+    /// Queues an answer or a call, which may exceed the limit in a burst: handlers that end
+    /// together answer before the socket has had a turn, however fast its peer reads.
+    ///
+    /// # Errors
+    /// As [`Link::send`].
+    pub(crate) fn send_answer(&self, opcode: Opcode, payload: &[u8]) -> Result<(), DeliveryError> {
+        match self.admit_to_burst(payload.len()) {
+            true => self.replay(opcode, payload),
+            false => self.send_marked(opcode, payload),
+        }
+    }
+
+    /// Begins or continues a burst, within its limits. It leaves the outbox to other messages.
+    fn admit_to_burst(&self, length: usize) -> bool {
+        let mut state = self.state.lock();
+        let is_admitted = state.closing == CloseState::Open
+            && (state.outbox.has_exempt() || !state.outbox.has_room(length, self.outbox_bytes_max))
+            && state.outbox.waiting() + length <= self.outbox_bytes_max.saturating_mul(BURST_FACTOR)
+            && self.metrics.outbox_bytes.get() < BURST_TOTAL_BYTES_MAX;
+        if is_admitted {
+            state.outbox.exempt_all();
+            self.report_waiting(&mut state);
+        }
+        is_admitted
+    }
+
     /// Queues an answer, which may be long: it waits until the peer has read enough of those before
     /// it, as long as it is `wanted`.
     ///

@@ -169,7 +169,7 @@ impl Link {
     }
 
     /// Queues a message of the application that `encode` writes into the outbox, and shows its
-    /// payload to `queued`. Returns `false` if nothing was queued: [`Link::send_marked`] handles
+    /// payload to `queued`. Returns `false` if nothing was queued: [`Link::send_answer`] handles
     /// those cases.
     pub(crate) fn send_in_place(
         &self,
@@ -178,7 +178,8 @@ impl Link {
         queued: impl FnOnce(&[u8]),
     ) -> bool {
         let mut state = self.state.lock();
-        if state.closing != CloseState::Open || state.watcher.is_some() || state.in_groups {
+        let is_special = state.watcher.is_some() || state.in_groups || state.outbox.has_exempt();
+        if state.closing != CloseState::Open || is_special {
             return false;
         }
         let Some(payload) = state.outbox.push_in_place(opcode, self.outbox_bytes_max, encode) else {
@@ -192,7 +193,7 @@ impl Link {
         true
     }
 
-    /// Queues a replayed message, even if the outbox is full.
+    /// Queues a replayed message or an answer of a burst, even if the outbox is full.
     ///
     /// # Errors
     /// If the connection is closing.

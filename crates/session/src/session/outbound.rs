@@ -68,7 +68,10 @@ impl SessionState {
             let link = self.lifecycle.link().ok_or(DeliveryError::Closed)?;
             return link.send(opcode, payload).map(|()| false);
         };
-        self.send_or_buffer(payload, kind, dialect, shared, |link| link.send_marked(opcode, payload))
+        self.send_or_buffer(payload, kind, dialect, shared, |link| match kind {
+            Durability::Durable => link.send_marked(opcode, payload),
+            Durability::Transient | Durability::Secret => link.send_answer(opcode, payload),
+        })
     }
 
     /// Sends an answer that `encode` writes into the outbox. Returns `false` if that is not

@@ -3,7 +3,7 @@
 use std::process::{Command, Stdio};
 
 use helios::base::DurationOption;
-use helios::testing::{MockStarling, TestServer};
+use helios::testing::{MockStarling, TestProxy, TestServer};
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -235,4 +235,19 @@ async fn a_paused_type_waits_and_holds_up_no_other() {
         server.peer().await.request("jobs:pause", &json!({ "type": "first", "paused": false })).await;
     assert_eq!(resumed.unwrap()["paused"], false);
     assert_eq!(lease().await, ["first"]);
+}
+
+#[tokio::test]
+async fn large_leases_go_at_the_speed_of_the_workers_connection() {
+    let server = TestServer::start();
+    let (mut boss, cable) = (server.peer().await, TestProxy::to(server.address()).await);
+    for _ in 0..100 {
+        enqueue(&mut boss, "a", json!({ "payload": "x".repeat(200_000) })).await;
+    }
+    cable.delay(std::time::Duration::from_millis(2));
+    let mut worker = MockStarling::connect(&cable.ws_url()).await;
+    worker.request("jobs:work", json!({ "worker": "w", "concurrency": 100 })).await.unwrap();
+    for _ in 0..100 {
+        assert_eq!(lease(worker.peer()).await["attempts"], 1);
+    }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use helios::base::{ByteSize, DurationOption};
 use helios::client::{Client, ClientError, ClientOptions, Received, Resume, TokenPlacement};
 use helios::dispatch::Starling;
-use helios::testing::TestServer;
+use helios::testing::{TestProxy, TestServer};
 use serde_json::{Value, json};
 
 use crate::wait::until;
@@ -202,14 +202,37 @@ async fn a_watch_resumes_with_more_than_its_outbox_takes_at_once() {
     let server =
         TestServer::start_with(|config| config.connections.outbox_bytes_max = ByteSize::kib(64), |it| it);
     let mut writer = server.peer().await;
-    let position = ask(&mut writer, "kv:watch", json!({"prefix": "other:"})).await["position"].clone();
-    for number in 0..100 {
-        ask(&mut writer, "kv:set", json!({"key": number.to_string(), "value": "x".repeat(16_000)})).await;
+    // In JSON, a zero takes six bytes.
+    let escaped = vec![vec![b'x'; 10_000], vec![0; 10_000], vec![b'x']];
+    for values in [vec![vec![b'x'; 16_000]; 100], vec![vec![b'x'; 40_000]; 2], escaped] {
+        let position = ask(&mut writer, "kv:watch", json!({"prefix": "other:"})).await["position"].clone();
+        for (number, value) in values.iter().enumerate() {
+            let set = helios::store::Command::set(
+                format!("kv:{number}").into_bytes(),
+                helios::store::Value::bytes(value.clone()),
+            );
+            server.store().run(set).await.unwrap().unwrap();
+        }
+        let mut watcher = server.peer().await;
+        ask(&mut watcher, "kv:watch", json!({"from": position})).await;
+        for number in 0..values.len() {
+            assert_eq!(changes(&mut watcher).await["changes"][0]["key"], number.to_string());
+        }
     }
-    let mut watcher = server.peer().await;
-    ask(&mut watcher, "kv:watch", json!({"from": position})).await;
-    for number in 0..100 {
-        assert_eq!(changes(&mut watcher).await["changes"][0]["key"], number.to_string());
+}
+
+#[tokio::test]
+async fn watches_of_one_client_take_turns_at_a_large_commit() {
+    let server = TestServer::start();
+    let (mut writer, cable) = (server.peer().await, TestProxy::to(server.address()).await);
+    cable.delay(Duration::from_millis(2));
+    let mut watcher = Client::connect(&cable.ws_url(), &ClientOptions::default()).await.unwrap();
+    for _ in 0..50 {
+        ask(&mut watcher, "kv:watch", json!({"key": "a"})).await;
+    }
+    ask(&mut writer, "kv:set", json!({"key": "a", "value": "x".repeat(300_000)})).await;
+    for _ in 0..50 {
+        changes(&mut watcher).await;
     }
 }
 

@@ -123,6 +123,8 @@ impl LeaseDelivery {
         if leases.is_empty() {
             return Ok(());
         }
+        let payloads = leases.iter().filter_map(|lease| lease.payload.as_ref());
+        self.ctx.starling().wait_for_room(payloads.map(|payload| payload.get().len()).sum()).await;
         let sent = match &*leases {
             [lease] if !self.together => self.ctx.starling().notify(LEASE, lease),
             jobs => self.ctx.starling().notify(LEASES, &Leases { worker_id: &self.worker, jobs }),

@@ -186,19 +186,26 @@ async fn send_changes(
     }
 }
 
-/// Waits for room in the outbox while further commits wait, as after a resume. They stay in memory
-/// meanwhile, so a client that takes too long is treated as any slow consumer.
+/// Waits for room in the outbox. Further commits stay in memory meanwhile, so a client that is
+/// behind for too long is treated as any slow consumer.
 async fn pace(watch: &Watch, starling: &Starling, event: &WatchEvent, behind_since: &mut Option<Instant>) {
-    if watch.wait_for_backlog().now_or_never().is_none() {
-        *behind_since = None;
-        return;
-    }
     let left = CATCH_UP_MAX.saturating_sub(behind_since.get_or_insert_with(Instant::now).elapsed());
     if !left.is_zero() {
-        // Encoded, the changes may be twice as long.
-        let bytes = 2 * event.changes.iter().map(Change::bytes).sum::<usize>();
+        let bytes = event.changes.iter().map(encoded_bytes).sum();
         let _ = tokio::time::timeout(left, starling.wait_for_room(bytes)).await;
     }
+    if watch.wait_for_backlog().now_or_never().is_none() {
+        *behind_since = None;
+    }
+}
+
+/// At most how long a change is in a message. In JSON, a control character takes six bytes.
+fn encoded_bytes(change: &Change) -> usize {
+    let value = match change {
+        Change::Put { value, .. } | Change::Emit { data: value, .. } => value.as_bytes(),
+        _ => &[],
+    };
+    2 * change.bytes() + 4 * value.iter().filter(|byte| byte.is_ascii_control()).count()
 }
 
 /// Waits for the next commit, or for the time to report a newer position. A large commit wakes all

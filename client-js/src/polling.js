@@ -197,7 +197,11 @@ class PollingSocket extends Events {
       this.address.search = `?EIO=4&transport=polling&sid=${sid}`;
       this.onopen?.();
       while (!this.ended) {
-        for (const packet of packets) this.receive(packet);
+        for (const [at, packet] of packets.entries()) {
+          // Iterators of subscriptions get their turn before their queues overflow.
+          if (at % 500 === 499) await new Promise((resolve) => setTimeout(resolve));
+          if (!this.ended) this.receive(packet);
+        }
         if (!this.ended) packets = await this.poll();
       }
     } catch (error) {

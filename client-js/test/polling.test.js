@@ -16,13 +16,14 @@ import { startServer, until } from './helper.js';
  * @param {'refuses' | 'swallows' | 'mutes' | 'passes'} upgrades what it does with WebSockets
  */
 async function network(port, upgrades) {
-  const state = { upgrades, polls: 0, loseAnswers: 0, address: '', close: () => {} };
+  const state = { upgrades, polls: 0, loseAnswers: 0, held: Promise.resolve(), address: '', close: () => {} };
   const proxy = createServer((incoming, answer) => {
     const { method, url, headers } = incoming;
     state.polls += Number(method === 'GET');
     const outgoing = request({ port, host: '127.0.0.1', method, path: url, headers }, async (response) => {
       const parts = [];
       for await (const part of response) parts.push(part);
+      await state.held;
       if (state.loseAnswers > 0) {
         state.loseAnswers -= 1;
         return incoming.socket.destroy();
@@ -100,6 +101,20 @@ test('a client polls where WebSockets are blocked', async (t) => {
     const numbers = [...Array(60).keys()];
     await until('all have come', () => heard.length >= 60 && back.length >= 60);
     assert.deepEqual([heard, back], [numbers, numbers]);
+  });
+
+  await t.test('and lets an iterator keep up with a burst in one response', async (t) => {
+    const { client, proxy } = await through(t, 'refuses');
+    const subscription = client.subscribe('demo:burst');
+    await subscription.ready;
+    const numbers = [...Array(1_500).keys()];
+    const heard = [];
+    const reading = (async () => {
+      for await (const { data } of subscription) if (heard.push(data) && data === 1_499) break;
+    })();
+    await (proxy.held = Promise.all(numbers.map((number) => other.publish('demo:burst', number))));
+    await reading;
+    assert.equal(heard.length, numbers.length);
   });
 
   await t.test('and gets long answers that it asks for at once', async (t) => {

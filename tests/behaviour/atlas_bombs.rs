@@ -73,6 +73,30 @@ fn previous_values_are_sent_in_turn_and_a_transaction_has_a_limit_for_them() {
 }
 
 #[test]
+fn transactions_with_large_answers_are_executed_as_the_client_reads_them() {
+    let (server, address) = start();
+    ask(&address, LARGE.trim_end()).unwrap();
+    for large in ["GET large", "GETEX large PERSIST"] {
+        let transactions = format!("MULTI\r\nINCR done\r\n{large}\r\nEXEC\r\n").repeat(20);
+        let mut stream = send(&address, &format!("SET done 0\r\n{transactions}"));
+        while response(&mut stream) != ":1" {}
+        let view = server.store().view();
+        assert_eq!(view.value(b"done").unwrap().as_bytes(), b"1", "{large}");
+        while response(&mut stream) != ":20" {}
+    }
+}
+
+#[test]
+fn a_json_line_of_tiny_objects_is_refused_before_it_is_parsed() {
+    let (_server, address) = start();
+    let line = |op: &str, count| format!("{{\"cmd\":\"LOAD\",\"ops\":[{}]}}\n", vec![op; count].join(","));
+    let longest = line(r#"{"cmd":"SET","key":"a","value":"b","enc":"utf8","ttl":60}"#, 100_000);
+    let mut stream = send(&address, &(line("{}", 1_000_000) + &longest));
+    assert!(response(&mut stream).contains("too many objects"));
+    assert!(response(&mut stream).contains(r#""ok":true"#));
+}
+
+#[test]
 fn a_transaction_flushes_once() {
     let (_server, address) = start();
     let answers = ask(&address, "MULTI\r\nFLUSHALL\r\nSET a 1\r\nFLUSHDB\r\nEXEC").unwrap();
@@ -91,4 +115,15 @@ fn appends_to_a_new_large_value_do_not_become_one_entry_of_a_cluster() {
         assert_eq!(response(&mut stream), format!(":{length}"));
     }
     assert!(entries() >= before + 3, "52 MB in {} entries", entries() - before);
+}
+
+#[test]
+fn a_long_pipeline_of_writes_loses_no_keyspace_notification() {
+    let (_server, address) = start();
+    let mut subscriber =
+        send(&address, "CONFIG SET notify-keyspace-events EA\r\nSUBSCRIBE __keyevent@0__:set\r\n");
+    while response(&mut subscriber) != ":1" {}
+    let _writer = send(&address, &format!("{}SET the-last 1\r\n", "SET a 1\r\n".repeat(5_000)));
+    let responses = std::iter::repeat_with(|| response(&mut subscriber));
+    assert_eq!(responses.take_while(|it| it != "$8").filter(|it| it == "$1").count(), 5_000);
 }

@@ -28,6 +28,7 @@ FINAL_CLOSE_CODES = {1000, 1002, 1007, 1008, 1009, 4011, 4013}
 """After these, the client does not reconnect: protocol-spec/close-codes.json."""
 
 SESSION_TAKEN_OVER = 4011
+FRAMES_PER_TURN = 100
 ACK_MESSAGES = 64
 ACK_DELAY = 0.1
 STABLE_AFTER = 5.0
@@ -247,8 +248,13 @@ class Starling:
                 if self._session.token:
                     positions, credentials = self._subscriptions.positions(), self.account.credentials()
                     self._write(self._session.resume_request(positions, credentials))
+                frames = 0
                 async for frame in socket:
                     self._handle_frame(frame)
+                    frames += 1
+                    # Buffered frames come without a suspension, and would overflow the queues of iterators.
+                    if frames % FRAMES_PER_TURN == 0:
+                        await asyncio.sleep(0)
             except ConnectionClosed:
                 pass
             finally:

@@ -3,12 +3,13 @@
 import asyncio
 import os
 import random
+import subprocess
 import unittest
 
 from helios_client import compact, messages, msgpack
 from helios_client import HeliosError, RequestError, RequestTimeout, Starling, Worker
 
-from .support import Proxy, Server, until
+from .support import BINARY, Proxy, Server, until
 
 FAST = {"backoff": (0.001, 0.02)}
 
@@ -95,6 +96,19 @@ class ClientTest(unittest.IsolatedAsyncioTestCase):
         self.assertEqual((await ann.publish("demo:room", "anybody?"))["delivered"], 0)
         with self.assertRaises(RequestError):
             await bob.subscribe("closed:room").ready()
+
+    async def test_a_burst_of_publications_is_no_gap_for_a_fast_consumer(self) -> None:
+        subscription = (await self.client()).subscribe("demo:burst")
+        await subscription.ready()
+        lines = "".join(f"{number}\n" for number in range(3000)).encode()
+        # It blocks the event loop, so all of them arrive in one read.
+        subprocess.run([BINARY, "pub", "--url", self.server.url, "demo:burst"], input=lines, check=True, capture_output=True)
+        received = []
+        async for publication in subscription:
+            received.append(publication.data)
+            if publication.data == 2999:
+                break
+        self.assertEqual(len(received), 3000)
 
     async def test_a_subscription_may_precede_the_connection(self) -> None:
         client = Starling(self.server.url)

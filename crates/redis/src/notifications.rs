@@ -123,8 +123,12 @@ impl PortState {
                         }
                     }
                     Err(WatchError::Closed) => return,
-                    // Too much has changed at once. Redis does not promise these messages either.
-                    Err(_) => watch = self.store.watch(b"", None).ok(),
+                    // One group commit can overflow the queue of a watch. What is not in the
+                    // history any more is lost: Redis does not promise these messages either.
+                    Err(_) => {
+                        let resumed = self.store.watch(b"", watch.as_ref().map(Watch::position));
+                        watch = resumed.or_else(|_| self.store.watch(b"", None)).ok();
+                    }
                 },
                 () = self.notifications.changed.notified() => {
                     // After two changes there may be nothing left.

@@ -16,7 +16,7 @@ use crate::app::{PortRelay, Signaled, Signals, reload_telemetry, run_backup_turn
 use crate::config::{Config, ConfigFlag, ConfigSources, environment_variables};
 use crate::gateway::{MetricsPort, StartingServer};
 use crate::telemetry;
-use cluster::{ClusterNode, Forwarded};
+use cluster::{ClientPort, ClusterNode, Forwarded};
 use plugins::Plugins;
 use redis::{AtlasPort, AtlasSocket};
 use store::{Keyspace, Store, StoreDeps};
@@ -165,7 +165,10 @@ async fn node(
     );
     loop {
         tokio::select! {
-            Some(Forwarded { stream, client, .. }) = forwarded.recv() => port.serve(Box::new(stream), client),
+            Some(Forwarded { stream, client, port: wanted, .. }) = forwarded.recv() => match wanted {
+                ClientPort::Store => port.serve(Box::new(stream), client),
+                _ => tracing::error!("a web client is refused: other nodes run helios serve, and their leader helios atlas"),
+            },
             signal = signals.next() => match signal {
                 Signaled::Stop(signal) => break tracing::info!(signal, "stopping"),
                 Signaled::Reload => reload_telemetry(Some(sources.clone())),

@@ -8,7 +8,7 @@ use serde_json::Value;
 use crate::cluster_nodes::{Cluster, addresses, ask, wait_for};
 
 /// Waits until a node has applied what the leader has committed now.
-fn catches_up(cluster: &Cluster, node: usize, leader: usize) {
+pub(crate) fn catches_up(cluster: &Cluster, node: usize, leader: usize) {
     let index = |node, name: &str| cluster.admin(node, &["status"])?["indices"][name].as_u64();
     let committed = index(leader, "commit_index").unwrap();
     wait_for("it has the entries", || index(node, "applied_index").filter(|applied| *applied >= committed));

@@ -3,6 +3,7 @@
 #![expect(clippy::disallowed_methods, reason = "these tests have threads of their own")]
 
 use std::collections::BTreeSet;
+use std::fs::File;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::path::PathBuf;
@@ -153,7 +154,7 @@ impl Cluster {
             .env("HELIOS_ADMIN_USER", "admin")
             .env("HELIOS_ADMIN_PASSWORD", ADMIN_PASSWORD)
             .envs(member.environment.clone())
-            .stdout(Stdio::null())
+            .stdout(File::create(member.directory.with_extension("log")).unwrap())
             .stderr(Stdio::piped());
         if member.advertised != member.address {
             command.env("HELIOS__CLUSTER__ADVERTISE", &member.advertised);
@@ -166,6 +167,11 @@ impl Cluster {
         assert!(is_ready, "{} does not start: {lines:?}", member.name);
         thread::spawn(move || said.for_each(drop));
         member.child = Some(child);
+    }
+
+    /// What a node has logged since its start.
+    pub(crate) fn log(&self, number: usize) -> String {
+        std::fs::read_to_string(self.members[number].directory.with_extension("log")).unwrap()
     }
 
     pub(crate) fn kill(&mut self, number: usize) {

@@ -38,6 +38,7 @@ mod cluster_handover;
 mod cluster_lease;
 mod cluster_links;
 mod cluster_members;
+mod cluster_mistakes;
 mod cluster_nodes;
 mod cluster_port;
 mod cluster_roles;

@@ -8,6 +8,7 @@ use std::time::Duration;
 use openraft::errors::{ClientWriteError, RaftError};
 use openraft::{ChangeMembers, Instant, Membership};
 
+use crate::error::ClusterError;
 use crate::handler::error;
 use crate::members::ANSWER;
 use crate::node::RaftNode;
@@ -86,6 +87,12 @@ impl RaftNode {
         }
         if member.level < self.level() {
             return Err(format!("{} runs an older version than the cluster already needs", member.name));
+        }
+        // A node that was left behind by a move does not know the new address, and cannot check.
+        if let Some(known) = membership.get_node(&node)
+            && let Some(original) = self.original_of(node, known, member).await
+        {
+            return Err(ClusterError::Duplicate { original }.to_string());
         }
         Ok(match membership.get_node(&node) {
             None => Some((ChangeMembers::AddNodes(BTreeMap::from([(node, member.clone())])), true)),

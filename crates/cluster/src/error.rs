@@ -35,6 +35,12 @@ pub enum ClusterError {
         /// That of this program.
         own: u32,
     },
+    /// The data directory is a copy, and the node that it was copied from has gone on running.
+    #[error("the data directory is a copy of that of {original}: start this node with an empty one")]
+    Duplicate {
+        /// The name and address of that node.
+        original: String,
+    },
     /// The consensus cannot start with what is on the disk.
     #[error("the consensus cannot start: {0}")]
     Raft(String),

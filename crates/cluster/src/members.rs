@@ -27,6 +27,10 @@ pub(crate) const ANSWER: Duration = Duration::from_secs(2);
 /// How long it may take to write a snapshot.
 const SNAPSHOT: Duration = Duration::from_secs(600);
 
+/// What to do about a node whose data no cluster takes.
+const UNUSED_STORE_ADVICE: &str = "start it with an empty directory, or begin a new cluster with that store \
+    (without --join, and with new nodes only)";
+
 /// Asks the node at an address.
 pub(crate) type AskAnyone =
     Box<dyn Fn(String, NodeRequest) -> BoxFuture<'static, io::Result<NodeResponse>> + Send + Sync>;
@@ -78,12 +82,13 @@ impl RaftNode {
         let leader = self.leader().filter(|(id, _)| *id != self.id()).map(|(_, leader)| leader.address);
         let known =
             others.chain(&self.options.join).cloned().chain(self.invited.lock().clone()).chain(leader);
-        let (known, mut missing) = (known.collect::<Vec<_>>(), Vec::new());
+        let (known, mut missing, mut new) = (known.collect::<Vec<_>>(), Vec::new(), vec![self.describe()]);
         for address in &known {
             match self.ask(address, NodeRequest::Describe).await {
                 Ok(NodeResponse::Description(found)) if found.belongs => {
                     return self.join(address, found).await;
                 }
+                Ok(NodeResponse::Description(found)) => new.push(found),
                 Ok(_) => {}
                 Err(_) => missing.push(address.as_str()),
             }
@@ -98,14 +103,19 @@ impl RaftNode {
                     .to_owned(),
             );
         }
-        let first = peers.iter().map(|(name, _)| name).min().is_none_or(|first| *first == self.member.name);
-        if !self.options.join.is_empty() || !first || self.belongs() {
-            let first = peers.iter().map(|(name, _)| name.as_str()).min().unwrap_or("another node");
+        let founder = founder(&peers, &new);
+        if !self.options.join.is_empty()
+            || founder.is_some_and(|name| name != self.member.name)
+            || self.belongs()
+        {
+            let founder = founder.unwrap_or("another node");
             return Some(match self.replica.imported() {
-                true => format!(
-                    "its data can begin a cluster only on {first}: start this node with an empty directory"
-                ),
-                false => format!("it waits for {first} to begin the cluster"),
+                true => {
+                    format!(
+                        "its directory holds a store, and another node begins the cluster: {UNUSED_STORE_ADVICE}"
+                    )
+                }
+                false => format!("it waits for {founder} to begin the cluster"),
             });
         }
         if let Some(reason) = self.risk_of_split_brain(known.is_empty()) {
@@ -143,9 +153,15 @@ impl RaftNode {
     /// Asks the leader for a place. It gives this node the data first.
     async fn join(&self, address: &str, found: Description) -> Option<String> {
         if self.replica.imported() {
-            return Some(
-                "the data directory holds a store of its own, which joining would replace: start with an empty one".to_owned(),
-            );
+            return Some(format!(
+                "its directory holds a store, which joining would replace: {UNUSED_STORE_ADVICE}"
+            ));
+        }
+        if self.replica.history().zip(found.history).is_some_and(|(own, other)| own != other) {
+            return Some(format!(
+                "its data directory belongs to another cluster than the node at {address}: check the address, or \
+                start it with an empty directory"
+            ));
         }
         let leader = found.leader.as_deref().unwrap_or(address);
         let request = NodeRequest::Join { node: self.id(), member: self.member.clone() };
@@ -177,11 +193,15 @@ impl RaftNode {
 
     /// Refuses a downgrade: such a node could be elected, and would break what newer ones rely on.
     pub(crate) async fn check_level(&self) -> Result<(), ClusterError> {
-        // After a crash, the node may not know that the newest members in its log are committed.
-        let newest = self.raft.with_raft_state(|state| state.membership_state.effective().clone()).await;
-        let newest = newest.map_err(|error| ClusterError::Raft(error.to_string()))?;
-        let (needed, own) = (self.level_of(newest.membership()), self.member.level);
+        let (needed, own) = (self.level_of(&self.newest_members().await?), self.member.level);
         if own < needed { Err(ClusterError::Downgrade { needed, own }) } else { Ok(()) }
+    }
+
+    /// The newest members in the log. After a crash, the node may not know that they are committed.
+    pub(crate) async fn newest_members(&self) -> Result<Membership<u64, Member>, ClusterError> {
+        let newest =
+            self.raft.with_raft_state(|state| state.membership_state.effective().membership().clone());
+        newest.await.map_err(|error| ClusterError::Raft(error.to_string()))
     }
 
     /// Whether this node has the data of a cluster.
@@ -210,6 +230,8 @@ impl RaftNode {
             leader,
             client_url: self.client_url(),
             clock_ms: Some(self.store().clock().unguarded_ms()),
+            history: self.replica.history(),
+            imported: Some(self.replica.imported()),
             problem: self.problem().map(str::to_owned),
         }
     }
@@ -219,6 +241,16 @@ impl RaftNode {
         let leader = now.current_leader?;
         now.membership_config.membership().get_node(&leader).map(|member| (leader, member.clone()))
     }
+}
+
+/// The name of the peer that begins a cluster of new nodes: the first that has data from before, or
+/// else the first. Older versions always expect the first.
+fn founder<'a>(peers: &'a [(String, String)], nodes: &[Description]) -> Option<&'a str> {
+    let names = || peers.iter().map(|(name, _)| name.as_str());
+    let all_agree = nodes.iter().all(|node| node.imported.is_some());
+    let has_data =
+        |name: &&str| nodes.iter().any(|node| node.member.name == *name && node.imported == Some(true));
+    names().filter(has_data).min().filter(|_| all_agree).or_else(|| names().min())
 }
 
 async fn ask(link: &mut impl NodeLink, request: NodeRequest) -> io::Result<NodeResponse> {

@@ -24,6 +24,7 @@ use tokio::time::Instant;
 
 use crate::append_stream::join_commits;
 use crate::lagging::LaggingFollowers;
+use crate::log_reversion::ConfirmedEntries;
 use crate::raft_types::{Member, RaftTypes, entry, log_id, position, raft_vote, vote};
 use crate::state_machine::blocking;
 use crate::statistics::{RequestKind, Statistics};
@@ -73,6 +74,7 @@ pub(crate) struct Network<D> {
     pub(crate) dial: Arc<D>,
     pub(crate) members: CurrentMembers,
     pub(crate) lagging: Arc<LaggingFollowers>,
+    pub(crate) confirmed: ConfirmedEntries,
     pub(crate) mode: FlushMode,
     pub(crate) statistics: Arc<Statistics>,
 }
@@ -224,21 +226,30 @@ impl<D: Dial> RaftNetworkV2<RaftTypes> for RaftPeer<D> {
                 "the follower is too far behind, and needs a snapshot",
             )));
         }
+        let term = rpc.vote.leader_id.term;
+        let last = rpc.entries.last().map(|entry| entry.log_id).or(rpc.prev_log_id).map(|id| id.index);
         let entries: Vec<_> = rpc.entries.into_iter().map(entry).collect();
         let mut bytes = Vec::new();
         encode_entries(&entries, &mut bytes);
         let (previous, commit) = (rpc.prev_log_id.map(position), rpc.leader_commit.map(position));
         let request = NodeRequest::Append { vote: vote(&rpc.vote), previous, commit };
-        match self.call(RPCTypes::AppendEntries, request, bytes, &option).await? {
-            NodeResponse::Appended(Appended::All) => Ok(AppendEntriesResponse::Success),
-            NodeResponse::Appended(Appended::Upto(at)) => {
-                Ok(AppendEntriesResponse::PartialSuccess(at.map(log_id)))
+        let response = self.call(RPCTypes::AppendEntries, request, bytes, &option).await?;
+        let NodeResponse::Appended(appended) = response else { return Err(unexpected(response)) };
+        match appended {
+            Appended::All => {
+                self.network.confirmed.confirm(self.target, term, last);
+                Ok(AppendEntriesResponse::Success)
             }
-            NodeResponse::Appended(Appended::Conflict) => Ok(AppendEntriesResponse::Conflict),
-            NodeResponse::Appended(Appended::HigherVote(vote)) => {
-                Ok(AppendEntriesResponse::HigherVote(raft_vote(vote)))
+            Appended::Upto(at) => Ok(AppendEntriesResponse::PartialSuccess(at.map(log_id))),
+            Appended::Conflict => {
+                self.network.confirmed.deny(
+                    (self.target, &self.member.name),
+                    term,
+                    previous.map(|at| at.index),
+                );
+                Ok(AppendEntriesResponse::Conflict)
             }
-            other => Err(unexpected(other)),
+            Appended::HigherVote(vote) => Ok(AppendEntriesResponse::HigherVote(raft_vote(vote))),
         }
     }
 

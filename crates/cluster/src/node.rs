@@ -5,6 +5,7 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use futures_util::TryFutureExt;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::metrics::{RaftMetrics, RaftServerMetrics};
 use openraft::raft::ReadPolicy;
@@ -18,6 +19,7 @@ use tokio_util::sync::CancellationToken;
 use crate::error::ClusterError;
 use crate::handler::ArrivingSnapshot;
 use crate::lagging::LaggingFollowers;
+use crate::log_reversion::ConfirmedEntries;
 use crate::log_storage::LogStorage;
 use crate::maintenance::STATISTICS;
 use crate::members::{AskAnyone, ask_anyone};
@@ -90,6 +92,8 @@ fn config(options: &ClusterOptions) -> Result<Arc<Config>, ClusterError> {
         max_in_snapshot_log_to_keep: u64::MAX,
         enable_pre_vote: Some(true),
         quorum_loss_probe_interval: Some(4 * election),
+        // A follower that was started from an old copy would never be repaired, and look healthy.
+        allow_log_reversion: Some(true),
         enable_leader_restore: Some(false),
         backoff: "50ms 100ms 200ms ...1s".to_owned(),
         ..Config::default()
@@ -117,6 +121,7 @@ impl RaftNode {
             dial: Arc::clone(&dial),
             members: Arc::clone(&members),
             lagging: Arc::clone(&lagging),
+            confirmed: ConfirmedEntries::default(),
             mode,
             statistics: Arc::clone(&statistics),
         });
@@ -155,7 +160,7 @@ impl RaftNode {
             closing,
             mode,
         });
-        if let Err(error) = node.check_level().await {
+        if let Err(error) = node.check_level().and_then(|()| node.check_not_duplicate()).await {
             node.stop().await;
             return Err(error);
         }

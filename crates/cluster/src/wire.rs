@@ -236,6 +236,12 @@ pub struct Description {
     /// Why it must not lead or count for a quorum now.
     #[serde(default)]
     pub problem: Option<String>,
+    /// The id of the history of its cluster, if it has one.
+    #[serde(default)]
+    pub history: Option<u64>,
+    /// Whether it has the data of a store without a cluster. Older versions do not say it.
+    #[serde(default)]
+    pub imported: Option<bool>,
 }
 
 /// Writes a message.

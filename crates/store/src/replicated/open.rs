@@ -163,6 +163,11 @@ impl Replica {
         manifest.imported.is_some() && manifest.snapshot.is_none()
     }
 
+    /// The id of the history of its cluster; `None` before it has begun or joined one.
+    pub fn history(&self) -> Option<u64> {
+        Some(self.0.manifest.lock().epoch).filter(|epoch| *epoch != 0)
+    }
+
     /// Whether nothing was written since the cluster began.
     pub fn is_untouched(&self) -> bool {
         let began = self.0.manifest.lock().imported.unwrap_or(0);

@@ -1,0 +1,92 @@
+//! Mistakes of an operator with the directories of nodes, which must cost no data.
+
+use std::path::Path;
+use std::process::Command;
+
+use crate::backups::run;
+use crate::cluster_members::catches_up;
+use crate::cluster_nodes::{Cluster, LATE_ELECTIONS, addresses, ask, wait_for};
+
+fn copy(from: &Path, to: &Path) {
+    assert!(Command::new("cp").arg("-R").args([from, to]).status().unwrap().success());
+}
+
+#[test]
+fn recovered_data_begins_the_cluster_on_whichever_node_it_is() {
+    let mut cluster = Cluster::start("atlas", "");
+    let leader = cluster.leader();
+    cluster.ask(leader, "SET kept value");
+    catches_up(&cluster, 1, leader);
+    (0..3).for_each(|node| cluster.stop(node));
+    [0, 2].iter().for_each(|node| std::fs::remove_dir_all(&cluster.members[*node].directory).unwrap());
+    let directory = cluster.members[1].directory.to_str().unwrap();
+    assert!(run(&["cluster", "recover", "--data-dir", directory, "--force"], "").0);
+    (0..3).for_each(|node| cluster.run(node));
+    assert_eq!(cluster.ask(0, "GET kept"), "$5 value");
+    cluster.leader();
+}
+
+#[test]
+fn a_node_with_the_data_of_another_cluster_does_not_join() {
+    let ours = Cluster::start("atlas", LATE_ELECTIONS);
+    let leader = ours.leader();
+    let mut moved = Cluster::start("atlas", "");
+    moved.leader();
+    (0..3).for_each(|node| moved.stop(node));
+    let ([address], member) = (addresses(), &mut moved.members[1]);
+    (member.name, member.address, member.advertised) = ("node-4".to_owned(), address.clone(), address);
+    moved.run_with(1, &["--join", &ours.members[leader].address]);
+    wait_for("it says why it is refused", || {
+        moved.log(1).contains("belongs to another cluster").then_some(())
+    });
+    assert_eq!(ours.admin(leader, &["status"]).unwrap()["peers"].as_array().unwrap().len(), 3);
+}
+
+#[test]
+fn a_copy_of_a_running_node_does_not_take_its_place() {
+    let mut cluster = Cluster::start("atlas", LATE_ELECTIONS);
+    let leader = cluster.leader();
+    let original = (leader + 1) % 3;
+    cluster.add_member();
+    cluster.stop(original);
+    copy(&cluster.members[original].directory, &cluster.members[3].directory);
+    let join = cluster.members[leader].address.clone();
+    cluster.run_with(original, &["--join", &join]);
+    let copy = &cluster.members[3];
+    let node = ["atlas", "--listen", &copy.clients, "--raft=true", "--raft-node-id", &copy.name];
+    let place =
+        ["--raft-addr", &copy.address, "--data-dir", copy.directory.to_str().unwrap(), "--join", &join];
+    let arguments = Vec::from_iter(node.into_iter().chain(place).map(str::to_owned));
+    let is_refused = || {
+        let (succeeded, said) = run(&Vec::from_iter(arguments.iter().map(String::as_str)), "");
+        !succeeded && said.contains("is a copy of")
+    };
+    assert!(is_refused());
+    cluster.stop(original);
+    assert!(is_refused(), "also while the original is down");
+    cluster.run_with(original, &["--join", &join]);
+    cluster.ask(leader, "SET a 1");
+    catches_up(&cluster, original, leader);
+}
+
+#[test]
+fn a_follower_that_returns_with_an_old_copy_of_its_directory_gets_the_log_again() {
+    let mut cluster = Cluster::start("atlas", LATE_ELECTIONS);
+    let leader = cluster.leader();
+    let follower = (leader + 1) % 3;
+    let directory = cluster.members[follower].directory.clone();
+    let old = directory.with_extension("old");
+    cluster.stop(follower);
+    copy(&directory, &old);
+    cluster.run(follower);
+    (0..5).for_each(|_| drop(cluster.ask(leader, "INCR writes")));
+    catches_up(&cluster, follower, leader);
+    cluster.stop(follower);
+    std::fs::remove_dir_all(&directory).unwrap();
+    std::fs::rename(old, directory).unwrap();
+    cluster.run(follower);
+    catches_up(&cluster, follower, leader);
+    wait_for("the leader says so", || cluster.log(leader).contains("has lost entries").then_some(()));
+    cluster.kill((leader + 2) % 3);
+    assert_eq!(ask(&cluster.members[leader].clients, "INCR writes").unwrap(), ":6");
+}

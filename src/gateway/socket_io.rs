@@ -249,10 +249,9 @@ async fn receive(
     if !engine.is_new(number) {
         return text("text/html", "ok".to_owned());
     }
-    if !packets.into_iter().all(|packet| engine.receive(packet)) {
+    if !engine.receive_all(packets).await {
         return Refusal::Request.response();
     }
-    engine.has_room().await;
     text("text/html", "ok".to_owned())
 }
 

@@ -206,3 +206,18 @@ async fn a_filter_counts_once_for_each_topic_of_a_session() {
     let error = subscribe(140..150).await.unwrap_err();
     assert!(format!("{error:?}").contains("in all subscriptions of a session"), "{error:?}");
 }
+
+#[tokio::test]
+async fn a_socket_io_client_that_connects_again_and_again_is_admitted_each_time() {
+    let server = TestServer::start_with(|config| config.connections.per_second = 5, |builder| builder);
+    let path = "/socket.io/?EIO=4&transport=polling";
+    let opened: Value = serde_json::from_str(&crate::http::get(&server, path).await.2[1..]).unwrap();
+    let path = format!("{path}&sid={}", opened["sid"].as_str().unwrap());
+    let post = crate::http::agent().post(format!("{}{path}", server.http_url()));
+    assert_eq!(post.send(["40\x1e41"; 300].join("\x1e")).unwrap().status(), 200);
+    let sessions = || server.connection_metrics().connections_opened.get();
+    let is_refused = async || crate::http::get(&server, &path).await.2.contains("TOO_MANY_CONNECTIONS");
+    crate::wait::found("it is refused", async || (sessions() >= 100 || is_refused().await).then_some(()))
+        .await;
+    assert!(sessions() < 100);
+}

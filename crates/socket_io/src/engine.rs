@@ -38,6 +38,8 @@ pub struct Engine {
     pub(super) address: Option<IpAddr>,
     /// The place of the connection. A client that may come back keeps it meanwhile.
     pub(super) slot: Mutex<Option<ConnectionSlot>>,
+    /// The client of a namespace that needs no place of its own.
+    pub(super) slot_user: Mutex<Option<ClientEvents>>,
     pub(super) state: Mutex<TransportState>,
     /// Something waits for a long-polling request, or its end has come.
     pub(super) changed: Notify,
@@ -45,7 +47,7 @@ pub struct Engine {
     /// The events of each namespace that the client is connected to.
     pub(super) namespaces: Mutex<HashMap<String, ClientEvents>>,
     /// One of our own clients, which has no namespaces.
-    own: Option<Arc<PollingClient>>,
+    pub(super) own: Option<Arc<PollingClient>>,
     /// What the client has sent, and nobody has read.
     pub(super) backlog: Arc<Backlog>,
     /// The client has connected to a namespace.
@@ -82,6 +84,7 @@ impl Engine {
             principal,
             address,
             slot: Mutex::new(slot),
+            slot_user: Mutex::default(),
             state: Mutex::new(TransportState::new(transport)),
             changed: Notify::new(),
             pong: Notify::new(),
@@ -180,11 +183,6 @@ impl Engine {
     /// Whether so much waits to be read that nothing more may come.
     pub fn is_full(&self) -> bool {
         self.backlog.is_full()
-    }
-
-    /// Waits until more may come.
-    pub async fn has_room(&self) {
-        self.backlog.has_room().await;
     }
 
     /// Whether requests of this transport are still accepted.

@@ -44,9 +44,12 @@ impl EnginePacket {
         })
     }
 
-    /// Reads the packets in a body, or `None` if one of them is none.
+    /// Reads the packets in a body, or `None` if one of them is none, or there are too many.
     pub fn parse_all(body: &str) -> Option<Vec<Self>> {
-        body.split(SEPARATOR).map(Self::parse).collect()
+        // A packet of two bytes takes fifty times as much in memory.
+        const PACKETS_MAX: usize = 100_000;
+        let packets = body.split(SEPARATOR).enumerate();
+        packets.map(|(number, packet)| Self::parse(packet).filter(|_| number < PACKETS_MAX)).collect()
     }
 
     /// Writes the packet as text.

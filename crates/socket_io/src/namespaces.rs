@@ -12,6 +12,22 @@ use super::engine_packet::EnginePacket;
 use super::packet::{Packet, PacketKind};
 
 impl Engine {
+    /// Handles the packets of a request, and waits until more may come. Returns whether a client
+    /// may send them all.
+    pub async fn receive_all(self: &Arc<Self>, packets: Vec<EnginePacket>) -> bool {
+        for packet in packets {
+            if !self.receive(packet) {
+                return false;
+            }
+            // Our own clients repeat a request that is cut off, and none of it is read again.
+            if self.own.is_none() {
+                self.backlog.has_room().await;
+            }
+        }
+        self.backlog.has_room().await;
+        true
+    }
+
     /// Passes a packet on to the client of its namespace.
     pub(super) fn handle(self: &Arc<Self>, packet: Packet, bytes: usize) {
         let mut namespaces = self.namespaces.lock();
@@ -28,10 +44,10 @@ impl Engine {
                 return self.send(EnginePacket::Text(refusal.to_text()));
             }
             PacketKind::Connect => {
-                let is_first = namespaces.is_empty();
                 if !namespaces.contains_key(namespace) {
                     self.connected.store(true, Ordering::Relaxed);
                     let events = ClientEvents::default();
+                    let is_first = self.lend_slot(&events);
                     namespaces.insert(namespace.clone(), Arc::clone(&events));
                     actix_rt::spawn(connect::connect(
                         (Arc::clone(self), is_first),
@@ -52,6 +68,12 @@ impl Engine {
         }
     }
 
+    /// Lets the client of a namespace use the place of the connection, unless another one does. One
+    /// that was told to disconnect has it until it has left.
+    fn lend_slot(&self, events: &ClientEvents) -> bool {
+        Arc::ptr_eq(self.slot_user.lock().get_or_insert_with(|| Arc::clone(events)), events)
+    }
+
     /// The client has received all that was sent before this time.
     pub(super) fn has_seen_until(&self, time: Instant) {
         for client in self.namespaces.lock().values() {
@@ -67,6 +89,7 @@ impl Engine {
             namespaces.remove(namespace);
         }
         drop(namespaces);
+        self.slot_user.lock().take_if(|user| Arc::ptr_eq(user, events));
         if self.has_ended() {
             self.release_slot();
         }

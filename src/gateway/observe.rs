@@ -30,6 +30,10 @@ use telemetry::{EndedSpan, RequestLabels, Span, SpanKind, current_request_id, en
 
 pub(super) const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 
+/// After a request that took so long, other connections of the thread have a turn. Actix would run
+/// a whole pipeline of them first.
+const YIELD_AFTER: Duration = Duration::from_millis(1);
+
 /// Wraps every route.
 pub(super) async fn observe<B: MessageBody + 'static>(
     request: ServiceRequest,
@@ -95,7 +99,7 @@ pub(super) async fn observe<B: MessageBody + 'static>(
         inform_plugins(&gateway, response.request(), (method, status), took);
     }
     let user = response.request().extensions().get::<RequestCaller>().and_then(|caller| caller.user);
-    let _scope = enter_request(RequestLabels { user, ..labels });
+    let scope = enter_request(RequestLabels { user, ..labels });
     let fault = (status >= 500).then(|| status.to_string());
     span.end(fault.as_deref(), || {
         EndedSpan::new(SpanKind::Server, "gateway.handle", took)
@@ -110,6 +114,10 @@ pub(super) async fn observe<B: MessageBody + 'static>(
         access.log(response.request(), method, status, took);
     }
     tracing::debug!(method, route, status, took_us = took.as_micros() as u64, "http request");
+    drop(scope);
+    if took >= YIELD_AFTER {
+        tokio::task::yield_now().await;
+    }
     Ok(response)
 }
 

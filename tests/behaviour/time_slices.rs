@@ -10,6 +10,7 @@ use helios::protocol::{Codec, Outgoing, Raw, RequestId, SUBPROTOCOL_JSON, SUBPRO
 use helios::testing::TestServer;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
+use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use tokio_tungstenite::{MaybeTlsStream, WebSocketStream};
@@ -106,4 +107,20 @@ async fn queued_requests_do_not_run_once_their_user_is_disabled() {
         until("the queue is empty", || server.connection_metrics().in_flight.get() == 0).await;
         assert_eq!(done.lock().len(), before, "has left: {has_left}");
     }
+}
+
+#[tokio::test]
+async fn a_pipeline_of_http_requests_shares_its_thread() {
+    let server = server_of(|config| config.gateway.workers = 1, |builder| builder);
+    let (mut other, mut greedy) = (server.peer().await, TcpStream::connect(server.address()).await.unwrap());
+    let request = "HEAD /docs/swagger-ui.css HTTP/1.1\r\nHost: localhost\r\nAccept-Encoding: br\r\n\r\n";
+    greedy.write_all(request.repeat(REQUESTS).as_bytes()).await.unwrap();
+    let count = || {
+        let metrics = server.metrics().render();
+        let line = metrics.lines().find(|line| line.contains("requests_total{") && line.contains("/docs/"));
+        line.and_then(|line| line.rsplit(' ').next()?.parse().ok()).unwrap_or(0)
+    };
+    until("they have begun", || count() > 0).await;
+    other.request("system:ping", &Value::Null).await.unwrap();
+    assert!(count() < REQUESTS);
 }

@@ -227,8 +227,10 @@ impl Profiles {
         let me = self.clone();
         let plan = move |records: &RecordStore, view: &View| {
             let mut profile = me.profile(&Actor { is_admin: true, ..Actor::default() }, &user)?;
+            let moves = edit.organization.is_some();
             profile.apply(edit);
-            let mut commands = projects::follow_owner(records, view, &profile);
+            let mut commands =
+                if moves { projects::follow_owner(records, view, &profile) } else { Vec::new() };
             commands.push(records.put_at(profile_key(&profile.id), &profile));
             let after = json!({ "organization": profile.organization, "domains": profile.domains });
             let entry = AuditEntry::done("profile.update", format!("user:{}", profile.id))

@@ -69,7 +69,7 @@ async fn a_list_reads_one_version_of_the_store_however_long_it_is() {
         };
         read.push([
             counted(&|| research.hypotheses.list(&ann, None, None, (0, 1_000)).unwrap().0.len()),
-            counted(&|| research.projects.list(&ann, (0, 1_000)).0.len()),
+            counted(&|| research.projects.list(&ann, (0, 1_000)).unwrap().0.len()),
             counted(&|| research.studies.list((0, 1_000)).0.len()),
             counted(&|| research.analytics.trends(30).map(|trends| trends.days.len()).unwrap()),
         ]);
@@ -100,4 +100,16 @@ async fn two_hundred_thousand_hypotheses_do_not_slow_a_page_down() {
     let (page, total) = research.hypotheses.list(&actor, Some(Domain::Ml), None, (100_000, 100)).unwrap();
     assert_eq!((page.len(), total), (100, 200_001));
     assert!(began.elapsed() < Duration::from_millis(100), "a page took {:?}", began.elapsed());
+}
+
+#[tokio::test]
+async fn a_new_email_address_shows_in_projects_without_a_write_to_each() {
+    let (_dir, research) = open();
+    let edit = ProjectEdit { name: Some("p".to_owned()), ..ProjectEdit::default() };
+    let id = research.projects.create(&ann(), edit).await.unwrap().id;
+    let version = || research.hypotheses.records.view().get(key(id).as_bytes()).unwrap().version;
+    let (before, email) = (version(), Some("ann@example.com".to_owned()));
+    let edit = crate::ProfileEdit { email: email.clone(), ..Default::default() };
+    research.profiles.update(&ann(), edit).await.unwrap();
+    assert_eq!((research.projects.get(&ann(), id).unwrap().author_email, version()), (email, before));
 }

@@ -89,7 +89,8 @@ async fn list(
     params: Option<ResearchPageParams>,
 ) -> Result<ResearchProjects, MethodError> {
     let ResearchPageParams { offset, limit } = params.unwrap_or_default();
-    let (projects, total) = deps.research.projects.list(&actor_of(&ctx), page(offset, limit));
+    let found = deps.research.projects.list(&actor_of(&ctx), page(offset, limit));
+    let (projects, total) = found.map_err(|error| errors::research(&error))?;
     Ok(ResearchProjects { projects, total })
 }
 

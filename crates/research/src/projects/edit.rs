@@ -4,7 +4,7 @@ use accounts::AuditEntry;
 use serde_json::json;
 use store::{Command, View};
 
-use super::{Project, ProjectRole, Projects, changes, noted, replaced};
+use super::{Project, ProjectRole, Projects, changes, noted, replaced, shown};
 use crate::actor::Actor;
 use crate::error::ResearchError;
 use crate::events::ResearchEvent;
@@ -69,7 +69,7 @@ impl Projects {
         let project = self.events.commit(&self.records, actor, plan).await?;
         let role =
             if actor.is_admin { Some(ProjectRole::Owner) } else { project.role_of(actor.subject.as_deref()) };
-        Ok(project.seen_by(role))
+        Ok(shown(&self.records, &self.records.view(), project, role))
     }
 }
 

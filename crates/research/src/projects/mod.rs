@@ -137,7 +137,8 @@ impl Projects {
             let entry = AuditEntry::done("project.create", format!("project:{}", project.id));
             let entry = entry.with_change(None, Some(after));
             let event = edit::event("project.created", &project);
-            Ok((RecordChange { entry, commands, result: project }, vec![event]))
+            let result = shown(records, view, project, Some(ProjectRole::Owner));
+            Ok((RecordChange { entry, commands, result }, vec![event]))
         };
         self.events.commit(&self.records, actor, plan).await
     }
@@ -151,11 +152,18 @@ impl Projects {
         let (mut project, role) = self.access(&view, actor, id)?;
         let index = records::index("hypotheses-of", &id.digits());
         project.hypotheses = records::newest(&view, &index, 0, HYPOTHESES_MAX).ids;
-        Ok(project.seen_by(role))
+        Ok(shown(&self.records, &view, project, role))
     }
 
     /// Lists the projects that the caller is a member of, then those that it may see besides.
-    pub fn list(&self, actor: &Actor, (offset, limit): (usize, usize)) -> (Vec<Project>, usize) {
+    ///
+    /// # Errors
+    /// If the page is too large.
+    pub fn list(
+        &self,
+        actor: &Actor,
+        (offset, limit): (usize, usize),
+    ) -> Result<(Vec<Project>, usize), ResearchError> {
         let view = self.records.view();
         let organization = profiles::organization(&self.records, &view, actor.subject.as_deref());
         let mut indexes = Vec::new();
@@ -176,11 +184,11 @@ impl Projects {
         }
         let total = ids.len();
         let page: Vec<_> = ids.into_iter().skip(offset).take(limit).collect();
-        let seen = |(_, project): (_, Project)| {
+        let seen = |project: Project| {
             let role = project.role_of(actor.subject.as_deref());
-            project.seen_by(role)
+            shown(&self.records, &view, project, role)
         };
-        (self.records.get_all(&view, &page).into_iter().map(seen).collect(), total)
+        Ok((self.records.get_page(&view, &page)?.into_iter().map(seen).collect(), total))
     }
 
     /// Changes a project: editors what it says, administrators who may see it. Only its owner may
@@ -249,16 +257,23 @@ impl Projects {
     }
 }
 
+/// What somebody with this role sees of a project. The email address of its owner is not stored
+/// with it: a new one would rewrite all their projects.
+fn shown(records: &RecordStore, view: &View, project: Project, role: Option<ProjectRole>) -> Project {
+    let author_email = profiles::profile(records, view, &project.owner_id).and_then(|owner| owner.email);
+    Project { author_email, ..project }.seen_by(role)
+}
+
 /// The commands that replace a project, and its place in the indexes.
 fn replaced(records: &RecordStore, before: &Project, after: &Project) -> Vec<Command> {
     let (id, old, new) = (after.id, before.indexes(), after.indexes());
-    let mut commands = vec![records.put(id, after)];
+    let mut commands = vec![records.put(id, &Project { author_email: None, ..after.clone() })];
     commands.extend(old.difference(&new).map(|index| unindexed(index, id)));
     commands.extend(new.difference(&old).map(|index| indexed(index, id)));
     commands
 }
 
-/// The commands that tell the projects of a user what has changed in its profile.
+/// The commands that move the projects of a user to its new organization.
 pub(crate) fn follow_owner(records: &RecordStore, view: &View, owner: &Profile) -> Vec<Command> {
     let ids = records::newest::<Project>(view, &of_member(&owner.id), 0, LISTED_MAX).ids;
     let own = records.get_all(view, &ids).into_iter().map(|(_, project)| project);

@@ -176,10 +176,9 @@ impl Project {
         indexes
     }
 
-    /// Takes over what belongs to the profile of its owner.
+    /// Takes over the organization of its owner, by which it is indexed.
     pub(super) fn follow_owner(&mut self, owner: Option<&Profile>) {
         self.organization = owner.map(|owner| owner.organization.clone()).unwrap_or_default();
-        self.author_email = owner.and_then(|owner| owner.email.clone());
     }
 
     /// What somebody with this role sees of it.

@@ -12,7 +12,7 @@ use tokio::sync::{Semaphore, mpsc};
 use super::run::{Run, RunRequest};
 use super::{RUN_JOB, Runs};
 use crate::id::{Record, RecordId, Time};
-use crate::problems::{Instance, generated};
+use crate::problems::{Instance, InvalidSolution, generated};
 use crate::records;
 use crate::solvers::{Algorithm, Budget, Found, algorithm_by_id};
 use crate::webhooks::outbox;
@@ -60,12 +60,20 @@ impl Drop for CancelOnDrop {
     }
 }
 
-/// Runs an algorithm with each seed on a thread of its own, and sends what it finds.
+/// What a run has found, and its objective. Whatever the algorithm says, the evaluator decides.
+struct EvaluatedRun {
+    seed: u64,
+    found: Found,
+    objective: Result<f64, InvalidSolution>,
+}
+
+/// Runs an algorithm with each seed on a thread of its own, and sends what it finds. An evaluation
+/// can take longer than the run.
 fn start(
     algorithm: &'static Algorithm,
     instance: Arc<Instance>,
     (seeds, budget): (std::ops::Range<u64>, Budget),
-) -> std::io::Result<(CancelOnDrop, mpsc::Receiver<(u64, Found)>)> {
+) -> std::io::Result<(CancelOnDrop, mpsc::Receiver<EvaluatedRun>)> {
     let (to, found) = mpsc::channel(1);
     let cancelled = Arc::new(AtomicBool::new(false));
     let guard = CancelOnDrop(Arc::clone(&cancelled));
@@ -75,7 +83,8 @@ fn start(
         let _ = rustix::process::nice(NICE);
         for seed in seeds {
             let Some(found) = algorithm.run(&instance, seed, budget, &cancelled) else { return };
-            if cancelled.load(Ordering::Relaxed) || to.blocking_send((seed, found)).is_err() {
+            let run = EvaluatedRun { seed, objective: instance.evaluate(&found.solution), found };
+            if cancelled.load(Ordering::Relaxed) || to.blocking_send(run).is_err() {
                 return;
             }
         }
@@ -95,8 +104,8 @@ pub(crate) async fn objectives(
     let _place = places.acquire().await;
     let (_guard, mut found) = start(algorithm, Arc::clone(instance), (seeds, budget))?;
     let mut objectives = Vec::new();
-    while let Some((_, found)) = found.recv().await {
-        objectives.push(instance.evaluate(&found.solution)?);
+    while let Some(run) = found.recv().await {
+        objectives.push(run.objective?);
     }
     Ok(objectives)
 }
@@ -132,9 +141,7 @@ impl Runs {
                 next = found.recv() => next,
                 () = context.cancelled() => return Err(JobFailure::retry("the job was cancelled")),
             };
-            let Some((seed, found)) = next else { break };
-            // Whatever the algorithm says, the evaluator decides.
-            let objective = instance.evaluate(&found.solution);
+            let Some(EvaluatedRun { seed, found, objective }) = next else { break };
             let objective =
                 objective.map_err(|error| JobFailure::permanent(format!("{}: {error}", algorithm.id)))?;
             runs.push(Run {

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde::Serialize;
 use serde_json::json;
+use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::CancellationToken;
 
 use super::work::WorkerNames;
@@ -22,6 +23,10 @@ const LOST: &str = "jobs:lost";
 /// The highest number of leases in one message, and roughly the bytes of their payloads.
 const MESSAGE_LEASES_MAX: usize = 100;
 const MESSAGE_BYTES_MAX: usize = 64 * 1024;
+
+/// How long leases that have arrived together wait for a worker that reads slowly. Their time runs
+/// meanwhile, so after that it is a slow consumer, and they are given back.
+const ROOM_WAIT: Duration = Duration::from_secs(10);
 
 /// How long the leases of a worker without a token wait for it, if its node stops or is lost.
 const RETURN: Duration = Duration::from_secs(15);
@@ -96,7 +101,7 @@ impl LeaseDelivery {
     /// Sends all messages to the worker that have arrived by now.
     async fn deliver(&self, first: WorkerMessage, session: &mut WorkerSession) -> Result<(), SendError> {
         let (mut leases, mut bytes) = (Vec::new(), 0);
-        let mut next = Some(first);
+        let (mut next, patience_ends) = (Some(first), Instant::now() + ROOM_WAIT);
         while let Some(message) = next {
             match message {
                 WorkerMessage::Silent => {}
@@ -109,6 +114,7 @@ impl LeaseDelivery {
                     bytes += lease.job.payload.as_ref().map_or(0, |payload| payload.get().len());
                     leases.push(JobShape::of_lease(*lease));
                     if !self.together || leases.len() == MESSAGE_LEASES_MAX || bytes > MESSAGE_BYTES_MAX {
+                        let _late = timeout_at(patience_ends, self.ctx.starling().wait_for_room(bytes)).await;
                         self.hand_over(std::mem::take(&mut leases), session).await?;
                         bytes = 0;
                     }
@@ -123,8 +129,6 @@ impl LeaseDelivery {
         if leases.is_empty() {
             return Ok(());
         }
-        let payloads = leases.iter().filter_map(|lease| lease.payload.as_ref());
-        self.ctx.starling().wait_for_room(payloads.map(|payload| payload.get().len()).sum()).await;
         let sent = match &*leases {
             [lease] if !self.together => self.ctx.starling().notify(LEASE, lease),
             jobs => self.ctx.starling().notify(LEASES, &Leases { worker_id: &self.worker, jobs }),

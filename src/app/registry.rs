@@ -51,7 +51,7 @@ pub(super) fn build(
         methods::add_jobs(&mut registry, jobs, topics, &config.kv, &storage.plugins);
     }
     if let Some(universes) = universes {
-        methods::add_universes(&mut registry, universes, &config.kv, topics);
+        methods::add_universes(&mut registry, universes, &config.kv, topics, &storage.plugins);
     }
     if let Some(research) = &domain.research {
         methods::add_research(&mut registry, research, config.research.everyone, topics);

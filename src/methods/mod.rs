@@ -148,8 +148,14 @@ pub fn add_topics(to: &mut RegistryBuilder, topics: &TopicDeps) {
 }
 
 /// Registers the namespaces `universe` and `universes`.
-pub fn add_universes(to: &mut RegistryBuilder, all: &Universes, kv: &KvOptions, topics: &TopicDeps) {
-    universes::add(to, all, kv, topics);
+pub fn add_universes(
+    to: &mut RegistryBuilder,
+    all: &Universes,
+    kv: &KvOptions,
+    topics: &TopicDeps,
+    plugins: &Plugins,
+) {
+    universes::add(to, all, kv, topics, plugins);
 }
 
 /// Registers the namespace `research`. With `everyone`, callers need no permission.

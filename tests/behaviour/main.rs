@@ -86,6 +86,7 @@ mod operations;
 mod outside;
 mod permissions;
 mod plugins;
+mod plugins_other_ways;
 mod proxy;
 mod public;
 mod rate_limits;

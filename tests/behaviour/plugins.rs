@@ -66,7 +66,7 @@ fn administrated(configure: impl FnOnce(&mut Config), house: bool) -> TestServer
     })
 }
 
-fn house() -> TestServer {
+pub(crate) fn house() -> TestServer {
     administrated(|config| config.atlas.listen = "127.0.0.1:0".into(), true)
 }
 
@@ -102,6 +102,7 @@ async fn a_plugin_decides_about_a_key_whichever_way_leads_there() {
     let said = send(&server, lines.as_bytes()).await;
     assert_eq!(said.matches("no secrets here").count(), 2, "{said}");
     assert!(said.lines().last().unwrap().contains("\"value\":\"1\""), "{said}");
+    assert!(send(&server, b"MSETNX fresh secret\r\nQUIT\r\n").await.starts_with("-NOPERM"));
     // It can replace values on each of them.
     peer.request("kv:set", &json!({ "key": "m", "value": "loud" })).await.unwrap();
     send(&server, b"SET r loud\r\nSETEX s 10 loud\r\nQUIT\r\n").await;

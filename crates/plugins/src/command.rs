@@ -32,12 +32,14 @@ pub struct CommandKey {
     pub value: Option<Value>,
     /// The new time to live in milliseconds.
     pub ttl_ms: Option<u64>,
+    /// Whether the key is set without a time to live, or loses the one that it has.
+    pub persists: bool,
 }
 
 impl CommandKey {
     /// A key of which nothing else is known.
     pub fn named(key: &[u8]) -> Self {
-        Self { key: key.to_vec(), value: None, ttl_ms: None }
+        Self { key: key.to_vec(), value: None, ttl_ms: None, persists: false }
     }
 
     /// What a command does to its key; `None` if it has none.
@@ -47,12 +49,14 @@ impl CommandKey {
         Some(match command {
             Command::Set { key, value, expiry, .. } => {
                 let ttl_ms = if let Expiry::At(at) = expiry { until(*at) } else { None };
-                Self { value: Some(value.clone()), ttl_ms, ..named(key) }
+                Self { value: Some(value.clone()), ttl_ms, persists: ttl_ms.is_none(), ..named(key) }
             }
             Command::Append { key, tail: bytes } | Command::SetRange { key, bytes, .. } => {
                 Self { value: Some(Value::bytes(bytes.as_slice())), ..named(key) }
             }
-            Command::Expire { key, at } => Self { ttl_ms: at.and_then(until), ..named(key) },
+            Command::Expire { key, at } => {
+                Self { ttl_ms: at.and_then(until), persists: at.is_none(), ..named(key) }
+            }
             Command::Delete { key, .. } | Command::Increment { key, .. } => named(key),
             Command::AppendToList { .. }
             | Command::Clear { .. }

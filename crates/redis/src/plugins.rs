@@ -47,8 +47,8 @@ impl RedisSession {
             // Planned to see what it writes. What depends on the present value is known by its keys
             // alone.
             CommandKind::Write(plan) => match plan(args, now) {
-                Ok(planned) => {
-                    let commands = planned.into_commands();
+                Ok(mut planned) => {
+                    let commands = planned.intent.take().unwrap_or_else(|| planned.into_commands());
                     let keys: Option<Vec<_>> = commands.iter().map(|it| CommandKey::of(it, now)).collect();
                     keys.unwrap_or_else(named)
                 }

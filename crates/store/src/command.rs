@@ -175,7 +175,7 @@ impl Condition {
 
 impl Command {
     /// Returns the key that it affects.
-    pub(super) fn key(&self) -> Option<&Key> {
+    pub fn key(&self) -> Option<&Key> {
         match self {
             Self::Set { key, .. }
             | Self::Delete { key, .. }

@@ -141,7 +141,7 @@ impl Universes {
     /// # Errors
     /// With [`UniverseError::Conflicts`] if both sides changed a key and no resolution is given;
     /// with [`UniverseError::NotAllowed`] if the merge would change a key that the caller may not
-    /// write.
+    /// write; with [`UniverseError::Busy`] if `review` does not accept its commands.
     pub async fn merge_into_main(
         &self,
         id: UniverseId,
@@ -149,6 +149,7 @@ impl Universes {
         on_conflict: Option<MergeSide>,
         resolutions: std::collections::BTreeMap<String, ConflictResolution>,
         may: MayWrite,
+        review: ReviewWrites,
     ) -> Result<usize, UniverseError> {
         let side = match strategy {
             MergeStrategy::ThreeWay => on_conflict,
@@ -166,9 +167,10 @@ impl Universes {
                 self.shared().store.clone(),
                 ConflictRules { side, by_path: resolutions.clone(), mark_conflicts: false },
             );
-            let may = Arc::clone(&may);
-            let merge =
-                move |engine: &mut UniverseEngine| engine.merge_into_main(id, &rules, &may, &store.view());
+            let (may, review) = (Arc::clone(&may), Arc::clone(&review));
+            let merge = move |engine: &mut UniverseEngine| {
+                engine.merge_into_main(id, &rules, &may, &review, &store.view())
+            };
             match self.submit(0, true, merge).await {
                 // Optimistic concurrency: a key was changed meanwhile, so the merge is computed
                 // again.
@@ -182,6 +184,10 @@ impl Universes {
 
 /// Whether the caller may write a key of the application, given as it is in the store.
 pub type MayWrite = Arc<dyn Fn(&[u8]) -> bool + Send + Sync>;
+
+/// Whether a merge into main may go on with these commands, whose values it may replace. It runs on
+/// the writer of the universes.
+pub type ReviewWrites = Arc<dyn Fn(&mut Vec<Command>) -> bool + Send + Sync>;
 
 impl KvForkBase {
     fn new(tree: Tree<StoreEntry>, sizes: StateSizes) -> Self {

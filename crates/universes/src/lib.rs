@@ -67,7 +67,7 @@ pub use diff::{Diff, DiffEntry, DiffStats, StateRef};
 pub use draft::StateSizes;
 pub use error::{OpenUniversesError, UniverseError};
 pub use gc::{RetentionPolicy, SweepResult};
-pub use kv_fork::MayWrite;
+pub use kv_fork::{MayWrite, ReviewWrites};
 pub use materialize::{FileFilter, MaterializeResult};
 pub use metadata::UniverseMetadata;
 pub use metrics::UniverseMetrics;

@@ -46,7 +46,7 @@ pub(in crate::methods) async fn before_write(
 }
 
 /// Asks about a read.
-pub(super) async fn before_read(
+pub(in crate::methods) async fn before_read(
     plugins: &Plugins,
     ctx: &Context,
     name: &str,

@@ -2,7 +2,7 @@
 //! which separates them from the server's own data.
 
 mod commit;
-mod guard;
+pub(super) mod guard;
 mod read;
 mod rules;
 mod target;
@@ -62,8 +62,7 @@ pub(super) fn add(
     });
     let text = "Notifies the session of every change below a prefix, without gaps.";
     kv.method(api::KV_WATCH, READ, about(text).idempotent().with_session(), move |ctx, deps, params| {
-        let watching = watch::watch(&ctx, &deps, &params, watches_max);
-        async move { watching }
+        watch::watch(ctx, deps, params, watches_max)
     });
     kv.method(api::KV_UNWATCH, READ, about("Ends a watch.").idempotent().with_session(), |ctx, _, params| {
         let ended = watch::unwatch(&ctx, &params);

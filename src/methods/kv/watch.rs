@@ -55,10 +55,10 @@ struct Watches {
 }
 
 /// Starts a watch. Notifications are sent after the answer.
-pub(super) fn watch(
-    ctx: &Context,
-    deps: &KvDeps,
-    params: &KvWatchParams,
+pub(super) async fn watch(
+    ctx: Context,
+    deps: KvDeps,
+    params: KvWatchParams,
     watches_max: usize,
 ) -> Result<KvWatch, MethodError> {
     let from = params.from.as_deref().map(str::parse::<StorePosition>).transpose();
@@ -68,7 +68,11 @@ pub(super) fn watch(
     }
     let only = params.key.as_deref().map(stored);
     let prefix = only.clone().unwrap_or_else(|| stored(&params.prefix));
-    let (number, ended) = register_watch(ctx.starling(), watches_max)?;
+    // The client may load another page while plugins decide.
+    let ended = ctx.starling().page_ended().child_token();
+    let command = if only.is_some() { "GET" } else { "SCAN" };
+    deps.check_read(&ctx, &deps.get(&ctx, None, READ)?, command, only.as_deref()).await?;
+    let number = register_watch(ctx.starling(), &ended, watches_max)?;
     let started = deps.store.watch(&prefix, from);
     let mut watch = started.map_err(|error| {
         unregister_watch(ctx.starling(), number);
@@ -86,7 +90,7 @@ pub(super) fn watch(
         let (entries, cursor) = fitting(page, view.now_ms(), true);
         (answer.entries, answer.cursor) = (Some(entries), Some(cursor));
     }
-    actix_rt::spawn(run_watch(ctx.clone(), deps.clone(), watch, number, ended, only));
+    actix_rt::spawn(run_watch(ctx, deps, watch, number, ended, only));
     Ok(answer)
 }
 
@@ -95,16 +99,19 @@ pub(super) fn unwatch(ctx: &Context, params: &KvUnwatchParams) -> Ended {
     Ended { ended: unregister_watch(ctx.starling(), params.watch) }
 }
 
-fn register_watch(starling: &Starling, watches_max: usize) -> Result<(u64, CancellationToken), MethodError> {
+fn register_watch(
+    starling: &Starling,
+    ended: &CancellationToken,
+    watches_max: usize,
+) -> Result<u64, MethodError> {
     starling.extensions().with(|watches: &mut Watches| {
         if watches.ends.len() >= watches_max {
             let error = MethodError::from(ErrorCode::RequestLimitExceeded);
             return Err(error.with_details(&json!({ "limit": watches_max })));
         }
         watches.next += 1;
-        let ended = starling.page_ended().child_token();
         watches.ends.insert(watches.next, ended.clone());
-        Ok((watches.next, ended))
+        Ok(watches.next)
     })
 }
 

@@ -11,6 +11,7 @@ use crate::api::{
     UniverseCreateParams, UniverseDeleteParams, UniverseForkParams, UniversesDeleted, UniversesMade,
     json_bytes,
 };
+use crate::methods::kv::guard;
 use session::dispatch::{Context, MethodError};
 use universes::{CreateRequest, Universe, UniverseId};
 
@@ -71,6 +72,7 @@ async fn fork_main(
     if at.is_some() || !changes.is_empty() {
         return Err(MethodError::invalid(["/from: main has no commits and no JSON state to change"]));
     }
+    guard::before_read(&deps.plugins, ctx, "SCAN", None).await?;
     let began = Instant::now();
     let count = count.unwrap_or(1);
     let request = CreateRequest { count, name, kind, metadata, ..CreateRequest::default() };

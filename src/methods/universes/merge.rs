@@ -5,10 +5,14 @@ use std::time::Instant;
 use serde_json::{Value as Json, json};
 
 use super::create::MAIN;
+use super::merge_review::MergeReview;
 use super::{UniverseDeps, id};
 use crate::api::{UniverseMergeParams, UniverseMerged};
 use session::dispatch::{Context, MethodError};
 use universes::{CommitNote, MergeRequest, MergeResult, MergeStrategy, UniverseId};
+
+/// How often plugins are asked about a merge into main whose writes keep changing.
+const REVIEWS_MAX: usize = 3;
 
 pub(super) async fn merge(
     ctx: Context,
@@ -50,8 +54,25 @@ async fn merge_into_main(
     };
     let strategy = params.strategy.unwrap_or(MergeStrategy::ThreeWay);
     let UniverseMergeParams { on_conflict, resolutions, .. } = params;
-    let may_write = deps.may_write_keys(ctx);
-    let merged = deps.universes.merge_into_main(source, strategy, on_conflict, resolutions, may_write).await;
+    let (review, plugins) = (MergeReview::default(), &deps.plugins);
+    let attempt = || {
+        let (may_write, reviewer) = (deps.may_write_keys(ctx), review.reviewer(plugins));
+        deps.universes.merge_into_main(
+            source,
+            strategy,
+            on_conflict,
+            resolutions.clone(),
+            may_write,
+            reviewer,
+        )
+    };
+    let mut merged = attempt().await;
+    for _ in 0..REVIEWS_MAX {
+        if review.ask(plugins, ctx, ctx.starling().server().clock.now_ms()).await? {
+            merged = attempt().await;
+        }
+    }
+    review.report(plugins, merged.is_ok());
     let changes = merged.map_err(|error| deps.method_error(ctx, error))?;
     let report =
         json!({ "type": "merge", "operation": "merge_universes", "target": MAIN, "changes": changes });

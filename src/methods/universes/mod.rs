@@ -8,6 +8,7 @@ mod create;
 mod events;
 mod history;
 mod merge;
+mod merge_review;
 mod operate;
 mod params;
 mod shapes;
@@ -28,6 +29,7 @@ use super::topics::TopicDeps;
 use crate::api;
 use base::ByteSize;
 use hub::{NamespaceOptions, TopicOptions};
+use plugins::Plugins;
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError, MethodOptions, RegistryBuilder};
 use universes::{Diff, MayWrite, MergeConflict, UniverseError, UniverseId, Universes};
@@ -39,6 +41,7 @@ pub(super) struct UniverseDeps {
     topics: TopicDeps,
     kv: KvOptions,
     kv_rules: Arc<KeyRules>,
+    plugins: Plugins,
     counts: Arc<Mutex<HashMap<UniverseId, Counts>>>,
     benchmarks: benchmark::Benchmarks,
     /// Allows one analysis at a time: each reads a whole state from disk.
@@ -144,12 +147,19 @@ const WRITE: &str = "universe:write";
 /// The permission to delete history and to write files on the server.
 const ADMIN: &str = "universe:admin";
 
-pub(super) fn add(to: &mut RegistryBuilder, universes: &Universes, kv: &KvOptions, topics: &TopicDeps) {
+pub(super) fn add(
+    to: &mut RegistryBuilder,
+    universes: &Universes,
+    kv: &KvOptions,
+    topics: &TopicDeps,
+    plugins: &Plugins,
+) {
     let deps = UniverseDeps {
         universes: universes.clone(),
         topics: topics.clone(),
         kv: kv.clone(),
         kv_rules: Arc::new(KeyRules::new(kv)),
+        plugins: plugins.clone(),
         counts: Arc::default(),
         benchmarks: benchmark::Benchmarks::default(),
         analysis_slot: Arc::new(Semaphore::new(1)),

@@ -21,7 +21,7 @@ struct Rules {
     allowed_commands: Vec<String>,
     denied_commands: Vec<String>,
     allow_empty_value: bool,
-    /// Whether keys must have a time to live when they are set.
+    /// Whether keys must have a time to live when they are set, and keep one.
     require_ttl: bool,
     /// In milliseconds; null for no limit.
     min_ttl_ms: Option<u64>,
@@ -63,10 +63,10 @@ impl Rules {
         if !command.writes {
             return None;
         }
-        command.keys.iter().find_map(|key| self.problem_of(key, &command.name))
+        command.keys.iter().find_map(|key| self.problem_of(key))
     }
 
-    fn problem_of(&self, about: &CommandKey, command: &str) -> Option<String> {
+    fn problem_of(&self, about: &CommandKey) -> Option<String> {
         let key = about.key.as_slice();
         let shown = String::from_utf8_lossy(&key[..key.len().min(64)]);
         if key.len() > self.max_key_length {
@@ -78,19 +78,19 @@ impl Rules {
         if !is_allowed || begins(&self.denied_prefixes) || ends {
             return Some(format!("the name of the key {shown} is not allowed"));
         }
+        if let Some(problem) = self.problem_of_ttl(about) {
+            return Some(format!("{shown}: {problem}"));
+        }
         let value = about.value.as_ref()?;
         if value.len() > self.max_value_bytes {
             return Some(format!("the value of {shown} has more than {} bytes", self.max_value_bytes));
         }
-        if value.is_empty() && !self.allow_empty_value {
-            return Some(format!("the value of {shown} is empty"));
-        }
-        self.problem_of_ttl(about.ttl_ms, command).map(|problem| format!("{shown}: {problem}"))
+        (value.is_empty() && !self.allow_empty_value).then(|| format!("the value of {shown} is empty"))
     }
 
-    fn problem_of_ttl(&self, ttl_ms: Option<u64>, command: &str) -> Option<String> {
-        match ttl_ms {
-            None if self.require_ttl && command == "SET" => Some("it needs a time to live".to_owned()),
+    fn problem_of_ttl(&self, about: &CommandKey) -> Option<String> {
+        match about.ttl_ms {
+            None if self.require_ttl && about.persists => Some("it needs a time to live".to_owned()),
             Some(ttl) if self.min_ttl_ms.is_some_and(|least| ttl < least) => {
                 Some(format!("its time to live of {ttl} ms is too short"))
             }
@@ -150,7 +150,8 @@ mod tests {
     use super::*;
 
     fn set(key: &str, value: &str, ttl_ms: Option<u64>) -> StoreCommand {
-        let key = CommandKey { key: key.into(), value: Some(Value::bytes(value.as_bytes())), ttl_ms };
+        let value = Some(Value::bytes(value.as_bytes()));
+        let key = CommandKey { key: key.into(), value, ttl_ms, persists: ttl_ms.is_none() };
         StoreCommand { name: "SET".to_owned(), writes: true, keys: vec![key], ..StoreCommand::default() }
     }
 

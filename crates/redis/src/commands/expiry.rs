@@ -61,12 +61,13 @@ fn end(args: Args<'_>, now: u64, factor: i64, absolute: bool) -> Result<PlannedW
     if condition == ExpiryCondition::default() {
         return Ok(PlannedWork::one(expire(args), Render::Count));
     }
-    Ok(update(args, move |view, args, to| {
+    let planned = update(args, move |view, args, to| {
         let current = view.get(args.get(1)).map(|entry| entry.expires_at);
         let holds = current.is_some_and(|current| condition.holds(current, at));
         to.integer(i64::from(holds));
         if holds { vec![expire(args)] } else { Vec::new() }
-    }))
+    });
+    Ok(PlannedWork { intent: Some(vec![expire(args)]), ..planned })
 }
 
 /// The condition of EXPIRE. A key without an expiry time counts as one that expires last.

@@ -12,6 +12,9 @@ pub(crate) struct PlannedWork {
     pub(crate) render: Render,
     /// Zero bytes that it may have to write before the bytes of the request.
     pub(crate) gap: usize,
+    /// What a read-modify-write does if its condition holds, as far as that is known. Plugins
+    /// decide by it.
+    pub(crate) intent: Option<Vec<Command>>,
 }
 
 /// How outcomes become a response.
@@ -37,11 +40,12 @@ pub(crate) enum Render {
 
 impl PlannedWork {
     pub(crate) fn one(command: Command, render: Render) -> Self {
-        Self { work: StoreWork::One(command), render, gap: 0 }
+        Self { work: StoreWork::One(command), render, gap: 0, intent: None }
     }
 
     pub(crate) fn all(commands: Vec<Command>, render: Render) -> Self {
-        Self { work: StoreWork::Commit(AtomicCommit { commands, ..AtomicCommit::default() }), render, gap: 0 }
+        let work = StoreWork::Commit(AtomicCommit { commands, ..AtomicCommit::default() });
+        Self { work, render, gap: 0, intent: None }
     }
 
     /// Whether it may return an existing value or write it again, which can be much longer than the

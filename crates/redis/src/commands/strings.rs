@@ -118,11 +118,12 @@ pub(super) fn mset(args: Args<'_>, _: u64) -> Result<PlannedWork, String> {
 /// Sets all keys, or none if one of them exists.
 pub(super) fn msetnx(args: Args<'_>, _: u64) -> Result<PlannedWork, String> {
     check_pairs(args, "msetnx")?;
-    Ok(update(args, |view, args, to| {
+    let planned = update(args, |view, args, to| {
         let exists = args.from(1).step_by(2).any(|key| view.get(key).is_some());
         to.integer(i64::from(!exists));
         if exists { Vec::new() } else { set_pairs(args) }
-    }))
+    });
+    Ok(PlannedWork { intent: Some(set_pairs(args)), ..planned })
 }
 
 fn check_pairs(args: Args<'_>, name: &str) -> Result<(), String> {

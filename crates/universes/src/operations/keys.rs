@@ -5,7 +5,7 @@ use super::super::commit::{Commit, CommitNote};
 use super::super::draft::Draft;
 use super::super::engine::UniverseEngine;
 use super::super::error::UniverseError;
-use super::super::kv_fork::MayWrite;
+use super::super::kv_fork::{MayWrite, ReviewWrites};
 use super::super::merge::{same, value_preview};
 use super::super::path::{KV, display_path};
 use super::super::strategy::{ConflictResolution, ConflictRules, MergeConflict, MergeSide, ResponseBudget};
@@ -97,6 +97,7 @@ impl UniverseEngine {
         id: UniverseId,
         rules: &ConflictRules,
         may: &MayWrite,
+        review: &ReviewWrites,
         view: &View,
     ) -> Result<usize, UniverseError> {
         let universe = self.universe(id)?;
@@ -106,7 +107,7 @@ impl UniverseEngine {
             return Err(UniverseError::Invalid { place: "sources", text });
         };
         let (base, _) = self.archive.load(base, &theirs)?;
-        let (mut conflicts, mut changes, mut budget) = (Vec::new(), 0, ResponseBudget::default());
+        let (mut conflicts, mut commands, mut budget) = (Vec::new(), Vec::new(), ResponseBudget::default());
         for change in base.differences(&theirs) {
             let alive =
                 |entry: Option<&StoreEntry>| entry.filter(|entry| !entry.expired(self.now_ms)).cloned();
@@ -147,15 +148,19 @@ impl UniverseEngine {
                 if !may(change.key) {
                     return Err(UniverseError::NotAllowed { path: display_path(change.key) });
                 }
-                changes += 1;
                 let condition = Condition::IfVersion(here.map_or(0, |entry| entry.version));
                 self.checks.push(Check { key: change.key.into(), condition });
-                self.commands.push(command);
+                commands.push(command);
             }
         }
         if !conflicts.is_empty() {
             return Err(UniverseError::Conflicts(conflicts));
         }
+        if !review(&mut commands) {
+            return Err(UniverseError::Busy);
+        }
+        let changes = commands.len();
+        self.commands.append(&mut commands);
         let (universe, _) = self.commit(&universe, &[], CommitNote::automatic("merged into main"))?;
         let head = UniverseHead { keys_base: Some(theirs.id()), ..universe.head.clone() };
         let resident = universe.resident.lock().clone();

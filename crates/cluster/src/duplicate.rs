@@ -1,5 +1,5 @@
-//! A node that was started from a copy of another one's directory has its id. It would take the
-//! place of the original with an old log, or vote beside it.
+//! Detects a duplicate node id. A clone, started from a copy of another node's directory, would
+//! take the place of the original with an old log, or vote beside it.
 
 use crate::error::ClusterError;
 use crate::node::RaftNode;
@@ -27,7 +27,7 @@ impl RaftNode {
     }
 
     /// If a node claims another address than the `known` one, and a second process with its id
-    /// answers there: the name and address of that.
+    /// answers there: the name and address of that process.
     pub(crate) async fn original_of(&self, node: u64, known: &Member, claimed: &Member) -> Option<String> {
         if known.address == claimed.address {
             return None;

@@ -1,5 +1,6 @@
-//! Whether the cluster can count on a node, as its next leader or for its quorum. Raft itself takes
-//! any change of leader or members, and then waits for nodes that may never answer.
+//! Whether the cluster can count on a node, as its next leader or for its quorum (the strict
+//! reconfiguration check of etcd). Raft itself takes any change of leader or members, and then
+//! waits for nodes that may never answer.
 
 use std::sync::atomic::Ordering;
 

@@ -26,7 +26,7 @@ const ARGUMENTS_MAX: usize = 100;
 /// The most `__schema` and `__type` fields: each walks all types before any resolver runs.
 const INTROSPECTIONS_MAX: usize = 100;
 
-/// The size of `includeDeprecated`, which is evaluated for each object and may escape validation.
+/// The largest `includeDeprecated`, which is evaluated for each object and may escape validation.
 const FLAG_BYTES_MAX: usize = 4 * NODE_BYTES;
 
 /// What is left of the limits.
@@ -131,7 +131,8 @@ impl<'a> Expansion<'a> {
                 Selection::InlineFragment(fragment) => Some(&fragment.node.selection_set),
                 Selection::FragmentSpread(spread) => {
                     let fragment = self.document.fragments.get(&spread.node.fragment_name.node);
-                    // Their variables are validated for each operation that gets here.
+                    // The variables in its directives are validated for each operation that
+                    // spreads the fragment.
                     fragment.map_or(Ok(()), |it| self.directives(&it.node.directives))?;
                     fragment.map(|it| &it.node.selection_set)
                 }

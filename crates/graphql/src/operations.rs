@@ -26,7 +26,7 @@ pub(crate) struct Operations(Arc<Mutex<State>>);
 struct State {
     running: HashSet<String>,
     refusal: Option<(u16, String)>,
-    /// Once the session has ended in a graceful shutdown: the operations that have failed by that.
+    /// The operations that a graceful shutdown has interrupted; `None` while the session runs.
     interrupted: Option<HashSet<String>>,
 }
 

@@ -7,13 +7,13 @@ use cluster::Administrator;
 use cluster::reports::ClusterPeer;
 use tokio::time::sleep;
 
-/// The feature level from which on each new leader deletes the key.
+/// The feature level from which on each new leader deletes the key `topic:standby`.
 const LEVEL: u32 = 2;
 
 /// A follower that was silent for so long is not asked.
 const SILENCE_MAX_MS: u64 = 1_000;
 
-/// A standby is replaced if it takes so many times as long as another follower, and that margin.
+/// A standby is replaced if its latency exceeds that of another follower by this factor and margin.
 /// During a replacement there is no standby, so small differences must not cause one.
 const SLOWER_FACTOR: f64 = 4.0;
 const SLOWER_MARGIN_MS: f64 = 20.0;
@@ -21,7 +21,7 @@ const SLOWER_MARGIN_MS: f64 = 20.0;
 /// A follower that can be the standby.
 pub(super) struct Candidate {
     pub(super) peer: ClusterPeer,
-    /// The median of its last answers to Raft.
+    /// The median latency of its last answers to Raft requests.
     latency_ms: f64,
 }
 
@@ -40,7 +40,7 @@ pub(super) fn candidates(cluster: &Administrator) -> Vec<Candidate> {
 }
 
 /// Compares the standby with the other candidates at an interval, until one is much faster. Returns
-/// the name of that.
+/// the name of that node.
 pub(super) async fn much_faster(cluster: &Administrator, standby: u64, interval: Duration) -> String {
     loop {
         sleep(interval).await;

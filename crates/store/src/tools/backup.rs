@@ -223,7 +223,7 @@ fn copy_store(from: &Path, to: &Path, known: u64) -> Result<(), ToolError> {
         let path = log::segment_path(from, *first);
         Ok((open(&path)?, log::segment_path(to, *first), whole_bytes(&path)?))
     }));
-    // They are opened first: under steady writes, the server would delete them during the copy.
+    // Files are opened first: under steady writes, the server would delete them during the copy.
     let opened: Vec<Result<_, ToolError>> = files.by_ref().take(OPEN_FILES_MAX).collect();
     for file in opened.into_iter().chain(files) {
         let (file, target, bytes) = file?;

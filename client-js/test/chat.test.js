@@ -1,7 +1,7 @@
 // The chat that `helios new` writes and docs/tutorial.md explains, as two people use it.
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
@@ -23,6 +23,7 @@ before(async () => {
   const chat = join(directory, 'chat');
   execFileSync(binary, ['new', chat]);
   script = join(chat, 'public/chat.js');
+  appendFileSync(script, "document.body.dataset.ready = '';\n");
   const root = { HELIOS_ADMIN_USER: 'root', HELIOS_ADMIN_PASSWORD: 'root password' };
   server = await startServer(['serve', '--config', 'helios.toml'], root, chat);
   browser = await chromium.launch({ executablePath: chromiumPath, args: ['--no-sandbox', '--disable-gpu', '--no-first-run'] });
@@ -40,6 +41,9 @@ async function open(errors) {
   await page.goto(server.http);
   return page;
 }
+
+/** The page shows the chat before its script has attached all handlers. */
+const ready = (page) => page.waitForSelector('body[data-ready]');
 
 async function register(page, name) {
   await page.fill('[name=username]', name);
@@ -72,10 +76,12 @@ test('two people talk, see each other, find the history and keep their drafts', 
   await ann.click('text=Log in');
   await shows(ann, '[role=alert]', 'password');
   await register(ann, 'ann');
+  await ready(ann);
   await ann.fill('[name=text]', 'is anybody here?');
   await ann.click('text=Send');
   await shows(ann, '#messages', 'ann: is anybody here?');
   await register(bob, 'bob');
+  await ready(bob);
   await shows(bob, '#messages', 'ann: is anybody here?');
   await shows(ann, '#members', 'bob');
   await bob.fill('[name=text]', 'I am');
@@ -95,6 +101,7 @@ test('a message is sent later, by a worker', options, async () => {
   const errors = [];
   const page = await open(errors);
   await register(page, 'cleo');
+  await ready(page);
   const env = { ...process.env, HELIOS_URL: server.url, XDG_CONFIG_HOME: directory };
   execFileSync(binary, ['auth', 'login', 'root'], { env, input: 'root password\n' });
   const worker = spawn(binary, ['worker', '--type', 'topic.publish'], { env, stdio: 'ignore' });

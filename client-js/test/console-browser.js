@@ -31,11 +31,19 @@ export async function openPage(browser, http, settings = {}) {
   page.on('request', (request) => !request.url().startsWith(http) && !request.url().startsWith('blob:') && page.problems.push(`a request left for ${request.url()}`));
   page.view = async (address) => {
     await page.goto(`${http}/console#/${address}`);
+    // The browser's own event may come later, and the view before this one would pass for it.
+    await page.evaluate(() => dispatchEvent(new HashChangeEvent('hashchange')));
     await page.waitForSelector('.state[data-state=connected]');
     await page.waitForSelector('main h1');
+    // Effects run after the next paint.
+    await page.evaluate(() => new Promise((done) => requestAnimationFrame(() => setTimeout(done))));
     await page.waitForFunction(() => !document.querySelector('main .loading'));
   };
-  const press = (within) => (text) => page.locator(within).getByRole('button', { name: text, exact: true }).first().click();
+  const press = (within) => async (text) => {
+    // `said` must not take the notice of an earlier step for that of this one.
+    await page.evaluate(() => document.querySelectorAll('.notices button.quiet').forEach((close) => close.click()));
+    await page.locator(within).getByRole('button', { name: text, exact: true }).first().click();
+  };
   /** Presses a button of the view, or of the dialog that opens. */
   page.press = press('main');
   page.answer = press('dialog[open]');
@@ -55,6 +63,7 @@ export async function login(page, username = 'root', password = 'root password')
   await page.fill('input[name=password]', password);
   await page.press('Log in');
   await page.locator('.account summary', { hasText: username }).waitFor();
+  await page.locator('main h1', { hasText: 'Overview' }).waitFor();
 }
 
 /** Starts a server that ends with its test, however that ends. */

@@ -64,9 +64,8 @@ test('whoever may not see a view learns which permission is missing', options, a
   const page = await openPage(browser, server.http);
   for (const view of VIEWS) {
     await page.view(view);
-    const refused = await page.locator('main .failure code').allTextContents();
     // What a page says itself is no secret, and methods are public.
-    if (!['frames', 'methods'].includes(view)) assert.ok(refused.some((name) => name.includes(':')), `${view}: ${refused}`);
+    if (!['frames', 'methods'].includes(view)) await page.locator('main .failure code', { hasText: ':' }).first().waitFor().catch(async () => assert.fail(`${view}: ${await page.textContent('main')}`));
   }
   await page.view('login');
   await page.locator('code', { hasText: 'helios admin create' }).waitFor();
@@ -127,6 +126,7 @@ test('the parts of research are a key away, a study leads to its universe, and m
   await page.press('Change');
   await page.fill('dialog input[name=name]', 'Better caches');
   await page.goBack();
+  await page.locator('dialog[open]').waitFor({ state: 'detached' });
   await page.goForward();
   await page.waitForFunction(() => document.querySelector('textarea[name=content]')?.value === 'It was the network');
   await page.press('Change');

@@ -6,7 +6,7 @@ import { connect } from 'node:net';
 import { after, before, test } from 'node:test';
 
 import { Starling } from '../src/node.js';
-import { openBrowser, openPage, options } from './console-browser.js';
+import { login, openBrowser, openPage, options } from './console-browser.js';
 import { startServer, until } from './helper.js';
 
 const PASSWORD = 'root password';
@@ -23,11 +23,7 @@ before(async () => {
   });
   browser = await openBrowser();
   page = await openPage(browser, server.http, { acceptDownloads: true });
-  await page.view('login');
-  await page.fill('input[name=username]', 'root');
-  await page.fill('input[name=password]', PASSWORD);
-  await page.press('Log in');
-  await page.locator('.account summary', { hasText: 'root' }).waitFor();
+  await login(page, 'root', PASSWORD);
   client = new Starling(server.url);
   await client.connect();
 });
@@ -119,6 +115,7 @@ test('a universe has files', options, async () => {
   await page.fill('dialog textarea', '# Today');
   await page.answer('Save');
   await choose(() => page.press('Upload'), { name: 'data.bin', mimeType: 'application/octet-stream', buffer: Buffer.alloc(900_000, 255) });
+  await page.locator('a:has-text("data.bin")').waitFor();
   await page.click('a:has-text("notes/today.md")');
   await page.locator('.json', { hasText: '# Today' }).waitFor();
   await page.press('Change');

@@ -92,10 +92,12 @@ test('a universe is committed and returns to an earlier state', options, async (
   await page.fill('dialog input[name=name]', 'garden');
   await page.answer('New universe');
   await page.locator('.columns h2', { hasText: 'garden' }).waitFor();
+  const createdAt = await page.getAttribute('.facts time', 'datetime');
   await page.press('Commit');
   await page.fill('dialog input[name=message]', 'as planted');
   await page.answer('Commit');
   await page.said('Committed');
+  await page.locator(`.facts time:not([datetime="${createdAt}"])`).waitFor();
   await page.fill('textarea.code', '{"hello":"weeds"}');
   await page.press('Save');
   await page.said('Saved.');

@@ -176,7 +176,7 @@ test('universes are forked, changed and merged by hand where both have changed',
   await page.answer('Merge');
   await page.said('Merged.');
   await page.click('.tabs a:text-is("State")');
-  await page.waitForFunction(() => document.querySelector('textarea.code').value.includes('draft'));
+  await page.waitForFunction(() => document.querySelector('textarea.code')?.value.includes('draft'));
 });
 
 test('an account is created, gets a role, and it is explained what it may do', options, async () => {
@@ -210,7 +210,7 @@ test('a claim falls, is mended, and an experiment moves the leaderboard', option
   await page.fill('textarea[name=text]', 'For pages below 1 MB, our cache answers 20% more requests than without it because they stay in memory');
   await page.press('Examine');
   await page.waitForFunction(() => !document.querySelector('.claim')?.textContent.includes('always'));
-  assert.equal(await page.locator('[aria-label=Hypotheses] tbody tr').count(), 2);
+  await page.waitForFunction(() => document.querySelectorAll('[aria-label=Hypotheses] tbody tr').length === 2);
   await page.view('logs?contains=validation%20completed');
   await page.locator('.log li', { hasText: /research.*validation completed.*hypothesis_id=hyp_/ }).first().waitFor();
   // The instances come late, as from a busy server.

@@ -42,7 +42,7 @@ test('a board is shared, branched and merged', options, async () => {
   await card(bob, 1, 'write');
   await bob.click('#fork');
   await bob.waitForFunction(() => document.querySelector('#branches').selectedOptions[0]?.text === 'branch 1');
-  await (await card(bob, 1, 'write')).click();
+  await bob.click('section:nth-child(1) button:text-is("write")');
   await card(bob, 2, 'write');
   await card(ann, 1, 'write');
   await bob.click('#merge');
@@ -52,9 +52,15 @@ test('a board is shared, branched and merged', options, async () => {
 
 test('jobs show their progress, their results and why they have failed', options, async () => {
   const page = await open('/jobs.html');
+  // The page has loaded before its module has ended.
+  await page.waitForFunction(() => document.forms[0].onsubmit);
+  await page.evaluate(() => {
+    const note = () => (globalThis.sawProgress ||= /holiday.mov: [1-9]0 %/.test(document.body.textContent));
+    new MutationObserver(note).observe(document.body, { subtree: true, childList: true, characterData: true });
+  });
   await page.click('text=Convert');
-  await page.waitForSelector('li:text-matches("holiday.mov: [1-9]0 %")');
   await page.waitForSelector('li:text("holiday.mov: holiday.mp4")');
+  assert.ok(await page.evaluate(() => globalThis.sawProgress));
   await page.fill('[name=file]', 'letter.txt');
   await page.click('text=Convert');
   await page.waitForSelector('li:text("letter.txt: not a video") button');

@@ -126,7 +126,8 @@ test('a client polls where WebSockets are blocked', async (t) => {
   });
 
   await t.test('and uses a WebSocket again once it can', async (t) => {
-    const { client, proxy } = await through(t, 'refuses', {}, { retryMs: 100 });
+    const { client, proxy } = await through(t, 'refuses', {}, { retryMs: 100, openMs: 10_000 });
+    await until('it has a token', () => client.session.token);
     const { id } = client.session;
     proxy.upgrades = 'passes';
     const { polls } = proxy;

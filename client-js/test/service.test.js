@@ -136,7 +136,7 @@ test('namespaces of the server and more than a hundred methods are refused', asy
 
 test('a provider that hangs does not attract the calls', async () => {
   const caller = await connected();
-  const options = { timeoutMs: 200 };
+  const options = { timeoutMs: 2_000 };
   await serve(await connected(), 'hanging:work', () => new Promise(() => {}), options).ready;
   await serve(await connected(), 'hanging:work', () => 'fine', options).ready;
   await assert.rejects(caller.request('hanging:work'), failsWith('REQUEST_TIMEOUT'));

@@ -239,7 +239,7 @@ test('a server that has forgotten everything: what may be asked again is, the re
   const first = await startServer();
   const { client, line } = await wired({}, first.port);
   const again = client.request('demo:slow', { ms: 300, value: 'again' }, { idempotent: true });
-  const failed = assert.rejects(client.request('demo:slow', { ms: 300 }), { code: 'CONNECTION_LOST', retryable: true });
+  const failed = assert.rejects(client.request('demo:slow', { ms: 10_000 }), { code: 'CONNECTION_LOST', retryable: true });
   await client.request('demo:echo', 1);
   await first.stop();
   const second = await startServer();
@@ -254,7 +254,8 @@ test('a server that has forgotten everything: what may be asked again is, the re
 
 test('without extensions the token goes into the URL', async () => {
   const { client, line } = await wired({ extensions: false });
-  const slow = client.request('demo:slow', { ms: 50, value: 'late' });
+  // An answer that is on its way when the line is cut would be lost.
+  const slow = client.request('demo:slow', { ms: 2_000, value: 'late' });
   await client.request('demo:echo', 1);
   const recovered = await cutAndBack(client, line);
   assert.equal(recovered.recovered, true);

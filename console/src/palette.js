@@ -74,7 +74,9 @@ export function Palette() {
       leave(found[at]);
     }
   };
-  return html`<dialog class="palette" ref=${dialog} aria-label=${texts.search} onClose=${() => (isOpen.value = false)}>
+  // The event comes late: it may have been opened again.
+  const closed = () => (isOpen.value = dialog.current.open);
+  return html`<dialog class="palette" ref=${dialog} aria-label=${texts.search} onClose=${closed}>
     <input type="search" role="combobox" aria-expanded="true" aria-controls="palette-found" aria-activedescendant=${`palette-${at}`} aria-label=${texts.search}
       placeholder=${texts.palette.about} value=${search} onInput=${(event) => { setSearch(event.target.value); setAt(0); }} onKeyDown=${key} />
     <ul id="palette-found" role="listbox" aria-label=${texts.palette.found}>

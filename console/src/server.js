@@ -1,6 +1,6 @@
 // The connection to the server, who is logged in, and hooks for components that show an answer.
 import { signal } from '@preact/signals';
-import { useCallback, useEffect, useRef, useState } from 'preact/hooks';
+import { useCallback, useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 
 import { Starling } from '../../client-js/src/index.js';
 
@@ -59,7 +59,8 @@ export function useQuery(method, params, { every = 0, paused = false } = {}) {
         const answer = await query(method, params).then((data) => ({ data, error: null }), (error) => (error.retryable ? { error } : { data: undefined, error }));
         if (!live) return;
         length = JSON.stringify(answer.data)?.length;
-        setState((before) => ({ data: before.method === method ? before.data : undefined, ...answer, method }));
+        // It may have been paused meanwhile.
+        if (!(byTimer && waits.current)) setState((before) => ({ data: before.method === method ? before.data : undefined, ...answer, method }));
       }
       // A long answer comes less often: an idle page reads a few KB a second.
       if (every) timer = setTimeout(() => load.current(true), Math.max(every, Math.min((length ?? 0) / BYTES_PER_MS, LONGEST_MS)));
@@ -89,7 +90,7 @@ export function usePages(method, params, member, next = ({ cursor }) => cursor &
   const [added, setAdded] = useState([]);
   const first = useQuery(method, params, { every, paused: added.length > 0 });
   const busy = useRef(false);
-  useEffect(() => setAdded([]), [first.data]);
+  useLayoutEffect(() => setAdded([]), [first.data]);
   const answers = first.data ? [first.data, ...added] : [];
   const coming = answers.length ? next(answers.at(-1), answers) : null;
   const more = coming && (async () => {

@@ -77,6 +77,7 @@ class ClientTest(unittest.IsolatedAsyncioTestCase):
         progress = []
         answer = await caller.request("math:add", [1, 2], on_progress=progress.append)
         self.assertEqual((answer, len(progress)), ({"sum": 3, "known": True}, 1))
+        await until("there is a token", lambda: provider._session.token)
         proxy.cut()
         self.assertEqual((await caller.request("math:add", [3, 4]))["sum"], 7)
         with self.assertRaisesRegex(HeliosError, "VALIDATION_ERROR"):

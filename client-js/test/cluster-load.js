@@ -37,6 +37,9 @@ export class Load {
 
   counts = { requests: 0, deliveries: 0, jobs: 0, gaps: 0, resumes: 0, moves: 0, failures: {}, longestAwayMs: 0, longestRequestMs: 0, longestPresenceMs: 0, longestSettlingMs: 0, withoutSocket: 0 };
 
+  /** The longest times of `counts` since the last call of `lap()`. */
+  recent = {};
+
   clients = [];
 
   /** The subscribers: each has a durable and a volatile topic of one room. */
@@ -77,6 +80,18 @@ export class Load {
     this.loops.push(await this.schedule(this.inspector));
   }
 
+  /** Notes a time that has begun at `since`, under a name of `counts`. */
+  timed(name, since) {
+    for (const longest of [this.counts, this.recent]) longest[name] = Math.max(longest[name] ?? 0, Math.round(performance.now() - since));
+  }
+
+  /** Returns the longest times since the last call. */
+  lap() {
+    const { recent } = this;
+    this.recent = {};
+    return recent;
+  }
+
   async connect() {
     const client = new Starling(this.urlsOf(this.clients.length), { timeout: 0, heartbeat: 3_000, backoffMin: 100, backoffMax: 2_000 });
     this.clients.push(client);
@@ -88,7 +103,7 @@ export class Load {
     });
     client.events.on('recovered', (event) => {
       this.counts.resumes += 1;
-      this.counts.longestAwayMs = Math.max(this.counts.longestAwayMs, Math.round(performance.now() - (lostAt ?? Infinity)));
+      this.timed('longestAwayMs', lostAt ?? Infinity);
       lostAt = null;
       if (!event.same || !event.recovered) this.violations.push(`a session was not resumed: ${JSON.stringify(event)}`);
     });
@@ -136,7 +151,7 @@ export class Load {
       try {
         const sentAt = performance.now();
         await request(number);
-        this.counts.longestRequestMs = Math.max(this.counts.longestRequestMs, Math.round(performance.now() - sentAt));
+        this.timed('longestRequestMs', sentAt);
         answered.add(number);
         this.counts.requests += 1;
       } catch (error) {
@@ -254,8 +269,8 @@ export class Load {
       await until(`presence is right in room ${room}`, () => present() === expected || sleep(20), PATIENCE);
     }
     this.left = new Set(this.vanished);
-    this.counts.longestPresenceMs = Math.max(this.counts.longestPresenceMs, Math.round(performance.now() - backAt));
-    this.counts.longestSettlingMs = Math.max(this.counts.longestSettlingMs, Math.round(performance.now() - healedAt));
+    this.timed('longestPresenceMs', backAt);
+    this.timed('longestSettlingMs', healedAt);
     assert.deepEqual(this.violations.slice(0, 10), []);
   }
 

@@ -111,6 +111,7 @@ for (const count of [3, 5]) {
       load.vanish();
       await Promise.all(lasting);
       await load.settled();
+      console.log(`# ${new Date().toISOString()} ${JSON.stringify(load.lap())}`);
     }
     await load.finish();
     console.log(`# ${JSON.stringify(load.counts)}`);
@@ -261,12 +262,12 @@ test('a transfer of leadership and a rolling restart fail no request, lose no pu
   const leader = await machines.whole();
   for (const node of [...machines.numbers.filter((node) => node !== leader), leader]) {
     const { moves } = load.counts;
-    Object.assign(load.counts, { longestAwayMs: 0, longestRequestMs: 0 });
+    load.lap();
     assert.equal(await machines.end(node, 'SIGTERM'), 0);
     machines.powerOn(node);
     await machines.whole();
     await load.settled();
-    console.log(`# ${node === leader ? 'the leader' : 'a follower'} has restarted: ${load.counts.moves - moves} clients moved, the longest resume took ${load.counts.longestAwayMs} ms, the longest request ${load.counts.longestRequestMs} ms`);
+    console.log(`# ${node === leader ? 'the leader' : 'a follower'} has restarted: ${load.counts.moves - moves} clients moved, ${JSON.stringify(load.lap())}`);
   }
   assert.ok(load.counts.moves > 0);
   for (const client of plain) assert.deepEqual(await client.request('starling:get', { name: 'kept' }), { value: 7 });

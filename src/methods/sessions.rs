@@ -72,7 +72,7 @@ fn data_error(error: &DataError) -> MethodError {
     match error {
         DataError::TooLarge { bytes, limit } => MethodError::of(ErrorCode::QuotaExceeded, error.to_string())
             .with_details(&json!({ "bytes": bytes, "limit": limit })),
-        DataError::Name(_) => MethodError::invalid([format!("/name: {error}")]),
+        DataError::Name(_) | DataError::ReservedName => MethodError::invalid([format!("/name: {error}")]),
         DataError::Json(_) => MethodError::invalid([format!("/value: {error}")]),
     }
 }

@@ -115,6 +115,7 @@ mod traces;
 mod typescript;
 mod universe_keys;
 mod universes;
+mod unreadable_json;
 mod web_pages;
 
 mod wait;

@@ -67,7 +67,11 @@ impl ResultBytes {
         let bytes = text.len().max(protocol::parsed_size(text) / PARSED_RATIO_MAX);
         let before = self.0.fetch_add(bytes, Ordering::Relaxed);
         if before == 0 || before.saturating_add(bytes) <= RESULTS_BYTES_MAX {
-            return Ok(protocol::parse_json(text).unwrap_or_default());
+            return protocol::parse_json(text).map_err(|error| MethodFailure {
+                code: "RESPONSE_TOO_LARGE".to_owned(),
+                message: format!("the result cannot be parsed: {error}"),
+                details: None,
+            });
         }
         let message =
             format!("the results of this request have more than {RESULTS_BYTES_MAX} bytes together");

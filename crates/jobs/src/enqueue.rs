@@ -2,7 +2,7 @@
 
 use serde_json::value::RawValue;
 
-use super::error::QueueError;
+use super::error::{QueueError, check_depth};
 use super::ids::{JobId, JobType};
 use super::job::{Backoff, Job, JobOwner, Status};
 use super::keys;
@@ -118,6 +118,7 @@ impl NewJob {
         if bytes > limit {
             return Err(QueueError::TooLarge { what: "payload", bytes, limit });
         }
+        check_depth("payload", self.payload.get())?;
         if !(-100..=100).contains(&self.priority) {
             return invalid("priority", "must be from -100 to 100");
         }

@@ -78,3 +78,12 @@ pub enum QueueError {
     #[error("the queue is closed")]
     Closed,
 }
+
+/// Refuses JSON that would make the answers that contain it too deep to be parsed.
+pub(super) fn check_depth(place: &'static str, json: &str) -> Result<(), QueueError> {
+    if base::is_json_too_deep(json) {
+        let text = format!("is nested more than {} levels deep", base::JSON_DEPTH_MAX);
+        return Err(QueueError::Invalid { place, text });
+    }
+    Ok(())
+}

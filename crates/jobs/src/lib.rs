@@ -215,9 +215,10 @@ impl JobQueue {
 
     fn check_result(&self, result: Option<&RawValue>) -> Result<(), QueueError> {
         let limit = self.options().result_bytes_max.0;
-        match result.map_or(0, |result| result.get().len()) {
+        let text = result.map_or("", RawValue::get);
+        match text.len() {
             bytes if bytes > limit => Err(QueueError::TooLarge { what: "result", bytes, limit }),
-            _ => Ok(()),
+            _ => error::check_depth("result", text),
         }
     }
 

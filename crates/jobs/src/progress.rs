@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
-use super::error::QueueError;
+use super::error::{QueueError, check_depth};
 use super::ids::{JobId, LeaseToken};
 use super::job::LOG_LINE_MAX;
 use super::step::read;
@@ -67,9 +67,11 @@ impl JobQueue {
         if message.as_ref().is_some_and(|message| message.len() > MESSAGE_MAX) {
             return invalid("message", "must have at most 1024 bytes");
         }
-        if data.as_ref().is_some_and(|data| data.to_string().len() > DATA_MAX) {
+        let text = data.as_ref().map(Json::to_string).unwrap_or_default();
+        if text.len() > DATA_MAX {
             return invalid("data", "must have at most 16 KiB");
         }
+        check_depth("data", &text)?;
         let view = self.store().view();
         let job = read(&view, id).ok_or(QueueError::NotFound(id))?;
         if !job.is_held_by(token, view.now_ms()) {

@@ -13,7 +13,7 @@ use serde_json::value::RawValue;
 
 use super::cron::CronExpression;
 use super::enqueue::{NewJob, TIME_MAX};
-use super::error::QueueError;
+use super::error::{QueueError, check_depth};
 use super::ids::JobType;
 use super::job::JobOwner;
 use super::keys;
@@ -116,7 +116,7 @@ impl Schedule {
         if self.next_after(NEVER_FROM_MS).is_none() {
             return invalid("cron", "never matches: there is no such day".to_owned());
         }
-        Ok(())
+        check_depth("payload", self.payload.get())
     }
 
     /// The next runs; none if it is paused.

@@ -247,7 +247,7 @@ async fn attempt(
     };
     match settled {
         Ok(_) => {}
-        Err(error @ (QueueError::TooLarge { .. } | QueueError::Refused(_))) => {
+        Err(error @ (QueueError::TooLarge { .. } | QueueError::Invalid { .. } | QueueError::Refused(_))) => {
             // A retry would return the same result, so it only helps if the queue (`Declined`) or
             // the store was full.
             let permanent =

@@ -42,6 +42,9 @@ pub struct Raw<'a> {
     pub bytes: &'a [u8],
 }
 
+/// The recursion limit of `serde_json`. What is read from MessagePack may be stored as JSON.
+const JSON_DEPTH_LIMIT: usize = 128;
+
 /// An owned payload; clones share the bytes.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Payload {
@@ -64,7 +67,9 @@ impl<'a> Raw<'a> {
         Ok(match self.codec {
             Codec::Json => read_json(self.bytes)?,
             Codec::MsgPack => {
-                T::deserialize(&mut rmp_serde::Deserializer::from_read_ref(self.bytes).with_human_readable())?
+                let mut reader = rmp_serde::Deserializer::from_read_ref(self.bytes).with_human_readable();
+                reader.set_max_depth(JSON_DEPTH_LIMIT);
+                T::deserialize(&mut reader)?
             }
         })
     }

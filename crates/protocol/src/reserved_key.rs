@@ -13,8 +13,7 @@ use serde::Deserialize;
 
 use super::codec::Codec;
 use super::payload::{PayloadError, Raw};
-
-const KEYS: [&str; 2] = ["$serde_json::private::RawValue", "$serde_json::private::Number"];
+use base::RESERVED_JSON_KEYS as KEYS;
 
 /// Substrings that a JSON text with such a key must contain: a part of the key, or escaped letters.
 /// Few payloads have either.
@@ -77,13 +76,20 @@ pub(crate) fn string_end(text: &[u8]) -> usize {
     text.len()
 }
 
-/// Whether a MessagePack string equals a reserved key. Longer strings may contain one.
+/// Whether a MessagePack string equals a reserved key, or binary data, which is read as a key too.
+/// Longer ones may contain one.
 fn is_in_msgpack(bytes: &[u8]) -> bool {
     let is_there = |key: &&str| {
         let length = key.len() as u8;
-        let heads: [&[u8]; 4] =
-            [&[0xa0 | length], &[0xd9, length], &[0xda, 0, length], &[0xdb, 0, 0, 0, length]];
-        memmem::find_iter(bytes, key).any(|at| heads.iter().any(|head| bytes[..at].ends_with(head)))
+        let is_head = |before: &[u8]| match before {
+            [.., 0xd9 | 0xc4, last] | [.., 0xda | 0xc5, 0, last] | [.., 0xdb | 0xc6, 0, 0, 0, last]
+                if *last == length =>
+            {
+                true
+            }
+            _ => before.ends_with(&[0xa0 | length]),
+        };
+        memmem::find_iter(bytes, key).any(|at| is_head(&bytes[..at]))
     };
     KEYS.iter().any(is_there)
 }
@@ -119,10 +125,28 @@ mod tests {
     }
 
     #[test]
+    fn both_codecs_have_the_same_limit_of_levels() {
+        for (levels, is_read) in [(127, true), (128, false)] {
+            let value = (0..levels).fold(json!(0), |inner, _| json!([inner]));
+            for codec in [Codec::Json, Codec::MsgPack] {
+                let read = Payload::write(codec, &value).unwrap().read::<Value>();
+                assert_eq!(read.is_ok(), is_read, "{levels} in {codec:?}");
+            }
+        }
+    }
+
+    #[test]
     fn it_is_found_in_the_compact_codec() {
         let packed = |value: &Value| Payload::write(Codec::MsgPack, value).unwrap();
         for key in KEYS {
             assert!(packed(&json!([{ key: 1 }])).as_raw().check_keys().is_err());
+            // Binary data is accepted as a key, too.
+            let length = key.len() as u8;
+            for head in [&[0xc4, length][..], &[0xc5, 0, length], &[0xc6, 0, 0, 0, length]] {
+                let bytes = [b"\x82\xa1a\x00", head, key.as_bytes(), b"\xa11"].concat();
+                let read = Raw { codec: Codec::MsgPack, bytes: &bytes }.read::<Value>();
+                assert!(matches!(read, Err(PayloadError::ReservedKey)), "{read:?}");
+            }
             assert!(packed(&json!({ "a": format!("about {key}") })).as_raw().check_keys().is_ok());
         }
     }

@@ -6,11 +6,9 @@ use serde_json::{Map, Value as Json};
 use super::draft::Draft;
 use super::error::UniverseError;
 use super::path::{JSON, PathError, escaped, json_key, unescaped};
+use base::JSON_DEPTH_MAX;
 use store::{Key, StoreEntry, Value};
 use trie::Tree;
-
-/// The maximum nesting depth of a state and of each value; the JSON parser reads 128 levels.
-const DEPTH_MAX: usize = 100;
 
 /// Estimates the memory that an object takes in the queue, in bytes.
 pub(super) fn estimated_bytes(object: &Map<String, Json>) -> usize {
@@ -49,12 +47,12 @@ impl Draft {
     /// Writes a JSON value at a key where nothing exists.
     pub(super) fn put_json(&mut self, key: &Key, value: &Json) -> Result<(), UniverseError> {
         let pointer = String::from_utf8_lossy(key.strip_prefix(JSON).unwrap_or(key)).into_owned();
-        let mut leaves = Vec::new();
+        let (mut leaves, depth) = (Vec::new(), pointer.matches('/').count());
         match value {
             Json::Object(members) if !members.is_empty() => {
-                flatten(&pointer, members, (1, self.limits.path_bytes), &mut leaves)?
+                flatten(&pointer, members, (depth, self.limits.path_bytes), &mut leaves)?
             }
-            value => leaves.push((pointer, leaf(value)?)),
+            value => leaves.push((pointer, leaf(value, depth.saturating_sub(1))?)),
         }
         leaves.into_iter().try_for_each(|(pointer, value)| self.put(&json_key(&pointer), value, 0))
     }
@@ -79,7 +77,7 @@ impl Draft {
                 }
                 value => {
                     self.remove_prefix(&below);
-                    self.put(&key, leaf(value)?, 0)?;
+                    self.put(&key, leaf(value, depth)?, 0)?;
                 }
             }
         }
@@ -87,10 +85,10 @@ impl Draft {
     }
 }
 
-/// Encodes a leaf: a value that is no object, or an empty object. Rejects values too deep to be
-/// parsed.
-fn leaf(value: &Json) -> Result<Value, UniverseError> {
-    check_value(value, 0)?;
+/// Encodes a leaf: a value that is no object, or an empty object. Rejects it if the state would be
+/// too deep to be parsed; `depth` is that of the object that has it.
+fn leaf(value: &Json, depth: usize) -> Result<Value, UniverseError> {
+    check_value(value, depth)?;
     Ok(Value::json(value.to_string().into_bytes()))
 }
 
@@ -105,12 +103,12 @@ pub(super) fn check_value(value: &Json, depth: usize) -> Result<(), UniverseErro
 }
 
 fn check_depth(depth: usize) -> Result<(), UniverseError> {
-    if depth < DEPTH_MAX {
+    if depth < JSON_DEPTH_MAX {
         return Ok(());
     }
     Err(UniverseError::Invalid {
         place: "state",
-        text: format!("is nested more than {DEPTH_MAX} levels deep"),
+        text: format!("is nested more than {JSON_DEPTH_MAX} levels deep"),
     })
 }
 
@@ -133,7 +131,7 @@ fn flatten(
             Json::Object(members) if !members.is_empty() => {
                 flatten(&pointer, members, (depth + 1, path_bytes_max), to)?
             }
-            value => to.push((pointer, leaf(value)?)),
+            value => to.push((pointer, leaf(value, depth)?)),
         }
     }
     Ok(())

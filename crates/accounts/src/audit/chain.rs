@@ -199,8 +199,8 @@ impl AuditLog {
             action: Cow::Borrowed(action),
             target,
             done,
-            before,
-            after,
+            before: before.map(readable),
+            after: after.map(readable),
             previous: head.hash.clone(),
         };
         let bytes = serde_json::to_vec(&record).unwrap_or_default();
@@ -262,3 +262,9 @@ fn changed(of: &Json, other: &Json) -> Json {
 
 /// The number of records that one call examines. A caller with a rare filter continues from there.
 const LOOKED_AT_MAX: usize = 20_000;
+
+/// Makes a text of a value that is too deep: a record that cannot be parsed breaks the chain.
+fn readable(value: serde_json::Value) -> serde_json::Value {
+    let text = value.to_string();
+    if base::is_json_too_deep(&text) { text.into() } else { value }
+}

@@ -207,6 +207,9 @@ impl Comments {
         if emoji.is_empty() || emoji.len() > REACTION_MAX || emoji.chars().any(char::is_control) {
             return Err(ResearchError::invalid("emoji", format!("must have from 1 to {REACTION_MAX} bytes")));
         }
+        if reacts && base::RESERVED_JSON_KEYS.contains(&emoji) {
+            return Err(ResearchError::invalid("emoji", "is reserved"));
+        }
         let (user, emoji) = (actor.user()?.to_owned(), emoji.to_owned());
         self.edit(actor, id, "comment.react", move |comment, _| {
             if reacts && comment.reactions.len() >= REACTIONS_MAX && !comment.reactions.contains_key(&emoji) {

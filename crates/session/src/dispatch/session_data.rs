@@ -14,6 +14,9 @@ pub enum DataError {
     /// The name is empty or too long.
     #[error("a name must have 1 to {NAME_MAX} characters, not {0}")]
     Name(usize),
+    /// The name cannot be the key of a JSON object.
+    #[error("the name is reserved")]
+    ReservedName,
     /// The values of the session would exceed its limit.
     #[error("a session may store at most {limit} bytes, not {bytes}")]
     TooLarge {
@@ -72,6 +75,9 @@ impl SessionData {
         let characters = name.chars().count();
         if characters == 0 || characters > NAME_MAX {
             return Err(DataError::Name(characters));
+        }
+        if base::RESERVED_JSON_KEYS.contains(&name) {
+            return Err(DataError::ReservedName);
         }
         let (text, mut values) = (value.to_string(), self.values.lock());
         let values = values.get_or_insert_default();

@@ -55,6 +55,9 @@ fn check_metadata(request: &CreateRequest) -> Result<(), UniverseError> {
             return too_large(what, bytes, NAME_BYTES_MAX);
         }
     }
+    if request.kind.as_deref().is_some_and(|kind| base::RESERVED_JSON_KEYS.contains(&kind)) {
+        return Err(UniverseError::Invalid { place: "type", text: "is reserved".to_owned() });
+    }
     request.metadata.values().try_for_each(|value| check_value(value, 1))?;
     let bytes = serde_json::to_vec(&request.metadata).map_or(0, |text| text.len());
     if bytes > METADATA_BYTES_MAX { too_large("metadata", bytes, METADATA_BYTES_MAX) } else { Ok(()) }

@@ -36,7 +36,8 @@ pub struct ConnectionOptions {
     /// ones the connection is closed with 1009.
     pub frame_bytes_max: ByteSize,
     /// Maximum number of bytes that wait to be sent to one peer. Above it, the connection is closed
-    /// with 4008 (slow consumer). A burst of answers may take 16 times as much.
+    /// with 4008 (slow consumer). One message of more than half of it does not count, and a burst
+    /// of answers may take 16 times as much.
     pub outbox_bytes_max: ByteSize,
     /// Backpressure: nothing is read from a peer while more bytes than this wait to be sent to it.
     pub read_pause_bytes: ByteSize,

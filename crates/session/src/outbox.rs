@@ -232,7 +232,10 @@ impl Outbox {
     }
 
     fn admit(&mut self, bytes: usize, limit: usize) -> Result<(), OutboxFull> {
-        if !self.admits(bytes, limit) {
+        // One long message does not count, or the next short one would close even the fastest peer.
+        if bytes > limit / 2 && self.exempt == 0 {
+            self.exempt = bytes;
+        } else if !self.admits(bytes, limit) {
             return Err(OutboxFull);
         }
         self.waiting += bytes;

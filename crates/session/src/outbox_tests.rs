@@ -19,6 +19,9 @@ fn frames_keep_their_order_and_small_ones_are_joined() {
 #[test]
 fn a_message_that_is_encoded_in_place_is_the_same_frame_or_leaves_nothing() {
     let (mut copied, mut in_place) = (Outbox::default(), Outbox::default());
+    // Otherwise the first message that is too long would be exempt.
+    copied.push_replayed(Opcode::Text, b"");
+    in_place.push_replayed(Opcode::Text, b"");
     for length in [0, 125, 126, 65_535, 65_536, 7] {
         let payload: Vec<u8> = (0..length).map(|at| at as u8).collect();
         let encode = |succeeds| {
@@ -33,7 +36,7 @@ fn a_message_that_is_encoded_in_place_is_the_same_frame_or_leaves_nothing() {
         assert_eq!(in_place.push_in_place(Opcode::Binary, usize::MAX, encode(true)), Some(&payload[..]));
         assert_eq!(in_place.push_in_place(Opcode::Binary, 1, encode(true)), None, "it is full");
     }
-    assert_eq!((in_place.waiting(), in_place.count_messages()), (copied.waiting(), 6));
+    assert_eq!((in_place.waiting(), in_place.count_messages()), (copied.waiting(), 7));
     assert_eq!(in_place.take(), copied.take());
 }
 
@@ -56,10 +59,10 @@ fn what_was_sent_before_does_not_count_against_the_bound() {
     outbox.push_replayed(Opcode::Text, &[0; 98]);
     outbox.push_replayed(Opcode::Text, &[0; 98]);
     outbox.push(Opcode::Text, &[0; 98], 150).unwrap();
-    assert_eq!(outbox.push(Opcode::Text, &[0; 98], 150), Err(OutboxFull));
+    assert_eq!(outbox.push(Opcode::Text, &[0; 58], 150), Err(OutboxFull));
     outbox.written(200);
     assert_eq!(outbox.waiting(), 100);
-    assert_eq!(outbox.push(Opcode::Text, &[0; 98], 150), Err(OutboxFull));
+    assert_eq!(outbox.push(Opcode::Text, &[0; 58], 150), Err(OutboxFull));
 }
 
 #[test]
@@ -83,11 +86,23 @@ fn a_message_is_written_when_its_last_byte_is() {
 #[test]
 fn the_bound_counts_what_is_being_written() {
     let mut outbox = Outbox::default();
-    outbox.push(Opcode::Text, &[0; 98], 150).unwrap();
+    (0..2).for_each(|_| outbox.push(Opcode::Text, &[0; 58], 150).unwrap());
     let taken = outbox.take().unwrap();
-    assert_eq!(outbox.push(Opcode::Text, &[0; 98], 150), Err(OutboxFull));
+    assert_eq!(outbox.push(Opcode::Text, &[0; 58], 150), Err(OutboxFull));
     outbox.written(taken.len());
     assert_eq!(outbox.waiting(), 0);
-    outbox.push(Opcode::Text, &[0; 1_000], 150).unwrap();
-    assert_eq!(outbox.push(Opcode::Text, b"", 150), Err(OutboxFull), "one long message, then no more");
+}
+
+#[test]
+fn one_long_message_at_a_time_does_not_count_against_the_bound() {
+    let mut outbox = Outbox::default();
+    for _ in 0..2 {
+        for length in [58, 1_000, 58] {
+            outbox.push(Opcode::Text, &vec![0; length], 150).unwrap();
+        }
+        for length in [58, 1_000] {
+            assert_eq!(outbox.push(Opcode::Text, &vec![0; length], 150), Err(OutboxFull));
+        }
+        outbox.written(outbox.waiting());
+    }
 }

@@ -94,11 +94,12 @@ impl TransportState {
         }
     }
 
-    /// Keeps a packet for the next request. Returns how many bytes wait.
+    /// Keeps a packet for the next request. Returns how many bytes wait behind the first packet,
+    /// which may have any length.
     pub(super) fn push(&mut self, packet: EnginePacket) -> usize {
         self.queued_bytes += packet.len();
         self.queue.push_back(packet);
-        self.queued_bytes
+        self.queued_bytes.saturating_sub(self.queue.front().map_or(0, EnginePacket::len))
     }
 
     /// Whether the client has read enough that a message of `length` bytes may follow, or reads

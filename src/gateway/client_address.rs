@@ -8,7 +8,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use actix_http::header::{HeaderMap, HeaderName};
 
-use base::Cidr;
+use base::{Cidr, forwarded_address, list_elements};
 
 const FORWARDED: HeaderName = HeaderName::from_static("forwarded");
 const X_FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
@@ -25,11 +25,10 @@ pub(super) fn client_address(
     if !is_trusted(peer) {
         return Some(peer);
     }
-    let values = |name: &HeaderName| -> Vec<String> {
-        let texts = headers.get_all(name).filter_map(|value| value.to_str().ok());
-        texts.flat_map(|text| text.split(',')).map(|part| part.trim().to_owned()).collect()
+    let values = |name: &HeaderName| {
+        Vec::from_iter(headers.get_all(name).flat_map(|line| list_elements(line.as_bytes())))
     };
-    let nearest = |nodes: Vec<String>, read: fn(&str) -> Option<IpAddr>| {
+    let nearest = |nodes: Vec<&[u8]>, read: fn(&[u8]) -> Option<IpAddr>| {
         let mut client = peer;
         for node in nodes.iter().rev() {
             // A trusted proxy would not have written an unreadable entry.
@@ -43,28 +42,23 @@ pub(super) fn client_address(
     };
     let (forwarded, listed) = (values(&FORWARDED), values(&X_FORWARDED_FOR));
     Some(match (forwarded.is_empty(), listed.is_empty()) {
-        (true, _) => nearest(listed, node),
+        (true, _) => nearest(listed, forwarded_address),
         (false, true) => nearest(forwarded, forwarded_for),
         (false, false) => {
-            let (one, other) = (nearest(forwarded, forwarded_for), nearest(listed, node));
+            let (one, other) = (nearest(forwarded, forwarded_for), nearest(listed, forwarded_address));
             if one == other { one } else { peer }
         }
     })
 }
 
 /// Parses the address in one element of `Forwarded`.
-fn forwarded_for(element: &str) -> Option<IpAddr> {
-    element.split(';').find_map(|pair| {
+fn forwarded_for(element: &[u8]) -> Option<IpAddr> {
+    str::from_utf8(element).ok()?.split(';').find_map(|pair| {
         let (name, value) = pair.split_once('=')?;
-        name.trim().eq_ignore_ascii_case("for").then(|| node(value.trim().trim_matches('"')))?
+        name.trim()
+            .eq_ignore_ascii_case("for")
+            .then(|| forwarded_address(value.trim().trim_matches('"').as_bytes()))?
     })
-}
-
-/// Parses an address with or without a port; IPv6 with a port has brackets.
-fn node(text: &str) -> Option<IpAddr> {
-    let bare = text.strip_prefix('[').and_then(|rest| rest.split(']').next()).unwrap_or(text);
-    let address = bare.parse().ok().or_else(|| text.parse::<SocketAddr>().ok().map(|address| address.ip()));
-    address.map(|address: IpAddr| address.to_canonical())
 }
 
 #[cfg(test)]
@@ -77,7 +71,7 @@ mod tests {
         let trusted = ["10.0.0.0/8".parse().unwrap(), "::1".parse().unwrap()];
         let mut map = HeaderMap::new();
         for (name, value) in headers {
-            map.append(HeaderName::from_static(name), HeaderValue::from_static(value));
+            map.append(HeaderName::from_static(name), HeaderValue::from_bytes(value.as_bytes()).unwrap());
         }
         let peer = SocketAddr::new(peer.parse().unwrap(), 1);
         client_address(Some(peer), &map, &trusted).unwrap().to_string()
@@ -104,6 +98,8 @@ mod tests {
         );
         assert_eq!(client("10.0.0.1", &[("forwarded", "for=\"[2001:db8::1]\"")]), "2001:db8::1");
         assert_eq!(client("10.0.0.1", &[("forwarded", "for=6.6.6.6"), (listed, "1.1.1.1")]), "10.0.0.1");
+        assert_eq!(client("10.0.0.1", &[(listed, "é, 1.1.1.1")]), "1.1.1.1");
+        assert_eq!(client("10.0.0.1", &[("forwarded", "for=6.6.6.6"), (listed, "é, 1.1.1.1")]), "10.0.0.1");
         assert_eq!(client("10.0.0.1", &[("forwarded", "for=1.1.1.1"), (listed, "1.1.1.1")]), "1.1.1.1");
     }
 }

@@ -38,6 +38,7 @@ mod http1;
 mod io;
 mod metrics;
 mod options;
+mod path;
 mod proxy;
 mod rules;
 mod shared;

@@ -1,7 +1,6 @@
 //! The routing table: an immutable snapshot of the configuration, made for look-ups. It is replaced
 //! as a whole; requests keep the one that they began with.
 
-use std::borrow::Cow;
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,6 +13,7 @@ use crate::config::{BalancingAlgorithm, HashKey, PathPattern, ProxyConfig, Route
 use crate::endpoint::{BackendEndpoint, Generation};
 use crate::forward::{Edits, ProxyRefusal, RetryBudget};
 use crate::metrics::{ProxyMetrics, RequestCounters};
+use crate::path::{decoded, other_readings, single_slashes};
 use crate::rules::RouteRules;
 
 /// The endpoints by the ids of their backends.
@@ -29,6 +29,8 @@ pub(crate) struct RoutingTable {
     by_host: HashMap<String, Vec<usize>>,
     /// The routes that may match any other host.
     others: Vec<usize>,
+    /// Whether the path of a route has percent-encoding.
+    has_encoded_paths: bool,
 }
 
 /// A route, ready to be used.
@@ -37,6 +39,7 @@ pub(crate) struct RouteEntry {
     pub(crate) id: String,
     route: Route,
     path: PathPattern,
+    decoded_path: PathPattern,
     methods: Vec<Method>,
     headers: Vec<(HeaderName, HeaderValue)>,
     pub(crate) pool: Pool,
@@ -91,7 +94,8 @@ impl RoutingTable {
         let by_host = by_host.collect();
         let open = |index: &usize| matches!(&*routes[*index].route.host_match, host if host.is_empty() || host.starts_with("*."));
         let others = all.filter(open).collect();
-        Self { config, endpoints, by_host, others, routes }
+        let has_encoded_paths = routes.iter().any(|entry| entry.route.path_match.contains('%'));
+        Self { config, endpoints, by_host, others, has_encoded_paths, routes }
     }
 
     /// The route for a request.
@@ -114,46 +118,27 @@ impl RoutingTable {
             Some(candidates) => (candidates, true),
             None => (&self.others, false),
         };
-        let find = |path: &str| {
-            let mut fitting = candidates.iter().map(|index| &self.routes[*index]);
-            fitting.find(|entry| (exact || entry.matches_host(host)) && entry.matches(path, parts))
+        let fitting = || {
+            let entries = candidates.iter().map(|index| &self.routes[*index]);
+            entries.filter(|entry| (exact || entry.matches_host(host)) && entry.matches_head(parts))
         };
         let path = single_slashes(parts.uri.path());
-        let found =
-            find(&path).ok_or_else(|| ProxyRefusal::new(404, "no route matches this host and path"))?;
-        match lenient_reading(&path) {
-            Some(other) if !find(&other).is_some_and(|other| Arc::ptr_eq(other, found)) => {
-                let text = "the path has encoded slashes or semicolons that could lead to another route";
-                Err(ProxyRefusal::new(400, text))
-            }
-            _ => Ok(Arc::clone(found)),
+        let found = fitting().find(|entry| entry.path.matches(&path));
+        let found = found.ok_or_else(|| ProxyRefusal::new(404, "no route matches this host and path"))?;
+        let leads_elsewhere = |reading: &str| {
+            let other = fitting().find(|entry| entry.decoded_path.matches(reading));
+            other.is_none_or(|other| other.decoded_path != found.decoded_path)
+        };
+        let is_ambiguous = match path.contains(['%', ';']) {
+            true => other_readings(&path).iter().any(|reading| leads_elsewhere(reading)),
+            false => self.has_encoded_paths && leads_elsewhere(&path),
+        };
+        if is_ambiguous {
+            let text = "the path has percent-encoding or semicolons that could lead to another route";
+            return Err(ProxyRefusal::new(400, text));
         }
+        Ok(Arc::clone(found))
     }
-}
-
-/// The path as some servers read it, if that differs: with encoded slashes as slashes (nginx,
-/// Node's frameworks), and without parameters after semicolons (Java's servers).
-fn lenient_reading(path: &str) -> Option<String> {
-    if !path.contains(['%', ';']) {
-        return None;
-    }
-    let slashes = path.replace("%2F", "/").replace("%2f", "/").replace("%5C", "/").replace("%5c", "/");
-    let segments: Vec<&str> = slashes.split('/').map(|it| it.split(';').next().unwrap_or(it)).collect();
-    Some(single_slashes(&segments.join("/")).into_owned()).filter(|other| other != path)
-}
-
-/// A path as it is matched: many backends read several slashes as one.
-pub(crate) fn single_slashes(path: &str) -> Cow<'_, str> {
-    if !path.contains("//") {
-        return path.into();
-    }
-    let mut text = String::with_capacity(path.len());
-    for letter in path.chars() {
-        if letter != '/' || !text.ends_with('/') {
-            text.push(letter);
-        }
-    }
-    text.into()
 }
 
 fn members(route: &Route, config: &ProxyConfig, endpoints: &Endpoints, zone: &str) -> Vec<PoolMember> {
@@ -175,11 +160,16 @@ impl RouteEntry {
         let headers = route.headers.iter().filter_map(|(name, value)| {
             Some((HeaderName::from_bytes(name.as_bytes()).ok()?, HeaderValue::from_str(value).ok()?))
         });
+        let path = PathPattern::parse(&route.path_match).unwrap_or(PathPattern::Prefix(String::new()));
         let hashed = route.algorithm == BalancingAlgorithm::ConsistentHash;
         let backends = pool.members().iter().map(|member| &*member.endpoint.id).chain([""]);
         Self {
             id: id.to_owned(),
-            path: PathPattern::parse(&route.path_match).unwrap_or(PathPattern::Prefix(String::new())),
+            decoded_path: match &path {
+                PathPattern::Exact(text) => PathPattern::Exact(decoded(text)),
+                PathPattern::Prefix(text) => PathPattern::Prefix(decoded(text)),
+            },
+            path,
             methods: route.methods.iter().filter_map(|method| method.parse().ok()).collect(),
             headers: headers.collect(),
             hash_by: HashKey::parse(&route.hash_by).filter(|_| hashed),
@@ -225,11 +215,9 @@ impl RouteEntry {
         }
     }
 
-    fn matches(&self, path: &str, parts: &Parts) -> bool {
+    fn matches_head(&self, parts: &Parts) -> bool {
         let has = |(name, value): &(HeaderName, HeaderValue)| parts.headers.get(name) == Some(value);
-        self.path.matches(path)
-            && (self.methods.is_empty() || self.methods.contains(&parts.method))
-            && self.headers.iter().all(has)
+        (self.methods.is_empty() || self.methods.contains(&parts.method)) && self.headers.iter().all(has)
     }
 
     /// Counts a request; `member` is the backend that has answered, if one has.
@@ -241,78 +229,5 @@ impl RouteEntry {
 }
 
 #[cfg(test)]
-mod tests {
-    use http::Request;
-    use prometheus::Registry;
-
-    use super::*;
-
-    fn table(routes: &[(&str, &str)]) -> RoutingTable {
-        let routes = routes.iter().map(|(id, json)| ((*id).to_owned(), serde_json::from_str(json).unwrap()));
-        let config = ProxyConfig { routes: routes.collect(), ..ProxyConfig::default() };
-        let metrics = ProxyMetrics::new(&Registry::new()).unwrap();
-        let before = RoutingTable::default();
-        RoutingTable::new(config, Endpoints::new(), &before, ("", &Generation::default(), &metrics))
-    }
-
-    fn found(table: &RoutingTable, host: &str, target: &str) -> String {
-        let request = Request::get(target).header("x-beta", "1").body(()).unwrap();
-        let found = table.find(host, &request.into_parts().0);
-        found.map_or_else(|refusal| refusal.status().to_string(), |route| route.id.clone())
-    }
-
-    #[test]
-    fn the_most_specific_route_wins() {
-        let table = table(&[
-            ("any", "{}"),
-            ("api", r#"{"path_match": "/api/*"}"#),
-            ("users", r#"{"path_match": "/api/users/*"}"#),
-            ("one", r#"{"path_match": "/api/users/1"}"#),
-            ("site", r#"{"host_match": "a.example"}"#),
-            ("sub", r#"{"host_match": "*.example"}"#),
-            ("deep", r#"{"host_match": "*.b.example"}"#),
-            ("beta", r#"{"host_match": "a.example", "path_match": "/x", "headers": {"x-beta": "1"}}"#),
-            ("post", r#"{"host_match": "a.example", "path_match": "/y", "methods": ["POST"]}"#),
-            ("first", r#"{"path_match": "/urgent", "priority": 1}"#),
-        ]);
-        for (host, path, expected) in [
-            ("z", "/", "any"),
-            ("", "/api", "api"),
-            ("z:8080", "/api/users/2", "users"),
-            ("z", "/api/users/1", "one"),
-            ("z", "//api///users//1", "one"),
-            ("A.Example:80", "/api", "site"),
-            ("a.example.", "/", "site"),
-            ("c.example", "/", "sub"),
-            ("example", "/", "any"),
-            ("c.b.example", "/", "deep"),
-            ("a.example", "/x", "beta"),
-            ("a.example", "/y", "site"),
-            ("a.example", "/urgent", "first"),
-        ] {
-            assert_eq!(found(&table, host, path), expected, "{host} {path}");
-        }
-    }
-
-    #[test]
-    fn without_a_route_nothing_is_found() {
-        assert_eq!(found(&table(&[("a", r#"{"host_match": "a"}"#)]), "b", "/"), "404");
-    }
-
-    #[test]
-    fn a_path_that_servers_read_differently_does_not_pass_by_a_route() {
-        let table = table(&[("any", "{}"), ("admin", r#"{"path_match": "/admin/*"}"#)]);
-        for (path, expected) in [
-            ("/admin%2Fsecret", "400"),
-            ("/%2fadmin/secret", "400"),
-            ("/x%2f..", "any"),
-            ("/admin;a=b/secret", "400"),
-            ("/;/admin", "400"),
-            ("/admin/a%2Fb;c", "admin"),
-            ("/projects/group%2Fproject", "any"),
-            ("/100%25;x", "any"),
-        ] {
-            assert_eq!(found(&table, "z", path), expected, "{path}");
-        }
-    }
-}
+#[path = "table_tests.rs"]
+mod tests;

@@ -2,7 +2,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use base::Cidr;
+use base::{Cidr, forwarded_address, list_elements};
 use http::{HeaderMap, HeaderName, HeaderValue};
 
 /// A client's connection. What it adds to requests is made once.
@@ -42,12 +42,11 @@ impl ClientPeer {
         if !self.trusted {
             return self.address;
         }
-        let lines: Vec<&str> =
-            headers.get_all(X_FORWARDED_FOR).iter().filter_map(|it| it.to_str().ok()).collect();
+        let lines = headers.get_all(X_FORWARDED_FOR).into_iter();
         let mut client = self.address;
-        for node in lines.iter().flat_map(|line| line.split(',')).rev() {
-            let Ok(address) = node.trim().parse::<IpAddr>() else { break };
-            client = address.to_canonical();
+        for node in lines.flat_map(|line| list_elements(line.as_bytes())).rev() {
+            let Some(address) = forwarded_address(node) else { break };
+            client = address;
             if !trusted.iter().any(|block| block.contains(client)) {
                 break;
             }
@@ -64,7 +63,7 @@ mod tests {
     fn only_trusted_proxies_may_name_the_client() {
         let trusted = ["10.0.0.0/8".parse().unwrap()];
         let mut headers = HeaderMap::new();
-        headers.append(X_FORWARDED_FOR, HeaderValue::from_static("6.6.6.6, 1.1.1.1"));
+        headers.append(X_FORWARDED_FOR, HeaderValue::from_bytes(b"\xff, 6.6.6.6, 1.1.1.1:80").unwrap());
         headers.append(X_FORWARDED_FOR, HeaderValue::from_static("10.0.0.7"));
         let of = |peer: &str| {
             ClientPeer::new(peer.parse().unwrap(), false, &trusted).client(&headers, &trusted).to_string()

@@ -295,7 +295,8 @@ fn length_of(headers: &HeaderMap, body: &hyper::body::Incoming) -> BodyLength {
 
 /// HTTP/2 names the host in the target.
 fn absolute(target: &Uri, headers: &HeaderMap, tls: bool) -> Uri {
-    let host = headers.get(HOST).and_then(|host| host.to_str().ok()).unwrap_or("localhost");
+    let host = headers.get(HOST).and_then(|host| host.to_str().ok());
+    let host = host.filter(|host| !host.is_empty()).unwrap_or("localhost");
     let path = target.path_and_query().map_or("/", |path| path.as_str());
     let uri = Uri::builder().scheme(if tls { "https" } else { "http" }).authority(host).path_and_query(path);
     uri.build().unwrap_or_else(|_| target.clone())

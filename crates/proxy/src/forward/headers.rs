@@ -1,15 +1,16 @@
 //! Headers that a proxy must remove, and those that it adds.
 
+use base::list_elements;
 use http::header::{self, HeaderMap, HeaderName, HeaderValue};
 use http::request::Parts;
-use http::uri::PathAndQuery;
+use http::uri::{InvalidUri, PathAndQuery};
 use uuid::{NoContext, Timestamp, Uuid};
 
 use crate::balance::sticky_tag;
 use crate::client::ClientPeer;
 use crate::config::{HeaderEdits, Route};
 use crate::http1::BodyLength;
-use crate::table::single_slashes;
+use crate::path::single_slashes;
 
 const FORWARDED: HeaderName = HeaderName::from_static("forwarded");
 const X_FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
@@ -48,8 +49,8 @@ const OF_THE_CONNECTION: [HeaderName; 10] = [
 
 /// Headers that `Connection` cannot declare to be for one connection: without them, the request
 /// would mean something else.
-const NEVER_REMOVED: [HeaderName; 4] =
-    [header::HOST, header::AUTHORIZATION, header::COOKIE, header::CONTENT_TYPE];
+const NEVER_REMOVED: [HeaderName; 6] =
+    [header::HOST, header::AUTHORIZATION, header::COOKIE, header::CONTENT_TYPE, X_FORWARDED_FOR, FORWARDED];
 
 /// Removes headers with underscores, as nginx does: CGI, WSGI and PHP read `X_Forwarded_For` as
 /// `X-Forwarded-For`, so a client could pretend to be somebody else.
@@ -65,9 +66,8 @@ pub(super) fn remove_hop_by_hop(headers: &mut HeaderMap) {
     if !headers.contains_key(header::CONNECTION) {
         return remove_all(headers, &OF_THE_CONNECTION);
     }
-    let lines = headers.get_all(header::CONNECTION).into_iter().filter_map(|line| line.to_str().ok());
-    let names =
-        lines.flat_map(|line| line.split(',')).map(|name| HeaderName::from_bytes(name.trim().as_bytes()));
+    let lines = headers.get_all(header::CONNECTION).into_iter();
+    let names = lines.flat_map(|line| list_elements(line.as_bytes())).map(HeaderName::from_bytes);
     let listed: Vec<HeaderName> =
         names.filter_map(Result::ok).filter(|name| !NEVER_REMOVED.contains(name)).collect();
     for name in listed {
@@ -98,8 +98,13 @@ pub(super) fn prepare_request(parts: &mut Parts, peer: &ClientPeer, upgrade: boo
     }
     let host = headers.get(header::HOST).cloned();
     if peer.trusted {
-        headers.append(X_FORWARDED_FOR, peer.forwarded_for.clone());
-        headers.append(FORWARDED, peer.forwarded.clone());
+        // Beside the one that it has sent, the other header would name the proxy as the client.
+        let has_none = !headers.contains_key(X_FORWARDED_FOR) && !headers.contains_key(FORWARDED);
+        for (name, value) in [(X_FORWARDED_FOR, &peer.forwarded_for), (FORWARDED, &peer.forwarded)] {
+            if has_none || headers.contains_key(&name) {
+                headers.append(name, value.clone());
+            }
+        }
     } else {
         headers.insert(X_FORWARDED_FOR, peer.forwarded_for.clone());
         headers.insert(FORWARDED, peer.forwarded.clone());
@@ -214,17 +219,18 @@ impl Edits {
         }
     }
 
-    pub(super) fn request(&self, parts: &mut Parts) {
+    /// # Errors
+    /// If the target becomes too long. As it was, it would lead outside of the new prefix.
+    pub(super) fn request(&self, parts: &mut Parts) -> Result<(), InvalidUri> {
         self.request.apply(&mut parts.headers);
-        let Some((matched, replacement)) = &self.prefix else { return };
+        let Some((matched, replacement)) = &self.prefix else { return Ok(()) };
         // As it was matched.
         let path = single_slashes(parts.uri.path());
         let rest = path.get(*matched..).unwrap_or_default();
         let slash = if rest.starts_with('/') || !replacement.is_empty() { "" } else { "/" };
         let query = parts.uri.query().map(|query| format!("?{query}")).unwrap_or_default();
-        if let Ok(path) = PathAndQuery::try_from(format!("{replacement}{slash}{rest}{query}")) {
-            parts.uri = path.into();
-        }
+        parts.uri = PathAndQuery::try_from(format!("{replacement}{slash}{rest}{query}"))?.into();
+        Ok(())
     }
 
     pub(super) fn response(&self, headers: &mut HeaderMap) {
@@ -266,6 +272,17 @@ mod tests {
     }
 
     #[test]
+    fn a_trusted_proxy_is_added_only_to_the_header_that_it_uses() {
+        let request =
+            Request::get("/").header("x-forwarded-for", "1.1.1.1").header("connection", "x-forwarded-for");
+        let mut parts = request.body(()).unwrap().into_parts().0;
+        let peer = ClientPeer::new("10.0.0.1:5".parse().unwrap(), false, &["10.0.0.0/8".parse().unwrap()]);
+        prepare_request(&mut parts, &peer, false);
+        assert_eq!(Vec::from_iter(parts.headers.get_all("x-forwarded-for")), ["1.1.1.1", "10.0.0.1"]);
+        assert!(!parts.headers.contains_key("forwarded"));
+    }
+
+    #[test]
     fn a_prefix_is_replaced() {
         for (matched, to, path, expected) in [
             ("/api/*", "/", "/api/users?x=1", "/users?x=1"),
@@ -278,8 +295,11 @@ mod tests {
             let route =
                 Route { path_match: matched.into(), replace_prefix: Some(to.into()), ..Route::default() };
             let mut parts = Request::get(path).body(()).unwrap().into_parts().0;
-            Edits::new(&route).request(&mut parts);
+            Edits::new(&route).request(&mut parts).unwrap();
             assert_eq!(parts.uri, expected, "{matched} {to} {path}");
         }
+        let route = Route { replace_prefix: Some("/public".into()), ..Route::default() };
+        let mut parts = Request::get(format!("/{}", "a".repeat(65_530))).body(()).unwrap().into_parts().0;
+        assert!(Edits::new(&route).request(&mut parts).is_err());
     }
 }

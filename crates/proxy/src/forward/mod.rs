@@ -89,7 +89,10 @@ pub(crate) async fn forward(
         parts.headers.insert(headers::TRACEPARENT, trace);
     }
     headers::prepare_request(&mut parts, peer, upgrade);
-    route.edits.request(&mut parts);
+    if route.edits.request(&mut parts).is_err() {
+        let refusal = ProxyRefusal::new(414, "the target is too long");
+        return ForwardedAnswer::Response(refusal.respond(&parts.headers, record));
+    }
 
     route.budget.deposit();
     let mut attempt = Attempt {

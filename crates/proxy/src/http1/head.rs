@@ -98,8 +98,8 @@ fn decimal(text: &[u8]) -> Option<u64> {
 
 /// Whether a list header, such as `Connection`, has this element.
 pub(super) fn lists(headers: &HeaderMap, name: HeaderName, element: &str) -> bool {
-    let texts = headers.get_all(name).into_iter().filter_map(|value| value.to_str().ok());
-    texts.flat_map(|text| text.split(',')).any(|part| part.trim().eq_ignore_ascii_case(element))
+    let mut parts = headers.get_all(name).into_iter().flat_map(|line| base::list_elements(line.as_bytes()));
+    parts.any(|part| part.eq_ignore_ascii_case(element.as_bytes()))
 }
 
 /// Fields that say how a message is framed, routed or authorized must come before its body.

@@ -138,8 +138,8 @@ pub(crate) fn check_path(uri: Uri) -> Result<Uri, BadMessage> {
         return Err(WRONG);
     }
     if plain.contains('.') {
-        // Some servers read an encoded slash as a slash.
-        let slashes = plain.to_ascii_lowercase().replace("%2f", "/").replace("%5c", "/");
+        // Some servers read an encoded slash or semicolon as the plain one.
+        let slashes = plain.to_ascii_lowercase().replace("%2f", "/").replace("%5c", "/").replace("%3b", ";");
         if slashes.split('/').any(|segment| matches!(segment.split(';').next(), Some("." | ".."))) {
             return Err(BadMessage::new("the path has . or .. segments"));
         }
@@ -247,6 +247,7 @@ mod tests {
             "/%2e%2E/b",
             "/a/.",
             "/a/..;x/b",
+            "/a/..%3Bx/b",
             "/a/..%2fb",
             "/a%5C../b",
             "/%",

@@ -181,6 +181,10 @@ fn a_client_that_does_not_read_stalls_no_other_on_a_shared_connection() {
         backends: [("inner".to_owned(), record)].into(),
         routes: [("all".to_owned(), route)].into(),
     });
+    let (mut nameless, mut status) = (outer.connect(), [0; 12]);
+    nameless.write_all(b"GET / HTTP/1.1\r\nHost:\r\n\r\n").unwrap();
+    nameless.read_exact(&mut status).unwrap();
+    assert_eq!(&status, b"HTTP/1.1 200", "an empty host is no failure of the backend");
     let mut deaf = outer.connect();
     deaf.write_all(b"GET /big/100000000 HTTP/1.1\r\nHost: a\r\n\r\n").unwrap();
     deaf.read_exact(&mut [0; 12]).unwrap();

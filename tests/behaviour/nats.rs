@@ -309,6 +309,46 @@ async fn garbage_on_the_subjects_reaches_no_other_namespace_and_stops_nothing() 
     assert_eq!(bob.publication_within(PATIENCE).await.unwrap(), Some((TOPIC.to_owned(), json!("after"))));
 }
 
+#[tokio::test]
+async fn only_an_inbox_gets_an_answer() {
+    let Some(nats) = Nats::start().await else { return };
+    let mut forger = TcpStream::connect(&nats.address).unwrap();
+    forger.set_read_timeout(Some(PATIENCE)).unwrap();
+    write!(forger, "CONNECT {{\"user\":\"helios\",\"pass\":\"secret\"}}\r\nSUB helios.> 1\r\n").unwrap();
+    let _here = server(&nats.address, hasty);
+    let mut lines = BufReader::new(forger.try_clone().unwrap()).lines().map(Result::unwrap);
+    let heartbeat: Value = lines.find_map(|line| serde_json::from_str(&line).ok()).unwrap();
+    let fetch = format!("helios.chat.fetch.{}", heartbeat["origin"].as_str().unwrap());
+    for reply in ["helios.own.live", "helios._inbox.a"] {
+        write!(forger, "PUB {fetch} {reply} 10\r\n{{\"from\":0}}\r\n").unwrap();
+    }
+    let answer = lines.find(|line| line.starts_with("MSG ") && !line.starts_with("MSG helios.chat."));
+    assert!(answer.as_ref().unwrap().starts_with("MSG helios._inbox.a "), "{answer:?}");
+}
+
+#[tokio::test]
+async fn events_of_jobs_are_exported_without_a_local_subscriber() {
+    let Some(nats) = Nats::start().await else { return };
+    let with_jobs = |config: &mut Config| {
+        config.topics.namespaces.insert("jobs".to_owned(), NamespaceOptions::open());
+    };
+    let here = server(&nats.address, |config| {
+        with_jobs(config);
+        config.topics.nats.export.push("jobs".into());
+    });
+    let there = server(&nats.address, |config| {
+        with_jobs(config);
+        config.topics.nats.import.push("jobs".into());
+        config.jobs.enabled = false;
+    });
+    let mut bob = subscriber(&there).await;
+    bob.subscribe("jobs:events").await;
+    publish(&here, "connected").await;
+    bob.expect_publication(TOPIC).await;
+    here.peer().await.request("jobs:enqueue", &json!({ "type": "mail", "payload": 1 })).await.unwrap();
+    assert!(bob.expect_publication("jobs:events").await.to_string().contains("mail"));
+}
+
 #[test]
 fn wrong_options_are_named() {
     let mut topics = Config::default().topics;

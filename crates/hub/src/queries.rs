@@ -187,6 +187,11 @@ impl Hub {
         self.0.table.get(topic).map_or(0, |topic| topic.state.lock().subscribers())
     }
 
+    /// Whether other servers get the publications of a topic. Their subscribers are unknown here.
+    pub fn is_exported(&self, topic: &str) -> bool {
+        self.options().nats.export.iter().any(|name| topic.split(':').next() == Some(name))
+    }
+
     /// Whether a publication on a topic may still be needed: by a subscriber by name, or by one
     /// that resumes. That ends when those have missed more than the history, and get a gap anyway.
     /// If the topic was evicted, this call causes that gap.

@@ -115,6 +115,13 @@ impl NatsConnection {
         self.client.new_inbox()
     }
 
+    /// The reply subject of a request, if it is an inbox. With another one, its sender would
+    /// publish with the rights of this server.
+    pub(crate) fn inbox_of(&self, request: &async_nats::Message) -> Option<String> {
+        let subject = request.reply.as_deref()?;
+        subject.strip_prefix(&self.prefix)?.starts_with("._inbox.").then(|| subject.to_owned())
+    }
+
     /// Subscribes, also to later connections. `None` if the client has ended.
     pub(crate) async fn subscribe(&self, subject: String) -> Option<Subscriber> {
         let subscribed = self.client.subscribe(subject).await;

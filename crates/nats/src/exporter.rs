@@ -84,7 +84,7 @@ impl Exporter {
         request: async_nats::Message,
     ) -> Option<(String, HistoryAnswer)> {
         let queries: Vec<HistoryQuery> = serde_json::from_slice(&request.payload).ok()?;
-        let inbox = request.reply.filter(|_| !hub.is_closed())?.into_string();
+        let inbox = self.connection.inbox_of(&request).filter(|_| !hub.is_closed())?;
         let tails = read_histories(hub, &self.namespace, &queries, self.connection.segment_bytes_max()).await;
         let heartbeat = self.read(Fetch::From(u64::MAX), false);
         Some((inbox, HistoryAnswer { tails, linger_ms: hub.options().linger.as_ms(), heartbeat }))
@@ -114,10 +114,12 @@ impl Exporter {
     }
 
     async fn answer(&self, request: async_nats::Message) {
-        let (Some(inbox), Ok(fetch)) = (request.reply, serde_json::from_slice(&request.payload)) else {
+        let (Some(inbox), Ok(fetch)) =
+            (self.connection.inbox_of(&request), serde_json::from_slice(&request.payload))
+        else {
             return tracing::debug!(subject = %request.subject, "a fetch from NATS is invalid");
         };
-        self.connection.send(inbox.into_string(), None, &self.read(fetch, false)).await;
+        self.connection.send(inbox, None, &self.read(fetch, false)).await;
     }
 
     fn read(&self, fetch: Fetch, closed: bool) -> OriginMessage {

@@ -16,10 +16,15 @@ fn topic_of(id: JobId) -> String {
     format!("jobs:{id}")
 }
 
+/// A topic for each job would be too many to export them all.
+fn is_wanted(hub: &hub::Hub, topic: &str) -> bool {
+    hub.has_audience(topic) || (topic == EVENTS && hub.is_exported(topic))
+}
+
 /// Publishes the events of jobs until the queue is closed.
 pub async fn publish_job_events(queue: JobQueue, deps: TopicDeps) {
     let hub = deps.hub.clone();
-    let wanted = move |id| hub.has_audience(EVENTS) || hub.has_audience(&topic_of(id));
+    let wanted = move |id| is_wanted(&hub, EVENTS) || is_wanted(&hub, &topic_of(id));
     let mut listening = queue.listen(wanted);
     while let Some(notification) = listening.recv().await {
         match notification {
@@ -67,7 +72,7 @@ async fn of_progress(deps: &TopicDeps, id: JobId, kind: &JobType, progress: &Pro
 /// Publishes an event on its topics, if they have an audience.
 async fn publish(deps: &TopicDeps, id: JobId, tags: &[(&str, &str)], data: impl Fn() -> Json) {
     for topic in [topic_of(id), EVENTS.to_owned()] {
-        if !deps.hub.has_audience(&topic) {
+        if !is_wanted(&deps.hub, &topic) {
             continue;
         }
         let Ok(data) = Payload::json(&data()) else { continue };

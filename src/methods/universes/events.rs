@@ -97,12 +97,14 @@ impl UniverseDeps {
 
     /// Publishes an event if the topic has an audience.
     async fn publish(&self, topic: &str, report: impl Fn() -> Json) {
-        if !self.topics.hub.has_audience(topic) {
+        let hub = &self.topics.hub;
+        let is_exported = [CREATED, OPERATION].contains(&topic) && hub.is_exported(topic);
+        if !is_exported && !hub.has_audience(topic) {
             return;
         }
         let Ok(data) = Payload::json(&report()) else { return };
         let request = PublishRequest::new(topic, data);
-        if let Err(error) = self.topics.hub.start_publication(request).await {
+        if let Err(error) = hub.start_publication(request).await {
             tracing::warn!(%error, topic, "an event of universes could not be published");
         }
     }

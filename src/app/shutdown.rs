@@ -70,7 +70,10 @@ pub(super) async fn finish_requests(gateway: &GatewayState) -> i64 {
     for nested in [true, false] {
         shared.set_nested_requests(nested);
         shared.drain(DrainPhase::Refusing);
-        wait_until(limit.saturating_sub(started.elapsed()), || running.get() <= 0).await;
+        while running.get() > 0 && started.elapsed() < limit {
+            starlings.fail_calls_to_disconnected();
+            wait_until(CALM.min(limit.saturating_sub(started.elapsed())), || running.get() <= 0).await;
+        }
     }
     running.get()
 }

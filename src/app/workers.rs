@@ -19,6 +19,8 @@ type Handle = dyn Fn(JobContext) -> BoxFuture<'static, Result<JobReply, JobFailu
 pub(super) struct JobHandler {
     pub(super) kind: String,
     concurrency: usize,
+    /// How long its running jobs may take to finish at shutdown.
+    grace: Duration,
     handle: Arc<Handle>,
 }
 
@@ -28,7 +30,17 @@ impl JobHandler {
         F: Fn(JobContext) -> Fut + Send + Sync + 'static,
         Fut: Future<Output = Result<JobReply, JobFailure>> + Send + 'static,
     {
-        Self { kind: kind.to_owned(), concurrency, handle: Arc::new(move |context| handler(context).boxed()) }
+        Self {
+            kind: kind.to_owned(),
+            concurrency,
+            grace: GRACE,
+            handle: Arc::new(move |context| handler(context).boxed()),
+        }
+    }
+
+    /// For jobs that take minutes: waiting for them would only lengthen the outage.
+    fn without_grace(self) -> Self {
+        Self { grace: Duration::ZERO, ..self }
     }
 }
 
@@ -49,11 +61,13 @@ pub(super) fn research_handlers(config: &Config, research: Option<&Research>) ->
         JobHandler::new(RUN_JOB, config.research.workers, move |job| {
             let runs = runs.clone();
             async move { runs.work(job).await }
-        }),
+        })
+        .without_grace(),
         JobHandler::new(STUDY_JOB, 1, move |job| {
             let studies = studies.clone();
             async move { studies.work(job).await }
-        }),
+        })
+        .without_grace(),
         JobHandler::new(EXPORT_JOB, 1, move |job| {
             let exports = stored_exports.clone();
             async move { exports.work(job).await }
@@ -79,14 +93,14 @@ impl JobWorkers {
     pub(super) fn start(queue: Option<&JobQueue>, handlers: Vec<JobHandler>) -> Self {
         let stop = CancellationToken::new();
         let run = |(queue, handler): (JobQueue, JobHandler)| {
-            let JobHandler { kind, concurrency, handle } = handler;
+            let JobHandler { kind, concurrency, grace, handle } = handler;
             let options = WorkerOptions {
                 // The same name after a restart: the leases of the earlier process have ended with
                 // it.
                 worker: format!("server:{kind}"),
                 types: kind.parse().into_iter().collect(),
                 concurrency,
-                grace: GRACE,
+                grace,
             };
             let stop = stop.clone();
             actix_rt::spawn(async move {

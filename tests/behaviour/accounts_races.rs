@@ -1,11 +1,15 @@
 //! A change of accounts that was admitted, and waits while its caller loses the right to it.
 
+use helios::hub::{NamespaceOptions, PublishRequest};
+use helios::protocol::Payload;
 use helios::store::{self, AtomicCommit, Command};
 use serde_json::{Value, json};
 
-use crate::accounts::{admin, logged_in, peer_of, refused, server, text};
+use crate::accounts::{admin, logged_in, peer_of, refused, server, server_with, text};
+use crate::drain_waiting::occupy;
+use crate::http::agent;
 use crate::jobs::ask;
-use crate::wait::slow_disk;
+use crate::wait::{found, slow_disk};
 
 /// Ann manages users. Her call waits for the disk behind that of the administrator, and must fail.
 /// Returns the error, and her API keys.
@@ -67,4 +71,47 @@ async fn the_deletion_of_a_role_goes_on_after_its_caller_has_lost_it() {
     server.store().commit(AtomicCommit { commands, ..AtomicCommit::default() }).await.unwrap();
     ask(&mut peer_of(&server, &token).await, "roles:delete", json!({ "name": "staff" })).await;
     assert_eq!(refused(&mut root, "roles:get", json!({ "name": "staff" })).await.0, "NOT_FOUND");
+}
+
+#[tokio::test]
+async fn calls_that_wait_for_a_provider_or_a_job_end_with_their_permission() {
+    let server = server_with(|config| config.jobs.everyone = false);
+    let mut root = peer_of(&server, &admin(&server).await).await;
+    let token = text(&logged_in(&server, "ann").await["accessToken"]);
+    ask(&mut root, "roles:set", json!({ "name": "user", "permissions": ["kv:get", "job:work"] })).await;
+    let mut ann = peer_of(&server, &token).await;
+    occupy(&mut root, &mut ann).await;
+    let queued = ann.send_request("shop:buy", Some(&json!(2))).await.unwrap();
+    let lease = json!({ "worker": "w", "waitMs": 60_000 });
+    let waiting = ann.send_request("jobs:lease", Some(&lease)).await.unwrap();
+    ask(&mut ann, "auth:me", json!({})).await;
+    ask(&mut root, "users:unassignRole", json!({ "user": "ann", "role": "user" })).await;
+    for call in [queued, waiting] {
+        let refusal = ann.answer(&call).await.unwrap_err().to_string();
+        assert!(refusal.contains("PERMISSION_DENIED"), "{refusal}");
+    }
+}
+
+#[tokio::test]
+async fn a_stream_ends_although_its_reader_may_still_see_how_the_topic_is_used() {
+    let server = server_with(|config| {
+        let rules =
+            NamespaceOptions { subscribe: "permission".parse().unwrap(), ..NamespaceOptions::default() };
+        config.topics.namespaces.insert("news".into(), rules);
+    });
+    let mut root = peer_of(&server, &admin(&server).await).await;
+    let token = text(&logged_in(&server, "ann").await["accessToken"]);
+    let role = |permissions: &[&str]| json!({ "name": "user", "permissions": permissions });
+    ask(&mut root, "roles:set", role(&["admin:topics", "topic:subscribe:news"])).await;
+    let request = agent().get(format!("{}/api/v1/topics/news:a/stream", server.http_url()));
+    let mut stream = request.header("authorization", format!("Bearer {token}")).call().unwrap();
+    ask(&mut root, "roles:set", role(&["admin:topics"])).await;
+    let reader = std::thread::spawn(move || stream.body_mut().read_to_string().unwrap());
+    found("it ends", async || {
+        server.hub().publish(PublishRequest::new("news:a", Payload::json(&1).unwrap())).await.unwrap();
+        reader.is_finished().then_some(())
+    })
+    .await;
+    let events = reader.join().unwrap();
+    assert!(events.contains("PERMISSION_DENIED"), "{events}");
 }

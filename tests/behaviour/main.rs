@@ -50,6 +50,7 @@ mod conformance;
 mod connections;
 mod console;
 mod drain;
+mod drain_waiting;
 mod embedding;
 mod framing;
 mod full_store;

@@ -5,7 +5,7 @@ use helios::client::{Client, Received};
 use helios::dispatch::MethodError;
 use helios::protocol::{Failure, Outgoing, Payload, RequestId};
 use helios::session::{ProxyKind, ProxyMode};
-use helios::testing::TestServer;
+use helios::testing::{MockStarling, TestServer};
 use serde_json::{Value, json};
 
 use crate::wait::until;
@@ -255,4 +255,16 @@ async fn a_drain_waits_for_forwarded_requests() {
     let drained =
         tokio::task::spawn_blocking(move || drained.recv_timeout(crate::wait::PATIENCE)).await.unwrap();
     assert_eq!(drained.unwrap(), helios::app::DrainOutcome::Completely);
+}
+
+#[tokio::test]
+async fn a_drain_does_not_wait_for_a_receiver_that_is_disconnected() {
+    let mut server =
+        TestServer::start_with(|config| config.connections.proxy = ProxyMode::ById, |builder| builder);
+    let (mut caller, mut target) = (server.peer().await, MockStarling::connect(server.ws_url()).await);
+    let id = call(&mut caller, &json!({"starling": target.session()}), "client:work", &json!(1)).await;
+    asked(target.peer()).await;
+    target.cut();
+    let _drained = server.drain();
+    assert_eq!(answer(&mut caller, id).await.0, Err("PROXY_ERROR".to_owned()));
 }

@@ -39,6 +39,7 @@ mod options;
 mod outbox;
 mod pending;
 mod proxy;
+mod proxy_table;
 mod read_time;
 mod recovery;
 mod request_sequencer;

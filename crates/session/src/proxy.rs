@@ -2,19 +2,17 @@
 //! request id, accepted only from the peer that was asked, and awaited at most for
 //! `connections.proxy_timeout`.
 
-use std::collections::HashMap;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 
-use foldhash::fast::RandomState;
 use futures_util::FutureExt;
-use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::sync::oneshot;
 use tracing::debug;
 
 use super::hooks::{ProxyHook, ProxyKind, ProxyRequest};
 use super::manager::Starlings;
+use super::proxy_table::PendingForward;
 use super::responses::{InFlightRequest, too_many_requests};
 use super::session::Session;
 use crate::dispatch::{MethodError, MethodResult, Peer, Reply};
@@ -24,23 +22,6 @@ use protocol::{
     TraceFields, is_about_connection,
 };
 use telemetry::TraceContext;
-
-/// Forwarded requests that wait for a response, by receiver and request id.
-#[derive(Debug, Default)]
-pub(super) struct ProxyTable(Mutex<HashMap<(StarlingId, RequestId), PendingForward, RandomState>>);
-
-impl ProxyTable {
-    /// Whether a request waits for the response of this receiver.
-    pub(super) fn waits_for(&self, receiver: StarlingId) -> bool {
-        self.0.lock().keys().any(|(to, _)| *to == receiver)
-    }
-}
-
-#[derive(Debug)]
-struct PendingForward {
-    caller: Arc<Session>,
-    answer: oneshot::Sender<MethodResult>,
-}
 
 /// Forwards a request to another peer and returns the response to the caller.
 pub(super) fn request(
@@ -124,15 +105,11 @@ impl ForwardedCall<'_> {
         let outcome = |name: &str| shared.connection_metrics.proxied.with_label_values(&[name]).inc();
         let key = (target.id(), self.id);
         let (sender, answer) = oneshot::channel();
-        {
-            let mut table = shared.proxied.0.lock();
-            if table.contains_key(&key) {
-                let text = "The other peer is still working on a request with this id";
-                return Err(MethodError::of(ErrorCode::ProxyError, text));
-            }
-            table.insert(key, PendingForward { caller: Arc::clone(self.caller), answer: sender });
-        }
-        let _entry = Entry { table: &shared.proxied, key };
+        let forward = PendingForward { caller: Arc::clone(self.caller), answer: sender };
+        let Some(_guard) = shared.proxied.insert(key, forward) else {
+            let text = "The other peer is still working on a request with this id";
+            return Err(MethodError::of(ErrorCode::ProxyError, text));
+        };
         let peer = Payload::json(&nested_peer(self.caller.id(), self.peer)).ok();
         let sent = target.send(&Outgoing::Request {
             id: &self.id,
@@ -161,20 +138,9 @@ impl ForwardedCall<'_> {
     }
 }
 
-struct Entry<'a> {
-    table: &'a ProxyTable,
-    key: (StarlingId, RequestId),
-}
-
-impl Drop for Entry<'_> {
-    fn drop(&mut self) {
-        self.table.0.lock().remove(&self.key);
-    }
-}
-
 /// Passes on a response to a forwarded request. `false` if this peer was not asked.
 pub(super) fn response(from: &Session, response: &Response<'_>) -> bool {
-    let forwarded = from.shared.proxied.0.lock().remove(&(from.id(), response.id));
+    let forwarded = from.shared.proxied.remove((from.id(), response.id));
     let Some(forwarded) = forwarded else { return false };
     let answer = match &response.result {
         Ok(data) => Ok(Reply::raw(data.map(Raw::to_owned))),
@@ -188,10 +154,7 @@ pub(super) fn response(from: &Session, response: &Response<'_>) -> bool {
 /// Returns the progress of a forwarded request to its caller. `false` if it belongs to none.
 pub(super) fn forward_progress(from: &Session, notification: &Notification<'_>) -> bool {
     let Some(id) = notification.request_id else { return false };
-    let table = from.shared.proxied.0.lock();
-    let caller = table.get(&(from.id(), id)).map(|forwarded| Arc::clone(&forwarded.caller));
-    drop(table);
-    let Some(caller) = caller else { return false };
+    let Some(caller) = from.shared.proxied.caller_of((from.id(), id)) else { return false };
     let sent = caller.send(&Outgoing::Notification {
         request_id: Some(&id),
         topic: &notification.topic,

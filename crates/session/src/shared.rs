@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use parking_lot::RwLock;
 use serde_json::{Value, json};
+use tokio_util::sync::CancellationToken;
 
 use super::account_sessions::AccountSessions;
 use super::capabilities::Features;
@@ -18,7 +19,7 @@ use super::message_counters::MessageCounters;
 use super::message_pool::MessagePool;
 use super::metrics::SessionMetrics;
 use super::options::ConnectionOptions;
-use super::proxy::ProxyTable;
+use super::proxy_table::ProxyTable;
 use super::recovery::{SessionJournal, SessionStorage, StateProvider};
 use super::resume_timeouts::ResumeTimeouts;
 use super::session::{Session, SessionOptions, publish};
@@ -45,6 +46,8 @@ pub struct ServerState {
     pub(super) proxied: ProxyTable,
     pub(super) message_counters: MessageCounters,
     drain: AtomicU8,
+    /// Cancelled with [`DrainPhase::Refusing`].
+    pub(crate) refusing: CancellationToken,
     nested_requests: AtomicBool,
     drain_window_ms: AtomicU64,
 }
@@ -119,6 +122,7 @@ impl ServerState {
             table: RwLock::default(),
             resume_timeouts: ResumeTimeouts::new(*disconnection_ttl, deps.storage.as_deref()),
             drain: AtomicU8::new(0),
+            refusing: CancellationToken::new(),
             nested_requests: AtomicBool::new(false),
             drain_window_ms: AtomicU64::new(0),
             deps,
@@ -160,6 +164,9 @@ impl ServerState {
     /// Enters a drain phase. The phase never goes back.
     pub fn drain(&self, phase: DrainPhase) {
         self.drain.fetch_max(phase as u8, Ordering::SeqCst);
+        if phase == DrainPhase::Refusing {
+            self.refusing.cancel();
+        }
     }
 
     /// Whether peers that owe an answer may make requests in [`DrainPhase::Refusing`].

@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep};
 use super::answer::RestError;
 use super::request::RestRequest;
 use super::stream::QUIET;
-use crate::api::{self, TopicHistoryParams, TopicStatsParams};
+use crate::api::{self, TopicHistoryParams};
 use crate::gateway::http_connections::ActiveRequest;
 use hub::{
     DeliveryError, Frame, HistoryEntry, Listener, Position, Sender, StartedSubscription, SubscribeRequest,
@@ -200,8 +200,8 @@ impl TopicFollower {
     /// Checks again that the caller may read the topic: the login may have ended.
     async fn check(&mut self) -> Result<(), RestError> {
         self.checked = Instant::now();
-        let params = TopicStatsParams { topic: Some(self.topic.clone()) };
-        self.rest.call_again(api::TOPIC_STATS.with(&params).untyped()).await.map(drop)
+        let params = TopicHistoryParams { topic: self.topic.clone(), since: None, limit: Some(1) };
+        self.rest.call_again(api::TOPIC_HISTORY.with(&params)).await.map(drop)
     }
 }
 

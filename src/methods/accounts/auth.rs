@@ -200,7 +200,7 @@ async fn explain(
 
 /// Waits for the earlier changes of the session's credentials.
 async fn begin_change<'a>(ctx: &Context, deps: &'a AccountDeps) -> Result<CredentialChange<'a>, MethodError> {
-    let change = deps.credentials.wait_for_turn(ctx.starling().id()).await;
+    let change = ctx.unless_draining(deps.credentials.wait_for_turn(ctx.starling().id())).await?;
     check_current(&change).map(|()| change)
 }
 

@@ -89,6 +89,18 @@ async fn rest(ctx: Context, deps: JobDeps, params: JobsRestParams) -> Result<Job
     Ok(JobsRunning { running: left as u64 })
 }
 
+/// How often a call that waits for jobs is checked again.
+const RECHECK: Duration = Duration::from_millis(250);
+
+async fn permission_lost(ctx: &Context) -> MethodError {
+    loop {
+        tokio::time::sleep(RECHECK).await;
+        if let Err(error) = ctx.recheck_permission() {
+            return error;
+        }
+    }
+}
+
 async fn lease(ctx: Context, deps: JobDeps, params: JobsLeaseParams) -> Result<JobLeases, MethodError> {
     let JobsLeaseParams { worker, types, max, wait_ms } = params;
     let by = ctx.principal().name().map(str::to_owned);
@@ -104,6 +116,7 @@ async fn lease(ctx: Context, deps: JobDeps, params: JobsLeaseParams) -> Result<J
         leases = deps.queue.lease(request, wait) => answer(leases)?,
         // The caller has disconnected: leases that it would have got are released.
         _ = ctx.cancelled() => Vec::new(),
+        error = permission_lost(&ctx) => return Err(error),
     };
     let answer = JobLeases { jobs: leases.into_iter().map(JobShape::of_lease).collect() };
     if let ([lease], Transport::Socket) = (&*answer.jobs, ctx.starling().transport())

@@ -49,7 +49,7 @@ impl ExportParams {
 const MESSAGE_BYTES_MAX: usize = 1 << 20;
 
 async fn export(ctx: Context, deps: ResearchDeps, it: ExportParams) -> Result<ResearchExport, MethodError> {
-    let file = deps.research.exports.export(&actor_of(&ctx), it.request()?).await;
+    let file = ctx.unless_draining(deps.research.exports.export(&actor_of(&ctx), it.request()?)).await?;
     let file = file.map_err(|error| errors::research(&error))?;
     if ctx.starling().transport() == Transport::Socket && file.bytes.len() > MESSAGE_BYTES_MAX {
         let text = format!("The file has {} bytes: request it by research:startExport", file.bytes.len());

@@ -71,7 +71,7 @@ async fn get(ctx: Context, deps: ResearchDeps, it: OneHypothesis) -> Result<Hypo
 }
 
 async fn opinion(ctx: Context, deps: ResearchDeps, it: OneHypothesis) -> Result<Opinion, MethodError> {
-    let answered = deps.research.hypotheses.opinion(&actor_of(&ctx), it.id).await;
+    let answered = ctx.unless_draining(deps.research.hypotheses.opinion(&actor_of(&ctx), it.id)).await?;
     answered.map_err(|error| errors::research(&error))
 }
 

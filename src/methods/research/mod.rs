@@ -41,7 +41,7 @@ impl ResearchDeps {
         ctx: &Context,
         read: impl FnOnce(&Research) -> Result<T, ResearchError> + Send + 'static,
     ) -> Result<T, MethodError> {
-        let read = self.research.run_blocking(&actor_of(ctx), read).await;
+        let read = ctx.unless_draining(self.research.run_blocking(&actor_of(ctx), read)).await?;
         read.flatten().map_err(|error| super::errors::research(&error))
     }
 }

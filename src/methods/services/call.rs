@@ -39,7 +39,7 @@ pub(super) async fn run(
     }
     let (mut tried, mut may_have_run) = (Vec::new(), false);
     while tried.len() < ATTEMPTS_MAX {
-        let slot = match free_slot(&service, &method, &ctx, &tried).await {
+        let slot = match ctx.unless_draining(free_slot(&service, &method, &ctx, &tried)).await.flatten() {
             Ok(slot) => slot,
             Err(_) if may_have_run => break,
             Err(error) => return Err(error),
@@ -113,6 +113,9 @@ async fn free_slot(
         let mut changed = pin!(service.changed.notified());
         // From here on, no change is missed.
         changed.as_mut().enable();
+        if waiting.is_some() || !tried.is_empty() {
+            ctx.recheck_permission()?;
+        }
         match service.take(tried) {
             Ok(_) if !service.has_rules_of(admitted_as) => {
                 return Err(busy().with_message(format!("{} has changed; call it again", ctx.method())));
@@ -131,7 +134,11 @@ async fn free_slot(
             waiting = Some(service.wait(WAITING_MAX).ok_or_else(busy)?);
         }
         // A provider that is connected again tells nobody.
-        let _ = timeout(ctx.remaining().min(LOOK), changed).await;
+        tokio::select! {
+            biased;
+            _ = ctx.cancelled() => return Err(busy()),
+            _ = timeout(ctx.remaining().min(LOOK), changed) => {}
+        }
     }
 }
 

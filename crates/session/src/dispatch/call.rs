@@ -3,7 +3,6 @@
 
 use std::future::Future;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::Arc;
 use std::task::{Context as TaskContext, Poll, Waker};
 use std::time::Instant;
 
@@ -180,7 +179,7 @@ impl Call {
         payload: Option<Raw<'_>>,
         answer: impl FnOnce(MethodResult, &Context) + 'static,
     ) {
-        match self.recheck_permission() {
+        match self.context.recheck_permission() {
             Ok(()) => self.run(payload, answer),
             Err(error) => answer(self.finish(Err(error)), &self.context),
         }
@@ -194,24 +193,6 @@ impl Call {
     fn labels(&self) -> RequestLabels {
         let (id, user) = (self.context.request_id().as_ascii(), self.context.first_principal().user());
         RequestLabels { id, user, trace: self.span.context() }
-    }
-
-    /// Checks permissions again: the call may have waited for its request log entry, and the caller
-    /// may have logged out or lost a permission since.
-    fn recheck_permission(&self) -> Result<(), MethodError> {
-        let (then, now) = (self.context.first_principal(), self.context.starling().principal());
-        if Arc::ptr_eq(then, &now) {
-            return Ok(());
-        }
-        if !then.is_same(&now) {
-            return Err(match now.name() {
-                Some(_) => {
-                    MethodError::of(ErrorCode::PermissionDenied, "The session belongs to another user now")
-                }
-                None => MethodError::of(ErrorCode::Unauthenticated, "The session has logged out"),
-            });
-        }
-        self.context.method_entry().admits(&now)
     }
 
     /// Waits for the handler; `None` at the deadline. Cancels the context when nobody waits for the

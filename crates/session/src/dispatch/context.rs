@@ -18,6 +18,9 @@ use super::starling::Starling;
 use identity::Principal;
 use protocol::{ErrorCode, Outgoing, Payload, Raw, RequestId, is_topic_name};
 
+/// See [`Context::unless_draining`].
+const DRAIN_PATIENCE: Duration = Duration::from_secs(1);
+
 /// The context of one request. Clones refer to the same request.
 #[derive(Clone, Debug)]
 pub struct Context(Arc<Scope>);
@@ -100,6 +103,44 @@ impl Context {
     /// With `REQUEST_TIMEOUT` if the deadline has passed.
     pub fn check_deadline(&self) -> Result<(), MethodError> {
         if self.remaining().is_zero() { Err(ErrorCode::RequestTimeout.into()) } else { Ok(()) }
+    }
+
+    /// Checks the permission of the method again, for a handler that has waited.
+    ///
+    /// # Errors
+    /// If the caller has logged out or lost the permission since the call began.
+    pub fn recheck_permission(&self) -> Result<(), MethodError> {
+        let (then, now) = (self.first_principal(), self.starling().principal());
+        if Arc::ptr_eq(then, &now) {
+            return Ok(());
+        }
+        if then.name().is_some() && !then.is_same(&now) {
+            return Err(match now.name() {
+                Some(_) => {
+                    MethodError::of(ErrorCode::PermissionDenied, "The session belongs to another user now")
+                }
+                None => MethodError::of(ErrorCode::Unauthenticated, "The session has logged out"),
+            });
+        }
+        self.method_entry().admits(&now)
+    }
+
+    /// Waits for work that may take long and has no effect. A server that stops waits for running
+    /// calls and refuses all others meanwhile, so it gives such work only one more second.
+    ///
+    /// # Errors
+    /// With `METHOD_BUSY` if the work was dropped.
+    pub async fn unless_draining<T>(&self, work: impl Future<Output = T>) -> Result<T, MethodError> {
+        let is_late = async {
+            self.starling().server().refusing.cancelled().await;
+            tokio::time::sleep(DRAIN_PATIENCE).await;
+        };
+        tokio::select! {
+            biased;
+            done = work => Ok(done),
+            // Clients would repeat SERVER_DRAINING under the same id, whose answer may be stored.
+            () = is_late => Err(MethodError::of(ErrorCode::MethodBusy, "The server stops: call it again")),
+        }
     }
 
     /// Waits until the answer is no longer wanted.

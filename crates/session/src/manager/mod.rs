@@ -6,6 +6,7 @@ mod messages;
 mod slots;
 mod table;
 
+use std::collections::HashSet;
 use std::net::IpAddr;
 use std::sync::Arc;
 
@@ -198,6 +199,14 @@ impl Starlings {
         for session in self.sessions() {
             session.announce_drain(shared, &mut random);
         }
+    }
+
+    /// Fails the calls that wait for a disconnected peer: a server that stops lets none resume.
+    pub fn fail_calls_to_disconnected(&self) {
+        let away = self.sessions().into_iter().filter(|session| session.is_disconnected());
+        let away: HashSet<StarlingId> =
+            away.inspect(|session| session.pending.clear()).map(|session| session.id()).collect();
+        self.shared.proxied.fail(|receiver| away.contains(&receiver));
     }
 
     /// Closes all connections after their queued messages are written.

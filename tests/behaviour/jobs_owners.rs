@@ -267,3 +267,21 @@ async fn jobs_of_very_many_types_are_reported_in_short() {
         );
     }
 }
+
+#[tokio::test]
+async fn a_job_and_a_webhook_may_do_no_more_than_the_api_key_that_has_made_them() {
+    let server = server_with(|config| {
+        (config.jobs.everyone, config.research.everyone) = (false, false);
+        config.topics.namespaces.insert("news".into(), durable("users"));
+    });
+    let mut root = peer_of(&server, &admin(&server).await).await;
+    let scopes = json!({ "name": "narrow", "scopes": ["job:create", "kv:set", "research:write"] });
+    let mut key = peer_of(&server, &text(&ask(&mut root, "auth:createKey", scopes).await["key"])).await;
+    let id = enqueue(&mut key, "topic.publish", json!({})).await;
+    let lease = ask(&mut root, "jobs:lease", json!({ "worker": "w" })).await["jobs"][0].take();
+    let publish = json!({ "op": "publish", "topic": "news:today", "data": 1 });
+    let ack = json!({ "id": id, "leaseToken": lease["leaseToken"], "effects": [publish] });
+    assert_eq!(refused(&mut root, "jobs:ack", ack).await.1["permission"], "topic:publish:news");
+    let webhook = json!({ "url": "https://example.com" });
+    assert_eq!(refused(&mut key, "research:createWebhook", webhook).await.1["permission"], "research:read");
+}

@@ -108,6 +108,10 @@ pub struct JobOwner {
     /// The permissions of the owner when it enqueued the job.
     #[serde(default)]
     pub grants: Vec<String>,
+    /// The scopes of its API key, if it has used one. They also limit rules that ask for no
+    /// permission.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub scopes: Option<Vec<String>>,
 }
 
 /// The lease of a job, as it is stored.

@@ -1,7 +1,7 @@
 //! Errors of the research workspace.
 
 use accounts::StoreFailure;
-use jobs::QueueError;
+use jobs::{JobFailure, QueueError};
 use store::StoreError;
 use tokio::task::JoinError;
 
@@ -76,5 +76,14 @@ impl From<UnknownDomain> for ResearchError {
 impl From<FormatError> for ResearchError {
     fn from(error: FormatError) -> Self {
         Self::invalid("text", error)
+    }
+}
+
+/// The record of a job, or `None` if it was deleted. One that cannot be read fails the attempt: the
+/// next server may have its key.
+pub(crate) fn existing<T>(read: Result<T, ResearchError>) -> Result<Option<T>, JobFailure> {
+    match read {
+        Err(error @ ResearchError::Damaged(..)) => Err(JobFailure::retry(error.to_string())),
+        read => Ok(read.ok()),
     }
 }

@@ -14,18 +14,20 @@ use session::dispatch::Context;
 
 /// The owner of the jobs that a caller enqueues.
 pub(super) fn owner_of(principal: &Principal) -> JobOwner {
-    JobOwner { subject: principal.subject(), grants: principal.grants() }
+    let scopes = principal.account().and_then(|account| account.scopes.as_deref()).map(<[_]>::to_vec);
+    JobOwner { subject: principal.subject(), grants: principal.grants(), scopes }
 }
 
 /// The caller that enqueued a job, with its permissions at that time. `None` is the server itself.
 pub(super) fn principal_of(job: &Job) -> Option<Principal> {
-    let JobOwner { subject, grants } = job.owner.as_ref()?;
+    let JobOwner { subject, grants, scopes } = job.owner.as_ref()?;
     let user = subject.as_deref().and_then(|subject| subject.parse::<UserId>().ok());
     Some(match (&job.created_by, user) {
         // Jobs that the effects enqueue belong to the same account.
         (Some(name), Some(user)) => {
             let proof = Proof::Key { id: Uuid::nil(), expires_at: 0 };
-            let account = Account { user, roles: Arc::default(), scopes: None, proof };
+            let scopes = scopes.as_deref().map(Arc::from);
+            let account = Account { user, roles: Arc::default(), scopes, proof };
             Principal::of_account(name, grants.clone().into(), account)
         }
         (Some(name), None) => Principal::named(name.as_str(), grants.iter().cloned()),

@@ -1,7 +1,7 @@
 //! Webhooks: applications that are called for events.
 
 use super::super::errors;
-use super::{Methods, ResearchDeps, WRITE, actor_of, page, reads, writes};
+use super::{Methods, READ, ResearchDeps, WRITE, actor_of, page, reads, writes};
 use crate::api::{
     self, DONE, Done, EmptyParams, ResearchCreateWebhookParams, ResearchDeleteWebhookParams,
     ResearchDeliveries, ResearchDeliveriesParams, ResearchRedeliverParams, ResearchRedelivery,
@@ -27,11 +27,20 @@ pub(super) fn add(to: &mut Methods<'_>) {
     );
 }
 
+/// The calls of a webhook say what only readers may know.
+fn check_reader(ctx: &Context, deps: &ResearchDeps) -> Result<(), MethodError> {
+    match deps.everyone || ctx.principal().has_permission(READ) {
+        true => Ok(()),
+        false => Err(MethodError::permission(READ)),
+    }
+}
+
 async fn create(
     ctx: Context,
     deps: ResearchDeps,
     it: ResearchCreateWebhookParams,
 ) -> Result<Webhook, MethodError> {
+    check_reader(&ctx, &deps)?;
     let created = deps.research.webhooks.create(&actor_of(&ctx), it.url, it.events).await;
     created.map_err(|error| errors::research(&error))
 }
@@ -49,6 +58,7 @@ async fn update(
     deps: ResearchDeps,
     it: ResearchUpdateWebhookParams,
 ) -> Result<Webhook, MethodError> {
+    check_reader(&ctx, &deps)?;
     let changed = deps.research.webhooks.update(&actor_of(&ctx), it.id, (it.enabled, it.new_secret)).await;
     changed.map_err(|error| errors::research(&error))
 }
@@ -67,6 +77,7 @@ async fn redeliver(
     deps: ResearchDeps,
     it: ResearchRedeliverParams,
 ) -> Result<ResearchRedelivery, MethodError> {
+    check_reader(&ctx, &deps)?;
     let sent = deps.research.webhooks.redeliver(&actor_of(&ctx), it.id, it.delivery).await;
     Ok(ResearchRedelivery { delivery: sent.map_err(|error| errors::research(&error))?.to_string() })
 }
@@ -76,6 +87,7 @@ async fn deliveries(
     deps: ResearchDeps,
     it: ResearchDeliveriesParams,
 ) -> Result<ResearchDeliveries, MethodError> {
+    check_reader(&ctx, &deps)?;
     let found = deps.research.webhooks.deliveries(&actor_of(&ctx), it.id, page(it.offset, it.limit));
     let (deliveries, total) = found.map_err(|error| errors::research(&error))?;
     Ok(ResearchDeliveries { deliveries, total })

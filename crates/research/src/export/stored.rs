@@ -11,7 +11,7 @@ use serde_json::value::to_raw_value;
 use super::{ExportFormat, ExportRequest, Exports};
 use crate::actor::Actor;
 use crate::blocking_pool::BlockingPool;
-use crate::error::ResearchError;
+use crate::error::{ResearchError, existing};
 use crate::id::{Record, RecordId, Time};
 use crate::records::{self, RecordStore};
 use jobs::{JobContext, JobFailure, JobOwner, JobQueue, JobReply, NewJob};
@@ -161,7 +161,7 @@ impl StoredExports {
         let payload = to_raw_value(&Payload { export: id });
         let payload = payload.map_err(|error| ResearchError::invalid("request", error))?;
         let kind = EXPORT_JOB.parse().map_err(|error| ResearchError::invalid("type", error))?;
-        let owner = JobOwner { subject: actor.subject.clone(), grants: actor.grants.clone() };
+        let owner = JobOwner { subject: actor.subject.clone(), grants: actor.grants.clone(), scopes: None };
         let job = NewJob {
             fairness_key: actor.fairness_key(),
             created_by: actor.name.clone(),
@@ -187,7 +187,7 @@ impl StoredExports {
     /// If the server stops, or the store fails; the queue tries again.
     pub async fn work(&self, context: JobContext) -> Result<JobReply, JobFailure> {
         let asked = context.payload::<Payload>().ok().map(|payload| payload.export);
-        let order = asked.and_then(|id| self.order(id).ok());
+        let order = asked.map(|id| existing(self.order(id))).transpose()?.flatten();
         let Some(mut order) = order.filter(|order| order.file.status == ExportStatus::Pending) else {
             return Err(JobFailure::permanent(format!(
                 "jobs of the type {EXPORT_JOB} come from research:startExport"

@@ -149,7 +149,7 @@ impl Runs {
         let payload = to_raw_value(&work::RunPayload { request: id });
         let payload = payload.map_err(|error| ResearchError::invalid("request", error))?;
         let kind = RUN_JOB.parse().map_err(|error| ResearchError::invalid("type", error))?;
-        let owner = JobOwner { subject: actor.subject.clone(), grants: actor.grants.clone() };
+        let owner = JobOwner { subject: actor.subject.clone(), grants: actor.grants.clone(), scopes: None };
         let (dedup, guard) = once.unzip();
         // Jobs are compared with those of the same name: a benchmark is the same whoever asks for
         // it.

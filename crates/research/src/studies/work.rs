@@ -8,7 +8,7 @@ use super::study::{SIGNIFICANT, lesson, report, sign_test};
 use super::{Studies, Study, StudyHypothesis, StudyResult, StudyStatus};
 use crate::actor::Actor;
 use crate::domains::Domain;
-use crate::error::ResearchError;
+use crate::error::{ResearchError, existing};
 use crate::examination::Strategy;
 use crate::hypotheses::{
     ExaminationOptions, Experiment, Hypothesis, HypothesisProposal, NewFailure, NewHypothesis, generate,
@@ -43,7 +43,7 @@ impl Studies {
             )));
         }
         let StudyWork { study: id, strategies } = context.payload()?;
-        let study = self.get(id).ok().filter(|study| !study.has_ended());
+        let study = existing(self.get(id))?.filter(|study| !study.has_ended());
         let Some(mut study) = study else { return Ok(JobReply::default()) };
         let is_last = context.job().attempts >= context.job().max_attempts;
         let worked = tokio::select! {

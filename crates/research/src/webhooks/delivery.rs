@@ -13,7 +13,7 @@ use ureq::unversioned::transport::DefaultConnector;
 
 use super::address::CheckedResolver;
 use super::{ATTEMPTS, Webhook, Webhooks};
-use crate::error::ResearchError;
+use crate::error::{ResearchError, existing};
 use crate::id::{Record, RecordId, Time};
 use crate::records;
 use jobs::{JobContext, JobFailure, JobReply};
@@ -136,8 +136,8 @@ impl Webhooks {
         let WebhookCall { webhook: id, delivery, requested } = context.payload()?;
         let view = self.records.view();
         // It may have been deleted or disabled meanwhile.
-        let webhook = self.records.get::<Webhook>(&view, id).ok().filter(|it| it.enabled || requested);
-        let known = self.delivery(&view, id, delivery).ok().filter(|it| !it.delivered);
+        let webhook = existing(self.records.get::<Webhook>(&view, id))?.filter(|it| it.enabled || requested);
+        let known = existing(self.delivery(&view, id, delivery))?.filter(|it| !it.delivered);
         let (Some(webhook), Some(delivery)) = (webhook, known) else { return Ok(JobReply::default()) };
         let (now, started) = (self.records.store.now_ms(), Instant::now());
         let allowed = self.options.webhook_networks.iter().filter_map(|it| it.parse().ok()).collect();

@@ -246,7 +246,8 @@ impl Webhooks {
         let payload = payload.map_err(|error| ResearchError::invalid("event", error))?;
         let kind = DELIVERY_JOB.parse().map_err(|error| ResearchError::invalid("type", error))?;
         // It counts among the jobs of the user.
-        let owner = webhook.user_id.clone().map(|user| JobOwner { subject: Some(user), grants: Vec::new() });
+        let owner =
+            webhook.user_id.clone().map(|user| JobOwner { subject: Some(user), ..JobOwner::default() });
         let (max_attempts, backoff) = (Some(ATTEMPTS), Some(BACKOFF));
         let job = NewJob {
             fairness_key: Some(webhook.user_id.clone().unwrap_or_default()),

@@ -69,9 +69,7 @@ export class Account {
    * @returns {Promise<User>}
    */
   async login(username, password) {
-    const response = await this.requestLogin('auth:login', { username, password });
-    await this.refreshSession();
-    const { userId, username: name, roles } = response;
+    const { userId, username: name, roles } = await this.requestLogin('auth:login', { username, password });
     return { userId, username: name, roles };
   }
 
@@ -81,12 +79,10 @@ export class Account {
    * @returns {Promise<User>}
    */
   async use({ accessToken, refreshToken, expiresIn }) {
-    const me = await this.requestLogin('auth:authenticate', { accessToken }, (user) => {
+    return this.requestLogin('auth:authenticate', { accessToken }, (user) => {
       const seconds = expiresIn ?? Math.max(0, ((user.expiresAt ?? Date.now()) - Date.now()) / 1000);
       return { ...user, accessToken, refreshToken: refreshToken ?? null, expiresIn: seconds };
     });
-    await this.refreshSession();
-    return me;
   }
 
   /** Logs out: revokes the tokens and detaches the session from the account. Rejects if the server may not have done so. */
@@ -144,6 +140,7 @@ export class Account {
     if (lastLogout !== this.lastLogout) throw new StarlingError('CONFLICT', 'logged out');
     const response = await this.client.request(method, payload);
     if (lastLogout === this.lastLogout) this.setLogin(toLogin(response));
+    await this.refreshSession();
     return response;
   }
 
@@ -291,14 +288,14 @@ export class Account {
     if (refreshing) return void refreshing.catch(() => {}).then(() => this.authenticate(next));
     // Without a refresh token, even an expired access token is the only option.
     const fresh = !login.refreshToken || login.expiresAt - Date.now() > EXPIRY_MARGIN_MS;
-    const authenticated = fresh ? this.sendAuth('auth:authenticate', { accessToken: login.accessToken }) : Promise.resolve(false);
+    const authenticated = fresh && this.sendAuth('auth:authenticate', { accessToken: login.accessToken });
     const failed = () => {
-      // A temporary failure: retry soon.
-      if (this.login_) this.login_.refreshAt = 0;
+      // A temporary failure: retry soon, unless a logout has followed.
+      if (!this.login_) return;
+      this.login_.refreshAt = 0;
       this.identity = null;
-      return false;
     };
-    authenticated.then((ok) => (ok || !this.login_?.refreshToken ? ok : this.refresh())).catch(failed).then(next);
+    Promise.resolve(authenticated).then((ok) => ok || !this.login_?.refreshToken || this.refresh()).catch(failed).then(next);
   }
 
   /** The access token to send with the resume request. */

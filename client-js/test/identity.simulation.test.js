@@ -95,6 +95,20 @@ test('a logout everywhere that has ended no login fails', () => withLogin('late'
   await assert.rejects(account.logoutAll(), { code: 'UNAUTHENTICATED' });
 }));
 
+test('a subscription ends after a logout that has overtaken the authentication of a new session', () => withLogin('overtaken', true, async (client) => {
+  const room = client.subscribe('room:one', () => {});
+  room.on('error', () => {});
+  await room.ready;
+  const stop = client.events.on('frame', ({ data }) => data.includes('auth:refresh') && queueMicrotask(() => {
+    stop();
+    client.account.logout().catch(() => {});
+    client.connection.drop();
+  }));
+  client.session.forget();
+  client.connection.drop();
+  await until('it is over', () => room.state === 'unsubscribed');
+}));
+
 seeds('changes of credentials that overlap', (seed, _, upTo) => withLogin(`hasty-${seed}`, seed % 2 === 0, async (client) => {
   const { account } = client;
   const { username } = account.user;

@@ -173,6 +173,22 @@ publish = "users"
   }
 });
 
+test('a session is not recovered for another user', async (t) => {
+  const server = await startServer(['serve'], { HELIOS__SOCKET_IO__RECOVERY: '30s', HELIOS_ADMIN_USER: 'root', HELIOS_ADMIN_PASSWORD: 'root password' });
+  t.after(() => server.stop());
+  const post = (path, body) => fetch(`${server.http}/api/v1/${path}`, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) }).then((it) => it.json());
+  const credentials = { username: 'ann', password: 'correct horse' };
+  await post('auth/register', credentials);
+  const [root, ann] = [await post('auth/login', { username: 'root', password: 'root password' }), await post('auth/login', credentials)];
+  const socket = await connect(t, server, { auth: { token: root.token }, transports: ['websocket'] });
+  // A client can be recovered once it has had an event.
+  await once(socket.emit('auth:login'), 'exception');
+  socket.auth = { token: ann.token };
+  socket.io.engine.transport.ws.terminate();
+  await once(socket, 'connect');
+  assert.equal((await socket.emitWithAck('auth:me')).username, 'ann');
+});
+
 const options = { skip: !chromiumPath && !process.env.CI && 'no Chromium found: set CHROMIUM to its path' };
 
 test('a page uses the client of Socket.IO and EventSource, also after a restart', options, async (t) => {

@@ -22,7 +22,7 @@ pub(crate) async fn closed(peer: &mut Client) -> u16 {
     }
 }
 
-async fn reported(peer: &mut Client, wanted: &str) -> Value {
+pub(crate) async fn reported(peer: &mut Client, wanted: &str) -> Value {
     let fits =
         |received: &Received| matches!(received, Received::Notification { topic, .. } if topic == wanted);
     match peer.expect(fits).await.unwrap() {
@@ -89,7 +89,7 @@ async fn a_session_does_not_change_hands() {
 }
 
 /// Tokens expire at a whole second, so this leaves at least two seconds to use one.
-const SHORT_LIFETIME: DurationOption = DurationOption::secs(3);
+pub(crate) const SHORT_LIFETIME: DurationOption = DurationOption::secs(3);
 
 #[tokio::test]
 async fn a_token_that_ends_is_reported_and_refreshed_without_a_reconnect() {

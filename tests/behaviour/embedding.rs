@@ -99,7 +99,7 @@ async fn a_listener_can_be_added_and_removed_while_the_server_runs() {
 }
 
 /// The shopping cart of a session, which greets its owner when it returns.
-fn cart() -> StateProvider {
+pub(crate) fn cart() -> StateProvider {
     let save = async |starling: Starling| Ok(json!(starling.get::<u64>("cart")));
     let restore = async |starling: Starling, cart: Value| {
         starling.set("cart", &cart).map_err(|error| MethodError::new("CART", error.to_string()))?;

@@ -11,6 +11,7 @@ mod accounts;
 mod accounts_edges;
 mod accounts_races;
 mod accounts_sockets;
+mod accounts_state_tokens;
 mod api;
 mod atlas_bombs;
 mod atlas_doors;

@@ -17,6 +17,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::accounts::{PASSWORD, logged_in, text};
+use crate::embedding::cart;
 use crate::jobs::{ask, enqueue, refused};
 use crate::rest::{call, with};
 use crate::wait::{PATIENCE, found, until};
@@ -153,6 +154,54 @@ async fn send_call(client: &mut MockStarling, id: &RequestId, method: &str) {
 
 fn is_request(message: &Received) -> bool {
     matches!(message, Received::Request { .. })
+}
+
+/// A server that stops lets no provider in, and a cluster answers nobody until it has stopped.
+#[tokio::test]
+async fn a_call_that_waits_for_its_provider_to_return_does_not_hold_up_a_stop() {
+    let machine = Machine::start(|config| config.services.everyone = true);
+    let mut provider = MockStarling::connect(machine.server.ws_url()).await;
+    provide(&mut provider, "pay:back").await;
+    until("it is stored", || machine.stored("session:service:pay:back").is_object()).await;
+    let mut machine = machine.crash(0);
+    let mut caller = machine.server.peer().await;
+    let waiting = caller.send_request("pay:back", Some(&json!(1))).await.unwrap();
+    ask(&mut caller, "system:ping", json!({})).await;
+    let _drained = machine.server.drain();
+    let refusal = caller.answer(&waiting).await.unwrap_err().to_string();
+    assert!(refusal.contains("METHOD_BUSY"), "{refusal}");
+}
+
+#[tokio::test]
+async fn the_stored_signing_key_expires_once_the_configuration_has_one() {
+    let mut machine = Machine::start(|_| {});
+    let ends = |machine: &Machine| {
+        let keys = machine.stored("auth:token-keys")["keys"].take();
+        Vec::from_iter(keys.as_array().unwrap().iter().map(|key| key.get("endsAt").is_some()))
+    };
+    assert_eq!(ends(&machine), [false]);
+    machine.configure = |config| config.tokens.key = "a secret that all servers have been given".into();
+    machine = machine.crash(0);
+    assert_eq!(ends(&machine), [true]);
+    machine.configure = |_| {};
+    assert_eq!(ends(&machine.crash(0)), [false, true], "a server without it makes a new one");
+}
+
+#[tokio::test]
+async fn the_states_in_a_token_do_not_return_after_its_owner_has_logged_out() {
+    let machine = Machine::start(|_| {});
+    let token = text(&logged_in(&machine.server, "ann").await["accessToken"]);
+    let mut ann = MockStarling::connect(machine.server.ws_url()).await;
+    ann.request("auth:authenticate", json!({ "accessToken": token })).await.unwrap();
+    ann.request("starling:set", json!({ "name": "cart", "value": 3 })).await.unwrap();
+    let has_cart = |machine: &Machine| machine.server.starlings().filter(|_| true)[0].register_state(cart());
+    has_cart(&machine).unwrap();
+    ann.refresh().await;
+    ann.request("auth:logout", json!({})).await.unwrap();
+    let machine = machine.crash(0);
+    has_cart(&machine).unwrap();
+    assert!(machine.resume(&mut ann).await);
+    assert_eq!(ann.request("starling:get", json!({ "name": "cart" })).await.unwrap()["value"], Value::Null);
 }
 
 #[tokio::test]

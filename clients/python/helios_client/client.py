@@ -292,7 +292,7 @@ class Starling:
         trace = {"traceparent": traceparent, "tracestate": tracestate}
         trace = {name: text for name, text in trace.items() if text is not None}
         answer = await self.call(method, payload, timeout, idempotent, on_progress, trace=trace)
-        if method in ("auth:login", "auth:authenticate", "auth:logout", "auth:logoutAll"):
+        if method in ("auth:login", "auth:authenticate", "auth:changePassword", "auth:logout", "auth:logoutAll"):
             await self._replace_token()
         return answer
 

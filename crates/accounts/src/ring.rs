@@ -60,7 +60,26 @@ impl KeyRing {
         } else {
             ring.rotate_if_due().await;
         }
+        if !ring.shared.is_empty()
+            && let Err(error) = ring.retire_stored().await
+        {
+            tracing::warn!(%error, "the stored signing key stays valid beside tokens.key until the next start");
+        }
         Ok(ring)
+    }
+
+    /// Lets the stored signing key expire. Behind `tokens.key`, no rotation would ever end it.
+    async fn retire_stored(&self) -> Result<(), KeyRingError> {
+        let (mut keys, version) = read(&self.store.view())?;
+        if keys.signing().is_some_and(|key| key.ends_at.is_none()) {
+            keys.retire(self.clock.now_ms(), self.grace_ms());
+            let outcome = self.store.commit(replacing(&keys, version)?).await?;
+            if !matches!(outcome, CommitOutcome::Done { .. }) {
+                return Err(KeyRingError::Refused("the store has not taken the change".into()));
+            }
+            self.reload();
+        }
+        Ok(())
     }
 
     /// Issues an access token.
@@ -155,10 +174,8 @@ impl KeyRing {
 
     fn is_due(&self) -> bool {
         let (keys, age) = (self.keys.load(), self.options.key_rotation.as_ms());
-        self.shared.is_empty()
-            && keys
-                .signing()
-                .is_none_or(|key| age > 0 && self.clock.now_ms() >= key.created_at.saturating_add(age))
+        let is_old = |key: &TokenKey| age > 0 && self.clock.now_ms() >= key.created_at.saturating_add(age);
+        self.shared.is_empty() && keys.signing().is_none_or(|key| key.ends_at.is_some() || is_old(key))
     }
 }
 

@@ -69,7 +69,7 @@ pub struct Resume {
     /// The number of the last message that was handled. Without it, the server replays everything
     /// that it has stored.
     pub position: Option<u64>,
-    /// Distinguishes this client from others with the same token.
+    /// Distinguishes this client from others with the same token. It must be random and secret.
     pub instance: Option<String>,
     /// The number of this client's connection attempt: a delayed attempt does not replace a later
     /// one.

@@ -36,6 +36,12 @@ pub trait Authenticator: Send + Sync + Debug {
     /// If its credential is no longer valid.
     fn revalidate(&self, principal: &Principal) -> Result<Principal, AccountError>;
 
+    /// The same, however long ago its credential has expired.
+    ///
+    /// # Errors
+    /// If its credential was revoked.
+    fn revalidate_expired(&self, principal: &Principal) -> Result<Principal, AccountError>;
+
     /// How long a connection stays open after its access token has expired, in milliseconds.
     fn grace_ms(&self) -> u64;
 

@@ -133,11 +133,16 @@ impl TokenKeySet {
     /// Makes `key` the signing key. The previous one expires after `grace_ms`, when all tokens that
     /// it has signed have expired. Expired keys are removed.
     pub fn rotate(&mut self, key: TokenKey, now_ms: u64, grace_ms: u64) {
+        self.retire(now_ms, grace_ms);
+        self.keys.insert(0, key);
+    }
+
+    /// Lets all keys expire after `grace_ms`, and removes those that have.
+    pub fn retire(&mut self, now_ms: u64, grace_ms: u64) {
         self.keys.retain(|old| old.ends_at.is_none_or(|end| now_ms < end));
         for old in &mut self.keys {
             old.ends_at.get_or_insert(now_ms + grace_ms);
         }
-        self.keys.insert(0, key);
     }
 
     /// Describes the keys without their secrets.

@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use serde_json::{Value, json};
@@ -127,7 +128,7 @@ impl NamespaceClient {
                     }
                     None => break,
                 },
-                Some(back) = self.returns.receive() => match self.accept(back) {
+                Some(back) = self.returns.receive() => match self.accept(back, &connection) {
                     true => patience = None,
                     false => break,
                 },
@@ -145,7 +146,11 @@ impl NamespaceClient {
         let comes_back = CloseCode::ALL.into_iter().any(|known| known.code() == code && known.reconnect());
         match &self.to.engine {
             Some(engine) if comes_back => engine.end(Some(EnginePacket::Close(String::new()))),
-            _ => self.to.send(Packet::new(PacketKind::Disconnect, &self.namespace, None, None)),
+            Some(engine) => {
+                engine.dismissed.store(true, Ordering::Relaxed);
+                self.to.send(Packet::new(PacketKind::Disconnect, &self.namespace, None, None));
+            }
+            None => {}
         }
     }
 
@@ -187,9 +192,14 @@ impl NamespaceClient {
     }
 
     /// Resumes the connection of a client, and sends the events that it has missed. Returns `false`
-    /// if too much is gone: then it begins anew.
-    fn accept(&mut self, back: ResumedClient) -> bool {
-        let missed = self.to.missed.after(back.seen).filter(|_| back.namespace == self.namespace);
+    /// if too much is gone, or it shows the login of another user: then it begins anew.
+    fn accept(&mut self, back: ResumedClient, connection: &VirtualConnection) -> bool {
+        let session = connection.session_id().and_then(|id| self.io.shared().session(id));
+        let owner = session.map(|session| session.starling().principal());
+        let is_owner =
+            back.claimant.as_ref().zip(owner).is_none_or(|(claimant, owner)| owner.is_same(claimant));
+        let is_same = is_owner && back.namespace == self.namespace;
+        let missed = self.to.missed.after(back.seen).filter(|_| is_same);
         let Some(missed) = missed else {
             drop(back.accepted.send(Err(back.events)));
             return false;

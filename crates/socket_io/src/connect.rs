@@ -1,6 +1,7 @@
 //! Connects a client to a namespace: a new session, or the one that it has lost its connection to.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use serde_json::{Value, json};
@@ -11,7 +12,7 @@ use super::engine::Engine;
 use super::engine_packet::EnginePacket;
 use super::packet::{Packet, PacketKind, WaitingPacket};
 use base::network;
-use identity::{Principal, is_access_token};
+use identity::{AccountError, Principal, is_access_token};
 use protocol::Dialect;
 use session::{ConnectionSession, Mailbox, Unread, VirtualConnection};
 
@@ -35,6 +36,8 @@ pub(super) struct ResumedClient {
     pub(super) events: ClientEvents,
     /// The last event that it has seen.
     pub(super) seen: u64,
+    /// Who it is, if it shows valid credentials.
+    pub(super) claimant: Option<Principal>,
     /// Gets the events back if it cannot go on.
     pub(super) accepted: oneshot::Sender<Result<(), ClientEvents>>,
 }
@@ -49,6 +52,11 @@ pub(super) async fn connect(
     auth: Option<Value>,
     events: ClientEvents,
 ) {
+    let hooks = &engine.io.shared().hooks;
+    if (hooks.identify.is_some() || hooks.connect.is_some()) && engine.dismissed.load(Ordering::Relaxed) {
+        // The client reconnects, so that the hook decides again who it is.
+        return engine.end(Some(EnginePacket::Close(String::new())));
+    }
     let auth = auth.unwrap_or_else(|| json!({}));
     let own = Arc::clone(&events);
     let refuse = |error: Value| {
@@ -73,10 +81,11 @@ async fn resume(
 ) -> Option<ClientEvents> {
     let Some(client) = auth["pid"].as_str().and_then(|id| engine.io.client(id)) else { return Some(events) };
     let seen = auth["offset"].as_str().and_then(|offset| offset.parse().ok()).unwrap_or(0);
+    let claimant = authenticate(engine, auth).ok().filter(|principal| principal.name().is_some());
     let (accepted, answer) = oneshot::channel();
     let own = Arc::clone(&events);
     let (engine, namespace) = (Arc::clone(engine), namespace.to_owned());
-    match client.send(ResumedClient { engine, namespace, events, seen, accepted }) {
+    match client.send(ResumedClient { engine, namespace, events, seen, claimant, accepted }) {
         // It has ended in this moment.
         Err(back) => Some(back.events),
         // It may end before it has read this.
@@ -84,11 +93,9 @@ async fn resume(
     }
 }
 
-/// Opens the session of a client. Its login may be in the "auth" of the client.
-async fn open(engine: &Engine, is_first: bool, auth: &Value) -> Result<VirtualConnection, Value> {
-    let refused = |code: &str, text: String| json!({ "message": text, "data": { "code": code } });
-    let (starlings, shared) = (engine.io.starlings(), engine.io.shared());
-    let principal = match (&shared.accounts, auth["token"].as_str()) {
+/// Who a client is: by its "auth" if that has a login, and otherwise by its handshake.
+fn authenticate(engine: &Engine, auth: &Value) -> Result<Principal, AccountError> {
+    match (&engine.io.shared().accounts, auth["token"].as_str()) {
         (Some(accounts), Some(token)) if is_access_token(token) => accounts.authenticate_token(token),
         (Some(accounts), Some(key)) if key.starts_with(API_KEY) => accounts.authenticate_api_key(key),
         // Without a method that decides, nobody else could know what the token means.
@@ -96,8 +103,15 @@ async fn open(engine: &Engine, is_first: bool, auth: &Value) -> Result<VirtualCo
             accounts.authenticate_token(other)
         }
         _ => Ok(engine.principal.clone()),
-    };
-    let principal: Principal = principal.map_err(|error| refused("UNAUTHENTICATED", error.to_string()))?;
+    }
+}
+
+/// Opens the session of a client.
+async fn open(engine: &Engine, is_first: bool, auth: &Value) -> Result<VirtualConnection, Value> {
+    let refused = |code: &str, text: String| json!({ "message": text, "data": { "code": code } });
+    let (starlings, shared) = (engine.io.starlings(), engine.io.shared());
+    let principal =
+        authenticate(engine, auth).map_err(|error| refused("UNAUTHENTICATED", error.to_string()))?;
     let slot = match is_first {
         true => None,
         false => {

@@ -54,6 +54,8 @@ pub struct Engine {
     pub(super) connected: AtomicBool,
     /// The client has said that it leaves, so that nobody waits for it to come back.
     left: AtomicBool,
+    /// The server has ended a session of it, or none was left that an operator could end.
+    pub(super) dismissed: AtomicBool,
     assembler: Mutex<Assembler>,
     /// The WebSocket that is being probed.
     pub(super) probe: Mutex<Option<Arc<Link>>>,
@@ -93,6 +95,7 @@ impl Engine {
             own,
             backlog,
             left: AtomicBool::new(false),
+            dismissed: AtomicBool::new(false),
             assembler: Mutex::default(),
             probe: Mutex::default(),
         });

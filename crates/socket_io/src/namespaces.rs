@@ -88,6 +88,7 @@ impl Engine {
         if namespaces.get(namespace).is_some_and(|now| Arc::ptr_eq(now, events)) {
             namespaces.remove(namespace);
         }
+        self.dismissed.fetch_or(namespaces.is_empty(), Ordering::Relaxed);
         drop(namespaces);
         self.slot_user.lock().take_if(|user| Arc::ptr_eq(user, events));
         if self.has_ended() {

@@ -14,10 +14,11 @@ use session::Link;
 const PROBE_MAX: Duration = Duration::from_secs(10);
 
 impl Engine {
-    /// Lets a WebSocket probe the connection: one at a time, and not for long.
+    /// Lets a WebSocket probe the connection: one at a time, and not for long. Our own clients
+    /// never upgrade.
     pub(super) fn begin_probe(self: &Arc<Self>, link: &Arc<Link>) -> bool {
         let mut probe = self.probe.lock();
-        if !self.is_polling() || probe.is_some() {
+        if !self.is_polling() || self.own.is_some() || probe.is_some() {
             return false;
         }
         *probe = Some(Arc::clone(link));

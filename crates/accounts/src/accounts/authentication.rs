@@ -124,6 +124,10 @@ impl Authenticator for Accounts {
         Self::revalidate(self, principal, self.grace_ms())
     }
 
+    fn revalidate_expired(&self, principal: &Principal) -> Result<Principal, AccountError> {
+        Self::revalidate(self, principal, u64::MAX)
+    }
+
     fn grace_ms(&self) -> u64 {
         self.options().grace.as_ms()
     }

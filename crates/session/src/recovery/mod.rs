@@ -134,7 +134,10 @@ impl Starlings {
         let from_ms = claims.timestamp;
         match self.find_resumable(&claims, claim, dialect, &principal).await {
             Ok(session) => {
-                let (refusal, restarted, exact) = restore_stored(&session, claim.position, &claims).await;
+                // Nothing of a user returns who has logged out.
+                let is_own = claims.principal.is_none() || claims.principal == session.principal().subject();
+                let states = Some(&claims.states).filter(|_| is_own);
+                let (refusal, restarted, exact) = restore_stored(&session, claim.position, states).await;
                 // Histories are loaded before `attach` subscribes again under its locks.
                 shared.hub.preload(&session.subscriptions()).await;
                 let position = claim.position;
@@ -143,7 +146,7 @@ impl Starlings {
                     session,
                     recovery: Some(recovery),
                     positions: ResumePositions { at: claim.topics.clone(), only: claim.only_topics },
-                    claims: claims.claims,
+                    claims: if is_own { claims.claims } else { Map::new() },
                     claimant: principal,
                     attempt: claim.instance.clone().map(|name| (name, claim.attempt)),
                 }
@@ -173,13 +176,7 @@ impl Starlings {
         if session.is_revoked() {
             return Err(ResumeRefusal::Revoked);
         }
-        let owner = session.principal();
-        // A token from before a log-in does not prove who has logged in since: the client that
-        // created the session could have kept a copy. Together with the credentials of the owner it
-        // is accepted. After a log-out there is no owner to prove.
-        let since = claims.principal.is_none() && principal.is_same(&owner);
-        let logged_out = owner.name().is_none() && principal.name().is_none();
-        if owner.subject() != claims.principal && !since && !logged_out {
+        if !proves_owner(&session, claims, claim, principal) {
             return Err(ResumeRefusal::Principal);
         }
         let owner = session.check_owner(principal)?;
@@ -246,18 +243,42 @@ impl Starlings {
     }
 }
 
+/// Whether a token, with what else the peer shows, stands for the present owner of its session.
+fn proves_owner(
+    session: &Session,
+    claims: &StateClaims,
+    claim: &ResumeRequest,
+    claimant: &Principal,
+) -> bool {
+    let owner = session.principal();
+    let is_owner = token::has_credentials_of(claimant, &owner);
+    if owner.subject() != claims.principal {
+        // A token from before a log-in does not prove who has logged in since: the client that
+        // created the session could have kept a copy. Together with the credentials of the owner it
+        // is accepted. After a log-out there is no owner to prove.
+        let since = claims.principal.is_none() && is_owner;
+        return since || (owner.name().is_none() && claimant.name().is_none());
+    }
+    // Nor does a token from before a new password or login, except for the client that has asked
+    // for that, and may have lost the answer.
+    let is_own_client = || claim.instance.as_deref().is_some_and(|name| session.has_client(name));
+    !token::is_of_other_login(claims, &owner) || is_owner || is_own_client()
+}
+
 /// Restores a session of the previous process. Returns what could not be restored, whether the
 /// session is of that process, and whether the message counts of both sides are known.
 async fn restore_stored(
     session: &Arc<Session>,
     position: Option<u64>,
-    claims: &StateClaims,
+    states: Option<&Map<String, Value>>,
 ) -> (Option<ResumeRefusal>, bool, bool) {
     let shared = &session.shared;
     let Some(mut restarted) = session.restore_stored(position) else { return (None, false, false) };
     if restarted.first {
         emit(shared, &session.starling(), &SessionEvent::Loaded);
-        if providers::restore(shared, &session.starling(), &claims.states).await.is_err() {
+        if let Some(states) = states
+            && providers::restore(shared, &session.starling(), states).await.is_err()
+        {
             session.not_restored();
             restarted.restored = false;
         }

@@ -7,7 +7,7 @@ use serde_json::{Map, Value, json};
 use super::{Awaited, providers};
 use crate::dispatch::{MethodError, Peer, TokenRequest};
 use crate::session::Session;
-use identity::{IssuedToken, StateToken, TokenIssueError};
+use identity::{IssuedToken, Principal, Proof, StateClaims, StateToken, TokenIssueError};
 use protocol::ErrorCode;
 
 /// Issues a token for a session and makes it resumable. If the client gives its name, no other
@@ -17,9 +17,14 @@ pub(crate) async fn issue(
     TokenRequest { client, lifetime, claims: more }: TokenRequest,
 ) -> Result<IssuedToken, MethodError> {
     let (shared, starling) = (&session.shared, session.starling());
+    let owner = session.principal();
+    let mut info = json!({ "id": session.id().to_string(), "createdAt": session.created_at() });
+    if let Some(login) = login_of(&owner) {
+        info["login"] = login.into();
+    }
     let mut states = Map::from_iter([
         ("connection".to_owned(), json!({ "connected": true, "lastConnected": null })),
-        ("info".to_owned(), json!({ "id": session.id().to_string(), "createdAt": session.created_at() })),
+        ("info".to_owned(), info),
     ]);
     states.extend(providers::save(shared, &starling).await?);
     let mut claims = match &shared.hooks.token_claims {
@@ -27,7 +32,7 @@ pub(crate) async fn issue(
         None => Map::new(),
     };
     claims.extend(more);
-    let principal = session.principal().subject();
+    let principal = owner.subject();
     let lifetime_s = lifetime.map(|lifetime| lifetime.as_secs().max(1));
     let token = StateToken { starling: session.id(), principal, states, claims, lifetime_s };
     let issued = shared.tokens.issue(&token).map_err(|error| not_issued(&error))?;
@@ -45,6 +50,25 @@ pub(crate) async fn issue(
     }
     shared.session_metrics.tokens.inc();
     Ok(issued)
+}
+
+/// The id of the login or the API key of a principal. A refresh keeps it, a new password does not.
+fn login_of(principal: &Principal) -> Option<String> {
+    let (Proof::Token { sid: id, .. } | Proof::Key { id, .. }) = principal.account()?.proof;
+    Some(id.to_string())
+}
+
+/// Whether `claimant` is `owner` by a login, or by the same API key. Another key may have narrower
+/// scopes, and outlives a new password.
+pub(super) fn has_credentials_of(claimant: &Principal, owner: &Principal) -> bool {
+    let is_key = claimant.account().is_some_and(|account| matches!(account.proof, Proof::Key { .. }));
+    claimant.is_same(owner) && (!is_key || login_of(claimant) == login_of(owner))
+}
+
+/// Whether a token was issued under another login. Those of older versions name none.
+pub(super) fn is_of_other_login(claims: &StateClaims, owner: &Principal) -> bool {
+    let issued_under = claims.states.get("info").and_then(|info| info["login"].as_str());
+    issued_under.zip(login_of(owner)).is_some_and(|(then, now)| then != now)
 }
 
 fn not_issued(error: &TokenIssueError) -> MethodError {

@@ -7,7 +7,7 @@ use serde_json::json;
 use super::Session;
 use crate::dispatch::{Peer, SessionPeer};
 use crate::recovery::ResumeRefusal;
-use identity::Principal;
+use identity::{AccountError, AuthenticationError, Principal, TokenError};
 use protocol::{CloseCode, TOPIC_AUTH_CHANGED, TOPIC_AUTH_EXPIRED};
 
 impl Session {
@@ -74,7 +74,13 @@ impl Session {
         let Some(accounts) = &self.shared.accounts else { return };
         loop {
             let mine = self.principal();
-            let renewed = accounts.revalidate(&mine);
+            let renewed = match accounts.revalidate(&mine) {
+                // The session waits for a client with a new access token, and follows its roles.
+                Err(AccountError::Refused(AuthenticationError::Token(TokenError::Expired))) => {
+                    accounts.revalidate_expired(&mine)
+                }
+                renewed => renewed,
+            };
             // The principal was replaced meanwhile: check the new one.
             if !Arc::ptr_eq(&self.principal.load(), &mine) {
                 continue;

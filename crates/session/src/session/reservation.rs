@@ -63,6 +63,11 @@ impl Session {
         }
     }
 
+    /// Whether the client of this name has the session, or had it last.
+    pub(crate) fn has_client(&self, name: &str) -> bool {
+        self.state.lock().resume.as_ref().is_some_and(|resume| resume.instance.as_deref() == Some(name))
+    }
+
     /// Reserves the session for a client that has shown its token, or returns why it cannot.
     pub(crate) fn reserve(&self, to: ResumingClient<'_>) -> Result<(), ResumeRefusal> {
         let mut state = self.state.lock();
@@ -71,7 +76,7 @@ impl Session {
         if to.token_ms < resume.used {
             return Err(ResumeRefusal::Superseded);
         }
-        let other = to.instance.is_some() && resume.instance.as_deref() != to.instance;
+        let other = resume.instance.as_deref() != to.instance;
         if to.instance.is_some() && !other && to.attempt < resume.attempt {
             return Err(ResumeRefusal::Superseded);
         }
@@ -99,15 +104,16 @@ impl Session {
     /// Whether the current client of the session is alive, checked by a ping.
     pub(crate) async fn is_client_alive(&self) -> bool {
         let limit = self.shared.session_options.takeover_timeout.get();
-        // Without a connection, the session is reserved for a client that is about to connect.
-        let Some(link) = self.link() else { return true };
-        if link.answers_within(limit).await {
+        let link = self.link();
+        if let Some(link) = &link
+            && link.answers_within(limit).await
+        {
             return true;
         }
         // The client may have reconnected meanwhile, or be about to.
         let state = self.state.lock();
         match state.lifecycle.link() {
-            Some(now) => !Arc::ptr_eq(now, &link),
+            Some(now) => link.is_none_or(|link| !Arc::ptr_eq(now, &link)),
             None => state.resume.as_ref().is_some_and(|resume| resume.reserved_at.is_some()),
         }
     }

@@ -36,7 +36,7 @@ pub trait Authenticator: Send + Sync + Debug {
     /// If its credential is no longer valid.
     fn revalidate(&self, principal: &Principal) -> Result<Principal, AccountError>;
 
-    /// The same, however long ago its credential has expired.
+    /// Like [`Authenticator::revalidate`], but accepts a credential that has expired.
     ///
     /// # Errors
     /// If its credential was revoked.

@@ -36,7 +36,7 @@ pub(super) struct ResumedClient {
     pub(super) events: ClientEvents,
     /// The last event that it has seen.
     pub(super) seen: u64,
-    /// Who it is, if it shows valid credentials.
+    /// The principal of the client, if it shows valid credentials.
     pub(super) claimant: Option<Principal>,
     /// Gets the events back if it cannot go on.
     pub(super) accepted: oneshot::Sender<Result<(), ClientEvents>>,

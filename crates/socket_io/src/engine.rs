@@ -54,7 +54,7 @@ pub struct Engine {
     pub(super) connected: AtomicBool,
     /// The client has said that it leaves, so that nobody waits for it to come back.
     left: AtomicBool,
-    /// The server has ended a session of it, or none was left that an operator could end.
+    /// The server has ended a session of this connection, or its last session has ended.
     pub(super) dismissed: AtomicBool,
     assembler: Mutex<Assembler>,
     /// The WebSocket that is being probed.

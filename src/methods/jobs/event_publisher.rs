@@ -16,7 +16,8 @@ fn topic_of(id: JobId) -> String {
     format!("jobs:{id}")
 }
 
-/// A topic for each job would be too many to export them all.
+/// Whether a topic needs its events. Only `jobs:events` is exported without a local subscriber: the
+/// topics of all jobs would exceed `topics_max`.
 fn is_wanted(hub: &hub::Hub, topic: &str) -> bool {
     hub.has_audience(topic) || (topic == EVENTS && hub.is_exported(topic))
 }

@@ -27,7 +27,7 @@ pub(super) fn add(to: &mut Methods<'_>) {
     );
 }
 
-/// The calls of a webhook say what only readers may know.
+/// Requires `research:read`, because the deliveries of a webhook contain private events.
 fn check_reader(ctx: &Context, deps: &ResearchDeps) -> Result<(), MethodError> {
     match deps.everyone || ctx.principal().has_permission(READ) {
         true => Ok(()),

@@ -98,7 +98,7 @@ pub(super) fn prepare_request(parts: &mut Parts, peer: &ClientPeer, upgrade: boo
     }
     let host = headers.get(header::HOST).cloned();
     if peer.trusted {
-        // Beside the one that it has sent, the other header would name the proxy as the client.
+        // A header that the trusted proxy has not sent would name that proxy as the client.
         let has_none = !headers.contains_key(X_FORWARDED_FOR) && !headers.contains_key(FORWARDED);
         for (name, value) in [(X_FORWARDED_FOR, &peer.forwarded_for), (FORWARDED, &peer.forwarded)] {
             if has_none || headers.contains_key(&name) {
@@ -219,8 +219,10 @@ impl Edits {
         }
     }
 
+    /// Edits the headers of a request, and replaces the prefix of its path.
+    ///
     /// # Errors
-    /// If the target becomes too long. As it was, it would lead outside of the new prefix.
+    /// If the target becomes too long. The original target would lead outside of the new prefix.
     pub(super) fn request(&self, parts: &mut Parts) -> Result<(), InvalidUri> {
         self.request.apply(&mut parts.headers);
         let Some((matched, replacement)) = &self.prefix else { return Ok(()) };

@@ -134,7 +134,7 @@ impl Starlings {
         let from_ms = claims.timestamp;
         match self.find_resumable(&claims, claim, dialect, &principal).await {
             Ok(session) => {
-                // Nothing of a user returns who has logged out.
+                // The states and claims in the token of a user who has logged out are dropped.
                 let is_own = claims.principal.is_none() || claims.principal == session.principal().subject();
                 let states = Some(&claims.states).filter(|_| is_own);
                 let (refusal, restarted, exact) = restore_stored(&session, claim.position, states).await;

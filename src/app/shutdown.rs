@@ -41,7 +41,7 @@ pub(super) fn reconnect_window(clients: usize, options: &GatewayOptions) -> Dura
 /// connections with code 1012.
 pub(super) async fn drain(gateway: &GatewayState) -> DrainOutcome {
     let (starlings, started) = (&gateway.starlings, Instant::now());
-    let requests = finish_requests(gateway).await;
+    let requests = finish_requests(gateway, gateway.options.get().drain_timeout.get()).await;
     starlings.close_all(CloseCode::Restart, "the server restarts");
     wait_for_connections(gateway).await;
     let peers = starlings.count();
@@ -53,12 +53,11 @@ pub(super) async fn drain(gateway: &GatewayState) -> DrainOutcome {
     DrainOutcome::Partly { requests, peers }
 }
 
-/// Refuses new connections, announces the shutdown and waits for running requests. Returns how many
-/// still run.
-pub(super) async fn finish_requests(gateway: &GatewayState) -> i64 {
+/// Refuses new connections, announces the shutdown and waits for running requests, up to `limit`.
+/// Returns how many still run.
+pub(super) async fn finish_requests(gateway: &GatewayState, limit: Duration) -> i64 {
     let (shared, starlings) = (&gateway.shared, &gateway.starlings);
-    let (started, limit) = (Instant::now(), gateway.options.get().drain_timeout.get());
-    let running = &shared.connection_metrics.in_flight;
+    let (started, running) = (Instant::now(), &shared.connection_metrics.in_flight);
     info!(peers = starlings.count(), "draining");
     shared.begin_drain(reconnect_window(starlings.count(), &gateway.options.get()));
     starlings.announce_drain(shared);

@@ -116,8 +116,8 @@ impl JobWorkers {
 
     /// Stops taking jobs and waits for running ones. Returns those that do not finish in time to
     /// the queue.
-    pub(super) async fn stop(&mut self) {
+    pub(super) fn stop(&mut self) -> impl Future + use<> {
         self.stop.cancel();
-        join_all(self.tasks.drain(..)).await;
+        join_all(std::mem::take(&mut self.tasks))
     }
 }

@@ -18,21 +18,11 @@ use crate::api::MethodRequest;
 use base::StarlingId;
 use identity::Principal;
 use protocol::{Codec, ErrorCode, Payload, Raw, RequestId};
-use session::ConnectionMetrics;
 use session::DrainPhase;
 use session::dispatch::{
     Call, CallRejected, Extensions, MethodError, MethodResult, Peer, RateLimitStatus, SessionData, Starling,
     Transport,
 };
-
-/// Counts a request as in flight until dropped.
-struct InFlightRequest(Arc<ConnectionMetrics>);
-
-impl Drop for InFlightRequest {
-    fn drop(&mut self) {
-        self.0.in_flight.dec();
-    }
-}
 
 /// How often the permissions of a waiting caller are checked again.
 const PERMISSION_CHECK_INTERVAL: Duration = Duration::from_millis(500);
@@ -203,8 +193,7 @@ impl<'a> MethodCaller<'a> {
         let admitted = admit(&starling, self.id, method);
         let call = admitted.map_err(|CallRejected(error)| error)?;
         // Graceful shutdown waits for requests in flight.
-        shared.connection_metrics.in_flight.inc();
-        let _counted = InFlightRequest(Arc::clone(&shared.connection_metrics));
+        let _counted = shared.connection_metrics.in_flight.track();
         let (answer, answered) = oneshot::channel::<MethodResult>();
         // If the client has disconnected, the result is dropped.
         call.run(payload.as_ref().map(Payload::as_raw), |result, context| {

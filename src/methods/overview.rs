@@ -61,7 +61,7 @@ async fn status(_: Context, deps: OverviewDeps, _: Option<EmptyParams>) -> Resul
         problem,
         connections: count(&sockets.connections),
         disconnected_sessions: count(&metrics.group::<SessionMetrics>().disconnected),
-        in_flight: count(&sockets.in_flight),
+        in_flight: sockets.in_flight.get().max(0) as u64,
         slow_consumers: sockets.slow_consumers.get(),
         waiting_bytes: count(&sockets.outbox_bytes),
         errors: errors_by_code(metrics).map(|(code, errors)| (code, errors as u64)).collect(),

@@ -36,6 +36,7 @@ mod cluster_embedded;
 mod cluster_events;
 mod cluster_faults;
 mod cluster_handover;
+mod cluster_lame_duck;
 mod cluster_lease;
 mod cluster_links;
 mod cluster_members;

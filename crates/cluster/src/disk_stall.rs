@@ -51,6 +51,6 @@ impl RaftNode {
         let voters = Vec::from_iter(self.peers().into_iter().filter(|peer| peer.votes));
         let silence_max = self.options.election_timeout.as_ms();
         let is_up = |peer: &&ClusterPeer| !peer.leads && peer.contact_ms.is_some_and(|ms| ms < silence_max);
-        self.takes_clients() && voters.iter().filter(is_up).count() > voters.len() / 2
+        self.leads() && !self.transfers.is_running() && voters.iter().filter(is_up).count() > voters.len() / 2
     }
 }

@@ -1,7 +1,8 @@
 //! Leadership transfer. The server of the node, if it has one, first hands its clients over.
 
 use std::cmp::Reverse;
-use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use tokio::sync::{Semaphore, mpsc, oneshot};
@@ -15,9 +16,16 @@ pub struct TransferRequest {
     ready: oneshot::Sender<()>,
     /// Closed at the end of the transfer.
     over: oneshot::Receiver<()>,
+    still_serves: Arc<AtomicBool>,
 }
 
 impl TransferRequest {
+    /// Makes the other nodes keep their new clients for the next leader. Until then, they forward
+    /// them to this one.
+    pub fn hold_clients(&self) {
+        self.still_serves.store(false, Ordering::Relaxed);
+    }
+
     /// Lets the transfer go on, and completes when it has succeeded or failed.
     pub async fn proceed(self) {
         // Nobody waits if the node has stopped meanwhile.
@@ -33,11 +41,13 @@ pub(crate) struct Transfers {
     turn: Semaphore,
     /// The way to the server, if the node has one.
     server: OnceLock<mpsc::Sender<TransferRequest>>,
+    /// Whether the server takes new clients although a transfer has begun.
+    still_serves: Arc<AtomicBool>,
 }
 
 impl Default for Transfers {
     fn default() -> Self {
-        Self { turn: Semaphore::new(1), server: OnceLock::new() }
+        Self { turn: Semaphore::new(1), server: OnceLock::new(), still_serves: Arc::default() }
     }
 }
 
@@ -53,12 +63,20 @@ impl Transfers {
     /// is dropped.
     async fn prepare(&self) -> Result<oneshot::Sender<()>, String> {
         let ((ready, prepared), (end, over)) = (oneshot::channel(), oneshot::channel());
+        self.still_serves.store(true, Ordering::Relaxed);
+        let request = TransferRequest { ready, over, still_serves: Arc::clone(&self.still_serves) };
         if let Some(server) = self.server.get()
-            && server.send(TransferRequest { ready, over }).await.is_ok()
+            && server.send(request).await.is_ok()
         {
             prepared.await.map_err(|_| "the leader stops, or has changed meanwhile")?;
         }
+        self.still_serves.store(false, Ordering::Relaxed);
         Ok(end)
+    }
+
+    /// Whether one has begun and not ended.
+    pub(crate) fn is_running(&self) -> bool {
+        self.turn.available_permits() == 0
     }
 }
 
@@ -66,7 +84,7 @@ impl RaftNode {
     /// Whether this node takes clients of others. During a transfer, they wait there for the next
     /// leader.
     pub(crate) fn takes_clients(&self) -> bool {
-        self.leads() && self.transfers.turn.available_permits() > 0
+        self.leads() && (!self.transfers.is_running() || self.transfers.still_serves.load(Ordering::Relaxed))
     }
 
     /// The node that is to lead: the named one if it is eligible, or else the other eligible voter

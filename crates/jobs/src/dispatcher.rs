@@ -13,6 +13,11 @@ use store::View;
 pub(super) const PAUSE: Duration = Duration::from_secs(1);
 
 impl JobQueue {
+    /// Ends the calls of [`JobQueue::lease`] that wait now, as if their time were over.
+    pub fn end_long_polls(&self) {
+        self.0.polls_ended.notify_waiters();
+    }
+
     /// Leases jobs to registered workers until the store is closed.
     pub(super) async fn dispatch(&self) {
         let (mut soon, mut refused) = (None::<Duration>, false);

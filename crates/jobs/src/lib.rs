@@ -102,6 +102,7 @@ struct Inner {
     /// The event listener, if one is registered.
     listener: OnceLock<Listener>,
     draining: CancellationToken,
+    polls_ended: Notify,
 }
 
 /// An event listener: its filter of jobs, and the channel that it reads.
@@ -147,6 +148,7 @@ impl JobQueue {
             due_changed: Notify::new(),
             listener: OnceLock::new(),
             draining: CancellationToken::new(),
+            polls_ended: Notify::new(),
         }))
     }
 

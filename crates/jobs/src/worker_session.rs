@@ -151,6 +151,7 @@ impl JobQueue {
             () = async { while let Some(WorkerMessage::Lease(lease)) = session.messages.recv().await { leases.push(*lease); } } => {}
             () = tokio::time::sleep(wait) => {}
             () = self.0.draining.cancelled() => {}
+            () = self.0.polls_ended.notified() => {}
         }
         // From here on nothing is delivered any more; what was delivered is returned.
         self.0.workers.table.lock().unregister(number);

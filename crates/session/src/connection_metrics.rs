@@ -1,7 +1,10 @@
 //! Metrics of connections, and of the messages and calls that pass through them.
 
+use std::sync::Arc;
+
 use prometheus::{IntCounter, IntCounterVec, IntGauge, Opts, Registry};
 
+use crate::RequestsInFlight;
 use telemetry::register::{counter, counters, gauge, registered};
 use telemetry::{MetricGroup, PerThreadCounter, PerThreadCounterVec};
 
@@ -32,7 +35,7 @@ pub struct ConnectionMetrics {
     /// Slow consumers: clients that were disconnected because their outbox overflowed.
     pub slow_consumers: IntCounter,
     /// Requests accepted and not yet answered.
-    pub in_flight: IntGauge,
+    pub in_flight: Arc<RequestsInFlight>,
     /// Method handlers that panicked.
     pub handler_panics: IntCounter,
     /// Answers that came after the caller had already received one.
@@ -49,6 +52,7 @@ impl MetricGroup for ConnectionMetrics {
     fn register(of: &Registry) -> Self {
         let per_thread = |name, help| registered(of, PerThreadCounter::new(name, help));
         let received = Opts::new("helios_messages_received_total", "Whole messages read");
+        let in_flight = gauge(of, "helios_requests_in_flight", "Requests not yet answered");
         Self {
             violations: counter(of, "helios_protocol_violations_total", "Protocol violations"),
             connections: gauge(of, "helios_connections", "Open sockets"),
@@ -66,7 +70,7 @@ impl MetricGroup for ConnectionMetrics {
             messages_sent: per_thread("helios_messages_sent_total", "Whole messages written"),
             outbox_bytes: gauge(of, "helios_outbox_bytes", "Bytes queued for slow sockets"),
             slow_consumers: counter(of, "helios_slow_consumers_total", "Slow consumers disconnected"),
-            in_flight: gauge(of, "helios_requests_in_flight", "Requests not yet answered"),
+            in_flight: Arc::new(RequestsInFlight::new(in_flight)),
             handler_panics: counter(of, "helios_handler_panics_total", "Method handlers that panicked"),
             late_answers: counter(of, "helios_late_answers_total", "Answers after the first one"),
             proxied: counters(of, "helios_peer_messages_total", "Messages between clients", &["outcome"]),

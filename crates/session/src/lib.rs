@@ -43,6 +43,7 @@ mod proxy_table;
 mod read_time;
 mod recovery;
 mod request_sequencer;
+mod requests_in_flight;
 mod responses;
 mod resume_message;
 mod resume_timeouts;
@@ -79,6 +80,7 @@ pub use recovery::{
     ResumeRequest, SessionChange, SessionEndReason, SessionEvent, SessionRecord, SessionStorage,
     SessionStorageError, StateProvider, StoredContents, check_namespaces,
 };
+pub use requests_in_flight::{CountedRequest, EarlierRequests, RequestsInFlight};
 pub use session::write_message_frame;
 pub use session::{
     Session, SessionLoad, SessionOptions, SessionSubscribeError, SubscribeOptions, SubscribeResult,

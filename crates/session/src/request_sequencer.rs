@@ -8,7 +8,6 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use prometheus::IntGauge;
 use tokio::sync::Notify;
 
 use super::link::Link;
@@ -101,23 +100,6 @@ impl Drop for ReservedSlot {
     }
 }
 
-/// Counts as a request in flight, so that a graceful drain waits for messages that are counted as
-/// received and have not begun.
-struct DrainGuard(IntGauge);
-
-impl DrainGuard {
-    fn new(link: &Link) -> Self {
-        link.metrics().in_flight.inc();
-        Self(link.metrics().in_flight.clone())
-    }
-}
-
-impl Drop for DrainGuard {
-    fn drop(&mut self) {
-        self.0.dec();
-    }
-}
-
 /// The right to run the ready work.
 struct RunningQueue<'a>(&'a RequestSequencer);
 
@@ -172,7 +154,8 @@ impl RequestSequencer {
             return;
         }
         let (slot, sequencer) = (self.reserve(), self.clone());
-        let counted = DrainGuard::new(&link);
+        // A drain waits for messages that count as received, also if they have not begun.
+        let counted = link.metrics().in_flight.track();
         actix_rt::spawn(async move {
             let _counted = counted;
             previous.drained().await;
@@ -214,7 +197,7 @@ impl RequestSequencer {
             slot.work = Some(work);
         }
         if let Some(_running) = RunningQueue::begin(self) {
-            let _counted = DrainGuard::new(link);
+            let _counted = link.metrics().in_flight.track();
             self.run_ready(link).await;
         }
         reserved.unfilled_in = None;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use tracing::warn;
 
 use super::pending;
+use super::requests_in_flight::RequestStart;
 use super::session::{MessageScope, Session, too_large};
 use crate::dispatch::{MethodError, MethodResult, Peer, Reply, SendError};
 use protocol::{ErrorCode, Outgoing, Payload, RequestId, Severity};
@@ -14,6 +15,7 @@ use protocol::{ErrorCode, Outgoing, Payload, RequestId, Severity};
 pub(super) struct InFlightRequest {
     pub(super) session: Arc<Session>,
     bytes: usize,
+    start: RequestStart,
 }
 
 impl InFlightRequest {
@@ -23,15 +25,15 @@ impl InFlightRequest {
         if !session.requests.add(bytes, options.requests_max, options.requests_bytes_max.0) {
             return None;
         }
-        session.shared.connection_metrics.in_flight.inc();
-        Some(Self { session: Arc::clone(session), bytes })
+        let start = session.shared.connection_metrics.in_flight.begin();
+        Some(Self { session: Arc::clone(session), bytes, start })
     }
 }
 
 impl Drop for InFlightRequest {
     fn drop(&mut self) {
         self.session.requests.remove(self.bytes);
-        self.session.shared.connection_metrics.in_flight.dec();
+        self.session.shared.connection_metrics.in_flight.end(self.start);
     }
 }
 

@@ -30,10 +30,23 @@ enum Command {
     Serve(Forwarded),
     /// Reads the configuration again. Says why.
     Reload(&'static str),
+    /// Goes on serving, and answers with [`Handover::limit`] once the running requests are done.
+    Prepare(oneshot::Sender<Duration>),
     /// Leaves everything to the next leader and says so, then stops once the clients have moved.
-    HandOver { cause: HandoverCause, urls: Vec<String>, done: oneshot::Sender<()> },
+    HandOver { handover: Handover, urls: Vec<String>, done: oneshot::Sender<()> },
     /// Ends all connections at once.
     Abandon,
+}
+
+/// Prepares a handover. It does not borrow the server, which gets new clients meanwhile.
+pub(super) struct Preparation(mpsc::UnboundedSender<Command>);
+
+/// A handover that was prepared.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Handover {
+    cause: HandoverCause,
+    /// How long it waits for running requests.
+    limit: Duration,
 }
 
 /// Why a leader hands over.
@@ -91,11 +104,16 @@ impl Leading {
         let _ = (&mut self.ended).await;
     }
 
+    /// Returns what prepares a handover.
+    pub(super) fn preparation(&self) -> Preparation {
+        Preparation(self.commands.clone())
+    }
+
     /// Finishes running requests, and completes when the store has everything for the next leader.
     /// The server ends when its clients have moved there. They are told of the nodes at `urls`.
-    pub(super) async fn hand_over(&self, cause: HandoverCause, urls: Vec<String>) {
+    pub(super) async fn hand_over(&self, handover: Handover, urls: Vec<String>) {
         let (done, handed_over) = oneshot::channel();
-        let _ = self.commands.send(Command::HandOver { cause, urls, done });
+        let _ = self.commands.send(Command::HandOver { handover, urls, done });
         // If the server has ended, there is nothing to wait for.
         let _ = handed_over.await;
     }
@@ -103,6 +121,16 @@ impl Leading {
     /// Makes the server end all connections at once.
     pub(super) fn abandon(&self) {
         let _ = self.commands.send(Command::Abandon);
+    }
+}
+
+impl Preparation {
+    /// Takes as long as the requests that run now.
+    pub(super) async fn run(self, cause: HandoverCause) -> Handover {
+        let (done, prepared) = oneshot::channel();
+        let _ = self.0.send(Command::Prepare(done));
+        // If the server has ended, there is nothing to wait for.
+        Handover { cause, limit: prepared.await.unwrap_or_default() }
     }
 }
 
@@ -116,10 +144,15 @@ async fn work(mut server: RunningServer, listener: TcpListener, mut asked: mpsc:
                     let config = server.config().clone();
                     actix_rt::spawn(async move { config.reload(source).await });
                 }
-                Some(Command::HandOver { cause, urls, done }) => {
+                Some(Command::Prepare(done)) => {
+                    let finished = server.finish_earlier_work();
+                    actix_rt::spawn(async move { done.send(finished.await) });
+                }
+                Some(Command::HandOver { handover: Handover { cause, limit }, urls, done }) => {
+                    let closing = (cause == HandoverCause::Stop).then_some(&listener);
                     // Only `Abandon` can follow.
                     let moving = tokio::select! {
-                        moving = server.hand_over((cause == HandoverCause::Stop).then_some(&listener), &urls) => moving,
+                        moving = server.hand_over(closing, &urls, limit) => moving,
                         _ = asked.recv() => return server.abandon().await,
                     };
                     let _ = done.send(());

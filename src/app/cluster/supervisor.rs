@@ -14,7 +14,7 @@ use tracing::{info, warn};
 use super::arriving::Arriving;
 use super::client_ports::{ClientPortListener, Clients};
 use super::connection_limit::ConnectionLimit;
-use super::leading::{HandoverCause, LOOK, Leading};
+use super::leading::{Handover, HandoverCause, LOOK, Leading, Preparation};
 use super::serving::{Serving, end_of, step_down};
 use super::{ClusterServerError, MakeBuilder, PortRelay};
 use crate::adapters::LeaderTenure;
@@ -143,6 +143,7 @@ impl Supervisor {
         first.into_iter().for_each(|client| server.serve(client));
         // Outside the loop, or a steady stream of clients would keep it from looking.
         let mut over = pin!(end_of(&tenure));
+        let mut prepared = pin!(self.prepare_handover(transfers, server.preparation()));
         let store = self.node.store();
         loop {
             tokio::select! {
@@ -150,26 +151,44 @@ impl Supervisor {
                     server.abandon();
                     break;
                 }
-                Some(request) = transfers.recv() => {
+                (handover, transfer) = &mut prepared => {
+                    // Other nodes keep new clients until there is another leader.
+                    let Some(request) = transfer else {
+                        arriving.close().for_each(|client| server.serve(client));
+                        return Ok(Next::Stop(Serving::Leader(server, Arc::clone(&tenure), handover)));
+                    };
+                    request.hold_clients();
                     arriving.waiting().for_each(|client| server.serve(client));
-                    step_down(&relay, (&server, &tenure), HandoverCause::Transfer, request.proceed()).await;
+                    step_down(&relay, (&server, &tenure), handover, request.proceed()).await;
                     break;
                 }
                 client = arriving.next() => server.serve(client),
                 Ok(()) = reloads.changed() => server.reload(*reloads.borrow_and_update()),
                 () = server.ended() => return Err(self.stopped()),
                 () = store.ended() => return Err(self.stopped()),
-                () = self.stop.cancelled() => {
-                    // Other nodes keep new clients until there is another leader.
-                    arriving.close().for_each(|client| server.serve(client));
-                    return Ok(Next::Stop(Serving::Leader(server, Arc::clone(&tenure))));
-                }
             }
         }
         info!("this node does not lead any more: clients are forwarded");
         // It ends in the background; the ports are open again at once.
         *former = Some(server);
         Ok(Next::Follow)
+    }
+
+    /// Waits until this leader is to hand over, and then until it is prepared. Returns the transfer
+    /// too, unless the node stops.
+    async fn prepare_handover(
+        &self,
+        transfers: &mut mpsc::Receiver<TransferRequest>,
+        preparation: Preparation,
+    ) -> (Handover, Option<TransferRequest>) {
+        tokio::select! {
+            Some(request) = transfers.recv() => (preparation.run(HandoverCause::Transfer).await, Some(request)),
+            () = self.stop.cancelled() => {
+                // `/ready` of the node tells balancers.
+                self.node.relay().begin_drain();
+                (preparation.run(HandoverCause::Stop).await, None)
+            }
+        }
     }
 
     /// Starts the server. Returns `None` if another node leads by now.

@@ -22,6 +22,14 @@ const NO_PORT: &[u8] = b"-ERR the leader of the cluster has no port for Redis cl
 const NO_CONSOLE: &[u8] =
     b"HTTP/1.1 502 Bad Gateway\r\nconnection: close\r\n\r\nthe leader has no console.listen\n";
 
+/// How often long polls for jobs are ended while a leader waits for earlier requests. One may have
+/// begun to wait only after the last time.
+const LONG_POLL_CHECK: Duration = Duration::from_millis(250);
+
+/// How long a handover waits for requests if one of them has had its drain timeout already. That
+/// is enough for [`Context::unless_draining`](session::dispatch::Context::unless_draining).
+const STUCK_DRAIN: Duration = Duration::from_millis(2_500);
+
 /// How long all clients wait for the connections of those that cannot move to end.
 const CLOSING_WAIT: Duration = Duration::from_millis(100);
 
@@ -71,21 +79,42 @@ impl RunningServer {
         }
     }
 
-    /// Finishes running requests, and leaves sessions and topics to the next leader.
-    /// Clients that can move keep their sockets (make before break). The server writes nothing
-    /// after this. `closing` is its listener, if that is to refuse new clients; otherwise they wait
-    /// in its backlog. `urls` are the nodes that can take clients.
+    /// The lame duck period before a handover: waits for the requests and the own jobs that run
+    /// now, while all clients are still served. Later, the whole cluster would wait with them.
+    /// Returns how long [`RunningServer::hand_over`] should wait for requests.
+    pub(in crate::app) fn finish_earlier_work(&mut self) -> impl Future<Output = Duration> + use<> {
+        let earlier = self.gateway.shared.connection_metrics.in_flight.mark();
+        let (workers, queue) = (self.workers.stop(), self.domain.queue.clone());
+        let limit = self.gateway.options.get().drain_timeout.get();
+        info!(requests = self.gateway.shared.connection_metrics.in_flight.get(), "preparing to hand over");
+        async move {
+            let requests = async {
+                while earlier.are_running() {
+                    queue.iter().for_each(jobs::JobQueue::end_long_polls);
+                    wait_until(LONG_POLL_CHECK, || !earlier.are_running()).await;
+                }
+            };
+            let (finished, _) = tokio::join!(tokio::time::timeout(limit, requests), workers);
+            if finished.is_ok() || !earlier.are_running() { limit } else { limit.min(STUCK_DRAIN) }
+        }
+    }
+
+    /// Finishes running requests, for up to `limit`, and leaves sessions and topics to the next
+    /// leader. Clients that can move keep their sockets (make before break). The server writes
+    /// nothing after this. `closing` is its listener, if that is to refuse new clients; otherwise
+    /// they wait in its backlog. `urls` are the nodes that can take clients.
     pub(in crate::app) async fn hand_over(
         &mut self,
         closing: Option<&TcpListener>,
         urls: &[String],
+        limit: Duration,
     ) -> MovingClients {
         let started = Instant::now();
         if closing.is_none() {
             self.handle.pause().await;
         }
         self.domain.queue.iter().for_each(jobs::JobQueue::drain);
-        let requests = finish_requests(&self.gateway).await;
+        let requests = finish_requests(&self.gateway, limit).await;
         if requests > 0 {
             warn!(requests, "the drain timeout ended before all requests were done");
         }

@@ -1,0 +1,83 @@
+//! A leader that is to hand over serves everybody until its slow requests are done.
+
+use std::time::{Duration, Instant};
+
+use helios::client::{Client, Received};
+use helios::protocol::RequestId;
+use serde_json::{Value, json};
+
+use crate::cluster_clients::{connect, start};
+use crate::cluster_nodes::{Cluster, wait_for};
+use crate::drain_waiting::occupy;
+use crate::jobs::ask;
+
+/// Longer than any of these tests.
+const PATIENT: &str = "gateway.drain_timeout = \"10m\"\nmethods.timeout = \"10m\"\njobs.wait_max = \"5m\"\n";
+
+fn logs(cluster: &Cluster, node: usize, text: &str) {
+    wait_for(text, || cluster.log(node).contains(text).then_some(()));
+}
+
+/// Makes a request that runs until it is answered by `finish`.
+async fn slow_request(client: &mut Client) -> (RequestId, String) {
+    let asked = client.send_request("demo:callme", Some(&json!({ "method": "client:slow" }))).await.unwrap();
+    let call = client.expect(|it| matches!(it, Received::Request { .. })).await.unwrap();
+    let Received::Request { id, .. } = call else { unreachable!() };
+    (asked, id)
+}
+
+async fn serves_all_until_the_slow_request_is_done(hand_over: impl FnOnce(&Cluster, usize, &str)) {
+    let (cluster, token) = start(&format!("{PATIENT}demo.enabled = true"));
+    let leader = cluster.leader();
+    let (mut slow, mut poller) =
+        (connect(&cluster, leader, &token).await, connect(&cluster, leader, &token).await);
+    let poll = json!({ "worker": "idle", "types": ["none"], "waitMs": 300_000 });
+    let poll = poller.send_request("jobs:lease", Some(&poll)).await.unwrap();
+    ask(&mut poller, "system:ping", json!({})).await;
+    let (asked, call) = slow_request(&mut slow).await;
+    hand_over(&cluster, leader, &token);
+    logs(&cluster, leader, "preparing to hand over");
+    assert_eq!(poller.answer(&poll).await.unwrap()["jobs"], json!([]), "a long poll does not count");
+
+    // Longer than a drain goes on answering.
+    let begun = Instant::now();
+    for node in (0..3).cycle().take_while(|_| begun.elapsed() < Duration::from_secs(2)) {
+        ask(&mut connect(&cluster, node, &token).await, "kv:set", json!({ "key": "a", "value": node })).await;
+    }
+    assert!(!cluster.log(leader).contains("draining"));
+    slow.respond(&call, &json!(7)).await.unwrap();
+    assert_eq!(slow.answer(&asked).await.unwrap(), 7);
+    logs(&cluster, leader, "drained");
+    assert!(!cluster.log(leader).contains("drain timeout"));
+    cluster.serves((leader + 1) % 3);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_slow_request_delays_a_stop_and_no_other_client() {
+    serves_all_until_the_slow_request_is_done(|cluster, leader, _| cluster.signal(leader, "-TERM")).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_slow_request_delays_a_transfer_and_no_other_client() {
+    serves_all_until_the_slow_request_is_done(|cluster, leader, token| {
+        assert_eq!(cluster.http(leader, "POST /admin/cluster/transfer", token, &Value::Null).unwrap().0, 200);
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_request_that_never_ends_has_its_drain_timeout_only_once() {
+    let (mut cluster, token) = start("gateway.drain_timeout = \"8s\"");
+    let leader = cluster.leader();
+    let (mut provider, mut caller) =
+        (connect(&cluster, leader, &token).await, connect(&cluster, leader, &token).await);
+    occupy(&mut provider, &mut caller).await;
+    cluster.signal(leader, "-TERM");
+    logs(&cluster, leader, "drained");
+    let log = cluster.log(leader);
+    let drained: Value =
+        serde_json::from_str(log.lines().find(|line| line.contains("drained")).unwrap()).unwrap();
+    assert!(log.contains("drain timeout") && drained["extra"]["took_ms"].as_u64().unwrap() < 8_000, "{log}");
+    drop((provider, caller));
+    cluster.wait_for_exit(leader);
+}

@@ -3,16 +3,18 @@
 //! | key | value |
 //! |---|---|
 //! | `topic:epoch` | identifies the histories of this store in positions |
+//! | `topic:epoch:<namespace>` | its part of the epoch; changes while it is not durable |
 //! | `topic:last:<topic>` | the offset of the last publication |
 //! | `topic:log:<topic>/<offset>` | a publication, JSON; offsets have 20 digits; expires |
 //!
 //! Publications can be written by any commit. A watch on the log passes each one to the hub once it
 //! is on disk, and the hub sends it to the subscribers.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use hub::{AppendFuture, HistoryStore, Hub, NotPersisted, StoredHistory};
+use hub::{AppendFuture, HistoryStore, Hub, NotPersisted, StoredHistory, TopicOptions};
 use store::{
     AtomicCommit, Change, Command, CommandError, CommandOutcome, CommitOutcome, Condition, Expiry, Key,
     Store, StoreEntry, StoreError, Value, Watch, WatchError,
@@ -23,32 +25,41 @@ use store::{
 pub(crate) struct StoreHistories {
     store: Store,
     epoch: Arc<AtomicU32>,
+    /// For each durable namespace, its part of the epoch.
+    namespaces: Arc<HashMap<String, u32>>,
 }
 
 const EPOCH: &str = "topic:epoch";
 const LOG: &str = "topic:log:";
 
 impl StoreHistories {
-    /// Opens the histories in `store`. Creates an epoch the first time.
+    /// Opens the histories of the durable namespaces, if there are any. Call it at each start: the
+    /// others get a new epoch if they were durable, because their histories will have holes.
     ///
     /// # Errors
     /// If the store cannot be written.
-    pub(crate) async fn open(store: &Store) -> Result<Self, StoreError> {
-        let fresh = format!("{:08x}", base::Random::from_system().next_u64() as u32);
-        let set = Command::Set {
-            key: EPOCH.as_bytes().into(),
-            value: Value::bytes(fresh.as_bytes()),
-            condition: Condition::IfAbsent,
-            expiry: Expiry::Never,
+    pub(crate) async fn open(store: &Store, topics: &TopicOptions) -> Result<Option<Self>, StoreError> {
+        let names = |durable| {
+            topics.namespaces.iter().filter(move |(_, it)| it.durable == durable).map(|(name, _)| name)
         };
-        store.commit(AtomicCommit { commands: vec![set], ..AtomicCommit::default() }).await?;
-        let found = store.view().get(EPOCH.as_bytes()).and_then(|entry| {
-            let text = String::from_utf8_lossy(entry.value.as_bytes()).into_owned();
-            u32::from_str_radix(&text, 16).ok()
-        });
+        let was_durable = |key: &String| store.view().get(key.as_bytes()).is_some();
+        let paused = names(false).map(|name| epoch_key(name)).filter(was_durable);
+        let mut commands = Vec::from_iter(paused.map(|key| set_epoch(&key, new_epoch(), Condition::Always)));
+        let any_durable = names(true).next().is_some();
+        commands.extend(any_durable.then(|| set_epoch(EPOCH, new_epoch(), Condition::IfAbsent)));
+        // 0 keeps the positions from versions without these keys valid.
+        commands.extend(names(true).map(|name| set_epoch(&epoch_key(name), 0, Condition::IfAbsent)));
+        if !commands.is_empty() {
+            store.commit(AtomicCommit { commands, ..AtomicCommit::default() }).await?;
+        }
+        let of_namespace = |name: &String| (name.clone(), read_epoch(store, &epoch_key(name)).unwrap_or(0));
         // An unreadable value was written by someone else. A new epoch makes old positions invalid.
-        let epoch = found.unwrap_or_else(|| base::Random::from_system().next_u64() as u32);
-        Ok(Self { store: store.clone(), epoch: Arc::new(AtomicU32::new(combine_with_history(store, epoch))) })
+        let epoch = read_epoch(store, EPOCH).unwrap_or_else(new_epoch);
+        Ok(any_durable.then(|| Self {
+            store: store.clone(),
+            epoch: Arc::new(AtomicU32::new(combine_with_history(store, epoch))),
+            namespaces: Arc::new(names(true).map(of_namespace).collect()),
+        }))
     }
 
     /// Passes written publications to the hub until the store is closed.
@@ -109,15 +120,34 @@ impl StoreHistories {
 
     /// Starts a new epoch after the store was cleared: its offsets start again.
     async fn start_new_epoch(&self, hub: &Hub) {
-        let epoch = base::Random::from_system().next_u64() as u32;
-        let position_epoch = combine_with_history(&self.store, epoch);
-        self.epoch.store(position_epoch, Ordering::Relaxed);
-        hub.reset_histories(position_epoch);
-        let set = Command::set(EPOCH.as_bytes(), Value::bytes(format!("{epoch:08x}").into_bytes()));
-        if let Err(error) = self.store.run(set).await {
+        let epoch = new_epoch();
+        self.epoch.store(combine_with_history(&self.store, epoch), Ordering::Relaxed);
+        hub.reset_histories();
+        let all = self.namespaces.iter().map(|(name, own)| (epoch_key(name), *own));
+        let all = all.chain([(EPOCH.to_owned(), epoch)]);
+        let commands = all.map(|(key, epoch)| set_epoch(&key, epoch, Condition::Always)).collect();
+        if let Err(error) = self.store.commit(AtomicCommit { commands, ..AtomicCommit::default() }).await {
             tracing::error!(%error, "cannot save the new epoch of topics");
         }
     }
+}
+
+fn new_epoch() -> u32 {
+    base::Random::from_system().next_u64() as u32
+}
+
+fn epoch_key(namespace: &str) -> String {
+    format!("{EPOCH}:{namespace}")
+}
+
+fn set_epoch(key: &str, epoch: u32, condition: Condition) -> Command {
+    let value = Value::bytes(format!("{epoch:08x}").into_bytes());
+    Command::Set { key: key.as_bytes().into(), value, condition, expiry: Expiry::Never }
+}
+
+fn read_epoch(store: &Store, key: &str) -> Option<u32> {
+    let view = store.view();
+    u32::from_str_radix(std::str::from_utf8(view.get(key.as_bytes())?.value.as_bytes()).ok()?, 16).ok()
 }
 
 /// Combines the epoch with the identity of the store's history: a restored backup has the same
@@ -148,8 +178,8 @@ fn offset_key(topic: &str) -> Key {
 }
 
 impl HistoryStore for StoreHistories {
-    fn epoch(&self) -> u32 {
-        self.epoch.load(Ordering::Relaxed)
+    fn epoch(&self, namespace: &str) -> u32 {
+        self.epoch.load(Ordering::Relaxed) ^ self.namespaces.get(namespace).copied().unwrap_or(0)
     }
 
     fn append(&self, topic: &str, entry: Vec<u8>, keep: u64, age_ms: u64) -> AppendFuture {

@@ -136,12 +136,7 @@ async fn open_hub(
     }
     let replicated = replicated_namespaces(config, storage, &topics);
     add_server_topics(config, storage, &mut topics);
-    let durable = topics.namespaces.values().any(|rules| rules.durable);
-    let histories = if durable {
-        Some(StoreHistories::open(&storage.store).await.map_err(StartError::Topics)?)
-    } else {
-        None
-    };
+    let histories = StoreHistories::open(&storage.store, &topics).await.map_err(StartError::Topics)?;
     let hub_deps = HubDeps {
         clock: storage.clock.clone(),
         metrics: storage.metrics.group(),

@@ -10,7 +10,7 @@ use helios::hub::NamespaceOptions;
 use helios::testing::{MockStarling, TestServer};
 use serde_json::{Value, json};
 
-use crate::jobs::refused;
+use crate::jobs::{ask, refused};
 use crate::restarts::Server;
 use crate::wait::{PATIENCE, found};
 
@@ -226,6 +226,39 @@ async fn a_position_from_after_a_backup_is_of_another_history_once_it_is_restore
     let params = json!({ "topic": "chat:a", "since": seen });
     let reported = ann.request("topic:subscribe", &params).await.unwrap();
     assert_eq!(reported["recovered"], false, "{reported}");
+}
+
+#[tokio::test]
+async fn a_namespace_that_was_not_durable_for_a_while_reports_the_hole_and_others_do_not() {
+    let directory = tempfile::tempdir().unwrap();
+    let start = |durable| {
+        let environment = [
+            ("HELIOS__TOPICS__NAMESPACES__CHAT__SUBSCRIBE", "everyone"),
+            ("HELIOS__TOPICS__NAMESPACES__CHAT__PUBLISH", "everyone"),
+            ("HELIOS__TOPICS__NAMESPACES__CHAT__HISTORY_SIZE", "5"),
+            ("HELIOS__TOPICS__NAMESPACES__CHAT__DURABLE", durable),
+            ("HELIOS__TOPICS__NAMESPACES__NEWS__SUBSCRIBE", "everyone"),
+            ("HELIOS__TOPICS__NAMESPACES__NEWS__HISTORY_SIZE", "5"),
+            ("HELIOS__TOPICS__NAMESPACES__NEWS__DURABLE", "true"),
+        ];
+        Server::start_with(directory.path(), &environment)
+    };
+    let (mut chat, mut news) = (Value::Null, Value::Null);
+    for (durable, is_whole) in [("true", None), ("false", None), ("true", Some(false)), ("true", Some(true))]
+    {
+        let server = start(durable);
+        let mut ann = peer(&server.url).await;
+        let of_news = ask(&mut ann, "topic:subscribe", json!({ "topic": "news:a", "since": news })).await;
+        if let Some(is_whole) = is_whole {
+            let of_chat = ask(&mut ann, "topic:subscribe", json!({ "topic": "chat:a", "since": chat })).await;
+            assert_eq!((&of_chat["recovered"], &of_news["recovered"]), (&json!(is_whole), &json!(true)));
+        }
+        let position = publish(&mut ann, json!(durable)).await["position"].take();
+        if durable == "true" {
+            (chat, news) = (position, of_news["position"].clone());
+        }
+        server.kill();
+    }
 }
 
 #[tokio::test]

@@ -29,8 +29,9 @@ use protocol::{Codec, ErrorCode, Payload};
 /// publication that is written, by this hub or in another commit, comes back through
 /// [`Hub::deliver_persisted`] in order, and only then goes to subscribers.
 pub trait HistoryStore: Send + Sync + Debug + 'static {
-    /// Returns the epoch of these histories; it differs for every store.
-    fn epoch(&self) -> u32;
+    /// Returns the epoch of the histories of a namespace. It differs for every store, and after
+    /// publications that were not stored.
+    fn epoch(&self, namespace: &str) -> u32;
     /// Appends a publication to the history of a topic, which keeps the last `keep` publications,
     /// each for `age_ms` milliseconds. Returns its offset once it is on disk.
     fn append(&self, topic: &str, entry: Vec<u8>, keep: u64, age_ms: u64) -> AppendFuture;
@@ -239,9 +240,10 @@ impl Hub {
     }
 
     /// Resets all durable histories after the store was cleared: offsets restart in a new epoch.
-    pub fn reset_histories(&self, epoch: u32) {
+    pub fn reset_histories(&self) {
+        let Some(histories) = &self.0.deps.histories else { return };
         for namespace in self.0.namespaces.all().filter(|namespace| namespace.options().durable) {
-            namespace.start_epoch(epoch);
+            namespace.start_epoch(histories.epoch(namespace.name()));
         }
         for topic in self.0.table.select(|topic| topic.namespace.options().durable) {
             let mut state = topic.state.lock();

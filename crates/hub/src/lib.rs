@@ -135,9 +135,8 @@ impl Hub {
     /// Creates a hub without topics. Timers only run while [`Hub::run_maintenance`] does.
     pub fn new(options: &TopicOptions, deps: HubDeps) -> Self {
         let epoch = Random::from_system().next_u64() as u32;
-        let durable_epoch = deps.histories.as_ref().map_or(epoch, |histories| histories.epoch());
         Self(Arc::new(Inner {
-            namespaces: Namespaces::new(options, epoch, durable_epoch),
+            namespaces: Namespaces::new(options, epoch, deps.histories.as_deref()),
             table: TopicTable::default(),
             shards: RwLock::default(),
             tasks: Mutex::new(Tasks::new()),

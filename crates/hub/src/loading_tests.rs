@@ -19,7 +19,7 @@ struct GrowingHistory {
 }
 
 impl HistoryStore for GrowingHistory {
-    fn epoch(&self) -> u32 {
+    fn epoch(&self, _: &str) -> u32 {
         7
     }
 

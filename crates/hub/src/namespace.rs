@@ -6,6 +6,7 @@ use std::sync::{Arc, OnceLock};
 
 use foldhash::fast::RandomState;
 
+use super::durable_history::HistoryStore;
 use super::mirror::SyncRequests;
 use super::options::{NamespaceOptions, TopicOptions};
 use super::patterns::Patterns;
@@ -71,12 +72,13 @@ impl TopicNamespace {
 pub(super) struct Namespaces(HashMap<Box<str>, Arc<TopicNamespace>, RandomState>);
 
 impl Namespaces {
-    pub(super) fn new(options: &TopicOptions, epoch: u32, durable_epoch: u32) -> Self {
+    pub(super) fn new(options: &TopicOptions, epoch: u32, histories: Option<&dyn HistoryStore>) -> Self {
         let namespace = |(name, options): (&String, &NamespaceOptions)| {
+            let stored = histories.filter(|_| options.durable);
             let namespace = TopicNamespace {
                 name: name.as_str().into(),
                 options: options.clone(),
-                epoch: AtomicU32::new(if options.durable { durable_epoch } else { epoch }),
+                epoch: AtomicU32::new(stored.map_or(epoch, |histories| histories.epoch(name))),
                 floor: AtomicU64::new(0),
                 floor_is_known: AtomicBool::new(false),
                 replicated: AtomicBool::new(false),

@@ -222,6 +222,15 @@ groups:
           summary: "{{ $labels.peer_id }} answers, but is {{ $value }} entries behind the leader"
           runbook: "Check its disk and its network. Until it has caught up, do not restart another node: writes would wait for it."
 
+      - alert: HeliosConfigurationDrift
+        expr: max by (job) (raft_cluster_drifted_peers) > 0
+        for: 30m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "The nodes of {{ $labels.job }} have different configurations"
+          runbook: "helios cluster status names the options. A fail-over would change them: give all nodes the same file, variables and version, and restart them one by one."
+
       - alert: HeliosNoMajority
         expr: min by (job) (raft_cluster_unhealthy_peers - raft_cluster_healthy_peers) > 0
         for: 1m

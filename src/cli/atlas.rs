@@ -145,6 +145,8 @@ async fn node(
     let starting = StartingServer::start(deps.metrics.group(), None, metrics_port.as_ref())?;
     let (node, mut forwarded) = ClusterNode::start(&config.cluster, &config.store, deps, &clients).await?;
     drop(starting);
+    let own = config.clone();
+    node.administrator().watch_drift(move |salt| own.digests("atlas", salt));
     let (store, socket) = (node.store(), socket.in_cluster(Arc::new(PortRelay::new(&node))));
     let socket = socket.with_plugins(&Plugins::open(&store, &config.plugins, Vec::new()));
     let port = AtlasPort::open(socket, &store, &config.atlas, None, Keyspace::Everything)?;

@@ -195,6 +195,11 @@ fn status(node: &NodeRole, seen: &ClusterStatus) -> anyhow::Result<()> {
         let entries = peer.match_index.map(|index| index.to_string()).unwrap_or_default();
         out!("{:<16} {:<22} {:<22} {role:<12} {entries}", peer.name, peer.address, peer.clients);
     }
+    for peer in &seen.peers {
+        if let Some(keys @ [_, ..]) = peer.differs_in.as_deref() {
+            out!("The configuration of {} differs from {} in {}", peer.name, seen.node.name, keys.join(", "));
+        }
+    }
     if !by_leader || !seen.majority {
         out!("Nothing can be written: a majority of the nodes must reach each other.");
     }

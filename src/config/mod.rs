@@ -7,6 +7,7 @@
 
 mod changes;
 mod describe;
+mod digests;
 mod environment;
 mod file;
 mod legacy_keys;

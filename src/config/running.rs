@@ -236,10 +236,18 @@ impl Config {
     /// The configuration of a node that begins to lead: its own, with what was changed on the
     /// leaders before it since this node has read its file.
     pub(crate) fn as_changed_since(&self, read_ms: u64, store: &Store) -> Self {
+        self.try_as_changed_since(read_ms, store).unwrap_or_else(|error| {
+            tracing::error!(%error, "the configuration of the leader before does not fit: that of this node counts");
+            self.clone()
+        })
+    }
+
+    /// The same, or why those changes do not fit its own.
+    pub(crate) fn try_as_changed_since(&self, read_ms: u64, store: &Store) -> Result<Self, ConfigProblems> {
         let versions = versions_in(store);
         let is_change = |it: &ConfigVersion| it.source != "start" && it.at >= read_ms;
         let Some(last) = versions.last().filter(|_| versions.iter().any(is_change)) else {
-            return self.clone();
+            return Ok(self.clone());
         };
         // A version that was deleted may have changed any option.
         let is_incomplete = versions[0].version > 1 && versions[0].at >= read_ms;
@@ -251,10 +259,7 @@ impl Config {
         // A leader that has started since may have reverted a change by its file.
         let mut values = last.values.clone();
         values.retain(|key, _| is_incomplete || was_changed(key));
-        self.with_values(values).unwrap_or_else(|error| {
-            tracing::error!(%error, "the configuration of the leader before does not fit: that of this node counts");
-            self.clone()
-        })
+        self.with_values(values)
     }
 }
 

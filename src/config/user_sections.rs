@@ -28,6 +28,11 @@ fn entry<T: Default + Serialize>() -> Table {
     Table::try_from(T::default()).expect("options are plain values with string keys")
 }
 
+/// The paths of these sections.
+pub(super) fn paths() -> impl Iterator<Item = [&'static str; 2]> {
+    USER_SECTIONS.iter().map(|section| section.path)
+}
+
 /// Returns an entry with default values if the section at this path has user-named entries.
 pub(super) fn template(path: &str) -> Option<Table> {
     USER_SECTIONS.iter().find(|open| open.path.join(".") == path).map(|open| (open.template)())

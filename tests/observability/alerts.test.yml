@@ -211,6 +211,15 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'raft_cluster_drifted_peers{job="helios",instance="a"}', values: '1x40'}
+      - {series: 'raft_cluster_drifted_peers{job="helios",instance="b"}', values: '2x40'}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="HeliosConfigurationDrift",alertstate="firing"})
+        eval_time: 35m
+        exp_samples: [{labels: "{}", value: 1}]
+
+  - interval: 1m
+    input_series:
       - {series: 'raft_cluster_unhealthy_peers{job="helios",instance="a"}', values: '2x10'}
       - {series: 'raft_cluster_healthy_peers{job="helios",instance="a"}', values: '0x10'}
     promql_expr_test:

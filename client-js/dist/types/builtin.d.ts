@@ -2858,6 +2858,8 @@ export type ClusterPeer = {
   clients: string;
   /** Milliseconds since its last answer. Only the leader knows. */
   contact_ms: number | null;
+  /** The options in which it differs from the node that answers; null if they were not compared. */
+  differs_in: string[] | null;
   /** Its id. */
   id: number;
   /** Whether it is the leader. */

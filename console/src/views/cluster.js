@@ -32,6 +32,7 @@ export function Cluster() {
   return html`<${Page} title=${texts.titles.cluster} about=${t.about} actions=${status.data && html`<${Button} run=${add}>${t.add}<//><${Button} danger run=${transfer} done=${t.transferred}>${t.transfer}<//>`}>
     <${Answer} of=${status}>${({ node, leader, majority, peers, indices }) => html`
       <p class=${`verdict ${majority ? 'good' : 'bad'}`} role="status">${majority ? t.well(leader?.name) : t.noMajority}</p>
+      ${peers.filter((one) => one.differs_in?.length).map((one) => html`<p key=${one.id} class="verdict bad">${t.differs(one.name, one.differs_in)}</p>`)}
       <${Facts} of=${{ [t.node]: node.name, [t.term]: number(node.term), [t.log]: number(indices.last_log), [t.committed]: number(indices.commit_index) }} />
       <${Panel} title=${t.nodes}><${Table} label=${t.nodes} rows=${peers} columns=${[
         [t.name, (one) => one.name], [t.address, (one) => one.address],

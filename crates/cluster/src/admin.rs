@@ -188,12 +188,13 @@ impl RaftNode {
                 leads: now.current_leader == Some(*id),
                 match_index: matched.map(|at| at.index),
                 contact_ms: contact.map(|last| last.elapsed().as_millis() as u64),
+                differs_in: self.drift.of(*id),
             }
         };
         membership.nodes().map(peer).collect()
     }
 }
 
-fn done(report: impl Serialize) -> NodeResponse {
+pub(crate) fn done(report: impl Serialize) -> NodeResponse {
     serde_json::to_value(report).map_or_else(error, NodeResponse::Done)
 }

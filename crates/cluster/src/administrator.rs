@@ -12,6 +12,7 @@ use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 
 use crate::admin_request::AdminRequest;
+use crate::drift::OptionDigests;
 use crate::node::RaftNode;
 use crate::reports::{ClusterStatus, LatencyReport, LeaderTransferred};
 use crate::tcp::Dialer;
@@ -76,6 +77,13 @@ impl Administrator {
     /// cluster.
     pub fn started_ms(&self) -> u64 {
         self.node.started_ms()
+    }
+
+    /// Makes this node compare its options with those of the others every few seconds, and report
+    /// differences in its log, status and metrics. `digest` hashes them with a salt; it may block.
+    pub fn watch_drift(&self, digest: impl Fn(u64) -> OptionDigests + Send + Sync + 'static) {
+        let _entered = self.runtime.enter();
+        self.node.spawn(Arc::clone(&self.node).watch_drift(Arc::new(digest)));
     }
 
     /// Returns how fast the other nodes answer this one.

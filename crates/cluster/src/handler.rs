@@ -12,6 +12,7 @@ use openraft::type_config::alias::SnapshotOf;
 use store::{LogPosition, SnapshotFile, SnapshotMeta, SnapshotWriter, Vote, decode_entries};
 use tokio::sync::Mutex;
 
+use crate::admin::done;
 use crate::node::RaftNode;
 use crate::raft_types::{RaftTypes, log_id, position, raft_entry, raft_meta, raft_vote, vote};
 use crate::state_machine::blocking;
@@ -67,6 +68,7 @@ impl RaftNode {
                 received.unwrap_or_else(error)
             }
             NodeRequest::Describe => NodeResponse::Description(self.describe()),
+            NodeRequest::Options { checksum } => self.answer_options(checksum).await.map_or_else(error, done),
             NodeRequest::Invite { join } => self.invite(join),
             NodeRequest::Join { node, member } => self.admit(node, member).await,
             NodeRequest::Admin(request) => self.administer(request).await,

@@ -6,7 +6,7 @@
 //!
 //! Reading order: `options`, `raft_types`, `log_storage`, `state_machine` (what the consensus works
 //! on), `wire`, `append_stream`, `network`, `handler` (between nodes), `node`, `lease`, `proposer`,
-//! `members`, `admission`, `admin`, `transfer`, `maintenance`, `clock_skew`, `disk_stall`,
+//! `members`, `admission`, `admin`, `transfer`, `maintenance`, `clock_skew`, `disk_stall`, `drift`,
 //! `statistics`; `tcp`, `server`, `relay`, `uplink`, `multiplex`, `departure`, `rpc`,
 //! `cluster_node` (sockets and threads).
 
@@ -20,6 +20,7 @@ mod clock_skew;
 mod cluster_node;
 mod departure;
 mod disk_stall;
+mod drift;
 mod duplicate;
 mod eligibility;
 mod error;
@@ -56,6 +57,7 @@ pub use admin_request::AdminRequest;
 pub use administrator::{AdminError, Administrator};
 pub use certificates::{CertificateError, issue_certificates};
 pub use cluster_node::ClusterNode;
+pub use drift::OptionDigests;
 pub use error::ClusterError;
 pub use lease::LeaderLease;
 pub use multiplex::{ForwardingNode, LinkGroup};

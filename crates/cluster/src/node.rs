@@ -16,6 +16,7 @@ use tokio::sync::{broadcast, mpsc};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
+use crate::drift::ConfigDrift;
 use crate::error::ClusterError;
 use crate::handler::ArrivingSnapshot;
 use crate::lagging::LaggingFollowers;
@@ -63,6 +64,7 @@ pub(crate) struct RaftNode {
     /// The last term whose leader has said so, and when.
     pub(crate) ending_term: Mutex<Option<(u64, Instant)>>,
     pub(crate) transfers: Transfers,
+    pub(crate) drift: ConfigDrift,
     /// Takes the calls to the program on this node.
     pub(crate) program: OnceLock<mpsc::Sender<NodeCall>>,
     /// Whether a task is about to append a blank entry.
@@ -152,6 +154,7 @@ impl RaftNode {
             departures: broadcast::Sender::new(16),
             ending_term: Mutex::default(),
             transfers: Transfers::default(),
+            drift: ConfigDrift::default(),
             program: OnceLock::new(),
             resuming,
             invited: Mutex::default(),

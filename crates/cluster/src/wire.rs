@@ -73,6 +73,12 @@ pub enum NodeRequest {
     },
     /// Asks who the node is and what it knows of a cluster.
     Describe,
+    /// Asks for the [`OptionDigests`](crate::OptionDigests) of the node. Older versions close the
+    /// connection.
+    Options {
+        /// That of the caller's own. If the node has the same, it answers with none.
+        checksum: u64,
+    },
     /// Lets a new node join the cluster of the one at the address.
     Invite {
         /// The address.

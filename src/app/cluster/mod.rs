@@ -105,6 +105,7 @@ impl ClusterServer {
             ClusterNode::start_with_leases(&config.cluster, &config.store, deps, &clients).await?;
         drop(starting);
         tokio::spawn(run_topic_standby(node.calls()));
+        watch_drift(&node, config.clone());
         let open = |listener| {
             MetricsPort::open(listener, &config.gateway, &node.store(), Some(node.administrator()))
         };
@@ -170,4 +171,13 @@ impl ClusterServer {
         self.stop.cancel();
         self.ended().await
     }
+}
+
+/// Makes a node compare the configuration with which it would lead.
+fn watch_drift(node: &ClusterNode, own: Config) {
+    let (administrator, store) = (node.administrator(), node.store());
+    node.administrator().watch_drift(move |salt| {
+        let changed = own.try_as_changed_since(administrator.started_ms(), &store);
+        changed.as_ref().unwrap_or(&own).digests("serve", salt)
+    });
 }

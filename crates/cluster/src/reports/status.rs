@@ -106,6 +106,9 @@ pub struct ClusterPeer {
     pub match_index: Option<u64>,
     /// Milliseconds since its last answer. Only the leader knows.
     pub contact_ms: Option<u64>,
+    /// The options in which it differs from the node that answers; null if they were not compared.
+    #[serde(default)]
+    pub differs_in: Option<Vec<String>>,
 }
 
 /// The position of a snapshot.

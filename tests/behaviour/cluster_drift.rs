@@ -1,0 +1,71 @@
+//! Nodes report configuration drift before a fail-over makes it count.
+
+use std::process::Command;
+
+use serde_json::{Value, json};
+
+use crate::cluster_nodes::{Cluster, wait_for};
+use crate::http::agent;
+
+/// Waits until a node reports these differences for each member.
+fn expect_differences(cluster: &Cluster, node: usize, wanted: &Value) {
+    wait_for(&format!("node {node} reports {wanted}"), || {
+        let status = cluster.admin(node, &["status"])?;
+        let mut peers = status["peers"].as_array()?.clone();
+        peers.sort_by_key(|peer| peer["name"].to_string());
+        (Value::from_iter(peers.iter().map(|peer| peer["differs_in"].clone())) == *wanted).then_some(())
+    });
+}
+
+#[test]
+fn options_that_differ_are_named_without_their_values_until_they_are_the_same() {
+    let mut cluster =
+        Cluster::planned("serve", "topics.namespaces.news = { durable = true, history_size = 5 }");
+    cluster.members[2].environment = vec![
+        ("HELIOS__ATLAS__PASSWORD", "only this node knows it".into()),
+        ("HELIOS__TOPICS__NAMESPACES__NEWS__DURABLE", "false".into()),
+        ("HELIOS__KV__NAMESPACES__OWN__READ", "everyone".into()),
+        ("HELIOS__GATEWAY__WORKERS", "1".into()),
+    ];
+    (0..3).for_each(|node| cluster.run(node));
+    let keys = ["atlas.password", "kv.namespaces", "topics.namespaces.news.durable"];
+    expect_differences(&cluster, 0, &json!([[], [], keys]));
+    expect_differences(&cluster, 2, &json!([keys, keys, []]));
+    let page = |path| {
+        let url = format!("http://{}{path}", cluster.members[2].metrics);
+        agent().get(url).call().unwrap().body_mut().read_to_string().unwrap()
+    };
+    wait_for("it is counted", || page("/metrics").contains("\nraft_cluster_drifted_peers 2\n").then_some(()));
+    assert!(page("/ready").contains("ready"), "a rolling change must go on");
+    wait_for("it is logged", || cluster.log(0).contains(&keys.join(", ")).then_some(()));
+    assert!(!(cluster.log(0) + &cluster.log(2) + &page("/health")).contains("knows it"));
+    let mut status = Command::new(env!("CARGO_BIN_EXE_helios"));
+    status.args(["cluster", "--address", &cluster.members[0].address, "status"]);
+    let line = format!("in {}", keys.join(", "));
+    wait_for("it is printed", || {
+        String::from_utf8(status.output().ok()?.stdout).ok().filter(|it| it.contains(&line))
+    });
+
+    cluster.stop(2);
+    expect_differences(&cluster, 0, &json!([[], [], null]));
+    cluster.members[2].environment.clear();
+    cluster.run(2);
+    expect_differences(&cluster, 0, &json!([[], [], []]));
+}
+
+#[test]
+fn a_live_change_differs_only_on_a_node_that_would_revert_it() {
+    let mut cluster = Cluster::start("serve", "");
+    let leader = cluster.leader();
+    let restarted = (leader + 1) % 3;
+    cluster.serves(leader);
+    cluster.configure("connections.max = 777");
+    cluster.signal(leader, "-HUP");
+    wait_for("it is applied", || cluster.log(leader).contains("connections.max").then_some(()));
+    cluster.configure("");
+    cluster.stop(restarted);
+    cluster.run(restarted);
+    let mut wanted = json!([[], [], []]);
+    wanted[restarted] = json!(["connections.max"]);
+    expect_differences(&cluster, leader, &wanted);
+}

@@ -73,7 +73,7 @@ spec:
       labels: { app: helios }
       annotations: { prometheus.io/scrape: "true", prometheus.io/port: "9100" }
     spec:
-      terminationGracePeriodSeconds: 30
+      terminationGracePeriodSeconds: 60
       securityContext: { runAsUser: 1001, runAsGroup: 1001, fsGroup: 1001, runAsNonRoot: true }
       affinity:
         podAntiAffinity:

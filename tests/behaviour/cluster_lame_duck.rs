@@ -2,8 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use helios::client::{Client, Received};
-use helios::protocol::RequestId;
+use helios::client::Received;
 use serde_json::{Value, json};
 
 use crate::cluster_clients::{connect, start};
@@ -18,23 +17,16 @@ fn logs(cluster: &Cluster, node: usize, text: &str) {
     wait_for(text, || cluster.log(node).contains(text).then_some(()));
 }
 
-/// Makes a request that runs until it is answered by `finish`.
-async fn slow_request(client: &mut Client) -> (RequestId, String) {
-    let asked = client.send_request("demo:callme", Some(&json!({ "method": "client:slow" }))).await.unwrap();
-    let call = client.expect(|it| matches!(it, Received::Request { .. })).await.unwrap();
-    let Received::Request { id, .. } = call else { unreachable!() };
-    (asked, id)
-}
-
 async fn serves_all_until_the_slow_request_is_done(hand_over: impl FnOnce(&Cluster, usize, &str)) {
-    let (cluster, token) = start(&format!("{PATIENT}demo.enabled = true"));
+    let (cluster, token) = start(PATIENT);
     let leader = cluster.leader();
     let (mut slow, mut poller) =
         (connect(&cluster, leader, &token).await, connect(&cluster, leader, &token).await);
     let poll = json!({ "worker": "idle", "types": ["none"], "waitMs": 300_000 });
     let poll = poller.send_request("jobs:lease", Some(&poll)).await.unwrap();
     ask(&mut poller, "system:ping", json!({})).await;
-    let (asked, call) = slow_request(&mut slow).await;
+    let mut provider = connect(&cluster, leader, &token).await;
+    let call = occupy(&mut provider, &mut slow).await;
     hand_over(&cluster, leader, &token);
     logs(&cluster, leader, "preparing to hand over");
     assert_eq!(poller.answer(&poll).await.unwrap()["jobs"], json!([]), "a long poll does not count");
@@ -45,8 +37,9 @@ async fn serves_all_until_the_slow_request_is_done(hand_over: impl FnOnce(&Clust
         ask(&mut connect(&cluster, node, &token).await, "kv:set", json!({ "key": "a", "value": node })).await;
     }
     assert!(!cluster.log(leader).contains("draining"));
-    slow.respond(&call, &json!(7)).await.unwrap();
-    assert_eq!(slow.answer(&asked).await.unwrap(), 7);
+    provider.respond(&call, &json!(7)).await.unwrap();
+    let answer = slow.expect(|it| matches!(it, Received::Response { .. })).await.unwrap();
+    assert!(matches!(&answer, Received::Response { result: Ok(data), .. } if *data == 7), "{answer:?}");
     logs(&cluster, leader, "drained");
     assert!(!cluster.log(leader).contains("drain timeout"));
     cluster.serves((leader + 1) % 3);

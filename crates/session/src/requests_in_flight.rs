@@ -78,6 +78,11 @@ impl EarlierRequests {
         let later = self.0.later.lock();
         self.0.get() > *later
     }
+
+    /// Whether no later request is in flight.
+    pub fn are_alone(&self) -> bool {
+        *self.0.later.lock() == 0
+    }
 }
 
 impl Drop for CountedRequest {
@@ -102,11 +107,14 @@ mod tests {
         for _ in 0..2 {
             let early = requests.track();
             let earlier = requests.mark();
-            let (_late, brief) = (requests.track(), requests.track());
+            let (late, brief) = (requests.track(), requests.track());
             drop(brief);
             assert_eq!((earlier.are_running(), requests.get()), (true, 2));
             drop(early);
             assert_eq!((earlier.are_running(), requests.get()), (false, 1));
+            assert!(!earlier.are_alone());
+            drop(late);
+            assert!(earlier.are_alone());
         }
     }
 }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ::cluster::Forwarded;
+use futures_util::FutureExt;
 use tokio::sync::{mpsc, oneshot};
 
 use super::MakeBuilder;
@@ -30,24 +31,16 @@ enum Command {
     Serve(Forwarded),
     /// Reads the configuration again. Says why.
     Reload(&'static str),
-    /// Goes on serving, and answers with [`Handover::limit`] once the running requests are done.
-    Prepare(oneshot::Sender<Duration>),
+    /// Goes on serving, and says when the requests that run now are done.
+    Prepare(oneshot::Sender<()>),
     /// Leaves everything to the next leader and says so, then stops once the clients have moved.
-    HandOver { handover: Handover, urls: Vec<String>, done: oneshot::Sender<()> },
+    HandOver { cause: HandoverCause, urls: Vec<String>, done: oneshot::Sender<()> },
     /// Ends all connections at once.
     Abandon,
 }
 
 /// Prepares a handover. It does not borrow the server, which gets new clients meanwhile.
 pub(super) struct Preparation(mpsc::UnboundedSender<Command>);
-
-/// A handover that was prepared.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Handover {
-    cause: HandoverCause,
-    /// How long it waits for running requests.
-    limit: Duration,
-}
 
 /// Why a leader hands over.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -111,9 +104,9 @@ impl Leading {
 
     /// Finishes running requests, and completes when the store has everything for the next leader.
     /// The server ends when its clients have moved there. They are told of the nodes at `urls`.
-    pub(super) async fn hand_over(&self, handover: Handover, urls: Vec<String>) {
+    pub(super) async fn hand_over(&self, cause: HandoverCause, urls: Vec<String>) {
         let (done, handed_over) = oneshot::channel();
-        let _ = self.commands.send(Command::HandOver { handover, urls, done });
+        let _ = self.commands.send(Command::HandOver { cause, urls, done });
         // If the server has ended, there is nothing to wait for.
         let _ = handed_over.await;
     }
@@ -126,11 +119,11 @@ impl Leading {
 
 impl Preparation {
     /// Takes as long as the requests that run now.
-    pub(super) async fn run(self, cause: HandoverCause) -> Handover {
+    pub(super) async fn run(self) {
         let (done, prepared) = oneshot::channel();
         let _ = self.0.send(Command::Prepare(done));
         // If the server has ended, there is nothing to wait for.
-        Handover { cause, limit: prepared.await.unwrap_or_default() }
+        let _ = prepared.await;
     }
 }
 
@@ -146,13 +139,13 @@ async fn work(mut server: RunningServer, listener: TcpListener, mut asked: mpsc:
                 }
                 Some(Command::Prepare(done)) => {
                     let finished = server.finish_earlier_work();
-                    actix_rt::spawn(async move { done.send(finished.await) });
+                    actix_rt::spawn(finished.map(|_| done.send(())));
                 }
-                Some(Command::HandOver { handover: Handover { cause, limit }, urls, done }) => {
+                Some(Command::HandOver { cause, urls, done }) => {
                     let closing = (cause == HandoverCause::Stop).then_some(&listener);
                     // Only `Abandon` can follow.
                     let moving = tokio::select! {
-                        moving = server.hand_over(closing, &urls, limit) => moving,
+                        moving = server.hand_over(closing, &urls) => moving,
                         _ = asked.recv() => return server.abandon().await,
                     };
                     let _ = done.send(());

@@ -7,7 +7,7 @@ use ::cluster::{ClusterNode, Relay};
 use tokio::time::sleep;
 
 use super::client_ports::Clients;
-use super::leading::{Handover, LOOK, Leading};
+use super::leading::{HandoverCause, LOOK, Leading};
 use crate::adapters::LeaderTenure;
 use crate::gateway::GatewayOptions;
 
@@ -17,7 +17,7 @@ const LAST_WORDS: Duration = Duration::from_secs(1);
 /// How a node serves its clients when it is asked to stop.
 pub(super) enum Serving {
     Follower(Clients),
-    Leader(Leading, Arc<LeaderTenure>, Handover),
+    Leader(Leading, Arc<LeaderTenure>),
 }
 
 impl Serving {
@@ -26,8 +26,8 @@ impl Serving {
         node.relay().begin_drain();
         match self {
             Self::Follower(clients) => clients.drain(options).await,
-            Self::Leader(mut server, tenure, handover) => {
-                if step_down(&node.relay(), (&server, &tenure), handover, node.hand_over()).await {
+            Self::Leader(mut server, tenure) => {
+                if step_down(&node.relay(), (&server, &tenure), HandoverCause::Stop, node.hand_over()).await {
                     server.ended().await;
                 }
             }
@@ -40,11 +40,11 @@ impl Serving {
 pub(super) async fn step_down(
     relay: &Relay,
     (server, tenure): (&Leading, &LeaderTenure),
-    handover: Handover,
+    cause: HandoverCause,
     transfer: impl Future<Output = ()>,
 ) -> bool {
     tokio::select! {
-        () = async { server.hand_over(handover, relay.client_urls().await).await } => {}
+        () = async { server.hand_over(cause, relay.client_urls().await).await } => {}
         () = lost(tenure) => {
             tracing::warn!("the leader has lost its majority while it handed over: unfinished requests are lost");
             server.abandon();

@@ -14,7 +14,7 @@ use tracing::{info, warn};
 use super::arriving::Arriving;
 use super::client_ports::{ClientPortListener, Clients};
 use super::connection_limit::ConnectionLimit;
-use super::leading::{Handover, HandoverCause, LOOK, Leading, Preparation};
+use super::leading::{HandoverCause, LOOK, Leading, Preparation};
 use super::serving::{Serving, end_of, step_down};
 use super::{ClusterServerError, MakeBuilder, PortRelay};
 use crate::adapters::LeaderTenure;
@@ -151,15 +151,15 @@ impl Supervisor {
                     server.abandon();
                     break;
                 }
-                (handover, transfer) = &mut prepared => {
+                transfer = &mut prepared => {
                     // Other nodes keep new clients until there is another leader.
                     let Some(request) = transfer else {
                         arriving.close().for_each(|client| server.serve(client));
-                        return Ok(Next::Stop(Serving::Leader(server, Arc::clone(&tenure), handover)));
+                        return Ok(Next::Stop(Serving::Leader(server, Arc::clone(&tenure))));
                     };
                     request.hold_clients();
                     arriving.waiting().for_each(|client| server.serve(client));
-                    step_down(&relay, (&server, &tenure), handover, request.proceed()).await;
+                    step_down(&relay, (&server, &tenure), HandoverCause::Transfer, request.proceed()).await;
                     break;
                 }
                 client = arriving.next() => server.serve(client),
@@ -174,21 +174,23 @@ impl Supervisor {
         Ok(Next::Follow)
     }
 
-    /// Waits until this leader is to hand over, and then until it is prepared. Returns the transfer
-    /// too, unless the node stops.
+    /// Waits until this leader is to hand over, and then until it is prepared. Returns the
+    /// transfer, unless the node stops.
     async fn prepare_handover(
         &self,
         transfers: &mut mpsc::Receiver<TransferRequest>,
         preparation: Preparation,
-    ) -> (Handover, Option<TransferRequest>) {
-        tokio::select! {
-            Some(request) = transfers.recv() => (preparation.run(HandoverCause::Transfer).await, Some(request)),
+    ) -> Option<TransferRequest> {
+        let transfer = tokio::select! {
+            Some(request) = transfers.recv() => Some(request),
             () = self.stop.cancelled() => {
                 // `/ready` of the node tells balancers.
                 self.node.relay().begin_drain();
-                (preparation.run(HandoverCause::Stop).await, None)
+                None
             }
-        }
+        };
+        preparation.run().await;
+        transfer
     }
 
     /// Starts the server. Returns `None` if another node leads by now.

@@ -2,8 +2,10 @@
 //! of them over when it stops or transfers leadership.
 
 use std::net::{Shutdown, TcpListener};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use futures_util::future::join;
 use socket2::SockRef;
 use tokio::io::AsyncWriteExt;
 use tokio::sync::broadcast;
@@ -22,12 +24,12 @@ const NO_PORT: &[u8] = b"-ERR the leader of the cluster has no port for Redis cl
 const NO_CONSOLE: &[u8] =
     b"HTTP/1.1 502 Bad Gateway\r\nconnection: close\r\n\r\nthe leader has no console.listen\n";
 
-/// How often long polls for jobs are ended while a leader waits for earlier requests. One may have
-/// begun to wait only after the last time.
-const LONG_POLL_CHECK: Duration = Duration::from_millis(250);
+/// After this time, long polls for jobs are ended again: one may have only begun to wait. It
+/// doubles, because each time costs workers a request of their rate limit.
+const LONG_POLL_RETRY: Duration = Duration::from_millis(250);
 
-/// How long a handover waits for requests if one of them has had its drain timeout already. That
-/// is enough for [`Context::unless_draining`](session::dispatch::Context::unless_draining).
+/// How long a drain waits for requests that have outlasted the lame duck period. That is enough for
+/// [`Context::unless_draining`](session::dispatch::Context::unless_draining).
 const STUCK_DRAIN: Duration = Duration::from_millis(2_500);
 
 /// How long all clients wait for the connections of those that cannot move to end.
@@ -81,40 +83,41 @@ impl RunningServer {
 
     /// The lame duck period before a handover: waits for the requests and the own jobs that run
     /// now, while all clients are still served. Later, the whole cluster would wait with them.
-    /// Returns how long [`RunningServer::hand_over`] should wait for requests.
-    pub(in crate::app) fn finish_earlier_work(&mut self) -> impl Future<Output = Duration> + use<> {
-        let earlier = self.gateway.shared.connection_metrics.in_flight.mark();
-        let (workers, queue) = (self.workers.stop(), self.domain.queue.clone());
+    pub(in crate::app) fn finish_earlier_work(&mut self) -> impl Future + use<> {
+        let in_flight = &self.gateway.shared.connection_metrics.in_flight;
+        info!(requests = in_flight.get(), "preparing to hand over");
+        let earlier = Arc::clone(self.earlier_requests.insert(Arc::new(in_flight.mark())));
+        let queue = self.domain.queue.clone();
+        let requests = async move {
+            let mut retry = LONG_POLL_RETRY;
+            while earlier.are_running() {
+                queue.iter().for_each(jobs::JobQueue::end_long_polls);
+                wait_until(retry, || !earlier.are_running()).await;
+                retry *= 2;
+            }
+        };
         let limit = self.gateway.options.get().drain_timeout.get();
-        info!(requests = self.gateway.shared.connection_metrics.in_flight.get(), "preparing to hand over");
-        async move {
-            let requests = async {
-                while earlier.are_running() {
-                    queue.iter().for_each(jobs::JobQueue::end_long_polls);
-                    wait_until(LONG_POLL_CHECK, || !earlier.are_running()).await;
-                }
-            };
-            let (finished, _) = tokio::join!(tokio::time::timeout(limit, requests), workers);
-            if finished.is_ok() || !earlier.are_running() { limit } else { limit.min(STUCK_DRAIN) }
-        }
+        join(tokio::time::timeout(limit, requests), self.workers.stop())
     }
 
-    /// Finishes running requests, for up to `limit`, and leaves sessions and topics to the next
-    /// leader. Clients that can move keep their sockets (make before break). The server writes
-    /// nothing after this. `closing` is its listener, if that is to refuse new clients; otherwise
-    /// they wait in its backlog. `urls` are the nodes that can take clients.
+    /// Finishes running requests, and leaves sessions and topics to the next leader.
+    /// Clients that can move keep their sockets (make before break). The server writes nothing
+    /// after this. `closing` is its listener, if that is to refuse new clients; otherwise they wait
+    /// in its backlog. `urls` are the nodes that can take clients.
     pub(in crate::app) async fn hand_over(
         &mut self,
         closing: Option<&TcpListener>,
         urls: &[String],
-        limit: Duration,
     ) -> MovingClients {
         let started = Instant::now();
         if closing.is_none() {
             self.handle.pause().await;
         }
         self.domain.queue.iter().for_each(jobs::JobQueue::drain);
-        let requests = finish_requests(&self.gateway, limit).await;
+        let earlier = self.earlier_requests.take();
+        let are_stuck =
+            || started.elapsed() > STUCK_DRAIN && earlier.as_ref().is_some_and(|it| it.are_alone());
+        let requests = finish_requests(&self.gateway, are_stuck).await;
         if requests > 0 {
             warn!(requests, "the drain timeout ended before all requests were done");
         }

@@ -24,7 +24,7 @@ use jobs::JobQueue;
 use protocol::{CloseCode, Payload};
 use redis::AtlasPort;
 use session::dispatch::{DynamicMethods, RateLimiter, TopicHandlers};
-use session::{DrainPhase, Listeners, Starlings};
+use session::{DrainPhase, EarlierRequests, Listeners, Starlings};
 use store::Store;
 use telemetry::Metrics;
 use universes::Universes;
@@ -46,6 +46,8 @@ pub struct RunningServer {
     /// On the leader of a cluster: clients of the other nodes.
     forwarded: Option<ForwardedConnections>,
     forwarded_console: Option<ForwardedConnections>,
+    /// On a leader that is to hand over: the requests from before that.
+    earlier_requests: Option<Arc<EarlierRequests>>,
 }
 
 impl RunningServer {
@@ -72,6 +74,7 @@ impl RunningServer {
             workers,
             forwarded: None,
             forwarded_console: None,
+            earlier_requests: None,
         }
     }
 

@@ -140,7 +140,10 @@ pub(super) async fn start_in_cluster(
     let departures = relay.departures();
     let cluster = (store, relay, administrator, leadership);
     let mut server = start_on(builder.config(config), sockets, Some(cluster)).await?;
-    server.accept_forwarded(departures);
+    if let Err(error) = server.accept_forwarded(departures) {
+        server.abandon().await;
+        return Err(StartError::Serve(ListenError::Start(error)));
+    }
     Ok(server)
 }
 

@@ -1,5 +1,6 @@
 //! Serves clients whose connections end at another node of the cluster.
 
+use std::io;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
@@ -9,47 +10,68 @@ use tokio::sync::{broadcast, mpsc};
 
 use super::listen::{ForwardedConnection, serve_connections};
 use super::state::GatewayState;
+use super::thread_runtime::ThreadRuntime;
 use cluster::Departure;
 use session::Starlings;
 
 /// The threads that serve forwarded connections.
 #[derive(Debug)]
 pub struct ForwardedConnections {
-    threads: Vec<(Arbiter, mpsc::UnboundedSender<ForwardedConnection>)>,
+    threads: Vec<ServingThread>,
     /// The thread that gets the next one.
     turn: AtomicUsize,
 }
 
+#[derive(Debug)]
+struct ServingThread {
+    arbiter: Arbiter,
+    connections: mpsc::UnboundedSender<ForwardedConnection>,
+    _runtime: ThreadRuntime,
+}
+
+impl ServingThread {
+    fn start(gateway: GatewayState) -> io::Result<Self> {
+        let ((connections, arriving), (_runtime, its)) = (mpsc::unbounded_channel(), ThreadRuntime::new()?);
+        let arbiter = Arbiter::try_with_tokio_rt(|| Ok(its))?;
+        arbiter.spawn_fn(move || drop(actix_rt::spawn(serve_connections(gateway, arriving))));
+        Ok(Self { arbiter, connections, _runtime })
+    }
+}
+
 impl ForwardedConnections {
     /// Starts the threads. The clients of nodes in `departures` are asked to move.
-    pub fn start(gateway: &GatewayState, departures: broadcast::Receiver<Departure>) -> Self {
+    ///
+    /// # Errors
+    /// If a thread cannot be started.
+    pub fn start(gateway: &GatewayState, departures: broadcast::Receiver<Departure>) -> io::Result<Self> {
         actix_rt::spawn(move_clients(gateway.starlings.clone(), departures));
         Self::on_threads(gateway, gateway.options.get().worker_threads())
     }
 
     /// Starts a thread for clients of the console's own port.
-    pub fn start_console(gateway: &GatewayState) -> Self {
+    ///
+    /// # Errors
+    /// If it cannot be started.
+    pub fn start_console(gateway: &GatewayState) -> io::Result<Self> {
         Self::on_threads(&GatewayState { console: true, ..gateway.clone() }, 1)
     }
 
-    fn on_threads(gateway: &GatewayState, count: usize) -> Self {
-        let thread = |_| {
-            let (sender, arriving) = mpsc::unbounded_channel();
-            let (arbiter, gateway) = (Arbiter::new(), gateway.clone());
-            arbiter.spawn_fn(move || drop(actix_rt::spawn(serve_connections(gateway, arriving))));
-            (arbiter, sender)
-        };
-        let threads = (0..count).map(thread).collect();
-        Self { threads, turn: AtomicUsize::new(0) }
+    fn on_threads(gateway: &GatewayState, count: usize) -> io::Result<Self> {
+        // If one fails, dropping this stops the others.
+        let mut all = Self { threads: Vec::new(), turn: AtomicUsize::new(0) };
+        for _ in 0..count {
+            all.threads.push(ServingThread::start(gateway.clone())?);
+        }
+        Ok(all)
     }
 
     /// Serves a client. It speaks HTTP, without TLS: the node that it is connected to has ended
     /// that.
     pub fn serve(&self, connection: ForwardedConnection) {
         let turn = self.turn.fetch_add(1, Ordering::Relaxed) % self.threads.len().max(1);
-        if let Some((_, thread)) = self.threads.get(turn) {
+        if let Some(thread) = self.threads.get(turn) {
             // If the server is stopping, the client sees the end of its connection.
-            let _ = thread.send(connection);
+            let _ = thread.connections.send(connection);
         }
     }
 }
@@ -70,11 +92,11 @@ async fn move_clients(starlings: Starlings, mut departures: broadcast::Receiver<
 impl Drop for ForwardedConnections {
     fn drop(&mut self) {
         // All of them first: each takes a moment.
-        for (arbiter, _) in &self.threads {
-            arbiter.stop();
+        for thread in &self.threads {
+            thread.arbiter.stop();
         }
-        for (arbiter, _) in self.threads.drain(..) {
-            if arbiter.join().is_err() {
+        for thread in self.threads.drain(..) {
+            if thread.arbiter.join().is_err() {
                 tracing::error!("a thread of forwarded connections has panicked");
             }
         }

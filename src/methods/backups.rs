@@ -1,11 +1,13 @@
 //! `backups:*`: the backups of the configured place, for administrators.
 
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use accounts::{Accounts, AuditEntry};
 use backup::{BackupError, BackupOptions, BackupSource, Backups, made_at};
-use tokio::sync::{Mutex, OwnedMutexGuard};
+use parking_lot::Mutex;
 
 use super::accounts::audit;
 use super::namespace::MethodNamespace;
@@ -28,20 +30,34 @@ struct BackupDeps {
     options: Arc<BackupOptions>,
     store: Store,
     accounts: Option<Accounts>,
-    /// One at a time: each copies the whole store.
-    busy: Arc<Mutex<()>>,
 }
 
-impl BackupDeps {
-    /// Takes the right to stage a backup in the data directory.
-    fn take_turn(&self) -> Result<OwnedMutexGuard<()>, MethodError> {
+/// The directories in which a backup is staged. They belong to the process: on a cluster, the work
+/// of a former leader goes on after its server has ended.
+static STAGING: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
+
+/// The right to stage a backup in the data directory. One at a time: each copies the whole store.
+struct StagingDirectory(PathBuf);
+
+impl StagingDirectory {
+    fn take(store: &Store) -> Result<Self, MethodError> {
         let conflict = |text| MethodError::of(ErrorCode::Conflict, text);
-        if self.store.options().in_memory {
+        if store.options().in_memory {
             return Err(conflict("Backups need a data directory, and store.in_memory is set"));
         }
-        Arc::clone(&self.busy)
-            .try_lock_owned()
-            .map_err(|_| conflict("Another backup is being made or verified"))
+        let path = store.options().data_dir.join("backup-by-hand");
+        let is_free = STAGING.lock().insert(path.clone());
+        is_free.then(|| Self(path)).ok_or_else(|| conflict("Another backup is being made or verified"))
+    }
+
+    fn path(&self) -> &Path {
+        &self.0
+    }
+}
+
+impl Drop for StagingDirectory {
+    fn drop(&mut self) {
+        STAGING.lock().remove(&self.0);
     }
 }
 
@@ -51,12 +67,8 @@ pub(super) fn add(
     store: &Store,
     accounts: Option<&Accounts>,
 ) {
-    let deps = BackupDeps {
-        options: Arc::new(options.clone()),
-        store: store.clone(),
-        accounts: accounts.cloned(),
-        busy: Arc::default(),
-    };
+    let deps =
+        BackupDeps { options: Arc::new(options.clone()), store: store.clone(), accounts: accounts.cloned() };
     let mut space = MethodNamespace { to, deps: &deps, everyone: false };
     let text = "Lists the backups in the place of backup.to, newest first, in pages.";
     space.method(api::BACKUPS_LIST, PERMISSION, MethodOptions::described(text).read_only(), list);
@@ -101,13 +113,11 @@ async fn list(_: Context, deps: BackupDeps, params: Option<PageParams>) -> Resul
 }
 
 async fn create(ctx: Context, deps: BackupDeps, _: Option<EmptyParams>) -> Result<BackupMade, MethodError> {
-    let turn = deps.take_turn()?;
+    let staging = StagingDirectory::take(&deps.store)?;
     audit(deps.accounts.as_ref(), &ctx, AuditEntry::done("backup.create", "backups")).await?;
     let made = blocking(move || {
-        let _turn = turn;
-        let staging = deps.store.options().data_dir.join("backup-by-hand");
         let source = BackupSource::Store(deps.store.clone());
-        Backups::open(&deps.options)?.create(&source, &staging, deps.store.clock())
+        Backups::open(&deps.options)?.create(&source, staging.path(), deps.store.clock())
     });
     let made = made.await?;
     Ok(BackupMade { name: made.name, problem: made.problem.map(|problem| problem.to_string()) })
@@ -122,12 +132,8 @@ async fn verify(
         // A name of ours leads to no other directory.
         return Err(MethodError::invalid(["/name: is not the name of a backup"]));
     }
-    let turn = deps.take_turn()?;
-    let verified = blocking(move || {
-        let _turn = turn;
-        let staging = deps.store.options().data_dir.join("backup-by-hand");
-        Backups::open(&deps.options)?.verify(&params.name, &staging)
-    });
+    let staging = StagingDirectory::take(&deps.store)?;
+    let verified = blocking(move || Backups::open(&deps.options)?.verify(&params.name, staging.path()));
     let found = verified.await?;
     let bytes = found.files.iter().map(|file| file.bytes).sum();
     Ok(BackupVerified { revision: found.revision, keys: found.keys as u64, bytes })

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::cluster_clients::{connect, start};
 use crate::cluster_nodes::{Cluster, wait_for};
 use crate::drain_waiting::occupy;
-use crate::jobs::ask;
+use crate::jobs::{ask, refused};
 
 /// Longer than any of these tests.
 const PATIENT: &str = "gateway.drain_timeout = \"10m\"\nmethods.timeout = \"10m\"\njobs.wait_max = \"5m\"\n";
@@ -73,4 +73,31 @@ async fn a_request_that_never_ends_has_its_drain_timeout_only_once() {
     assert!(log.contains("drain timeout") && drained["extra"]["took_ms"].as_u64().unwrap() < 8_000, "{log}");
     drop((provider, caller));
     cluster.wait_for_exit(leader);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn blocking_work_of_a_former_leader_does_not_keep_it_from_leading_again() {
+    let bucket = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let s3 = format!(
+        "endpoint = \"http://{}\", access_key = \"a\", secret_key = \"b\"",
+        bucket.local_addr().unwrap()
+    );
+    let backups = format!("backup = {{ to = \"s3://silent/helios\", s3 = {{ {s3} }} }}");
+    let (cluster, token) = start(&format!("gateway.drain_timeout = \"100ms\"\n{backups}"));
+    let first = cluster.leader();
+    let second = (first + 1) % 3;
+    let mut admin = connect(&cluster, second, &token).await;
+    admin.send_request("backups:create", None).await.unwrap();
+    let _unanswered = bucket.accept().await.unwrap();
+    drop(admin);
+    for node in [second, first] {
+        cluster.admin(cluster.leader(), &["transfer", &cluster.members[node].name]).unwrap();
+        cluster.serves(node);
+    }
+    let mut admin = connect(&cluster, first, &token).await;
+    assert_eq!(
+        refused(&mut admin, "backups:create", json!({})).await.0,
+        "CONFLICT",
+        "the first one still runs"
+    );
 }

@@ -12,6 +12,7 @@ use tokio::sync::{mpsc, oneshot};
 use super::MakeBuilder;
 use crate::app::RunningServer;
 use crate::app::start::{self, ClusterPlace, StartError};
+use crate::gateway::ThreadRuntime;
 use hub::TopicMetrics;
 use jobs::JobMetrics;
 use session::SessionMetrics;
@@ -59,8 +60,13 @@ impl Leading {
         let (end, ended) = oneshot::channel();
         let metrics = Arc::clone(place.store.metrics());
         let listener = place.sockets.gateway.try_clone()?.tcp;
+        let cannot_start = |error| StartError::Serve(listener::ListenError::Start(error));
         let run = move || {
-            actix_rt::System::new().block_on(async move {
+            let (runtime, its) = match ThreadRuntime::new() {
+                Ok(runtime) => runtime,
+                Err(error) => return drop(started.send(Err(cannot_start(error)))),
+            };
+            actix_rt::System::with_tokio_rt(|| its).block_on(async move {
                 match start::start_in_cluster(make(), place).await {
                     Ok(server) => {
                         drop(started.send(Ok(())));
@@ -69,6 +75,7 @@ impl Leading {
                     Err(error) => drop(started.send(Err(error))),
                 }
             });
+            drop(runtime);
             metrics.group::<SessionMetrics>().server_ended();
             metrics.group::<TopicMetrics>().server_ended();
             metrics.group::<JobMetrics>().server_ended();
@@ -76,9 +83,8 @@ impl Leading {
             drop(end);
         };
         let thread = std::thread::Builder::new().name("helios-leader".into()).spawn(run);
-        thread.map_err(|error| StartError::Serve(listener::ListenError::Start(error)))?;
-        let gone = || StartError::Serve(listener::ListenError::Start(std::io::ErrorKind::BrokenPipe.into()));
-        starting.await.unwrap_or_else(|_| Err(gone()))?;
+        thread.map_err(cannot_start)?;
+        starting.await.map_err(|_| cannot_start(std::io::ErrorKind::BrokenPipe.into()))??;
         Ok(Self { commands, ended })
     }
 

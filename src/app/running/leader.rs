@@ -1,6 +1,7 @@
 //! The server on the leader of a cluster: it also serves the clients of other nodes, and hands all
 //! of them over when it stops or transfers leadership.
 
+use std::io;
 use std::net::{Shutdown, TcpListener};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -45,10 +46,14 @@ const LAST_WRITES: Duration = Duration::from_secs(1);
 
 impl RunningServer {
     /// Starts the threads that serve clients of other nodes.
-    pub(in crate::app) fn accept_forwarded(&mut self, departures: broadcast::Receiver<Departure>) {
-        self.forwarded = Some(ForwardedConnections::start(&self.gateway, departures));
+    pub(in crate::app) fn accept_forwarded(
+        &mut self,
+        departures: broadcast::Receiver<Departure>,
+    ) -> io::Result<()> {
+        self.forwarded = Some(ForwardedConnections::start(&self.gateway, departures)?);
         self.forwarded_console =
-            self.console.as_ref().map(|_| ForwardedConnections::start_console(&self.gateway));
+            self.console.as_ref().map(|_| ForwardedConnections::start_console(&self.gateway)).transpose()?;
+        Ok(())
     }
 
     /// Serves a client that another node has forwarded.

@@ -11,6 +11,7 @@ use helios::testing::MockStarling;
 use serde_json::json;
 use tempfile::TempDir;
 
+use crate::accounts::text;
 use crate::accounts_sockets::closed;
 use crate::cluster_nodes::addresses;
 use crate::http::agent;
@@ -95,6 +96,10 @@ async fn busy_client(nodes: &[ClusterServer]) -> (MockStarling, usize) {
     ] {
         client.request(method, params).await.unwrap();
     }
+    let polls = format!("http://{}/socket.io/?EIO=4&transport=polling", nodes[leader].address());
+    let hello = agent().get(&polls).call().unwrap().body_mut().read_to_string().unwrap();
+    let sid = text(&serde_json::from_str::<serde_json::Value>(&hello[1..]).unwrap()["sid"]);
+    assert_eq!(agent().post(format!("{polls}&sid={sid}")).send("40").unwrap().status(), 200);
     (client, leader)
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 use std::net::IpAddr;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -34,7 +34,8 @@ struct Inner {
     events_of_topics: BTreeMap<String, String>,
     /// Greets new clients as the first servers did.
     greets: bool,
-    engines: Mutex<HashMap<String, Arc<Engine>>>,
+    /// Their tasks own them: each refers to the server, which a cycle would keep for ever.
+    engines: Mutex<HashMap<String, Weak<Engine>>>,
     /// Clients that can be reached by their private id.
     clients: Mutex<HashMap<String, Arc<Mailbox<ResumedClient>>>>,
 }
@@ -98,13 +99,13 @@ impl SocketIo {
     }
 
     fn keep(&self, engine: Arc<Engine>) -> Arc<Engine> {
-        self.0.engines.lock().insert(engine.id().to_owned(), Arc::clone(&engine));
+        self.0.engines.lock().insert(engine.id().to_owned(), Arc::downgrade(&engine));
         engine
     }
 
     /// The connection with this id.
     pub fn find(&self, id: &str) -> Option<Arc<Engine>> {
-        self.0.engines.lock().get(id).cloned()
+        self.0.engines.lock().get(id)?.upgrade()
     }
 
     /// Forgets a connection after a while.
@@ -113,10 +114,10 @@ impl SocketIo {
             self.0.engines.lock().remove(id);
             return;
         }
-        let (io, id) = (self.clone(), id.to_owned());
+        let Some(engine) = self.find(id) else { return };
         actix_rt::spawn(async move {
             tokio::time::sleep(after).await;
-            io.0.engines.lock().remove(&id);
+            engine.io.forget(engine.id(), Duration::ZERO);
         });
     }
 

@@ -77,7 +77,9 @@ impl RunningConfig {
         let changed =
             values.iter().filter(|(key, value)| before.get(*key).is_some_and(|before| before != *value));
         let changes = changed.map(change).collect();
-        self.record(ChangedBy { source: "start", user: None }, changes).await;
+        let version =
+            self.next_version(&self.0.config.read(), ChangedBy { source: "start", user: None }, changes);
+        self.record(&version).await;
     }
 
     async fn change(&self, new: &NewConfig, by: ChangedBy) -> Result<Option<ConfigVersion>, ConfigError> {
@@ -92,17 +94,26 @@ impl RunningConfig {
         if changes.is_empty() {
             return Ok(None);
         }
-        *self.0.config.write() = after.clone();
-        (self.0.put_into_effect)(&after);
-        for OptionChange { key, before, after, .. } in &changes {
-            let how = by
-                .user
-                .as_ref()
-                .map_or_else(|| by.source.to_owned(), |user| format!("{} by {user}", by.source));
-            self.0.origins.write().insert(key.clone(), how);
-            tracing::info!(key, %before, %after, source = by.source, "an option was changed");
+        let version = self.next_version(&after, by, changes);
+        // The next leader knows a change only by its version.
+        if after.cluster.raft {
+            self.store(&version).await?;
+            self.switch_to(after, &version);
+        } else {
+            self.switch_to(after, &version);
+            self.record(&version).await;
         }
-        Ok(Some(self.record(by, changes).await))
+        Ok(Some(version))
+    }
+
+    fn switch_to(&self, config: Config, ConfigVersion { source, user, changes, .. }: &ConfigVersion) {
+        *self.0.config.write() = config.clone();
+        (self.0.put_into_effect)(&config);
+        let how = user.as_ref().map_or_else(|| source.clone(), |user| format!("{source} by {user}"));
+        for OptionChange { key, before, after, .. } in changes {
+            self.0.origins.write().insert(key.clone(), how.clone());
+            tracing::info!(key, %before, %after, source, "an option was changed");
+        }
     }
 
     /// Reads the sources again. `source` is why. What is wrong with them is logged, and changes
@@ -155,31 +166,41 @@ impl RunningConfig {
         versions_in(&self.0.store)
     }
 
-    async fn record(&self, by: ChangedBy, changes: Vec<OptionChange>) -> ConfigVersion {
-        let versions = self.stored_versions();
-        let version = ConfigVersion {
-            version: versions.last().map_or(0, |last| last.version) + 1,
+    fn next_version(&self, config: &Config, by: ChangedBy, changes: Vec<OptionChange>) -> ConfigVersion {
+        ConfigVersion {
+            version: self.stored_versions().last().map_or(0, |last| last.version) + 1,
             at: self.0.store.now_ms(),
             source: by.source.to_owned(),
             user: by.user,
             changes,
-            values: self.0.config.read().live_values(),
-        };
-        let mut commands =
-            vec![Command::set(key(version.version), Value::json(json!(version).to_string().into_bytes()))];
-        let beyond = (versions.len() + 1).saturating_sub(VERSIONS_MAX);
-        commands.extend(versions.iter().take(beyond).map(|old| Command::delete(key(old.version))));
-        for command in commands {
-            // The change is in effect already: only its version is missing if the store takes no
-            // writes.
-            let problem = match self.0.store.run(command).await {
-                Ok(Ok(_)) => continue,
-                Ok(Err(refusal)) => refusal.to_string(),
-                Err(error) => error.to_string(),
-            };
-            tracing::warn!(problem, "a version of the configuration was not stored");
+            values: config.live_values(),
         }
-        version
+    }
+
+    /// Stores a version, and deletes the oldest ones.
+    async fn store(&self, version: &ConfigVersion) -> Result<(), ConfigError> {
+        let set = Command::set(key(version.version), Value::json(json!(version).to_string().into_bytes()));
+        self.0.store.run(set).await?.map_err(ConfigError::NotStored)?;
+        // Otherwise they are deleted with the next one.
+        drop(self.delete_old_versions(VERSIONS_MAX).await);
+        Ok(())
+    }
+
+    /// The same for one that is in effect, also if the store takes no writes.
+    async fn record(&self, version: &ConfigVersion) {
+        if let Err(error) = self.store(version).await {
+            tracing::warn!(%error, "a version of the configuration was not stored");
+        }
+    }
+
+    async fn delete_old_versions(&self, keep: usize) -> Result<u64, ConfigError> {
+        let versions = self.stored_versions();
+        let old = &versions[..versions.len().saturating_sub(keep)];
+        for version in old {
+            // It cannot be refused: it has no condition.
+            let _ = self.0.store.run(Command::delete(key(version.version))).await?;
+        }
+        Ok(old.len() as u64)
     }
 }
 
@@ -210,13 +231,7 @@ impl ConfigControl for RunningConfig {
         let running = self.clone();
         Box::pin(async move {
             let _applying = running.0.applying.lock().await;
-            let versions = running.stored_versions();
-            let old = &versions[..versions.len().saturating_sub(keep)];
-            for version in old {
-                // It cannot be refused: it has no condition.
-                let _ = running.0.store.run(Command::delete(key(version.version))).await?;
-            }
-            Ok(old.len() as u64)
+            running.delete_old_versions(keep).await
         })
     }
 }

@@ -58,6 +58,9 @@ pub enum ConfigError {
     /// There is no such version.
     #[error("there is no version {0} of the configuration")]
     UnknownVersion(u64),
+    /// On a cluster: the next leader would not have the change.
+    #[error("the new version cannot be stored: {0}")]
+    NotStored(store::CommandError),
     /// The store has failed.
     #[error(transparent)]
     Store(#[from] StoreError),
@@ -105,7 +108,7 @@ pub(super) fn add(to: &mut RegistryBuilder, running: Arc<dyn ConfigControl>, acc
     let text = "Returns what a new configuration would change, and which options need a restart.";
     space.method(api::CONFIG_DIFF, PERMISSION, about(text).read_only(), diff);
     let text = "Changes the configuration while the server runs: completely, or not at all if an option needs a restart. After a restart, the file and the environment count again.";
-    space.method(api::CONFIG_APPLY, PERMISSION, about(text), apply);
+    space.method(api::CONFIG_APPLY, PERMISSION, about(text).run_to_completion(), apply);
     let text = "Lists the versions of the running configuration, newest first.";
     space.method(api::CONFIG_HISTORY, PERMISSION, about(text).read_only(), history);
     let text = "Returns what differs between the live options of two versions.";
@@ -113,7 +116,7 @@ pub(super) fn add(to: &mut RegistryBuilder, running: Arc<dyn ConfigControl>, acc
     let text = "Deletes old versions of the configuration. The running one stays.";
     space.method(api::CONFIG_PURGE, PERMISSION, about(text), purge);
     let text = "Returns to the live options of an earlier version.";
-    space.method(api::CONFIG_ROLLBACK, PERMISSION, about(text), rollback);
+    space.method(api::CONFIG_ROLLBACK, PERMISSION, about(text).run_to_completion(), rollback);
 }
 
 async fn get(_: Context, deps: ConfigDeps, _: Option<EmptyParams>) -> Result<ConfigSections, MethodError> {

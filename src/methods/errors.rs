@@ -77,6 +77,7 @@ pub(super) fn config(error: &ConfigError) -> MethodError {
         }
         ConfigError::NoSources => MethodError::of(ErrorCode::Conflict, text),
         ConfigError::UnknownVersion(_) => MethodError::of(ErrorCode::NotFound, text),
+        ConfigError::NotStored(reason) => refusal("", reason),
         ConfigError::Store(error) => store(error),
     }
 }

@@ -4,7 +4,7 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
-use crate::cluster_nodes::{Cluster, wait_for};
+use crate::cluster_nodes::{Cluster, LATE_ELECTIONS, wait_for};
 use crate::http::agent;
 
 /// Waits until a node reports these differences for each member.
@@ -68,4 +68,16 @@ fn a_live_change_differs_only_on_a_node_that_would_revert_it() {
     let mut wanted = json!([[], [], []]);
     wanted[restarted] = json!(["connections.max"]);
     expect_differences(&cluster, leader, &wanted);
+}
+
+#[test]
+fn a_live_change_that_the_next_leader_would_lack_does_not_take_effect() {
+    let mut cluster = Cluster::start("serve", LATE_ELECTIONS);
+    let leader = cluster.leader();
+    cluster.serves(leader);
+    cluster.configure(&format!("{LATE_ELECTIONS}connections.max = 777"));
+    (1..3).for_each(|after| cluster.kill((leader + after) % 3));
+    cluster.signal(leader, "-HUP");
+    wait_for("its lease ends", || cluster.log(leader).contains("does not lead any more").then_some(()));
+    assert!(!cluster.log(leader).contains("an option was changed"));
 }

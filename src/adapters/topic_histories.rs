@@ -42,15 +42,14 @@ impl StoreHistories {
         let names = |durable| {
             topics.namespaces.iter().filter(move |(_, it)| it.durable == durable).map(|(name, _)| name)
         };
-        let was_durable = |key: &String| store.view().get(key.as_bytes()).is_some();
-        let paused = names(false).map(|name| epoch_key(name)).filter(was_durable);
+        let paused = names(false).filter(|name| was_durable(store, name)).map(|name| epoch_key(name));
         let mut commands = Vec::from_iter(paused.map(|key| set_epoch(&key, new_epoch(), Condition::Always)));
         let any_durable = names(true).next().is_some();
         commands.extend(any_durable.then(|| set_epoch(EPOCH, new_epoch(), Condition::IfAbsent)));
         // 0 keeps the positions from versions without these keys valid.
         commands.extend(names(true).map(|name| set_epoch(&epoch_key(name), 0, Condition::IfAbsent)));
         if !commands.is_empty() {
-            store.commit(AtomicCommit { commands, ..AtomicCommit::default() }).await?;
+            save_epochs(store, commands).await?;
         }
         let of_namespace = |name: &String| (name.clone(), read_epoch(store, &epoch_key(name)).unwrap_or(0));
         // An unreadable value was written by someone else. A new epoch makes old positions invalid.
@@ -126,10 +125,27 @@ impl StoreHistories {
         let all = self.namespaces.iter().map(|(name, own)| (epoch_key(name), *own));
         let all = all.chain([(EPOCH.to_owned(), epoch)]);
         let commands = all.map(|(key, epoch)| set_epoch(&key, epoch, Condition::Always)).collect();
-        if let Err(error) = self.store.commit(AtomicCommit { commands, ..AtomicCommit::default() }).await {
+        if let Err(error) = save_epochs(&self.store, commands).await {
             tracing::error!(%error, "cannot save the new epoch of topics");
         }
     }
+}
+
+/// Whether a namespace has an epoch, or the histories of a version without such epochs.
+fn was_durable(store: &Store, namespace: &str) -> bool {
+    let (view, topic) = (store.view(), offset_key(namespace));
+    view.get(epoch_key(namespace).as_bytes()).is_some()
+        || view.get(&topic).is_some()
+        || view.prefix(&[&topic[..], b":"].concat()).next().is_some()
+}
+
+/// A store that is full beyond its headroom must still start, so that room can be made.
+async fn save_epochs(store: &Store, commands: Vec<Command>) -> Result<(), StoreError> {
+    let commit = AtomicCommit { commands, ..AtomicCommit::default() };
+    if let CommitOutcome::Refused { refusal, .. } = store.commit(commit).await? {
+        tracing::error!(%refusal, "cannot save the epochs of topics");
+    }
+    Ok(())
 }
 
 fn new_epoch() -> u32 {

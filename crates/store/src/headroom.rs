@@ -17,7 +17,8 @@ pub enum Headroom {
     /// 4/64: jobs, which grow before they are deleted; objects, which must leave the log before
     /// garbage collection can make room; revocations of sessions.
     Maintenance,
-    /// 8/64: accounts, the audit log, the configuration, plugins, cluster events, the standby.
+    /// 8/64: accounts, the audit log, the configuration, plugins, cluster events, the standby,
+    /// the epochs of topics.
     Administration,
     /// The record of a stored session, which must be able to say that its changes were refused.
     Unlimited,
@@ -32,6 +33,7 @@ const PREFIXES: [(&[&str], Headroom); 6] = [
             "audit:",
             "cluster:config:",
             "plugins:",
+            "topic:epoch",
             "topic:standby",
             "topic:log:cluster:events/",
         ],

@@ -6,15 +6,18 @@ use serde_json::Value as Json;
 use super::changes::leaves;
 use super::{Config, OF_ONE_NODE, user_sections};
 
-/// What may differ besides [`OF_ONE_NODE`]: paths, threads, logs, and the first administrator.
-const OF_ONE_MACHINE: [&str; 11] = [
+/// What may differ besides [`OF_ONE_NODE`]: paths, threads, logs, the first administrator, and
+/// the proxy, which runs on no node.
+const OF_ONE_MACHINE: [&str; 13] = [
     "/atlas/workers",
     "/auth/admin_password",
     "/auth/admin_user",
+    "/auth/hash_threads",
     "/cluster/tls/ca",
     "/gateway/public_dir",
     "/gateway/workers",
     "/plugins/dir",
+    "/proxy",
     "/research/workers",
     "/telemetry",
     "/topics/nats/ca",

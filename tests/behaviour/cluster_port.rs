@@ -123,3 +123,25 @@ fn a_leader_that_is_cut_off_disconnects_its_subscribers() {
     let answer = ask(&cluster.members[leader].clients, "PUBLISH news hello").unwrap();
     assert!(answer.starts_with("-CLUSTERDOWN"), "{answer}");
 }
+
+#[test]
+fn a_scan_leaves_out_no_key_when_a_node_leads_that_has_restarted() {
+    let mut cluster = Cluster::start("atlas", LATE_ELECTIONS);
+    let (first, keys) = (cluster.leader(), Vec::from_iter((0..50).map(|number| format!("key:{number:02}"))));
+    let next = (first + 1) % 3;
+    for command in ["MSET", "DEL", "MSET"] {
+        let value = if command == "MSET" { " 1 " } else { " " };
+        cluster.ask(first, &format!("{command} {}{value}", keys.join(value)));
+    }
+    // It counts deleted keys from its snapshot on.
+    let applied = |node| cluster.admin(node, &["status"]).unwrap()["indices"]["applied_index"].as_u64();
+    let all = applied(first);
+    wait_for("it has all", || (applied(next) >= all).then_some(()));
+    cluster.admin(next, &["snapshot"]).unwrap();
+    cluster.stop(next);
+    cluster.run(next);
+    let page = cluster.ask(first, "SCAN 0 COUNT 10");
+    wait_for("it leads", || cluster.admin(first, &["transfer", &cluster.members[next].name]));
+    let rest = cluster.ask(next, &format!("SCAN {} COUNT 100", page.split(' ').nth(2).unwrap()));
+    assert!(keys.iter().all(|key| page.contains(key) || rest.contains(key)), "{page}, then {rest}");
+}

@@ -6,6 +6,7 @@
 
 use std::collections::{HashMap, VecDeque};
 
+use base::Random;
 use foldhash::fast::RandomState;
 use parking_lot::Mutex;
 
@@ -13,8 +14,19 @@ use parking_lot::Mutex;
 const CURSORS_MAX: usize = 65_536;
 
 /// Keys by cursor.
-#[derive(Debug, Default)]
-pub(super) struct Cursors(Mutex<Known>);
+#[derive(Debug)]
+pub(super) struct Cursors {
+    known: Mutex<Known>,
+    /// Added to the count of deleted keys. It is random, so that a cursor of another process is far
+    /// off, and below 2^40, so that cursors are exact in JavaScript.
+    pub(super) base: u64,
+}
+
+impl Default for Cursors {
+    fn default() -> Self {
+        Self { known: Mutex::default(), base: Random::from_system().next_u64() >> 24 }
+    }
+}
 
 #[derive(Debug, Default)]
 struct Known {
@@ -26,7 +38,7 @@ struct Known {
 impl Cursors {
     /// Remembers the key behind a cursor.
     pub(super) fn put(&self, cursor: u64, key: Vec<u8>) {
-        let mut known = self.0.lock();
+        let mut known = self.known.lock();
         if known.keys.insert(cursor, key).is_none() {
             known.order.push_back(cursor);
         }
@@ -39,6 +51,6 @@ impl Cursors {
 
     /// The key behind a cursor, if it is remembered.
     pub(super) fn get(&self, cursor: u64) -> Option<Vec<u8>> {
-        self.0.lock().keys.get(&cursor).cloned()
+        self.known.lock().keys.get(&cursor).cloned()
     }
 }

@@ -7,6 +7,9 @@
 //! time is returned, and some may be returned twice; Redis promises the same. This needs no state,
 //! however many scans run. Only the keys of recent cursors are remembered ([`super::cursors`]), so
 //! that few scans see duplicates.
+//!
+//! Each process counts its deletions from another number, so a cursor from before a restart or a
+//! fail-over points outside the keys. Such a scan begins again.
 
 use super::commands::ReadContext;
 use store::RESERVED;
@@ -30,10 +33,11 @@ pub(super) struct ScanPage<'a> {
 
 /// The `count` keys after a cursor, of those that begin with `prefix`.
 pub(super) fn page<'a>(context: &ReadContext<'a>, cursor: u64, prefix: &[u8], count: usize) -> ScanPage<'a> {
-    let (view, deleted) = (context.view, context.view.deleted());
+    let (view, deleted) = (context.view, context.port.cursors.base + context.view.deleted());
     let first = view.rank(prefix);
     let last = first + view.count(prefix);
     let place = usize::try_from((cursor >> DELETED_BITS).saturating_sub(deleted)).unwrap_or(usize::MAX);
+    let place = if place > view.count(b"") { 0 } else { place };
     let exact = context.port.cursors.get(cursor).map(|key| view.rank(&key));
     let at = if cursor == 0 { first } else { exact.unwrap_or(place).clamp(first, last) };
     let again = if cursor == 0 || exact.is_some() { 0 } else { deleted.wrapping_sub(cursor) & DELETED_MASK };

@@ -10,7 +10,7 @@ use super::start::StartError;
 use crate::config::Config;
 use crate::gateway::{MetricsPort, StartingServer};
 use ::cluster::Administrator;
-use accounts::{Accounts, AuditCaller, AuditLog, KeyRing, OpenAccountsError};
+use accounts::{Accounts, AuditLog, KeyRing, OpenAccountsError};
 use base::Clock;
 use hub::TopicMetrics;
 use identity::AccountError;
@@ -116,7 +116,7 @@ async fn open_accounts(
     }
     if !config.auth.admin_user.is_empty() {
         let (name, password) = (&config.auth.admin_user, config.auth.admin_password.reveal());
-        match accounts.ensure_admin(&AuditCaller::server(), name, password).await {
+        match accounts.bootstrap_admin(name, password).await {
             Ok(true) => info!(user = name, "created an administrator"),
             Ok(false) => {}
             Err(AccountError::Damaged(key)) => {

@@ -452,3 +452,20 @@ async fn restored_sessions_lose_what_accounts_granted_if_those_are_disabled() {
     stranger.request("sessions:list", json!({})).await.unwrap_err();
     assert!(machine.server.starlings().filter(|it| it.principal().name().is_some()).is_empty());
 }
+
+#[tokio::test]
+async fn a_deleted_administrator_of_the_configuration_does_not_return() {
+    let machine = Machine::start(|config| {
+        (config.auth.admin_user, config.auth.admin_password) = ("first".into(), PASSWORD.into());
+    });
+    let login = async |server: &TestServer| {
+        with(server, "")
+            .post("/api/v1/auth/login", json!({ "username": "first", "password": PASSWORD }))
+            .await
+    };
+    let first = with(&machine.server, &text(&login(&machine.server).await.1["token"]));
+    let ann = with(&machine.server, &text(&logged_in(&machine.server, "ann").await["accessToken"]));
+    assert!(first.post("/admin/users/ann/roles", json!({ "role": "admin" })).await.0 < 300);
+    assert_eq!(ann.post("/api/v1/rpc/users:delete", json!({ "user": "first" })).await.0, 200);
+    assert_eq!(login(&machine.crash(0).server).await.0, 401);
+}

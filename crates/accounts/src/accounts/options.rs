@@ -17,8 +17,8 @@ pub struct AccountOptions {
     pub registration: bool,
     /// The role of users who register themselves; "" means none.
     pub default_role: String,
-    /// Name of an administrator that is created at the start if no user has that name; "" means
-    /// none. The environment variable HELIOS_ADMIN_USER sets it too.
+    /// Name of an administrator that is created at the first start with this name, unless a user
+    /// has it; "" means none. The environment variable HELIOS_ADMIN_USER sets it too.
     pub admin_user: String,
     /// The password of that administrator. Prefer the environment variable HELIOS_ADMIN_PASSWORD.
     pub admin_password: Secret,

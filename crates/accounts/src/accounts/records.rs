@@ -159,6 +159,11 @@ pub(super) fn username_key(name: &str) -> Vec<u8> {
     format!("auth:username:{}", fold_name(name)).into_bytes()
 }
 
+/// The store key that marks a name as used for the administrator of the configuration.
+pub(super) fn bootstrap_key(name: &str) -> Vec<u8> {
+    format!("auth:bootstrap:{}", fold_name(name)).into_bytes()
+}
+
 pub(super) fn networks_key(name: &str) -> Vec<u8> {
     format!("auth:networks:{}", fold_name(name)).into_bytes()
 }

@@ -1,4 +1,4 @@
-//! The first administrator, created from outside with a code that the server prints.
+//! The first administrator, created by the configuration or with a code that the server prints.
 
 use std::sync::Arc;
 
@@ -9,6 +9,7 @@ use subtle::ConstantTimeEq;
 
 use super::super::audit::AuditCaller;
 use super::Accounts;
+use super::records::{bootstrap_key, put};
 use identity::AccountError;
 
 /// The code that allows to create the first administrator, once. Clones share it.
@@ -37,6 +38,26 @@ impl Accounts {
             self.0.setup.generate();
         }
         Ok(())
+    }
+
+    /// Creates the administrator of the configuration, once for each name: one that was deleted
+    /// does not return with the next start or leader. Returns whether it was created.
+    ///
+    /// # Errors
+    /// If the name or the password is invalid, or the store cannot write the user.
+    pub async fn bootstrap_admin(&self, name: &str, password: &str) -> Result<bool, AccountError> {
+        let key = bootstrap_key(name);
+        if self.view().get(&key).is_some() {
+            return Ok(false);
+        }
+        let is_new = self.ensure_admin(&AuditCaller::server(), name, password).await?;
+        if !matches!(self.0.store.run(put(key, &true)).await, Ok(Ok(_))) {
+            tracing::warn!(
+                user = name,
+                "the store takes no writes: if this user is deleted, the next start creates it again"
+            );
+        }
+        Ok(is_new)
     }
 
     /// The code with which the first administrator can be created; `None` if there is one.

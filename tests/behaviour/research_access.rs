@@ -37,6 +37,30 @@ async fn a_webhook_ends_with_its_account_and_its_jobs_tell_nothing() {
 }
 
 #[tokio::test]
+async fn a_webhook_ends_with_its_api_key() {
+    let (address, seen) = application(|_| (204, Value::Null));
+    let server = server_with(|config| config.research.webhook_networks = vec!["127.0.0.0/8".into()]);
+    let root = with(&server, &admin(&server).await);
+    let key = root.post("/api/v1/auth/keys", json!({ "name": "stolen", "scopes": ["*"] })).await.1;
+    let mut ids = Vec::new();
+    for (owner, path) in [(&with(&server, &text(&key["key"])), "thief"), (&root, "root")] {
+        let hook = json!({ "url": format!("http://{address}/{path}"), "events": ["hypothesis.created"] });
+        ids.push(owner.post("/api/v1/webhooks", hook).await.1["data"]["id"].take());
+    }
+    let calls = |path: &str| seen.lock().iter().filter(|(request, _)| request.contains(path)).count();
+    root.post("/api/v1/hypotheses", json!({ "text": "The first words", "domain": "ml" })).await;
+    until("both are called", || calls("/thief") == 1 && calls("/root") == 1).await;
+    assert_eq!(root.post("/api/v1/rpc/auth:revokeKey", json!({ "id": key["id"] })).await.0, 200);
+    root.post("/api/v1/hypotheses", json!({ "text": "The next words", "domain": "ml" })).await;
+    until("the other one is called", || calls("/root") == 2).await;
+    assert_eq!(calls("/thief"), 1);
+    let listed = root.get("/api/v1/webhooks").await.1["data"].take();
+    let of_key = listed.as_array().unwrap().iter().find(|it| it["id"] == ids[0]).unwrap();
+    assert_eq!((&of_key["enabled"], &of_key["key_id"]), (&json!(false), &key["id"]));
+    assert_eq!(root.post(&format!("/api/v1/webhooks/{}/test", text(&ids[0])), json!({})).await.0, 409);
+}
+
+#[tokio::test]
 async fn team_projects_follow_the_organization_of_their_owner() {
     let server = server_with(|_| {});
     let root = with(&server, &admin(&server).await);

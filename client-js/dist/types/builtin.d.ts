@@ -5980,6 +5980,8 @@ export type Webhook = {
   failures: number;
   /** Its id. */
   id: string;
+  /** The API key that has created it, if any. It ends with that key. */
+  keyId?: string | null;
   /** What signs the calls: "whsec_" and base64. Shown once, when it is created or replaced. */
   secret: string | null;
   /** The address that is called. */

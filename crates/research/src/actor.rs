@@ -13,6 +13,8 @@ pub struct Actor {
     pub name: Option<String>,
     /// What it may do, for the jobs that it requests.
     pub grants: Vec<String>,
+    /// The API key with which it has authenticated.
+    pub api_key: Option<uuid::Uuid>,
     /// Whether it may do what only owners may.
     pub is_admin: bool,
     /// The same, for the audit log.

@@ -64,6 +64,10 @@ fn actor_of(ctx: &Context) -> Actor {
         subject: principal.subject(),
         name: principal.name().map(str::to_owned),
         grants: principal.grants(),
+        api_key: principal.account().and_then(|account| match account.proof {
+            identity::Proof::Key { id, .. } => Some(id),
+            identity::Proof::Token { .. } => None,
+        }),
         is_admin: principal.has_permission(ADMIN),
         caller: caller_of(ctx),
     }

@@ -61,6 +61,11 @@ impl Accounts {
         self.keys_in(&self.view(), user)
     }
 
+    /// Whether an API key exists: it was not revoked, and has not expired.
+    pub fn has_api_key(&self, id: Uuid) -> bool {
+        self.view().get(&api_key_key(id)).is_some()
+    }
+
     fn keys_in(&self, view: &View, user: UserId) -> Result<Vec<ApiKey>, AccountError> {
         let list = api_keys_of(user);
         let ids = view.prefix(list.as_bytes()).map(|(key, _)| String::from_utf8_lossy(&key[list.len()..]));

@@ -198,7 +198,7 @@ impl StoredExports {
             name: order.reader.clone(),
             is_admin: order.is_admin,
             caller: order.caller.clone(),
-            grants: Vec::new(),
+            ..Actor::default()
         };
         let written = tokio::select! {
             written = self.exports.export(&actor, order.request.clone()) => written,

@@ -135,8 +135,9 @@ impl Webhooks {
     pub async fn work(&self, context: JobContext) -> Result<JobReply, JobFailure> {
         let WebhookCall { webhook: id, delivery, requested } = context.payload()?;
         let view = self.records.view();
-        // It may have been deleted or disabled meanwhile.
-        let webhook = existing(self.records.get::<Webhook>(&view, id))?.filter(|it| it.enabled || requested);
+        // It may have been deleted or disabled meanwhile, and so may its owner.
+        let is_called = |it: &Webhook| (it.enabled || requested) && self.may_deliver(it);
+        let webhook = existing(self.records.get::<Webhook>(&view, id))?.filter(is_called);
         let known = existing(self.delivery(&view, id, delivery))?.filter(|it| !it.delivered);
         let (Some(webhook), Some(delivery)) = (webhook, known) else { return Ok(JobReply::default()) };
         let (now, started) = (self.records.store.now_ms(), Instant::now());

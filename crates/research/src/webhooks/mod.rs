@@ -73,6 +73,7 @@ impl Webhooks {
             failures: 0,
             created_at: Time(self.records.store.now_ms()),
             user_id: actor.subject.clone(),
+            key_id: actor.api_key.map(|id| id.simple().to_string()),
         };
         let me = self.clone();
         let plan = move |records: &RecordStore, view: &View| {
@@ -96,7 +97,7 @@ impl Webhooks {
     /// Lists the caller's webhooks without their secrets; administrators see all.
     pub fn list(&self, actor: &Actor) -> Vec<Webhook> {
         let own = self.all(&self.records.view()).into_iter().filter(|it| actor.owns(it.user_id.as_ref()));
-        own.map(|webhook| Webhook { secret: None, old_secrets: Vec::new(), ..webhook }).collect()
+        own.map(|webhook| self.shown(webhook)).collect()
     }
 
     fn all(&self, view: &View) -> Vec<Webhook> {
@@ -128,6 +129,9 @@ impl Webhooks {
         let (me, who) = (self.clone(), actor.clone());
         let plan = move |records: &RecordStore, view: &View| {
             let mut webhook = me.own(view, &who, id)?;
+            if enabled == Some(true) {
+                me.check_delivers(&webhook)?;
+            }
             if let Some(enabled) = enabled {
                 (webhook.enabled, webhook.failures) = (enabled, 0);
             }
@@ -147,11 +151,7 @@ impl Webhooks {
                 AuditEntry::done("webhook.update", format!("webhook:{id}")).with_change(None, Some(after));
             let commands = vec![records.put(id, &webhook)];
             let secret = webhook.secret.clone().filter(|_| rotates);
-            Ok(RecordChange {
-                entry,
-                commands,
-                result: Webhook { secret, old_secrets: Vec::new(), ..webhook },
-            })
+            Ok(RecordChange { entry, commands, result: Webhook { secret, ..me.shown(webhook) } })
         };
         self.records.change(&actor.caller, plan).await
     }
@@ -192,6 +192,7 @@ impl Webhooks {
     ) -> Result<RecordId<Delivery>, ResearchError> {
         let view = self.records.view();
         let webhook = self.own(&view, actor, id)?;
+        self.check_delivers(&webhook)?;
         let (event, body) = match delivery {
             None => {
                 let now = Time(self.records.store.now_ms());
@@ -259,6 +260,27 @@ impl Webhooks {
         let (job, pending) = queue.enqueue_in_commit(job)?;
         let written = self.records.write(vec![self.remembered(webhook.id, &delivery), job]).await;
         records::enqueued(written, pending).await.map(drop)
+    }
+
+    /// Whether its owner may still read, and its API key was not revoked and has not expired.
+    fn may_deliver(&self, webhook: &Webhook) -> bool {
+        self.has_its_key(webhook) && self.may_read(webhook.user_id.as_deref())
+    }
+
+    fn has_its_key(&self, webhook: &Webhook) -> bool {
+        let Some(id) = &webhook.key_id else { return true };
+        self.projects.accounts.as_ref().zip(id.parse().ok()).is_some_and(|(all, id)| all.has_api_key(id))
+    }
+
+    fn check_delivers(&self, webhook: &Webhook) -> Result<(), ResearchError> {
+        let text = "the webhook is not called: its API key has ended, or its owner may not read research";
+        self.may_deliver(webhook).then_some(()).ok_or_else(|| ResearchError::Conflict(text.to_owned()))
+    }
+
+    /// A webhook for its owner, without its secrets.
+    fn shown(&self, webhook: Webhook) -> Webhook {
+        let enabled = webhook.enabled && self.has_its_key(&webhook);
+        Webhook { secret: None, old_secrets: Vec::new(), enabled, ..webhook }
     }
 
     /// Whether a user, or an anonymous caller, still has the permission to read.

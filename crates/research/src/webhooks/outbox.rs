@@ -240,7 +240,7 @@ impl Webhooks {
         let is_member = |members: &Vec<String>| owner.subject.as_ref().is_some_and(|it| members.contains(it));
         webhook.enabled
             && webhook.events.contains(&event.kind)
-            && self.may_read(owner.subject.as_deref())
+            && self.may_deliver(webhook)
             && event.members.as_ref().is_none_or(is_member)
             && event.project.is_none_or(|project| self.projects.access(view, &owner, project).is_ok())
     }

@@ -35,6 +35,9 @@ pub struct Webhook {
     pub created_at: Time,
     /// The account that it belongs to.
     pub user_id: Option<String>,
+    /// The API key that has created it, if any. It ends with that key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key_id: Option<String>,
 }
 
 impl Record for Webhook {
@@ -85,6 +88,7 @@ mod tests {
             failures: 0,
             created_at: Time(0),
             user_id: None,
+            key_id: None,
         };
         assert!((1..FAILURES_MAX).all(|_| !webhook.count(false)));
         assert!(!webhook.count(true) && webhook.failures == 0, "a success begins anew");

@@ -3,6 +3,7 @@
 use std::time::Instant;
 
 use helios::client::Client;
+use helios::identity::Principal;
 use helios::store::{self, Command};
 use helios::testing::TestServer;
 use serde_json::{Value, json};
@@ -284,4 +285,38 @@ async fn a_job_and_a_webhook_may_do_no_more_than_the_api_key_that_has_made_them(
     assert_eq!(refused(&mut root, "jobs:ack", ack).await.1["permission"], "topic:publish:news");
     let webhook = json!({ "url": "https://example.com" });
     assert_eq!(refused(&mut key, "research:createWebhook", webhook).await.1["permission"], "research:read");
+}
+
+#[tokio::test]
+async fn a_job_of_a_deleted_account_does_not_write_the_keys_of_the_next_with_its_name() {
+    let server = server_with(|_| {});
+    let mut root = peer_of(&server, &admin(&server).await).await;
+    let mut ann = peer_of(&server, &text(&logged_in(&server, "ann").await["accessToken"])).await;
+    let mut acks = Vec::new();
+    for _ in 0..2 {
+        enqueue(&mut ann, "kv.set", json!({})).await;
+        let lease = ask(&mut root, "jobs:lease", json!({ "worker": "w" })).await["jobs"][0].take();
+        let set = json!({ "op": "set", "key": "user:ann:note", "value": 1 });
+        acks.push(json!({ "id": lease["id"], "leaseToken": lease["leaseToken"], "effects": [set] }));
+    }
+    ask(&mut root, "jobs:ack", acks.remove(0)).await;
+    ask(&mut root, "users:delete", json!({ "user": "ann" })).await;
+    logged_in(&server, "ann").await;
+    assert_eq!(refused(&mut root, "jobs:ack", acks.remove(0)).await.0, "PERMISSION_DENIED");
+}
+
+#[tokio::test]
+async fn a_caller_that_the_application_names_by_a_uuid_is_no_deleted_account() {
+    let named = || Principal::named("11111111-2222-4333-8444-555555555555", ["*".to_owned()]);
+    let server = TestServer::start_with(|_| {}, move |builder| builder.identify(move |_| named()));
+    let mut peer = server.peer().await;
+    enqueue(&mut peer, "kv.set", json!({})).await;
+    let lease = ask(&mut peer, "jobs:lease", json!({ "worker": "w" })).await["jobs"][0].take();
+    let effects = json!([{ "op": "set", "key": "a", "value": 1 }]);
+    ask(
+        &mut peer,
+        "jobs:ack",
+        json!({ "id": lease["id"], "leaseToken": lease["leaseToken"], "effects": effects }),
+    )
+    .await;
 }

@@ -42,6 +42,9 @@ pub trait Authenticator: Send + Sync + Debug {
     /// If its credential was revoked.
     fn revalidate_expired(&self, principal: &Principal) -> Result<Principal, AccountError>;
 
+    /// Whether an account exists and is not disabled.
+    fn is_active(&self, user: UserId) -> bool;
+
     /// How long a connection stays open after its access token has expired, in milliseconds.
     fn grace_ms(&self) -> u64;
 

@@ -5,7 +5,7 @@ use serde_json::value::to_raw_value;
 
 use super::super::namespace::MethodNamespace;
 use super::super::{errors, kv};
-use super::ownership::principal_of;
+use super::ownership::active_owner;
 use super::{JobDeps, WORK, batch};
 use crate::api::{
     self, HeldLease, JobLeaseUntil, JobReportAccepted, JobSettled, JobsAckEachParams, JobsAckParams,
@@ -110,7 +110,7 @@ impl JobsAckParams {
         let result = result.map_err(|error| MethodError::invalid([error]))?;
         let owner = match effects.is_empty() {
             true => None,
-            false => principal_of(&answer(deps.queue.job(id))?),
+            false => active_owner(ctx, &answer(deps.queue.job(id))?)?,
         };
         let kv::OperationEffects { commands: effects, pending, shown } =
             kv::effects(ctx, deps, owner.as_ref(), effects).await?;

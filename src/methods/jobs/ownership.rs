@@ -10,7 +10,8 @@ use super::{JobDeps, VIEW};
 use base::UserId;
 use identity::{Account, Principal, Proof};
 use jobs::{Job, JobId, JobOwner, QueueError};
-use session::dispatch::Context;
+use protocol::ErrorCode;
+use session::dispatch::{Context, MethodError};
 
 /// The owner of the jobs that a caller enqueues.
 pub(super) fn owner_of(principal: &Principal) -> JobOwner {
@@ -18,10 +19,26 @@ pub(super) fn owner_of(principal: &Principal) -> JobOwner {
     JobOwner { subject: principal.subject(), grants: principal.grants(), scopes }
 }
 
+/// The [`principal_of`] a job, in whose name its effects happen.
+///
+/// # Errors
+/// If its account was disabled or deleted: somebody else may have its name now, and so its keys.
+pub(super) fn active_owner(ctx: &Context, job: &Job) -> Result<Option<Principal>, MethodError> {
+    let owner = principal_of(job);
+    let user = owner.as_ref().and_then(Principal::account).map(|account| account.user);
+    if ctx.starling().server().accounts.as_ref().zip(user).is_some_and(|(all, user)| !all.is_active(user)) {
+        let text = "The account that has enqueued this job is disabled or deleted, so it can have no effects";
+        return Err(MethodError::of(ErrorCode::PermissionDenied, text));
+    }
+    Ok(owner)
+}
+
 /// The caller that enqueued a job, with its permissions at that time. `None` is the server itself.
-pub(super) fn principal_of(job: &Job) -> Option<Principal> {
+fn principal_of(job: &Job) -> Option<Principal> {
     let JobOwner { subject, grants, scopes } = job.owner.as_ref()?;
-    let user = subject.as_deref().and_then(|subject| subject.parse::<UserId>().ok());
+    // The subject of a caller without an account is its name, which may be a UUID too.
+    let user =
+        subject.as_ref().filter(|_| *subject != job.created_by).and_then(|id| id.parse::<UserId>().ok());
     Some(match (&job.created_by, user) {
         // Jobs that the effects enqueue belong to the same account.
         (Some(name), Some(user)) => {

@@ -128,6 +128,10 @@ impl Authenticator for Accounts {
         Self::revalidate(self, principal, u64::MAX)
     }
 
+    fn is_active(&self, user: UserId) -> bool {
+        self.user(user).is_ok_and(|user| !user.disabled)
+    }
+
     fn grace_ms(&self) -> u64 {
         self.options().grace.as_ms()
     }

@@ -47,6 +47,9 @@ impl Plugin for House {
         Ok(match String::from_utf8_lossy(&value).to_lowercase() {
             text if text.contains("secret") => Verdict::Refuse("no secrets here".to_owned()),
             text if text.contains("loud") => Verdict::Replace(text.to_uppercase().into_bytes()),
+            text if text.contains("reserved") => {
+                Verdict::Replace(br#"{"$serde_json::private::RawValue":"1"}"#.into())
+            }
             text if text.contains("panic") => panic!("a plugin must not end the server"),
             _ => Verdict::Allow,
         })
@@ -111,6 +114,8 @@ async fn a_plugin_decides_about_a_key_whichever_way_leads_there() {
     let said = send(&server, b"MGET kv:m r s l o\r\nQUIT\r\n").await;
     assert_eq!(said, format!("*5\r\n$6\r\n\"LOUD\"\r\n{}+OK\r\n", "$4\r\nLOUD\r\n".repeat(4)));
     assert_eq!(http.get("/api/v1/kv/m").await.0, 200);
+    // But not by JSON that no client could write.
+    refused(&mut peer, "kv:set", json!({ "key": "m", "value": "reserved" })).await;
 }
 
 #[tokio::test]

@@ -115,7 +115,7 @@ fn shown(value: &Value) -> [(String, Json); 1] {
 /// Replaces a value. What was JSON must still be.
 pub(crate) fn replace(value: &mut Value, by: Vec<u8>) -> Result<(), String> {
     if value.kind() == ValueKind::Json {
-        let valid = serde_json::from_slice::<serde::de::IgnoredAny>(&by);
+        let valid = protocol::parse_json::<serde::de::IgnoredAny>(&by);
         valid.map_err(|error| format!("the new value is not valid JSON: {error}"))?;
         *value = Value::json(by);
     } else {

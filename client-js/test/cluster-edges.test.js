@@ -14,7 +14,7 @@ import { startServer, until } from './helper.js';
 const KILLS = Number(process.env.HELIOS_EDGE_KILLS ?? 6);
 const SESSIONS = Number(process.env.HELIOS_EDGE_SESSIONS ?? 30);
 const TOPICS = Array.from({ length: 10 }, (_, number) => `scores:game${number}`);
-const skip = spawnSync('nats-server', ['-v']).error ? 'nats-server is not installed' : false;
+const skip = spawnSync('nats-server', ['-v']).error && !process.env.CI ? 'nats-server is not installed' : false;
 
 async function startNats(t) {
   const nats = spawn('nats-server', ['-a', '127.0.0.1', '-p', '-1'], { stdio: ['ignore', 'ignore', 'pipe'] });

@@ -68,6 +68,28 @@ const FAULTS = {
 
 const CHOSEN_FAULTS = process.env.HELIOS_FAULTS?.split(',') ?? Object.keys(FAULTS);
 
+/**
+ * The faults of each round, as [how many nodes after the leader, fault, ms]. They depend on the seed alone, and the leader
+ * has each before it has one again.
+ */
+function* faultPlan(seed, count) {
+  const random = chance(seed);
+  const upTo = (limit) => Math.floor(random() * limit);
+  const deck = CHOSEN_FAULTS.filter((fault) => fault !== 'killed');
+  const deal = () => {
+    if (!deck.length) deck.push(...CHOSEN_FAULTS);
+    return deck.splice(upTo(deck.length), 1)[0];
+  };
+  for (let round = 0; ; round += 1) {
+    // A short fault may go unnoticed, so the first ones of the leader outlast an election.
+    const leastMs = round < 2 * CHOSEN_FAULTS.length ? Math.min(2_500, FAULT_MS_MAX) : 0;
+    const followers = Array.from({ length: count - 1 }, (_, at) => at + 1);
+    const ofFollower = () => [followers.splice(upTo(followers.length), 1)[0], CHOSEN_FAULTS[upTo(CHOSEN_FAULTS.length)], upTo(FAULT_MS_MAX)];
+    const first = round % 3 < 2 ? [0, round ? deal() : 'killed', leastMs + upTo(FAULT_MS_MAX - leastMs)] : ofFollower();
+    yield count > 3 ? [first, ofFollower()] : [first];
+  }
+}
+
 const cleanups = [];
 
 // In reverse, so that no client or proxy outlives the network of its machines.
@@ -96,16 +118,13 @@ const spread = (machines) => (number) => machines.numbers.map((node) => `ws://${
 
 for (const count of [3, 5]) {
   test(`nothing is lost or doubled untold whatever happens to a minority of ${count} nodes`, { skip }, async () => {
-    const random = chance(SEED * 10 + count);
-    const pick = (all) => all[Math.floor(random() * all.length)];
+    const plan = faultPlan(SEED * 10 + count, count);
     const machines = await startMachines(count);
     const load = await startLoad(SESSIONS, spread(machines));
     const end = performance.now() + SECONDS * 1_000;
-    for (let round = 0; performance.now() < end; round += 1) {
+    while (performance.now() < end) {
       const leader = await machines.whole();
-      const victims = new Set([round % 3 < 2 ? leader : pick(machines.numbers), ...(count > 3 ? [pick(machines.numbers)] : [])]);
-      // A short pause may go unnoticed, so the first leader is killed.
-      const faults = [...victims].map((node) => [node, pick(round ? CHOSEN_FAULTS : ['killed']), Math.round(random() * FAULT_MS_MAX)]);
+      const faults = plan.next().value.map(([after, fault, ms]) => [1 + ((leader - 1 + after) % count), fault, ms]);
       console.log(`# HELIOS_SEED=${SEED}, node ${leader} leads: ${faults.map(([node, fault, ms]) => `node ${node} is ${fault} for ${ms} ms`).join(', ')}`);
       const lasting = faults.map(([node, fault, ms]) => FAULTS[fault](machines, node, ms));
       load.vanish();

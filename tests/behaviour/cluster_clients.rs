@@ -129,10 +129,17 @@ async fn a_revocation_is_felt_on_all_nodes_within_a_second() {
 #[test]
 fn all_nodes_share_a_rate_limit() {
     let policy = "{ methods = [\"demo:echo\"], capacity = 10, per = \"1h\" }";
-    let (cluster, token) = start(&format!("demo.enabled = true\nlimits.policies.echo = {policy}"));
-    let echo = |turn: usize| cluster.http(turn % 3, "POST /api/v1/rpc/demo:echo", &token, &json!({}));
-    let statuses: Vec<_> = (0..13).map(|turn| echo(turn).unwrap().0).collect();
+    let (mut cluster, token) = start(&format!("demo.enabled = true\nlimits.policies.echo = {policy}"));
+    let echo = |cluster: &Cluster, turn: usize| {
+        cluster.http(turn % 3, "POST /api/v1/rpc/demo:echo", &token, &json!({}))
+    };
+    let statuses: Vec<_> = (0..13).map(|turn| echo(&cluster, turn).unwrap().0).collect();
     assert_eq!(statuses, [&[200; 10][..], &[429; 3]].concat());
+    // And the next leader.
+    let leader = cluster.leader();
+    cluster.stop(leader);
+    cluster.serves((leader + 1) % 3);
+    assert_eq!(echo(&cluster, leader + 1).unwrap().0, 429);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -146,9 +153,13 @@ async fn a_worker_without_a_token_keeps_its_lease_when_its_node_crashes_or_stops
     let leased =
         worker.expect(|it| matches!(it, Received::Notification { topic, .. } if topic == "jobs:lease"));
     let Received::Notification { data: lease, .. } = leased.await.unwrap() else { unreachable!() };
-    for (node, crashes, next) in
-        [(follower, true, follower), (follower, false, staying), (leader, false, staying)]
-    {
+    for (node, crashes, next) in [
+        (Some(follower), true, follower),
+        (Some(follower), false, staying),
+        (None, false, staying),
+        (None, true, staying),
+    ] {
+        let node = node.unwrap_or_else(|| cluster.leader());
         tokio::spawn(async move { worker.expect(|_| false).await });
         if crashes {
             cluster.kill(node)

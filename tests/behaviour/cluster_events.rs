@@ -62,7 +62,7 @@ async fn a_subscriber_learns_of_lost_nodes_and_of_the_fail_over_that_has_cut_it_
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_dashboard_gets_the_status_and_what_it_subscribes_to() {
-    let cluster = Cluster::start("serve", "");
+    let mut cluster = Cluster::start("serve", "");
     let leader = cluster.leader();
     let (token, url) = (cluster.login(leader), format!("{}/cluster", cluster.url((leader + 1) % 3)));
     let mut stranger = MockWebSocket::connect(&url).await;
@@ -87,6 +87,13 @@ async fn a_dashboard_gets_the_status_and_what_it_subscribes_to() {
     let subscribed = message(&mut socket, "subscribed").await;
     assert_eq!((&subscribed["uptime"], &subscribed["latency"]), (&json!(false), &json!(true)));
     assert_eq!(message(&mut socket, "status_update").await["peers"].as_array().unwrap().len(), 3);
+    let killed = (leader + 2) % 3;
+    cluster.kill(killed);
+    let change = message(&mut socket, "peer_change").await;
+    assert_eq!(
+        (&change["name"], &change["change"]),
+        (&json!(cluster.members[killed].name), &json!("unreachable"))
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]

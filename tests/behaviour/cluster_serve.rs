@@ -66,6 +66,9 @@ async fn sessions_topics_and_jobs_survive_the_loss_of_each_node() {
             )
             .unwrap();
         assert_eq!(status, 200, "{answer}");
+        let lease = json!({ "worker": "ann", "types": ["mail"] });
+        let lease = cluster.http(leader, "POST /api/v1/rpc/jobs:lease", "", &lease).unwrap().1["data"].take();
+        assert_eq!((&lease["jobs"][0]["id"], &lease["jobs"][0]["payload"]), (&job["id"], &json!(round)));
 
         cluster.kill(leader);
         let other = (leader + 1) % 3;
@@ -76,8 +79,9 @@ async fn sessions_topics_and_jobs_survive_the_loss_of_each_node() {
             assert!(resumed.same_session && resumed.recovered, "round {round}: {resumed:?}");
         }
         assert_eq!(ann.expect_publication("news:today").await, "missed");
-        let lease = ann.request("jobs:lease", json!({ "worker": "ann", "types": ["mail"] })).await.unwrap();
-        assert_eq!((&lease["jobs"][0]["id"], &lease["jobs"][0]["payload"]), (&job["id"], &json!(round)));
+        // The lease is neither doubled nor lost.
+        let other = bob.request("jobs:lease", json!({ "worker": "bob", "types": ["mail"] })).await.unwrap();
+        assert_eq!(other["jobs"], json!([]));
         ann.request("jobs:ack", held(&lease["jobs"][0])).await.unwrap();
         cluster.run(leader);
         leader = cluster.leader();

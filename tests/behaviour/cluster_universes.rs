@@ -3,6 +3,7 @@
 
 use helios::base::Random;
 use helios::client::{Client, ClientOptions};
+use helios::testing::MockStarling;
 use serde_json::{Value, json};
 
 use crate::backups::{run, start};
@@ -60,7 +61,10 @@ async fn universes_and_their_history_survive_the_loss_of_each_leader() {
     ask(&mut ann, "kv:set", json!({ "key": "forked", "value": 1 })).await;
     let fork = ask(&mut ann, "universe:fork", json!({ "from": "main" })).await["universes"][0]["id"].clone();
     for round in 1..=3 {
+        let mut watcher = MockStarling::connect(&cluster.url((leader + 2) % 3)).await;
+        watcher.request("universes:subscribe", Value::Null).await.unwrap();
         ask(&mut ann, "universe:update", json!({ "universe": universe, "updates": { "n": round } })).await;
+        assert_eq!(watcher.expect_publication("universe:operation").await["operation"], "update");
         // In the other rounds, the change is still in the journal.
         if round == 2 {
             checkpoint(&mut ann).await;

@@ -24,10 +24,11 @@ pub(crate) struct Nats {
 }
 
 impl Nats {
-    /// `None` if it is not installed.
+    /// `None` if it is not installed, which in CI is a failure.
     pub(crate) async fn start() -> Option<Self> {
         let [address] = addresses();
-        let mut nats = is_there("nats-server", &["-v"]).then_some(Self { address, process: None })?;
+        let must_run = std::env::var_os("CI").is_some() || is_there("nats-server", &["-v"]);
+        let mut nats = must_run.then_some(Self { address, process: None })?;
         nats.run().await;
         Some(nats)
     }

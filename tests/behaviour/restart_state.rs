@@ -469,3 +469,15 @@ async fn a_deleted_administrator_of_the_configuration_does_not_return() {
     assert_eq!(ann.post("/api/v1/rpc/users:delete", json!({ "user": "first" })).await.0, 200);
     assert_eq!(login(&machine.crash(0).server).await.0, 401);
 }
+
+#[tokio::test]
+async fn a_built_in_role_keeps_what_was_set_although_an_older_version_had_the_same() {
+    let machine = Machine::start(|config| config.auth.anonymous.push("*".into()));
+    let without_research = json!(["kv:get", "job:view"]);
+    let role = json!({ "name": "readonly", "permissions": without_research });
+    ask(&mut machine.server.peer().await, "roles:set", role).await;
+    let machine = machine.crash(0);
+    let listed = ask(&mut machine.server.peer().await, "roles:list", json!({})).await;
+    let role = listed["roles"].as_array().unwrap().iter().find(|role| role["name"] == "readonly").unwrap();
+    assert_eq!(role["permissions"], without_research);
+}

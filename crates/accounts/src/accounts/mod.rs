@@ -10,6 +10,7 @@
 mod administrator;
 mod authentication;
 mod authorization;
+mod built_in_roles;
 mod changes;
 mod error;
 mod explain;

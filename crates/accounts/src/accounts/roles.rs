@@ -2,37 +2,18 @@
 
 use serde_json::{Value as Json, json};
 
+use super::built_in_roles::{BUILT_IN, built_in, mark_customized};
 use super::login::target;
 use super::records::{ROLES, ROLES_OF, Role, put, read, role_key, roles_of_key};
 use super::{Accounts, PlannedChange};
 use crate::audit::{AuditCaller, AuditEntry};
 use base::UserId;
 use identity::AccountError;
-use identity::{EVERYTHING, is_grant};
+use identity::is_grant;
 use store::{Command, View};
 
 /// The role of administrators. It cannot be changed, because nobody could change it back.
 pub(super) const ADMIN: &str = "admin";
-
-/// The grants of built-in roles in older versions. A role that still has them gets the current
-/// ones.
-const BEFORE: [(&str, &[&str]); 3] = [
-    // The first one included the jobs of all users.
-    ("user", &["kv:get", "kv:set", "kv:delete", "job:create", "job:view"]),
-    ("user", &["kv:get", "kv:set", "kv:delete", "job:create", "job:own"]),
-    ("readonly", &["kv:get", "job:view"]),
-];
-
-/// The built-in roles.
-const BUILT_IN: [(&str, &[&str], &str); 3] = [
-    (ADMIN, &[EVERYTHING], "All permissions"),
-    (
-        "user",
-        &["kv:get", "kv:set", "kv:delete", "job:create", "job:own", "research:read", "research:write"],
-        "Role of registered users",
-    ),
-    ("readonly", &["kv:get", "job:view", "research:read"], "Read-only access"),
-];
 
 /// The most grants of a role, the most roles of a user, and the longest description, in characters.
 const GRANTS_MAX: usize = 256;
@@ -44,44 +25,6 @@ const DESCRIPTION_MAX: usize = 256;
 const UNASSIGN_BATCH: usize = 500;
 
 impl Accounts {
-    /// Writes the built-in roles that are missing, or that are still as an older version wrote
-    /// them.
-    pub(super) async fn write_built_in_roles(&self) -> Result<(), AccountError> {
-        for (name, ..) in BUILT_IN {
-            let before: Option<Role> = match read(&self.view(), &role_key(name)) {
-                Err(AccountError::Damaged(key)) if name != ADMIN => {
-                    tracing::error!(key, "a role is unreadable: it grants nothing until it is set again");
-                    continue;
-                }
-                Err(AccountError::Damaged(_)) => None,
-                found => found?.0,
-            };
-            let as_it_was =
-                |role: &Role| BEFORE.iter().any(|(of, grants)| *of == name && role.permissions == *grants);
-            if before.as_ref().is_some_and(|role| !as_it_was(role)) {
-                continue;
-            }
-            let Some(role) = built_in(name) else { continue };
-            self.change(&AuditCaller::server(), move |_, _| Ok(set_role_change(before, role))).await?;
-        }
-        self.write_default_role().await
-    }
-
-    /// Creates the role of new accounts if the options name one that is missing: without it nobody
-    /// could register.
-    async fn write_default_role(&self) -> Result<(), AccountError> {
-        let name = &self.0.options.default_role;
-        if name.is_empty() || self.role_in(&self.view(), name)?.is_some() {
-            return Ok(());
-        }
-        let description = "The role of new accounts: set its permissions".to_owned();
-        let role = Role { name: name.clone(), permissions: Vec::new(), description };
-        check_role(&role)?;
-        tracing::warn!(role = name, "the role of auth.default_role was missing: created without grants");
-        self.change(&AuditCaller::server(), move |_, _| Ok(set_role_change(None, role))).await?;
-        Ok(())
-    }
-
     /// All roles, sorted by name.
     ///
     /// # Errors
@@ -144,7 +87,9 @@ impl Accounts {
             }
             let changed = |known: &Role| if known.name == role.name { role.clone() } else { known.clone() };
             me.check_admin_left(view, &|_, roles| Some(roles.to_vec()), &changed)?;
-            Ok(set_role_change(before, role))
+            let mut change = set_role_change(before, role);
+            change.commands.extend(mark_customized(&change.result));
+            Ok(change)
         })
         .await
     }
@@ -274,21 +219,14 @@ impl Accounts {
     }
 }
 
-/// A built-in role with its original grants.
-fn built_in(name: &str) -> Option<Role> {
-    let (name, permissions, description) = BUILT_IN.into_iter().find(|(known, ..)| *known == name)?;
-    let permissions = permissions.iter().map(|grant| (*grant).to_owned()).collect();
-    Some(Role { name: name.to_owned(), permissions, description: description.to_owned() })
-}
-
 /// The change that writes a role.
-fn set_role_change(before: Option<Role>, role: Role) -> PlannedChange<Role> {
+pub(super) fn set_role_change(before: Option<Role>, role: Role) -> PlannedChange<Role> {
     let entry = AuditEntry::done("role.set", format!("role:{}", role.name));
     let entry = entry.with_change(before.map(|role| json!(role)), Some(json!(role)));
     PlannedChange { entry, commands: vec![put(role_key(&role.name), &role)], result: role }
 }
 
-fn check_role(role: &Role) -> Result<(), AccountError> {
+pub(super) fn check_role(role: &Role) -> Result<(), AccountError> {
     let fine = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'-');
     if role.name.is_empty() || role.name.len() > 64 || !role.name.bytes().all(fine) {
         let text = "must have 1 to 64 letters, digits, \"_\" and \"-\"";

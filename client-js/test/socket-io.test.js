@@ -173,6 +173,41 @@ publish = "users"
   }
 });
 
+test('numbers of a former session mean nothing in the next one', async (t) => {
+  const server = await startServer(['serve'], { HELIOS__SOCKET_IO__RECOVERY: '30s', HELIOS__DEMO__ENABLED: 'true' });
+  t.after(() => server.stop());
+  const [socket, other] = [await connect(t, server, { transports: ['websocket'] }), await connect(t, server)];
+  const [heard, answers] = [[], []];
+  socket.on('demo:numbers', (data) => heard.push(data)).on('client:ask', (...all) => answers.push(all.at(-1)));
+  const publish = (data) => other.emitWithAck('topic:publish', { topic: 'demo:numbers', data });
+  const newSession = async () => {
+    await once(socket.disconnect().connect(), 'connect');
+    assert.ok(!socket.recovered);
+    await socket.emitWithAck('topic:subscribe', { topic: 'demo:numbers' });
+    // It can be recovered once the server has begun to send events. A call has no offset.
+    await socket.once('client:there', (...all) => all.at(-1)(true)).emitWithAck('demo:callme', { method: 'client:there' });
+  };
+
+  socket.emit('demo:callme', { method: 'client:ask' });
+  await until('it is asked', () => answers.length === 1);
+  await newSession();
+  const answer = socket.emitWithAck('demo:callme', { method: 'client:ask' });
+  await until('it is asked again', () => answers.length === 2);
+  answers[0]('old');
+  answers[1]('new');
+  assert.equal(await answer, 'new');
+
+  await publish(1);
+  await until('it has an offset', () => heard.length === 1);
+  await newSession();
+  socket.io.reconnection(false).engine.transport.ws.terminate();
+  await once(socket, 'disconnect');
+  for (const number of [2, 3]) await publish(number);
+  await once(socket.connect(), 'connect');
+  await until('it has the last one', () => heard.includes(3));
+  assert.deepEqual([socket.recovered, heard], [true, [1, 2, 3]]);
+});
+
 test('a session is not recovered for another user', async (t) => {
   const server = await startServer(['serve'], { HELIOS__SOCKET_IO__RECOVERY: '30s', HELIOS_ADMIN_USER: 'root', HELIOS_ADMIN_PASSWORD: 'root password' });
   t.after(() => server.stop());

@@ -481,3 +481,16 @@ async fn a_built_in_role_keeps_what_was_set_although_an_older_version_had_the_sa
     let role = listed["roles"].as_array().unwrap().iter().find(|role| role["name"] == "readonly").unwrap();
     assert_eq!(role["permissions"], without_research);
 }
+
+#[tokio::test]
+async fn the_number_of_a_watch_from_before_a_restart_ends_no_other() {
+    let machine = Machine::start(|config| config.kv.everyone = true);
+    let mut ann = MockStarling::connect(machine.server.ws_url()).await;
+    let old = ann.request("kv:watch", json!({ "prefix": "a" })).await.unwrap();
+    ann.cut();
+    let machine = machine.crash(0);
+    ann.set_url(machine.server.ws_url());
+    assert!(ann.resume().await.same_session);
+    ann.request("kv:watch", json!({ "prefix": "b" })).await.unwrap();
+    assert_eq!(ann.request("kv:unwatch", json!({ "watch": old["watch"] })).await.unwrap()["ended"], false);
+}

@@ -18,6 +18,13 @@ impl Random {
         Self(getrandom::u64().unwrap_or(0x9E37_79B9_7F4A_7C15))
     }
 
+    /// A start for a counter whose numbers clients hold, so that one of an earlier session or
+    /// process is not taken for a new one, like the initial sequence number of TCP. It is below
+    /// 2^30, for clients with integers of 32 bits.
+    pub fn initial_sequence_number() -> u64 {
+        Self::from_system().next_u64() >> 34
+    }
+
     /// Returns the next number.
     pub fn next_u64(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use base::Random;
 use protocol::RequestId;
 
 /// The calls of the server, by the number that the client answers. A client that answers none does
 /// not make it grow without end: the oldest are forgotten, and their callers get a timeout.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct AskedCalls {
     waiting: BTreeMap<u64, RequestId>,
     last: u64,
@@ -14,6 +15,13 @@ pub(super) struct AskedCalls {
 
 /// The most calls that are remembered.
 const WAITING_MAX: usize = 4_096;
+
+impl Default for AskedCalls {
+    /// A client may still answer a call of its former session.
+    fn default() -> Self {
+        Self { waiting: BTreeMap::new(), last: Random::initial_sequence_number() }
+    }
+}
 
 impl AskedCalls {
     /// Adds a call and returns its number.

@@ -17,7 +17,7 @@ use super::target::KvDeps;
 use super::values::KvChange;
 use super::{CHANGES, ENDED, READ, stored};
 use crate::api::{Ended, KvUnwatchParams, KvWatch, KvWatchParams};
-use base::TimeSlice;
+use base::{Random, TimeSlice};
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError, SendError, Starling};
 use store::{Change, Key, StorePosition, Watch, WatchError, WatchEvent};
@@ -54,12 +54,28 @@ struct Watches {
     ends: HashMap<u64, CancellationToken>,
 }
 
+/// What all sessions of a server have in common.
+#[derive(Clone, Copy)]
+pub(super) struct WatchSettings {
+    /// The most watches of one.
+    max: usize,
+    /// The numbers of watches follow this one. A session outlives a restart, and its client may
+    /// still end a watch from before. With the same numbers, sessions share what they miss.
+    start: u64,
+}
+
+impl WatchSettings {
+    pub(super) fn new(max: usize) -> Self {
+        Self { max, start: Random::initial_sequence_number() }
+    }
+}
+
 /// Starts a watch. Notifications are sent after the answer.
 pub(super) async fn watch(
     ctx: Context,
     deps: KvDeps,
     params: KvWatchParams,
-    watches_max: usize,
+    settings: WatchSettings,
 ) -> Result<KvWatch, MethodError> {
     let from = params.from.as_deref().map(str::parse::<StorePosition>).transpose();
     let from = from.map_err(|text| MethodError::invalid([format!("/from: {text}")]))?;
@@ -72,7 +88,7 @@ pub(super) async fn watch(
     let ended = ctx.starling().page_ended().child_token();
     let command = if only.is_some() { "GET" } else { "SCAN" };
     deps.check_read(&ctx, &deps.get(&ctx, None, READ)?, command, only.as_deref()).await?;
-    let number = register_watch(ctx.starling(), &ended, watches_max)?;
+    let number = register_watch(ctx.starling(), &ended, settings)?;
     let started = deps.store.watch(&prefix, from);
     let mut watch = started.map_err(|error| {
         unregister_watch(ctx.starling(), number);
@@ -102,14 +118,14 @@ pub(super) fn unwatch(ctx: &Context, params: &KvUnwatchParams) -> Ended {
 fn register_watch(
     starling: &Starling,
     ended: &CancellationToken,
-    watches_max: usize,
+    WatchSettings { max, start }: WatchSettings,
 ) -> Result<u64, MethodError> {
     starling.extensions().with(|watches: &mut Watches| {
-        if watches.ends.len() >= watches_max {
+        if watches.ends.len() >= max {
             let error = MethodError::from(ErrorCode::RequestLimitExceeded);
-            return Err(error.with_details(&json!({ "limit": watches_max })));
+            return Err(error.with_details(&json!({ "limit": max })));
         }
-        watches.next += 1;
+        watches.next = watches.next.max(start) + 1;
         watches.ends.insert(watches.next, ended.clone());
         Ok(watches.next)
     })

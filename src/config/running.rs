@@ -186,7 +186,7 @@ impl RunningConfig {
         Ok(())
     }
 
-    /// The same for one that is in effect, also if the store takes no writes.
+    /// Stores a version that is in effect already. A failure is only logged.
     async fn record(&self, version: &ConfigVersion) {
         if let Err(error) = self.store(version).await {
             tracing::warn!(%error, "a version of the configuration was not stored");

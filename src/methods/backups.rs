@@ -32,8 +32,8 @@ struct BackupDeps {
     accounts: Option<Accounts>,
 }
 
-/// The directories in which a backup is staged. They belong to the process: on a cluster, the work
-/// of a former leader goes on after its server has ended.
+/// The staging directories in use, for the whole process: on a cluster, the backup of a former
+/// leader goes on after its server has ended.
 static STAGING: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
 
 /// The right to stage a backup in the data directory. One at a time: each copies the whole store.

@@ -1,5 +1,5 @@
 //! Configuration drift: each node compares its options with those of the others. Any of them may
-//! lead next, and then its own count.
+//! lead next, and then its options apply.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
@@ -99,7 +99,7 @@ impl RaftNode {
         let request = NodeRequest::Options { checksum: checksum(own) };
         let NodeResponse::Done(answer) = self.ask(&peer.address, request).await.ok()? else { return None };
         let other: OptionDigests = serde_json::from_value(answer).ok()?;
-        // One that only one of them knows is new in a version.
+        // An option that only one node knows is new in its version.
         let differs = |key: &&String| other.get(*key).is_some_and(|digest| own.get(*key) != Some(digest));
         Some(own.keys().filter(differs).cloned().collect())
     }

@@ -76,7 +76,7 @@ pub enum NodeRequest {
     /// Asks for the [`OptionDigests`](crate::OptionDigests) of the node. Older versions close the
     /// connection.
     Options {
-        /// That of the caller's own. If the node has the same, it answers with none.
+        /// The checksum of the caller's digests. A node with the same answers with none.
         checksum: u64,
     },
     /// Lets a new node join the cluster of the one at the address.

@@ -57,10 +57,11 @@ struct Watches {
 /// What all sessions of a server have in common.
 #[derive(Clone, Copy)]
 pub(super) struct WatchSettings {
-    /// The most watches of one.
+    /// The most watches of one session.
     max: usize,
     /// The numbers of watches follow this one. A session outlives a restart, and its client may
-    /// still end a watch from before. With the same numbers, sessions share what they miss.
+    /// still end a watch from before. It is the same for all sessions, so that identical missed
+    /// notifications are in memory once.
     start: u64,
 }
 

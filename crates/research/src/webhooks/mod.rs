@@ -119,7 +119,7 @@ impl Webhooks {
     /// has room for one.
     ///
     /// # Errors
-    /// If the caller has no such webhook.
+    /// If the caller has no such webhook, or enables one that may not be called.
     pub async fn update(
         &self,
         actor: &Actor,
@@ -183,7 +183,7 @@ impl Webhooks {
     /// the id of the new delivery.
     ///
     /// # Errors
-    /// If the caller has no such webhook or delivery, or there is no queue.
+    /// If the caller has no such webhook or delivery, it may not be called, or there is no queue.
     pub async fn redeliver(
         &self,
         actor: &Actor,
@@ -273,11 +273,12 @@ impl Webhooks {
     }
 
     fn check_delivers(&self, webhook: &Webhook) -> Result<(), ResearchError> {
-        let text = "the webhook is not called: its API key has ended, or its owner may not read research";
+        let text =
+            "the API key of the webhook has ended (create a new webhook), or its owner lacks research:read";
         self.may_deliver(webhook).then_some(()).ok_or_else(|| ResearchError::Conflict(text.to_owned()))
     }
 
-    /// A webhook for its owner, without its secrets.
+    /// A webhook without its secrets. Without its key it is disabled, because that is for good.
     fn shown(&self, webhook: Webhook) -> Webhook {
         let enabled = webhook.enabled && self.has_its_key(&webhook);
         Webhook { secret: None, old_secrets: Vec::new(), enabled, ..webhook }

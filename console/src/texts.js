@@ -90,7 +90,7 @@ export const texts = {
   },
   cluster: {
     about: 'Several nodes that are one store.', alone: 'This server is not part of a cluster: docs/cluster.md shows how to start one.', well: (name) => `${name} leads, and a majority follows.`, noMajority: 'There is no majority: nothing can be written.', node: 'This node', term: 'Term', log: 'Last entry', committed: 'Committed', nodes: 'Nodes', name: 'Name', address: 'Address', state: 'State', leads: 'leads', follows: 'follows', learns: 'learns', behind: 'Behind', contact: 'Last contact',
-    differs: (name, keys) => `${name} has another configuration, which counts if it leads: ${keys.join(', ')}`,
+    differs: (name, keys) => `Configuration drift: ${name} differs in ${keys.join(', ')}. Its values apply if it becomes the leader.`,
     add: 'Add a node', transfer: 'Change the leader', transferred: 'Another node takes over.', transferTitle: 'Hand leadership over?', transferText: 'Running requests are finished, then all clients move to the next leader.', to: 'To', best: 'the node that is most up to date', promote: 'Let it vote', removeTitle: (name) => `Remove ${name}?`, removeText: 'Its data are no longer needed for a majority.',
   },
   config: {

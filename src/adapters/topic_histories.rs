@@ -139,7 +139,8 @@ fn was_durable(store: &Store, namespace: &str) -> bool {
         || view.prefix(&[&topic[..], b":"].concat()).next().is_some()
 }
 
-/// A store that is full beyond its headroom must still start, so that room can be made.
+/// Writes epochs. A refusal is only logged: a server with a full store must still start, so that
+/// room can be made.
 async fn save_epochs(store: &Store, commands: Vec<Command>) -> Result<(), StoreError> {
     let commit = AtomicCommit { commands, ..AtomicCommit::default() };
     if let CommitOutcome::Refused { refusal, .. } = store.commit(commit).await? {

@@ -24,8 +24,8 @@ const OF_ONE_MACHINE: [&str; 13] = [
     "/universes/materialize_root",
 ];
 
-/// Of these it counts only whether they are set: the leader refuses the clients of a port that it
-/// lacks.
+/// Addresses that are compared only as set or unset: the leader refuses the clients of a port that
+/// it lacks.
 const PORTS: [&str; 2] = ["/atlas/listen", "/console/listen"];
 
 impl Config {

@@ -181,7 +181,7 @@ impl RunningConfig {
     async fn store(&self, version: &ConfigVersion) -> Result<(), ConfigError> {
         let set = Command::set(key(version.version), Value::json(json!(version).to_string().into_bytes()));
         self.0.store.run(set).await?.map_err(ConfigError::NotStored)?;
-        // Otherwise they are deleted with the next one.
+        // If this fails, the next change deletes the old versions.
         drop(self.delete_old_versions(VERSIONS_MAX).await);
         Ok(())
     }
@@ -257,7 +257,7 @@ impl Config {
         })
     }
 
-    /// The same, or why those changes do not fit its own.
+    /// Like [`Config::as_changed_since`], but fails if the changes do not fit this configuration.
     pub(crate) fn try_as_changed_since(&self, read_ms: u64, store: &Store) -> Result<Self, ConfigProblems> {
         let versions = versions_in(store);
         let is_change = |it: &ConfigVersion| it.source != "start" && it.at >= read_ms;

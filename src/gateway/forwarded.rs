@@ -31,8 +31,9 @@ struct ServingThread {
 
 impl ServingThread {
     fn start(gateway: GatewayState) -> io::Result<Self> {
-        let ((connections, arriving), (_runtime, its)) = (mpsc::unbounded_channel(), ThreadRuntime::new()?);
-        let arbiter = Arbiter::try_with_tokio_rt(|| Ok(its))?;
+        let ((connections, arriving), (_runtime, for_thread)) =
+            (mpsc::unbounded_channel(), ThreadRuntime::new()?);
+        let arbiter = Arbiter::try_with_tokio_rt(|| Ok(for_thread))?;
         arbiter.spawn_fn(move || drop(actix_rt::spawn(serve_connections(gateway, arriving))));
         Ok(Self { arbiter, connections, _runtime })
     }

@@ -5,13 +5,13 @@ use std::sync::Arc;
 
 use tokio::runtime::{Builder, Runtime};
 
-/// A runtime whose end does not wait for blocking work, as that of Tokio does. A backup may take an
-/// hour, and the next server of a node only starts when the last one has ended.
+/// A Tokio runtime that shuts down without waiting for `spawn_blocking` work. A plain drop waits: a
+/// backup may take an hour, and a node starts its next server only when the last one has ended.
 #[derive(Debug)]
 pub(crate) struct ThreadRuntime(Option<Arc<Runtime>>);
 
 impl ThreadRuntime {
-    /// Also returns the runtime for the thread, which must drop it first.
+    /// Creates a runtime. The second value is for the thread, and must be dropped before the first.
     pub(crate) fn new() -> io::Result<(Self, Arc<Runtime>)> {
         let runtime = Arc::new(Builder::new_current_thread().enable_all().build()?);
         Ok((Self(Some(Arc::clone(&runtime))), runtime))

@@ -56,13 +56,13 @@ impl ConfigDrift {
             let (node, has_changed) =
                 (&peer.name, before.get(&peer.id).map_or(&[][..], Vec::as_slice) != keys);
             if has_changed && keys.is_empty() {
-                tracing::info!(node, "another node has the same configuration again");
+                tracing::info!(node, "the configuration drift of a node has ended");
             } else if has_changed {
                 let options = keys.join(", ");
                 tracing::warn!(
                     node,
                     options,
-                    "another node has another configuration: it counts if that node leads"
+                    "configuration drift: a node has other values, which apply if it becomes the leader"
                 );
             }
             differences.insert(peer.id, keys);
@@ -72,7 +72,7 @@ impl ConfigDrift {
 }
 
 impl RaftNode {
-    /// Compares the options from time to time. Only the first call does.
+    /// Compares the options every [`INTERVAL`]. A second call returns at once.
     pub(crate) async fn watch_drift(self: Arc<Self>, digest: Arc<DigestOptions>) {
         if self.drift.digest.set(digest).is_err() {
             return;
@@ -91,7 +91,8 @@ impl RaftNode {
         }
     }
 
-    /// `None` if it does not answer, or its version does not know the request.
+    /// Returns the keys in which a peer differs; `None` if it does not answer, or its version does
+    /// not know the request.
     async fn compare_with(&self, peer: &ClusterPeer, own: &OptionDigests) -> Option<Vec<String>> {
         if peer.id == self.id() {
             return Some(Vec::new());
@@ -99,7 +100,8 @@ impl RaftNode {
         let request = NodeRequest::Options { checksum: checksum(own) };
         let NodeResponse::Done(answer) = self.ask(&peer.address, request).await.ok()? else { return None };
         let other: OptionDigests = serde_json::from_value(answer).ok()?;
-        // An option that only one node knows is new in its version.
+        // A key that only one node has is new in its version, or belongs to an entry such as a
+        // namespace, whose section is reported instead.
         let differs = |key: &&String| other.get(*key).is_some_and(|digest| own.get(*key) != Some(digest));
         Some(own.keys().filter(differs).cloned().collect())
     }

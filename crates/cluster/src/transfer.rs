@@ -74,7 +74,7 @@ impl Transfers {
         Ok(end)
     }
 
-    /// Whether one has begun and not ended.
+    /// Whether a transfer has begun and not ended.
     pub(crate) fn is_running(&self) -> bool {
         self.turn.available_permits() == 0
     }

@@ -37,6 +37,7 @@ pub(super) fn page<'a>(context: &ReadContext<'a>, cursor: u64, prefix: &[u8], co
     let first = view.rank(prefix);
     let last = first + view.count(prefix);
     let place = usize::try_from((cursor >> DELETED_BITS).saturating_sub(deleted)).unwrap_or(usize::MAX);
+    // A cursor of another process points outside the keys: the scan begins again.
     let place = if place > view.count(b"") { 0 } else { place };
     let exact = context.port.cursors.get(cursor).map(|key| view.rank(&key));
     let at = if cursor == 0 { first } else { exact.unwrap_or(place).clamp(first, last) };

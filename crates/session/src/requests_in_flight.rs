@@ -35,12 +35,12 @@ impl RequestsInFlight {
         Self { all, is_marked: AtomicBool::new(false), later: Mutex::new(0) }
     }
 
-    /// How many there are.
+    /// The number of requests in flight.
     pub fn get(&self) -> i64 {
         self.all.get()
     }
 
-    /// Counts one more.
+    /// Counts a request until the result is dropped.
     pub fn track(self: &Arc<Self>) -> CountedRequest {
         CountedRequest(Arc::clone(self), self.begin())
     }
@@ -52,7 +52,7 @@ impl RequestsInFlight {
         EarlierRequests(Arc::clone(self))
     }
 
-    /// [`RequestsInFlight::track`] for the hot path, without a reference that all threads count.
+    /// [`RequestsInFlight::track`] for the hot path: it clones no `Arc` that all threads share.
     pub(crate) fn begin(&self) -> RequestStart {
         let start = RequestStart { after_mark: self.is_marked.load(Ordering::Relaxed) };
         self.add(start, 1);

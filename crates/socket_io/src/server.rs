@@ -34,7 +34,8 @@ struct Inner {
     events_of_topics: BTreeMap<String, String>,
     /// Greets new clients as the first servers did.
     greets: bool,
-    /// Their tasks own them: each refers to the server, which a cycle would keep for ever.
+    /// Weak, because each engine refers to this table: a reference cycle would leak the server.
+    /// The tasks of an engine keep it alive.
     engines: Mutex<HashMap<String, Weak<Engine>>>,
     /// Clients that can be reached by their private id.
     clients: Mutex<HashMap<String, Arc<Mailbox<ResumedClient>>>>,

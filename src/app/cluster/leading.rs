@@ -62,11 +62,11 @@ impl Leading {
         let listener = place.sockets.gateway.try_clone()?.tcp;
         let cannot_start = |error| StartError::Serve(listener::ListenError::Start(error));
         let run = move || {
-            let (runtime, its) = match ThreadRuntime::new() {
+            let (runtime, for_thread) = match ThreadRuntime::new() {
                 Ok(runtime) => runtime,
                 Err(error) => return drop(started.send(Err(cannot_start(error)))),
             };
-            actix_rt::System::with_tokio_rt(|| its).block_on(async move {
+            actix_rt::System::with_tokio_rt(|| for_thread).block_on(async move {
                 match start::start_in_cluster(make(), place).await {
                     Ok(server) => {
                         drop(started.send(Ok(())));

@@ -278,7 +278,7 @@ impl Webhooks {
         self.may_deliver(webhook).then_some(()).ok_or_else(|| ResearchError::Conflict(text.to_owned()))
     }
 
-    /// A webhook without its secrets. Without its key it is disabled, because that is for good.
+    /// A webhook as callers see it: without its secrets, and disabled if its API key has ended.
     fn shown(&self, webhook: Webhook) -> Webhook {
         let enabled = webhook.enabled && self.has_its_key(&webhook);
         Webhook { secret: None, old_secrets: Vec::new(), enabled, ..webhook }

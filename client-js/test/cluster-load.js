@@ -116,7 +116,7 @@ export class Load {
     const room = this.members.length % ROOMS;
     const feeds = [this.follow(client, `ledger:r${room}`), this.follow(client, `chat:r${room}`, { presence: !this.rooms[room] })];
     this.rooms[room] ??= this.watch(feeds[1].subscription);
-    this.members.push({ client, room, feeds });
+    this.members.push({ client, room, feeds, session: client.session.id });
     await Promise.all(feeds.map((feed) => feed.subscription.ready));
   }
 
@@ -249,29 +249,42 @@ export class Load {
 
   /** One member leaves without a word. */
   vanish() {
-    const { client } = this.members.pop();
+    const { client, session } = this.members.pop();
     this.clients.splice(this.clients.indexOf(client), 1);
-    this.vanished.push(client.hello.session);
+    this.vanished.push(session);
     client.disconnect();
   }
 
   /** Waits until all are connected, requests are answered, and presence has exactly those who are there. */
   async settled() {
     const [before, healedAt] = [this.counts.requests, performance.now()];
-    const isBack = () => this.clients.every((client) => client.state === 'connected');
-    await until('all clients are connected', () => isBack() || this.violations.length, PATIENCE);
-    assert.deepEqual(this.violations.slice(0, 10), []);
-    await until('requests are answered', () => isBack() && this.counts.requests > before + 20, PATIENCE);
-    const backAt = performance.now();
-    for (let room = 0; room < ROOMS; room += 1) {
-      const expected = this.members.filter((member) => member.room === room).map((member) => member.client.hello.session).sort().join();
-      const present = () => this.rooms[room].list.map((member) => member.session).join();
-      await until(`presence is right in room ${room}`, () => present() === expected || sleep(20), PATIENCE);
-    }
-    this.left = new Set(this.vanished);
+    await this.answered();
+    await until('requests are answered', () => this.counts.requests > before + 20, PATIENCE);
+    let backAt = performance.now();
+    await until('presence is right', () => {
+      if (this.clients.some((client) => client.state !== 'connected')) backAt = performance.now();
+      return this.rooms.every((_, room) => this.isPresenceRight(room)) || sleep(20);
+    }, PATIENCE);
     this.timed('longestPresenceMs', backAt);
     this.timed('longestSettlingMs', healedAt);
+    // An answered write takes the earlier disconnects to the disk, so that the next leader knows of them.
+    await until('a write is answered', () => this.inspector.request('kv:increment', { key: 'settled' }).catch(() => false), PATIENCE);
+    this.left = new Set(this.vanished);
     assert.deepEqual(this.violations.slice(0, 10), []);
+  }
+
+  /** Waits until each client has had an answer. Its state proves nothing: its node may have been cut off. */
+  async answered() {
+    let waiting = this.clients.length;
+    const failed = (error) => this.violations.push(`an echo has failed: ${error.code} ${error.message}`);
+    for (const client of this.clients) client.request('demo:echo').then(() => (waiting -= 1), failed);
+    await until('all clients are answered', () => !waiting || this.violations.length, PATIENCE);
+    assert.deepEqual(this.violations.slice(0, 10), []);
+  }
+
+  isPresenceRight(room) {
+    const sessionsOf = (members) => members.map((member) => member.session).sort().join();
+    return sessionsOf(this.rooms[room].list) === sessionsOf(this.members.filter((member) => member.room === room));
   }
 
   /** Ends the work, and checks its results. */

@@ -275,6 +275,8 @@ test('a transfer of leadership and a rolling restart fail no request, lose no pu
     await client.request('starling:set', { name: 'kept', value: 7 });
   }
   await machines.transfer();
+  // One that is still on its way to a follower would miss the notice of that node's stop.
+  await until('all clients have moved', () => load.counts.moves + load.counts.withoutSocket >= load.clients.length, 60_000);
   await load.settled();
   console.log(`# after a transfer: the longest request took ${load.counts.longestRequestMs} ms`);
   // The leader last, as docs/cluster.md advises.

@@ -76,6 +76,7 @@ export class Load {
     for (let number = 0; number < 2; number += 1) await this.work(await this.connect(), `worker-${number}`);
     this.loops.push(this.enqueue(await this.connect()), this.update(await this.connect()));
     this.loops.push(this.callService(await this.provide(await this.connect()), await this.connect()));
+    this.loops.push(this.notifyClient(await this.connect()), this.notifyServer(await this.connect()));
     this.inspector = await this.connect();
     this.loops.push(await this.schedule(this.inspector));
   }
@@ -179,6 +180,32 @@ export class Load {
       const now = (await client.request('kv:increment', { key, by: 1 })).value;
       if (now <= value || now - value > number - at) this.violations.push(`${key} is ${now} after call ${number}, and was ${value} after call ${at}`);
       [value, at] = [now, number];
+    });
+    return () => {};
+  }
+
+  /** What an answered call has sent to a client arrives once and in order. */
+  async notifyClient(client) {
+    const [answered, heard] = [new Set(), []];
+    client.on('note', (number) => void heard.push(number));
+    const last = await this.repeat(100, answered, (data) => client.request('demo:topic', { topic: 'note', data }));
+    return async () => {
+      await until('the last notification has come', () => heard.includes(last), PATIENCE);
+      assert.deepEqual(heard.filter((number, at) => number <= heard[at - 1]), [], 'notifications are doubled or out of order');
+      assert.deepEqual([...answered].filter((number) => !heard.includes(number)), [], 'notifications are lost');
+    };
+  }
+
+  /** Notifications of a client arrive once and in order, as long as the leader stays: only that remembers them. */
+  async notifyServer(client) {
+    let leader = 0;
+    client.events.on('recovered', ({ restarted }) => (leader += Number(restarted)));
+    await this.repeat(100, new Set(), async (number) => {
+      const sentTo = leader;
+      client.notify('demo:note', number);
+      const all = await client.request('demo:received', { topic: 'demo:note' });
+      const isLost = sentTo === leader && all.at(-1) !== number;
+      if (isLost || all.some((it, at) => it !== all[0] + at)) this.violations.push(`after notification ${number}, the server has ${all.slice(-20)}`);
     });
     return () => {};
   }

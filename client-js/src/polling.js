@@ -174,6 +174,8 @@ class PollingSocket extends Events {
     this.address.searchParams.set('EIO', '4');
     this.address.searchParams.set('transport', 'polling');
     this.address.searchParams.set('protocols', protocols.join());
+    /** The id of the connection. It is as good as a login, and proxies log URLs. Empty if an older server needs it there. */
+    this.sid = '';
     this.abort = new AbortController();
     /** Packets that wait for the next request. @type {string[]} */
     this.queue = [];
@@ -191,10 +193,11 @@ class PollingSocket extends Events {
   async run() {
     try {
       let packets = await this.poll();
-      const { sid, pingInterval, pingTimeout, maxPayload } = JSON.parse(packets.shift()?.slice(1) ?? '');
+      const { sid, sidInBody, pingInterval, pingTimeout, maxPayload } = JSON.parse(packets.shift()?.slice(1) ?? '');
       this.limits = { maxPayload, silence: pingInterval + pingTimeout };
       // Neither credentials nor a token are needed again.
-      this.address.search = `?EIO=4&transport=polling&sid=${sid}`;
+      this.address.search = `?EIO=4&transport=polling${sidInBody ? '' : `&sid=${sid}`}`;
+      if (sidInBody) this.sid = sid;
       this.onopen?.();
       while (!this.ended) {
         for (const [at, packet] of packets.entries()) {
@@ -213,7 +216,7 @@ class PollingSocket extends Events {
     const { silence } = this.limits;
     const timer = silence ? setTimeout(() => this.finish(1006, 'the server is silent'), silence) : undefined;
     try {
-      const response = await this.request('GET', (this.polls += 1));
+      const response = await this.request((this.polls += 1));
       return (await response.text()).split(SEPARATOR);
     } finally {
       clearTimeout(timer);
@@ -221,15 +224,18 @@ class PollingSocket extends Events {
   }
 
   /**
-   * @param {'GET' | 'POST'} method
    * @param {number} number
-   * @param {string} [body]
+   * @param {string} [packets] without them, it is a poll
    */
-  async request(method, number, body) {
+  async request(number, packets) {
     // The last request is sent even if the page is closed. Browsers allow that only for short ones.
-    const keepalive = this.leaving && body !== undefined && body.length < KEEPALIVE_MAX;
-    const options = { method, body, keepalive, cache: /** @type {const} */ ('no-store'), signal: this.abort.signal };
-    const response = await fetch(`${this.address}&number=${number}`, options);
+    const keepalive = this.leaving && packets !== undefined && packets.length < KEEPALIVE_MAX;
+    const body = [this.sid, packets].filter(Boolean).join(SEPARATOR) || undefined;
+    const options = { method: body ? 'POST' : 'GET', body, keepalive, cache: /** @type {const} */ ('no-store'), signal: this.abort.signal };
+    const send = () => fetch(`${this.address}&number=${number}`, options);
+    let response = await send();
+    // A proxy does not repeat a POST whose node has failed. The server knows a poll by its number.
+    if (response.status === 502 && body === this.sid) response = await send();
     if (response.status === 413) this.finish(1009, 'the message is too long');
     if (!response.ok) throw new Error(`the server responded with status ${response.status}`);
     return response;
@@ -264,7 +270,7 @@ class PollingSocket extends Events {
       while (this.queue.length && !this.ended) {
         let body = this.queue.shift() ?? '';
         while (this.queue.length && (body.length + this.queue[0].length) * 3 < this.limits.maxPayload) body += SEPARATOR + this.queue.shift();
-        await this.request('POST', (this.posts += 1), body);
+        await this.request((this.posts += 1), body);
       }
     } catch (error) {
       this.finish(1006, /** @type {Error} */ (error).message);

@@ -16,10 +16,10 @@ import { startServer, until } from './helper.js';
  * @param {'refuses' | 'swallows' | 'mutes' | 'passes'} upgrades what it does with WebSockets
  */
 async function network(port, upgrades) {
-  const state = { upgrades, polls: 0, loseAnswers: 0, held: Promise.resolve(), address: '', close: () => {} };
+  const state = { upgrades, urls: [], loseAnswers: 0, badGateways: 0, held: Promise.resolve(), address: '', close: () => {} };
   const proxy = createServer((incoming, answer) => {
     const { method, url, headers } = incoming;
-    state.polls += Number(method === 'GET');
+    state.urls.push(url);
     const outgoing = request({ port, host: '127.0.0.1', method, path: url, headers }, async (response) => {
       const parts = [];
       for await (const part of response) parts.push(part);
@@ -27,6 +27,11 @@ async function network(port, upgrades) {
       if (state.loseAnswers > 0) {
         state.loseAnswers -= 1;
         return incoming.socket.destroy();
+      }
+      const isPoll = headers['content-length'] === '32';
+      if (state.badGateways > 0 && isPoll) {
+        state.badGateways -= 1;
+        return answer.writeHead(502).end();
       }
       answer.writeHead(response.statusCode ?? 500, response.headers).end(Buffer.concat(parts));
     });
@@ -74,7 +79,7 @@ test('a client polls where WebSockets are blocked', async (t) => {
   for (const upgrades of ['refuses', 'swallows', 'mutes']) {
     await t.test(`behind a proxy that ${upgrades} them`, async (t) => {
       const { client, proxy } = await through(t, upgrades, { connectTimeout: 1_000 });
-      assert.ok(proxy.polls > 0);
+      assert.ok(proxy.urls.length > 0);
       assert.deepEqual(await client.request('demo:echo', { text: 'ぼ\n\x1e' }), { text: 'ぼ\n\x1e' });
       const heard = [];
       const topic = `demo:${upgrades}`;
@@ -101,6 +106,24 @@ test('a client polls where WebSockets are blocked', async (t) => {
     const numbers = [...Array(60).keys()];
     await until('all have come', () => heard.length >= 60 && back.length >= 60);
     assert.deepEqual([heard, back], [numbers, numbers]);
+  });
+
+  await t.test('and stays connected if the proxy loses the node behind it', async (t) => {
+    const { client, proxy } = await through(t, 'refuses');
+    const losses = [];
+    client.events.on('disconnected', (event) => losses.push(event));
+    for (let value = 1; value <= 10; value += 1) {
+      proxy.badGateways = 1;
+      assert.equal((await client.request('kv:increment', { key: 'through' })).value, value);
+      await client.request('demo:echo');
+    }
+    assert.deepEqual(losses, []);
+  });
+
+  await t.test('and a connection of Socket.IO does not get its larger limit', async () => {
+    const { sid } = JSON.parse((await (await fetch(new URL('/socket.io/?EIO=4&transport=polling', server.http))).text()).slice(1));
+    const response = await fetch(new URL('/ws?EIO=4&transport=polling', server.http), { method: 'POST', body: `${sid}\x1e40` });
+    assert.equal(response.status, 400);
   });
 
   await t.test('and lets an iterator keep up with a burst in one response', async (t) => {
@@ -130,11 +153,26 @@ test('a client polls where WebSockets are blocked', async (t) => {
     await until('it has a token', () => client.session.token);
     const { id } = client.session;
     proxy.upgrades = 'passes';
-    const { polls } = proxy;
     await until('it reconnects', () => client.state === 'connected' && !client.connection.socket.socket.address);
+    const requests = proxy.urls.length;
     assert.equal(await client.request('demo:echo', 1), 1);
     assert.equal(client.session.id, id);
-    assert.ok(proxy.polls <= polls + 2);
+    assert.ok(proxy.urls.length <= requests + 2);
+  });
+
+  await t.test('and whoever reads the log of the proxy can neither read its answers nor disturb it', async (t) => {
+    const { client, proxy } = await through(t, 'refuses');
+    const losses = [];
+    client.events.on('disconnected', (event) => losses.push(event));
+    await client.request('demo:echo', 'secret');
+    for (const url of proxy.urls.slice(1).reverse()) {
+      for (const body of [undefined, '', '1', '\x1e1']) {
+        const response = await fetch(new URL(url, server.http), { method: body === undefined ? 'GET' : 'POST', body, signal: AbortSignal.timeout(5_000) });
+        assert.doesNotMatch(await response.text(), /secret/);
+      }
+    }
+    assert.equal(await client.request('demo:echo', 1), 1);
+    assert.deepEqual(losses, []);
   });
 
   await t.test('and says why it cannot use the other codec', async () => {

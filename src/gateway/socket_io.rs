@@ -7,7 +7,7 @@ use std::sync::Arc;
 use actix_http::{RequestHead, Response, StatusCode};
 use actix_web::http::Method;
 use actix_web::http::header::{CACHE_CONTROL, CONTENT_TYPE};
-use actix_web::web::{self, Data, Payload, Query, ServiceConfig};
+use actix_web::web::{self, Buf, Bytes, Data, Payload, Query, ServiceConfig};
 use actix_web::{HttpMessage, HttpRequest, HttpResponse};
 use serde::Deserialize;
 use serde_json::json;
@@ -28,6 +28,10 @@ use session::ConnectionHandler;
 
 const PATH: &str = "/socket.io/";
 
+/// What follows the id of a connection in a body, and the most bytes of both.
+const SEPARATOR: u8 = 0x1e;
+const SID_BYTES_MAX: usize = 64;
+
 /// What a client says about its connection with each request.
 #[derive(Deserialize)]
 struct EngineQuery {
@@ -36,7 +40,7 @@ struct EngineQuery {
     version: String,
     #[serde(default)]
     transport: String,
-    /// The connection; a new one without it.
+    /// The connection. Our own clients have it in the body.
     sid: Option<String>,
     /// The subprotocols of one of our own clients, separated by commas.
     #[serde(default)]
@@ -161,12 +165,44 @@ async fn answer(request: HttpRequest, body: Payload, gateway: Data<GatewayState>
     if let Err(refusal) = check(&query, "polling") {
         return refusal.response();
     }
-    let Some(sid) = &query.sid else { return open(&request, &query, &gateway, io).await };
+    let Some(sid) = &query.sid else {
+        return match request.method() == Method::POST && request.path() != PATH {
+            true => answer_own((&request, body), query.number, io).await,
+            false => open(&request, &query, &gateway, io).await,
+        };
+    };
     let Some(engine) = io.find(sid) else { return Refusal::Unknown.response() };
     match *request.method() {
         Method::GET => poll(&request, query.number, &engine).await,
-        Method::POST if engine.is_polling() => receive((&request, body), query.number, &engine).await,
+        Method::POST if engine.is_polling() && engine.is_full() => refuse(&engine),
+        Method::POST if engine.is_polling() => {
+            match payload::read(&request, body, io.body_bytes_max(engine.is_own())).await {
+                Ok(packets) => receive(packets, query.number, &engine).await,
+                Err(error) => unread(&error),
+            }
+        }
         _ => Refusal::Request.response(),
+    }
+}
+
+/// Answers one of our own clients. The id of its connection is as good as its login, and proxies
+/// log URLs, so the id is the first part of the body. Without packets after it, the client polls.
+async fn answer_own((request, body): (&HttpRequest, Payload), number: u64, io: &SocketIo) -> HttpResponse {
+    let mut body = match payload::read(request, body, SID_BYTES_MAX + io.body_bytes_max(true)).await {
+        Ok(body) => body,
+        Err(error) => return unread(&error),
+    };
+    let end = body.iter().take(SID_BYTES_MAX).position(|byte| *byte == SEPARATOR);
+    let sid = std::str::from_utf8(&body[..end.unwrap_or(body.len())]).ok();
+    // Packets of Socket.IO have a lower limit.
+    let Some(engine) = sid.and_then(|sid| io.find(sid)).filter(|engine| engine.is_own()) else {
+        return Refusal::Unknown.response();
+    };
+    let Some(end) = end else { return poll(request, number, &engine).await };
+    body.advance(end + 1);
+    match engine.is_polling() {
+        true => receive(body, number, &engine).await,
+        false => Refusal::Request.response(),
     }
 }
 
@@ -223,28 +259,10 @@ async fn poll(request: &HttpRequest, number: u64, engine: &Arc<Engine>) -> HttpR
 }
 
 /// Takes the packets in a body. The answer comes when there is room for more.
-async fn receive(
-    (request, body): (&HttpRequest, Payload),
-    number: u64,
-    engine: &Arc<Engine>,
-) -> HttpResponse {
-    if engine.is_full() {
-        engine.refuse();
-        return Refusal::Request.response();
-    }
-    let body = match payload::read(request, body, engine.body_bytes_max()).await {
-        Ok(body) => body,
-        Err(PayloadReadError::TooLong) => return HttpResponse::PayloadTooLarge().finish(),
-        Err(PayloadReadError::TimedOut) => return HttpResponse::RequestTimeout().finish(),
-        Err(PayloadReadError::MemoryFull) => return HttpResponse::ServiceUnavailable().finish(),
-        Err(PayloadReadError::Broken(_)) => return Refusal::Request.response(),
-    };
-    // Other requests may have filled it meanwhile.
+async fn receive(body: Bytes, number: u64, engine: &Arc<Engine>) -> HttpResponse {
+    // Other requests may have filled it while the body was read.
     let text_of_body = std::str::from_utf8(&body).ok().filter(|_| !engine.is_full());
-    let Some(packets) = text_of_body.and_then(EnginePacket::parse_all) else {
-        engine.refuse();
-        return Refusal::Request.response();
-    };
+    let Some(packets) = text_of_body.and_then(EnginePacket::parse_all) else { return refuse(engine) };
     drop(body);
     if !engine.is_new(number) {
         return text("text/html", "ok".to_owned());
@@ -253,6 +271,20 @@ async fn receive(
         return Refusal::Request.response();
     }
     text("text/html", "ok".to_owned())
+}
+
+fn refuse(engine: &Engine) -> HttpResponse {
+    engine.refuse();
+    Refusal::Request.response()
+}
+
+fn unread(error: &PayloadReadError) -> HttpResponse {
+    match error {
+        PayloadReadError::TooLong => HttpResponse::PayloadTooLarge().finish(),
+        PayloadReadError::TimedOut => HttpResponse::RequestTimeout().finish(),
+        PayloadReadError::MemoryFull => HttpResponse::ServiceUnavailable().finish(),
+        PayloadReadError::Broken(_) => Refusal::Request.response(),
+    }
 }
 
 fn text(kind: &str, body: String) -> HttpResponse {

@@ -73,10 +73,13 @@ impl Engine {
         let SocketIoHandshake { principal, address, slot } = handshake;
         let options = io.options();
         let upgrades = if link.is_some() || own.is_some() { &[][..] } else { &["websocket"] };
-        let hello = json!({
+        let mut hello = json!({
             "sid": id, "upgrades": upgrades, "pingInterval": options.ping_interval.as_ms(),
             "pingTimeout": options.ping_timeout.as_ms(), "maxPayload": PAYLOAD_BYTES_MAX,
         });
+        if own.is_some() {
+            hello["sidInBody"] = true.into();
+        }
         let backlog = Arc::<Backlog>::default();
         backlog.read_from(link.clone());
         let transport = link.map_or_else(PacketTransport::default, PacketTransport::WebSocket);
@@ -183,6 +186,11 @@ impl Engine {
         self.own.as_ref().is_none_or(|own| own.is_new(request))
     }
 
+    /// Whether it is one of our own clients.
+    pub fn is_own(&self) -> bool {
+        self.own.is_some()
+    }
+
     /// Whether so much waits to be read that nothing more may come.
     pub fn is_full(&self) -> bool {
         self.backlog.is_full()
@@ -191,13 +199,6 @@ impl Engine {
     /// Whether requests of this transport are still accepted.
     pub fn is_polling(&self) -> bool {
         matches!(self.state.lock().transport, PacketTransport::Polling { .. })
-    }
-
-    /// The most bytes in the body of a request. One message of our own clients may be as long as in
-    /// a WebSocket.
-    pub fn body_bytes_max(&self) -> usize {
-        let frame = self.own.as_ref().map(|_| self.io.shared().options.get().frame_bytes_max.0 + 1);
-        frame.unwrap_or_default().max(PAYLOAD_BYTES_MAX)
     }
 
     /// Handles a packet of the client. Returns whether it was one that a client may send.

@@ -15,6 +15,7 @@ use super::event_client::EventClient;
 use super::events::EventMeaning;
 use super::options::{EventAction, EventRule, SocketIoOptions};
 use super::polling_client::PollingClient;
+use super::transport::PAYLOAD_BYTES_MAX;
 use identity::Principal;
 use session::{
     ConnectionSession, ConnectionSlot, Link, Mailbox, MessageSocket, ServerState, SocketMessages, Starlings,
@@ -97,6 +98,13 @@ impl SocketIo {
         let connection = VirtualConnection::open(session, address, &self.0.shared);
         actix_rt::spawn(client.carry(Arc::clone(&engine), Box::new(connection)));
         engine
+    }
+
+    /// The most bytes of packets in the body of a request. One message of our own clients may be as
+    /// long as in a WebSocket.
+    pub fn body_bytes_max(&self, is_own: bool) -> usize {
+        let frame = is_own.then(|| self.shared().options.get().frame_bytes_max.0 + 1);
+        frame.unwrap_or_default().max(PAYLOAD_BYTES_MAX)
     }
 
     fn keep(&self, engine: Arc<Engine>) -> Arc<Engine> {

@@ -17,6 +17,7 @@ mod change;
 mod clock_correction;
 mod combining;
 mod command;
+mod deadlines;
 mod deps;
 pub mod disk;
 mod disk_stall;

@@ -73,12 +73,7 @@ impl Keyspace {
     pub fn expiring_len(self, view: &View) -> usize {
         match self {
             Self::Everything => view.expiring_len(),
-            Self::Application => {
-                let ends = |family: &&str| {
-                    view.prefix(family.as_bytes()).filter(|(_, entry)| entry.expires_at != 0).count()
-                };
-                view.expiring_len().saturating_sub(RESERVED.iter().map(ends).sum())
-            }
+            Self::Application => view.expiring_len() - view.reserved_expiring_len(),
         }
     }
 

@@ -4,6 +4,7 @@ use std::hint::black_box;
 use std::mem;
 
 use super::change::{Change, CommitRecord};
+use super::deadlines::Deadlines;
 use super::value::{Key, StoreEntry, Value};
 use trie::Tree;
 
@@ -11,9 +12,7 @@ use trie::Tree;
 #[derive(Clone, Debug, Default)]
 pub(super) struct StoreState {
     entries: Tree<StoreEntry>,
-    /// Expiry time (8 bytes, big-endian) and key of each key that expires. Expired keys are counted
-    /// without visiting them, and the sweep finds them first.
-    deadlines: Tree<()>,
+    deadlines: Deadlines,
     /// The revision of the last commit.
     pub(super) revision: u64,
     /// The time of that commit, in milliseconds since the Unix epoch.
@@ -42,10 +41,6 @@ pub struct Page {
 
 /// Fewer keys are in the processor's cache anyway.
 const PREFETCH_KEYS_MIN: usize = 4_096;
-
-fn deadline(at: u64, key: &[u8]) -> Vec<u8> {
-    [&at.to_be_bytes(), key].concat()
-}
 
 impl StoreState {
     /// Returns the entry of a key, even if it has expired.
@@ -78,8 +73,7 @@ impl StoreState {
 
     /// Iterates over expired keys that are not deleted yet, by expiry time.
     pub(super) fn overdue(&self, now_ms: u64) -> impl Iterator<Item = Key> {
-        let over = move |(deadline, ()): &(&[u8], &())| deadline[..8] <= now_ms.to_be_bytes()[..];
-        self.deadlines.iter().take_while(over).map(|(deadline, ())| deadline[8..].into())
+        self.deadlines.overdue(now_ms).map(Key::from)
     }
 
     /// Whether any key has an expiry time.
@@ -88,7 +82,7 @@ impl StoreState {
     }
 
     fn overdue_len(&self, now_ms: u64) -> usize {
-        self.deadlines.rank(&now_ms.saturating_add(1).to_be_bytes())
+        self.deadlines.overdue_len(now_ms)
     }
 
     /// Returns all entries, including expired ones, for snapshots.
@@ -143,7 +137,7 @@ impl StoreState {
     /// Deletes all keys except those of some families. Visits only the keys that stay.
     fn clear(&mut self, keep: &[Key]) {
         let before = mem::take(&mut self.entries);
-        (self.deadlines, self.bytes) = (Tree::new(), 0);
+        (self.deadlines, self.bytes) = (Deadlines::default(), 0);
         for (key, entry) in keep.iter().flat_map(|family| before.prefix(family)) {
             self.put(key, entry.clone());
         }
@@ -161,10 +155,10 @@ impl StoreState {
         let ends = existing.map_or(0, |existing| existing.expires_at);
         if ends != entry.expires_at {
             if ends != 0 {
-                self.deadlines.remove(&deadline(ends, key));
+                self.deadlines.remove(ends, key);
             }
             if entry.expires_at != 0 {
-                self.deadlines.insert(deadline(entry.expires_at, key), ());
+                self.deadlines.insert(entry.expires_at, key);
             }
         }
         self.bytes += entry.value.len();
@@ -186,7 +180,7 @@ impl StoreState {
     pub(super) fn remove(&mut self, key: &[u8], entry: &StoreEntry) {
         self.bytes -= key.len() + entry.value.len();
         if entry.expires_at != 0 {
-            self.deadlines.remove(&deadline(entry.expires_at, key));
+            self.deadlines.remove(entry.expires_at, key);
         }
         self.entries.remove(key);
         self.deleted += 1;
@@ -203,7 +197,7 @@ impl View {
 
     /// Creates a view of other entries. `bytes` is the total size of their keys and values.
     pub fn of(entries: Tree<StoreEntry>, bytes: usize, revision: u64, now_ms: u64) -> Self {
-        let state = StoreState { entries, deadlines: Tree::new(), revision, at: now_ms, bytes, deleted: 0 };
+        let state = StoreState { entries, revision, at: now_ms, bytes, ..StoreState::default() };
         Self { state, now_ms }
     }
 
@@ -266,7 +260,12 @@ impl View {
 
     /// Returns the number of keys with an expiry time.
     pub fn expiring_len(&self) -> usize {
-        self.state.deadlines.len() - self.state.overdue_len(self.now_ms)
+        self.state.deadlines.pending_len(self.now_ms)
+    }
+
+    /// Returns how many of those are reserved for the server.
+    pub(super) fn reserved_expiring_len(&self) -> usize {
+        self.state.deadlines.reserved_pending_len(self.now_ms)
     }
 
     /// Returns the total size of keys and values.

@@ -45,7 +45,7 @@ impl StagingDirectory {
         if store.options().in_memory {
             return Err(conflict("Backups need a data directory, and store.in_memory is set"));
         }
-        let path = store.options().data_dir.join("backup-by-hand");
+        let path = store.options().data_dir.join(store::MANUAL_STAGING);
         let is_free = STAGING.lock().insert(path.clone());
         is_free.then(|| Self(path)).ok_or_else(|| conflict("Another backup is being made or verified"))
     }

@@ -37,6 +37,8 @@ pub(crate) struct Member {
     pub(crate) directory: PathBuf,
     /// Variables of its environment, for options that only this node has.
     pub(crate) environment: Vec<(&'static str, String)>,
+    /// The program that runs it, with its arguments, if there is one.
+    pub(crate) launcher: Vec<String>,
     child: Option<Child>,
 }
 
@@ -116,6 +118,7 @@ impl Cluster {
             advertised,
             directory,
             environment: Vec::new(),
+            launcher: Vec::new(),
             child: None,
         });
     }
@@ -130,9 +133,10 @@ impl Cluster {
     pub(crate) fn run_with(&mut self, number: usize, more: &[&str]) {
         let member = &mut self.members[number];
         let limit = self.descriptors_max.map_or_else(|| "$(ulimit -n)".to_owned(), |limit| limit.to_string());
-        let mut command = Command::new("sh");
+        let mut command = Command::new("env");
         command
-            .args(["-c", &format!("ulimit -n {limit} && exec \"$0\" \"$@\"")])
+            .args(&member.launcher)
+            .args(["sh", "-c", &format!("ulimit -n {limit} && exec \"$0\" \"$@\"")])
             .arg(env!("CARGO_BIN_EXE_helios"))
             .args([
                 self.program,

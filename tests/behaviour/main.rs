@@ -32,6 +32,7 @@ mod cluster_audit;
 mod cluster_cli;
 mod cluster_client_urls;
 mod cluster_clients;
+mod cluster_disks;
 mod cluster_drift;
 mod cluster_embedded;
 mod cluster_events;

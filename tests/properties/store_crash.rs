@@ -177,6 +177,12 @@ fn a_disk_that_is_really_full_refuses_writes_and_heals() {
     assert!(both[0].starts_with("-MISCONF"), "until it has healed");
     assert_eq!(both[1], ":1", "reads beside it go on");
     let ballast = format!("/proc/{}/root{}/ballast", server.child.id(), directory.path().display());
+    // It looks for space once a second.
+    let begin = Instant::now();
+    while begin.elapsed() < Duration::from_millis(2_500) {
+        assert!(client.ask("SET small 1\r\n", 1).unwrap()[0].starts_with("-MISCONF"), "it is still full");
+        std::thread::park_timeout(Duration::from_millis(100));
+    }
     std::fs::remove_file(ballast).unwrap();
     let begin = Instant::now();
     while client.ask("SET after 1\r\n", 1).unwrap()[0] != "+OK" {

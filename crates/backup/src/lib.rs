@@ -217,11 +217,19 @@ impl Backups {
         let mut names = self.list()?;
         names.sort_by_key(|name| time_of(name).is_some_and(|at| at <= now));
         names.truncate(names.len().saturating_sub(keep.max(1)));
+        names.iter().try_for_each(|name| self.delete(name))?;
+        self.delete_leftovers(now)?;
+        Ok(names.len())
+    }
+
+    /// Deletes what interrupted attempts have left.
+    fn delete_leftovers(&self, now: Timestamp) -> Result<(), BackupError> {
         let is_old = |name: &String| {
             let at = time_of(name.trim_start_matches('.'));
             at.is_some_and(|at| now.duration_since(at) > LEFT_OVER.try_into().unwrap_or_default())
         };
         let left: Vec<String> = match &self.0 {
+            Place::Directory(directory) if !directory.exists() => Vec::new(),
             Place::Directory(directory) => {
                 let entries = fs::read_dir(directory).map_err(BackupError::file(directory))?;
                 let names = entries.filter_map(|entry| entry.ok()?.file_name().into_string().ok());
@@ -229,16 +237,17 @@ impl Backups {
             }
             Place::Parts(parts) => parts.incomplete()?.into_iter().filter(is_old).collect(),
         };
-        for name in names.iter().chain(&left) {
-            match &self.0 {
-                Place::Directory(directory) => {
-                    let path = directory.join(name);
-                    fs::remove_dir_all(&path).map_err(BackupError::file(&path))?;
-                }
-                Place::Parts(parts) => parts.delete(name)?,
+        left.iter().try_for_each(|name| self.delete(name))
+    }
+
+    fn delete(&self, name: &str) -> Result<(), BackupError> {
+        match &self.0 {
+            Place::Directory(directory) => {
+                let path = directory.join(name);
+                fs::remove_dir_all(&path).map_err(BackupError::file(&path))
             }
+            Place::Parts(parts) => parts.delete(name),
         }
-        Ok(names.len())
     }
 }
 

@@ -63,7 +63,7 @@ pub async fn run_schedule<Patience: Future<Output = Duration>>(
         return;
     }
     let metrics = store.metrics().group::<BackupMetrics>();
-    let staging = store.options().data_dir.join("backup-staging");
+    let staging = store.options().data_dir.join(store::SCHEDULED_STAGING);
     let options = Arc::new(options);
     let (mut started, mut wait) = (None, Duration::ZERO);
     loop {
@@ -143,6 +143,10 @@ fn back_up_if_due(
     {
         return Ok(Made { at, new: None });
     }
+    // They may have the room that this one needs.
+    if let Err(error) = backups.delete_leftovers(now) {
+        tracing::warn!(%error, "an incomplete backup cannot be deleted");
+    }
     let new = backups.create(source, staging, clock)?;
     let at = time_of(&new.name).unwrap_or(now);
     // Others may have been made by hand meanwhile.
@@ -168,4 +172,15 @@ fn the_age_of_a_backup_is_measured_by_the_clock_that_has_named_it() {
         }
         assert_eq!(Backups::open(&options).unwrap().list().unwrap().len(), 2);
     }
+}
+
+#[test]
+fn an_old_leftover_is_deleted_although_the_next_backup_fails() {
+    let home = tempfile::tempdir().unwrap();
+    let leftover = home.path().join(".backup-20201224T063000Z-00000000");
+    std::fs::create_dir(&leftover).unwrap();
+    let options = BackupOptions { to: home.path().display().to_string(), ..BackupOptions::default() };
+    let missing = BackupSource::Files(home.path().join("missing"));
+    assert!(back_up_if_due((&options, RETRY), &Clock::default(), &missing, &leftover).is_err());
+    assert!(!leftover.exists());
 }

@@ -20,7 +20,20 @@ use crate::wire::{Appended, NodeRequest, NodeResponse, VERSION, VoteRequest};
 
 /// The snapshot that is arriving.
 #[derive(Default, Debug)]
-pub(crate) struct ArrivingSnapshot(Mutex<Option<(SnapshotMeta, SnapshotWriter)>>);
+pub(crate) struct ArrivingSnapshot {
+    writer: Mutex<Option<(SnapshotMeta, SnapshotWriter)>>,
+    /// The last entry of the last one that has failed.
+    failed: parking_lot::Mutex<Option<LogPosition>>,
+}
+
+impl ArrivingSnapshot {
+    /// Logs a failure once for each snapshot: the leader tries again every second.
+    fn report(&self, at: LogPosition, error: &std::io::Error) {
+        if self.failed.lock().replace(at) != Some(at) {
+            tracing::error!(%error, "the snapshot of the leader cannot be received; the leader tries again");
+        }
+    }
+}
 
 /// Why a request cannot be executed.
 pub(crate) fn error(text: impl ToString) -> NodeResponse {
@@ -64,8 +77,9 @@ impl RaftNode {
                 }
             }
             NodeRequest::Snapshot { vote, meta, offset, length } => {
+                let at = meta.at;
                 let received = self.receive_snapshot(vote, *meta, (offset, length), &bytes).await;
-                received.unwrap_or_else(error)
+                received.inspect_err(|error| self.arriving.report(at, error)).unwrap_or_else(error)
             }
             NodeRequest::Describe => NodeResponse::Description(self.describe()),
             NodeRequest::Options { checksum } => self.answer_options(checksum).await.map_or_else(error, done),
@@ -122,11 +136,11 @@ impl RaftNode {
         (offset, length): (u64, u64),
         piece: &[u8],
     ) -> std::io::Result<NodeResponse> {
-        let mut arriving = self.arriving.0.lock().await;
+        let mut arriving = self.arriving.writer.lock().await;
         let known = arriving.take().filter(|(known, _)| *known == meta);
         let mut writer = match known {
             Some((_, writer)) => writer,
-            None => self.replica.receive_snapshot(meta.clone())?,
+            None => self.replica.receive_snapshot(meta.clone(), length)?,
         };
         if offset == writer.received() {
             writer.write(piece)?;

@@ -5,11 +5,11 @@
 //! writer thread executes each [`Command`], appends its [`Change`]s to the log, flushes once for
 //! all waiting requests (group commit), publishes the new version, notifies watches and replies.
 //!
-//! Reading order: `value`, `change`, `command`, `transaction`, `state`, `engine` (pure); `disk`,
-//! `log`, `snapshot`, `manifest`, `recovery`, `log_writer` (files); `queue`, `writer`,
-//! `writer_thread`, `combining`, `snapshot_scheduler` (the writer); `watch`, `watch_registry`
-//! (watches); `objects`, `tools`; `replicated` (one node of a cluster, in place of the writer
-//! thread).
+//! Reading order: `value`, `change`, `command`, `transaction`, `deadlines`, `state`, `engine`
+//! (pure); `disk`, `data_directory`, `log`, `snapshot`, `manifest`, `recovery`, `log_writer`
+//! (files); `queue`, `writer`, `writer_thread`, `combining`, `snapshot_scheduler` (the writer);
+//! `watch`, `watch_registry` (watches); `objects`, `tools`; `replicated` (one node of a cluster, in
+//! place of the writer thread).
 
 mod archive;
 mod capped_list;
@@ -17,6 +17,7 @@ mod change;
 mod clock_correction;
 mod combining;
 mod command;
+mod data_directory;
 mod deadlines;
 mod deps;
 pub mod disk;
@@ -73,6 +74,7 @@ use tokio::sync::oneshot;
 pub use archive::ArchiveFiles;
 pub use change::{Change, ChangeList, CommitRecord};
 pub use command::{AtomicCommit, Check, Command, Condition, Expiry, StoreWork, WEIGHT_BYTES};
+pub use data_directory::{MANUAL_STAGING, SCHEDULED_STAGING};
 pub use deps::StoreDeps;
 pub use error::{OpenError, StoreError};
 pub use headroom::Headroom;
@@ -90,7 +92,7 @@ pub use transaction::{ReadOp, Transaction};
 pub use value::{Key, StoreEntry, Value, ValueKind};
 pub use watch::{Watch, WatchError, WatchEvent};
 
-use self::disk::{Disk, NullDisk};
+use self::disk::NullDisk;
 use self::engine::CommandEngine;
 use self::limits::StoreLimits;
 use self::log_writer::LogWriter;
@@ -136,7 +138,7 @@ impl Store {
         disk.create_dir(directory).map_err(OpenError::io(directory, "created"))?;
         // If the parent cannot be flushed, the directory existed before.
         let _ = disk::sync_parent(&*disk, directory);
-        let lock = lock(&*disk, options)?;
+        let lock = data_directory::take(&*disk, options)?;
         events::restricted_to_owner(directory, disk.restrict_to_owner(directory));
         let mut recovered = recovery::recover(&*disk, options, &atlas)?;
         // Clients may know versions of keys from before a restart.
@@ -307,12 +309,4 @@ impl Drop for Handle {
             let _ = writer.join();
         }
     }
-}
-
-fn lock(disk: &dyn Disk, options: &StoreOptions) -> Result<Box<dyn Send + Sync + Debug>, OpenError> {
-    let path = options.data_dir.join("LOCK");
-    disk.lock(&path).map_err(|source| match source.kind() {
-        std::io::ErrorKind::WouldBlock => OpenError::Locked(options.data_dir.clone()),
-        _ => OpenError::io(&path, "locked")(source),
-    })
 }

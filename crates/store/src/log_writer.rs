@@ -95,7 +95,7 @@ impl LogWriter {
             self.grow(records.len());
             return Ok(());
         };
-        match (is_full(&error), self.file.truncate(self.segment_bytes())) {
+        match (disk::is_full(&error), self.file.truncate(self.segment_bytes())) {
             (true, Ok(())) => Err(LogWriteError::Full(error)),
             _ => Err(self.fail(error)),
         }
@@ -248,7 +248,7 @@ impl LogWriter {
             file.truncate(length).map_err(|error| self.fail(error))?;
         }
         if let Err(error) = file.append(probe) {
-            return match (is_full(&error), file.truncate(length)) {
+            return match (disk::is_full(&error), file.truncate(length)) {
                 (true, Ok(())) => Err(LogWriteError::Full(error)),
                 _ => Err(self.fail(error)),
             };
@@ -277,7 +277,7 @@ impl LogWriter {
         self.manifest.write(&*self.disk, &self.directory)
     }
 
-    /// Deletes temporary and obsolete files. Errors are ignored: such files do no harm.
+    /// Deletes obsolete files. Errors are ignored: such files do no harm.
     fn remove_leftovers(&self) {
         let known = self.manifest.files(&self.directory);
         let oldest = self.manifest.segments.first().copied().unwrap_or(1);
@@ -285,19 +285,9 @@ impl LogWriter {
         for path in self.disk.list(&self.directory).unwrap_or_default() {
             let superfluous = log::segment_first(&path).is_some_and(|first| first < oldest)
                 || snapshot::revision_of(&path).is_some_and(|revision| revision < newest);
-            if (is_half_done(&path) || superfluous) && !known.contains(&path) {
+            if superfluous && !known.contains(&path) {
                 let _ = self.disk.remove(&path);
             }
         }
     }
-}
-
-/// Whether this is a temporary file of the store. Other programs may use the directory too.
-fn is_half_done(path: &Path) -> bool {
-    let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
-    name.ends_with(".tmp") && ["manifest.", "dump-", "appendonly-"].iter().any(|ours| name.starts_with(ours))
-}
-
-fn is_full(error: &io::Error) -> bool {
-    matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
 }

@@ -4,6 +4,7 @@
 use std::time::Instant;
 
 use super::change::CommitRecord;
+use super::disk;
 use super::error::StoreError;
 use super::events;
 use super::health::Health;
@@ -11,6 +12,10 @@ use super::log;
 use super::log_writer::LogWriteError;
 use super::options::SyncMode;
 use super::writer::{MAINTENANCE_INTERVAL, StoreWriter};
+
+/// The free bytes from which a disk is no longer full. The probe record alone would fit into the
+/// rest of a block.
+const HEALED_BYTES: u64 = 256 << 10;
 
 impl StoreWriter {
     /// Runs the maintenance that is due.
@@ -67,6 +72,9 @@ impl StoreWriter {
     /// Checks whether a full disk has space again: reopens the log, writes a probe record and
     /// verifies the log.
     fn heal(&mut self) {
+        if disk::check_room(&*self.shared.disk, &self.options.data_dir, HEALED_BYTES).is_err() {
+            return;
+        }
         let at = self.shared.clock.now_ms().max(self.engine.state.at);
         let changes = Vec::new().into();
         let probe = CommitRecord { revision: self.engine.state.revision + 1, at, changes };

@@ -138,6 +138,22 @@ pub trait PageFile: Send + Sync + Debug {
     fn sync(&self) -> io::Result<()>;
 }
 
+/// Whether an error says that the disk is full.
+pub(crate) fn is_full(error: &io::Error) -> bool {
+    matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
+}
+
+/// Checks that so many bytes fit into a directory. A large file that does not fit would fill the
+/// disk for a moment, and fail the writes of the log.
+///
+/// # Errors
+/// If the system knows that they do not.
+pub(crate) fn check_room(disk: &dyn Disk, directory: &Path, bytes: u64) -> io::Result<()> {
+    let Some(free) = disk.free_bytes(directory).filter(|free| *free < bytes) else { return Ok(()) };
+    let text = format!("the disk of {} has {free} bytes free, and this needs {bytes}", directory.display());
+    Err(io::Error::new(io::ErrorKind::StorageFull, text))
+}
+
 /// Replaces a file atomically: after a crash either the old or the new one exists.
 ///
 /// # Errors

@@ -50,7 +50,8 @@ impl Disk for RealDisk {
 
     fn free_bytes(&self, path: &Path) -> Option<u64> {
         let disk = rustix::fs::statvfs(path).ok()?;
-        Some(disk.f_bavail.saturating_mul(disk.f_frsize))
+        // File systems without a size, such as ramfs and some of FUSE, report zeros.
+        (disk.f_blocks > 0 && disk.f_frsize > 0).then(|| disk.f_bavail.saturating_mul(disk.f_frsize))
     }
 
     fn list(&self, path: &Path) -> io::Result<Vec<PathBuf>> {

@@ -42,3 +42,12 @@ pub enum ObjectStoreError {
         id: ContentId,
     },
 }
+
+impl ObjectStoreError {
+    /// Whether the system has refused an operation on the file, as it does if the disk is full.
+    /// That says nothing against the content of the file.
+    pub fn is_of_the_system(&self) -> bool {
+        let Self::File { source, .. } = self else { return false };
+        matches!(&**source, redb::Error::Io(error) if error.raw_os_error().is_some())
+    }
+}

@@ -53,7 +53,13 @@ impl ObjectFile {
             what: "opened",
             source: Box::new(source),
         };
-        let database = catch_panics(|| open(&*disk, &path)).map_err(failed)?;
+        let is_new = disk.open(&path).is_err_and(|error| error.kind() == std::io::ErrorKind::NotFound);
+        let opened = catch_panics(|| open(&*disk, &path));
+        if opened.is_err() && is_new {
+            // On a full disk it has no header, and would count as damaged from then on.
+            let _ = disk.remove(&path);
+        }
+        let database = opened.map_err(failed)?;
         // The log drops data that was moved here, so the new file must survive a power failure too.
         disk::sync_parent(&*disk, &path).map_err(|error| failed(error.into()))?;
         let objects = Self::of(disk, path.clone(), database, cache_bytes);

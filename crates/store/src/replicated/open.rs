@@ -27,7 +27,7 @@ use crate::queue::WriterQueue;
 use crate::shared::StoreShared;
 use crate::state::{StoreState, View};
 use crate::watch_registry::WatchRegistry;
-use crate::{events, manifest, recovery, reply_batching, snapshot};
+use crate::{data_directory, events, manifest, recovery, reply_batching, snapshot};
 use base::Random;
 
 /// An opened node: its state machine and its log.
@@ -67,7 +67,7 @@ pub fn open_replica(
         return Err(OpenError::Options { key, text });
     }
     disk.create_dir(directory).map_err(OpenError::io(directory, "created"))?;
-    let lock = crate::lock(&*disk, options)?;
+    let lock = data_directory::take(&*disk, options)?;
     events::restricted_to_owner(directory, disk.restrict_to_owner(directory));
     let manifest = read_manifest(&*disk, options, &atlas)?;
     let (state, snapshot) = load(&*disk, directory, &manifest)?;

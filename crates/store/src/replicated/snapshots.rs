@@ -164,10 +164,11 @@ impl Replica {
     }
 
     /// Prepares to receive a snapshot of another node, or to continue one that was interrupted.
+    /// `length` is that of the whole file, in bytes.
     ///
     /// # Errors
-    /// If the disk is full or fails.
-    pub fn receive_snapshot(&self, meta: SnapshotMeta) -> io::Result<SnapshotWriter> {
+    /// If the disk fails, or has no room for the rest. Then the part that has arrived is deleted.
+    pub fn receive_snapshot(&self, meta: SnapshotMeta, length: u64) -> io::Result<SnapshotWriter> {
         let (disk, directory) = (Arc::clone(&self.0.shared.disk), &self.0.options.data_dir);
         let LogPosition { term, index } = meta.at;
         let path = directory.join(format!("dump-{:020}-{term}-{index}.part", meta.revision));
@@ -176,6 +177,10 @@ impl Replica {
         }
         let file = disk.append(&path)?;
         let written = file.length()?;
+        if let Err(error) = disk::check_room(&*disk, directory, length.saturating_sub(written)) {
+            drop(file);
+            return disk.remove(&path).and(Err(error));
+        }
         Ok(SnapshotWriter { meta, disk, path, file, written })
     }
 

@@ -9,12 +9,16 @@ use crate::disk::{self, AppendFile, Disk};
 use crate::state::View;
 use crate::value::{StoreEntry, ValueKind};
 
+/// What an entry takes besides its key and its value.
+const ENTRY_BYTES: usize = 25;
+
 /// Writes the snapshot of a version and returns its size. The file gets its name only when it is
 /// complete and flushed.
 ///
 /// # Errors
 /// If the disk is full or fails. The incomplete file is deleted.
 pub(crate) fn write(disk: &dyn Disk, directory: &Path, view: &View) -> io::Result<u64> {
+    disk::check_room(disk, directory, (view.bytes() + view.len() * ENTRY_BYTES) as u64)?;
     let path = super::path(directory, view.revision());
     let temporary = path.with_extension("rdb.tmp");
     let written = write_temporary(disk, &temporary, view).and_then(|bytes| {

@@ -4,8 +4,11 @@ use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::super::disk::private;
+use super::super::disk::{self, RealDisk, private};
 use super::ToolError;
+
+/// What a copy leaves free: the log of a running store may be on the same disk.
+const RESERVED_BYTES: u64 = 16 << 20;
 
 /// Creates a directory, or accepts an empty one.
 pub(super) fn make_empty(directory: &Path) -> Result<(), ToolError> {
@@ -43,10 +46,17 @@ pub(super) fn open(path: &Path) -> Result<File, ToolError> {
 
 /// As [`copy`], for a file that is open.
 pub(super) fn copy_opened(source: File, to: &Path, bytes: u64) -> Result<(), ToolError> {
+    check_room(to, source.metadata().map_or(0, |about| about.len()).min(bytes))?;
     let mut target =
         private::options().write(true).create_new(true).open(to).map_err(ToolError::io(to, "created"))?;
     let mut limited = io::Read::take(source, bytes);
     io::copy(&mut limited, &mut target).and_then(|_| target.sync_all()).map_err(ToolError::io(to, "written"))
+}
+
+/// Checks that a file of so many bytes fits, and leaves the reserve free.
+pub(super) fn check_room(file: &Path, bytes: u64) -> Result<(), ToolError> {
+    let directory = file.parent().unwrap_or(file);
+    disk::check_room(&RealDisk, directory, bytes + RESERVED_BYTES).map_err(ToolError::io(file, "written"))
 }
 
 pub(super) fn length(path: &Path) -> Result<u64, ToolError> {

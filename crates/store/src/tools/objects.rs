@@ -10,7 +10,7 @@ use super::super::archive::OBJECTS_LOCK;
 use super::super::disk::{Disk, RealDisk};
 use super::super::objects::{self, ObjectStore};
 use super::ToolError;
-use super::files::copy;
+use super::files::{check_room, copy, length};
 
 /// Time between checks whether a garbage collection has ended.
 const PAUSE: Duration = Duration::from_millis(20);
@@ -33,6 +33,7 @@ pub(super) fn copy_objects(from: &Path, to: &Path) -> Result<(), ToolError> {
     if !source.exists() {
         return Ok(());
     }
+    check_room(&target, length(&source)?)?;
     let copied = objects::copy(&source, &target);
     if let Err(error) = &copied {
         tracing::warn!(%error, "the file of objects cannot be read and is copied unchanged");

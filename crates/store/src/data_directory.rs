@@ -1,0 +1,43 @@
+//! The data directory: its lock, and the temporary files that a crash leaves in it. On a disk that
+//! has become full, these may be what keeps it full.
+
+use std::fmt::Debug;
+use std::io::ErrorKind;
+use std::path::Path;
+
+use super::disk::Disk;
+use super::error::OpenError;
+use super::options::StoreOptions;
+
+/// The directory in the data directory where a scheduled backup is staged. Each start deletes it.
+pub const SCHEDULED_STAGING: &str = "backup-staging";
+
+/// The same for backups that somebody asks for.
+pub const MANUAL_STAGING: &str = "backup-by-hand";
+
+/// Locks the directory, and deletes what the last process has left unfinished.
+pub(super) fn take(
+    disk: &dyn Disk,
+    options: &StoreOptions,
+) -> Result<Box<dyn Send + Sync + Debug>, OpenError> {
+    let (directory, path) = (&options.data_dir, options.data_dir.join("LOCK"));
+    let lock = disk.lock(&path).map_err(|source| match source.kind() {
+        ErrorKind::WouldBlock => OpenError::Locked(directory.clone()),
+        _ => OpenError::io(&path, "locked")(source),
+    })?;
+    // Errors are ignored: these files only take room.
+    for path in disk.list(directory).unwrap_or_default() {
+        if is_half_done(&path) {
+            let _ = disk.remove(&path);
+        } else if path.ends_with(SCHEDULED_STAGING) || path.ends_with(MANUAL_STAGING) {
+            let _ = std::fs::remove_dir_all(&path);
+        }
+    }
+    Ok(lock)
+}
+
+/// Whether this is a temporary file of the store. Other programs may use the directory too.
+fn is_half_done(path: &Path) -> bool {
+    let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
+    name.ends_with(".tmp") && ["manifest.", "dump-", "appendonly-"].iter().any(|ours| name.starts_with(ours))
+}

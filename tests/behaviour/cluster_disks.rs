@@ -1,0 +1,89 @@
+//! Nodes whose disks have little room.
+
+use std::fs;
+use std::path::PathBuf;
+use std::process::Command;
+
+use crate::cluster_members::catches_up;
+use crate::cluster_nodes::{Cluster, LATE_ELECTIONS, Member, wait_for};
+
+/// Gives a node a disk of 16 MiB, which a file "ballast" fills up to `free_mib`. Returns whether
+/// this user may do that.
+fn use_small_disk(member: &mut Member, free_mib: u64) -> bool {
+    if !Command::new("unshare").args(["-r", "-m", "true"]).status().is_ok_and(|it| it.success()) {
+        println!("not run: there is no unshare, or it may not make a mount");
+        return false;
+    }
+    let script = format!(
+        "mkdir \"$0\" && echo $$ > \"$0.pid\" && mount -t tmpfs -o size=16m tmpfs \"$0\" && \
+         head -c {}M /dev/zero > \"$0/ballast\" && exec \"$@\"",
+        16 - free_mib
+    );
+    let launcher = ["unshare", "-r", "-m", "sh", "-c", &script, member.directory.to_str().unwrap()];
+    member.launcher = launcher.map(str::to_owned).into();
+    true
+}
+
+/// That disk as other processes reach it.
+fn small_disk(member: &Member) -> PathBuf {
+    let pid = fs::read_to_string(member.directory.with_extension("pid")).unwrap();
+    format!("/proc/{}/root{}", pid.trim(), member.directory.display()).into()
+}
+
+fn write_megabytes(cluster: &Cluster, leader: usize, count: usize) {
+    for number in 0..count * 20 {
+        cluster.ask(leader, &format!("SET key{number} {}", "x".repeat(50_000)));
+    }
+}
+
+#[test]
+fn a_node_without_room_for_the_snapshot_says_so_and_joins_once_there_is() {
+    let mut cluster = Cluster::start("atlas", &format!("{LATE_ELECTIONS}cluster.log_bytes_max = \"1MiB\""));
+    let leader = cluster.leader();
+    cluster.add_member();
+    if !use_small_disk(&mut cluster.members[3], 2) {
+        return;
+    }
+    write_megabytes(&cluster, leader, 6);
+    cluster.admin(leader, &["snapshot"]).unwrap();
+    let join = cluster.members[leader].address.clone();
+    cluster.run_with(3, &["--join", &join]);
+    wait_for("it says why it has no data", || {
+        cluster.log(3).contains("bytes free, and this needs").then_some(())
+    });
+    let disk = small_disk(&cluster.members[3]);
+    fs::write(disk.join("other"), vec![0; 1 << 20]).expect("it does not fill its disk in vain");
+    fs::remove_file(disk.join("ballast")).unwrap();
+    catches_up(&cluster, 3, leader);
+}
+
+#[test]
+fn a_snapshot_that_cannot_fit_is_not_begun() {
+    let mut cluster = Cluster::planned("atlas", LATE_ELECTIONS);
+    if !use_small_disk(&mut cluster.members[2], 5) {
+        return;
+    }
+    (0..3).for_each(|node| cluster.run(node));
+    let leader = cluster.leader();
+    write_megabytes(&cluster, leader, 3);
+    catches_up(&cluster, 2, leader);
+    assert!(cluster.admin(2, &["snapshot"]).is_none());
+    wait_for("it says why", || cluster.log(2).contains("bytes free, and this needs").then_some(()));
+    cluster.ask(leader, "SET after it");
+    catches_up(&cluster, 2, leader);
+}
+
+#[test]
+fn a_start_deletes_the_snapshots_and_backups_that_a_crash_has_left_unfinished() {
+    let mut cluster = Cluster::start("atlas", LATE_ELECTIONS);
+    cluster.leader();
+    cluster.kill(2);
+    let left =
+        ["dump-00000000000000000007.rdb.tmp", "backup-staging/dump", "backup-by-hand/dump", "notes.tmp"];
+    let left = left.map(|name| cluster.members[2].directory.join(name));
+    for path in &left {
+        fs::create_dir_all(path.parent().unwrap()).and_then(|()| fs::write(path, "half")).unwrap();
+    }
+    cluster.run(2);
+    assert_eq!(left.map(|path| path.exists()), [false, false, false, true]);
+}

@@ -485,6 +485,32 @@ async fn old_universes_go_unless_a_fork_is_young() {
 }
 
 #[tokio::test]
+async fn more_universes_are_deleted_or_expire_than_fit_into_one_commit() {
+    let directory = tempfile::tempdir().unwrap();
+    let options = StoreOptions { data_dir: directory.path().to_owned(), ..StoreOptions::default() };
+    let clock = helios::base::Clock::manual(1_000_000);
+    let store = Store::open(&options, StoreDeps { clock: clock.clone(), ..StoreDeps::default() }).unwrap();
+    let options = UniverseOptions {
+        ttl: DurationOption::secs(60),
+        universes_max: 200_000,
+        ..UniverseOptions::default()
+    };
+    let universes = Universes::open(&store, &options).unwrap();
+    let parent = one(&universes, json!({})).await;
+    for parent in [Some(parent); 11].into_iter().chain([None; 101]) {
+        universes.create(CreateRequest { count: 1_000, parent, ..CreateRequest::default() }).await.unwrap();
+    }
+    let deleted = universes.delete(parent).await.unwrap();
+    assert_eq!((deleted[0], deleted.len(), universes.count()), (parent, 11_001, 101_000));
+    clock.advance_ms(70_000);
+    let begin = std::time::Instant::now();
+    while universes.count() > 0 {
+        assert!(begin.elapsed() < std::time::Duration::from_secs(90), "they go");
+        tokio::time::sleep(std::time::Duration::from_millis(20)).await;
+    }
+}
+
+#[tokio::test]
 async fn a_checkpoint_that_fails_is_not_tried_again_at_once() {
     let directory = tempfile::tempdir().unwrap();
     let disk = helios::testing::MemoryDisk::new(1);

@@ -38,6 +38,8 @@ mod runs;
 mod solvers;
 mod studies;
 #[cfg(test)]
+mod test_deletions;
+#[cfg(test)]
 mod test_races;
 #[cfg(test)]
 mod test_workspace;

@@ -266,14 +266,6 @@ impl Profiles {
         actor: &Actor,
         up_to: RecordId<UserNotification>,
     ) -> Result<usize, ResearchError> {
-        let (view, prefix) = (self.records.view(), notifications_of(actor.user()?));
-        let last = format!("{prefix}{}", up_to.digits());
-        let read = view.prefix(prefix.as_bytes()).take_while(|(key, _)| *key <= last.as_bytes());
-        let commands: Vec<Command> = read.map(|(key, _)| Command::delete(key)).collect();
-        let count = commands.len();
-        if count > 0 {
-            self.records.write(commands).await?;
-        }
-        Ok(count)
+        self.records.delete_entries(&notifications_of(actor.user()?), Some(up_to)).await
     }
 }

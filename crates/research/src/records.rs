@@ -28,6 +28,9 @@ thread_local! {
 /// The most stored bytes of a page of records.
 const PAGE_BYTES_MAX: usize = 16 << 20;
 
+/// The most records of a kind that one commit deletes.
+pub(crate) const DELETIONS_MAX: usize = 1_000;
+
 /// Reads and writes records. Clones share the store.
 #[derive(Clone, Debug)]
 pub(crate) struct RecordStore {
@@ -226,6 +229,30 @@ impl RecordStore {
                 Err(ResearchError::Conflict("another process writes to the audit log".to_owned()))
             }
             CommitOutcome::Refused { refusal, .. } => Err(ResearchError::Full(refusal.to_string())),
+        }
+    }
+
+    /// Deletes the entries of an index up to a record, or all, in as many commits as that takes.
+    /// Returns how many.
+    pub(crate) async fn delete_entries<T>(
+        &self,
+        index: &str,
+        up_to: Option<RecordId<T>>,
+    ) -> Result<usize, ResearchError> {
+        let (last, mut count) = (up_to.map(|id| format!("{index}{}", id.digits())), 0);
+        let next_batch = || -> Vec<Command> {
+            let view = self.view();
+            let keys = view.prefix(index.as_bytes()).map(|(key, _)| key);
+            let wanted = keys.take_while(|key| last.as_ref().is_none_or(|last| *key <= last.as_bytes()));
+            wanted.take(DELETIONS_MAX).map(Command::delete).collect()
+        };
+        loop {
+            let batch = next_batch();
+            if batch.is_empty() {
+                return Ok(count);
+            }
+            count += batch.len();
+            self.write(batch).await?;
         }
     }
 

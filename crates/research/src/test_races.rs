@@ -4,25 +4,11 @@
 use serde_json::json;
 use tokio::join;
 
-use crate::test_workspace::open;
+use crate::test_workspace::{keys, open, project_of_ann, user};
 use crate::*;
-
-fn user(name: &str) -> Actor {
-    Actor { subject: Some(name.to_owned()), is_admin: name == "root", ..Actor::default() }
-}
 
 fn moves_ann_to(organization: &str) -> ProfileEdit {
     serde_json::from_value(json!({ "userId": "ann", "organization": organization })).unwrap()
-}
-
-async fn project_of_ann(research: &Research) -> Project {
-    let new = ProjectEdit { name: Some("p".to_owned()), ..ProjectEdit::default() };
-    research.projects.create(&user("ann"), new).await.unwrap()
-}
-
-fn keys(research: &Research) -> Vec<String> {
-    let view = research.hypotheses.records.view();
-    view.prefix(b"research:").map(|(key, _)| String::from_utf8_lossy(key).into_owned()).collect()
 }
 
 #[tokio::test]

@@ -6,7 +6,7 @@ use serde_json::json;
 use store::{Store, StoreDeps, StoreOptions};
 use tempfile::TempDir;
 
-use crate::{Research, ResearchOptions};
+use crate::{Actor, Project, ProjectEdit, Research, ResearchOptions};
 
 pub(crate) fn open() -> (TempDir, Research) {
     let dir = tempfile::tempdir().unwrap();
@@ -17,4 +17,18 @@ pub(crate) fn open() -> (TempDir, Research) {
     let queue = JobQueue::new(&store, &Default::default(), base::Random::from_system());
     let audit = AuditLog::new(&store, 1_000, 0);
     (dir, Research::open(&store, &options, &audit, None, Some(&queue), (None, None)).unwrap())
+}
+
+pub(crate) fn user(name: &str) -> Actor {
+    Actor { subject: Some(name.to_owned()), is_admin: name == "root", ..Actor::default() }
+}
+
+pub(crate) async fn project_of_ann(research: &Research) -> Project {
+    let new = ProjectEdit { name: Some("p".to_owned()), ..ProjectEdit::default() };
+    research.projects.create(&user("ann"), new).await.unwrap()
+}
+
+pub(crate) fn keys(research: &Research) -> Vec<String> {
+    let view = research.hypotheses.records.view();
+    view.prefix(b"research:").map(|(key, _)| String::from_utf8_lossy(key).into_owned()).collect()
 }

@@ -23,6 +23,9 @@ const HEAD: &str = "universe:head:";
 const TAG: &str = "universe:tag:";
 const LOG: &str = "universe:log:";
 
+/// The number of journal entries or universes that are deleted in one commit.
+pub(super) const DELETIONS_MAX: usize = 10_000;
+
 /// The format version of journal entries.
 const VERSION: u8 = 1;
 

@@ -265,14 +265,12 @@ impl Universes {
         self.run(0, move |engine| Ok(engine.untag(&name))).await
     }
 
-    /// Deletes a universe and its descendants. Returns their ids.
+    /// Deletes a universe and its descendants, up to 10,000 atomically. Returns their ids.
     ///
     /// # Errors
     /// If the universe is unknown, or the write fails.
     pub async fn delete(&self, id: UniverseId) -> Result<Vec<UniverseId>, UniverseError> {
-        let deleted = self.run(0, move |engine| engine.delete(id)).await?;
-        self.shared().events.deleted(deleted.len());
-        Ok(deleted)
+        self.delete_in_batches(id).await
     }
 
     /// Runs the garbage collection: deletes the objects that nothing refers to, such as the states

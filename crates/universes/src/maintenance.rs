@@ -5,12 +5,9 @@ use std::time::Instant;
 
 use super::checkpoint::Checkpoint;
 use super::error::UniverseError;
-use super::journal;
+use super::journal::{self, DELETIONS_MAX};
 use super::writer::{TICK_INTERVAL, UniverseWriter};
 use store::{AtomicCommit, Command, CommitOutcome, StoreWork, WorkResult};
-
-/// The number of journal entries that are deleted in one commit.
-const JOURNAL_DELETIONS_MAX: usize = 10_000;
 
 /// The universes that eviction and expiry scan per tick, on average. A scan visits all universes,
 /// so with more of them it runs less often, and its share of the writer's time stays the same.
@@ -48,13 +45,16 @@ impl UniverseWriter {
 
     fn expire(&mut self) {
         self.engine.now_ms = self.shared.store.now_ms().max(self.engine.now_ms);
-        let deleted = self.engine.expire();
-        if deleted == 0 {
-            return;
-        }
-        match self.write() {
-            Ok(()) => self.shared.events.deleted(deleted),
-            Err(error) => tracing::warn!(%error, "expired universes could not be deleted"),
+        let mut deleted = DELETIONS_MAX;
+        while deleted == DELETIONS_MAX {
+            deleted = self.engine.expire();
+            if deleted == 0 {
+                return;
+            }
+            if let Err(error) = self.write() {
+                return tracing::warn!(%error, "expired universes could not be deleted");
+            }
+            self.shared.events.deleted(deleted);
         }
     }
 
@@ -91,7 +91,7 @@ impl UniverseWriter {
 
     fn discard_up_to(&mut self, number: u64) -> Result<(), UniverseError> {
         while self.truncated < number {
-            let last = number.min(self.truncated + JOURNAL_DELETIONS_MAX as u64);
+            let last = number.min(self.truncated + DELETIONS_MAX as u64);
             let unreadable = self.shared.archive.unreadable.lock();
             // An unreadable entry stays: a newer version may have written it.
             let keys =

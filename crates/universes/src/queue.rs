@@ -11,6 +11,7 @@ use super::Universes;
 use super::engine::UniverseEngine;
 use super::error::UniverseError;
 use super::gc::{RetentionPolicy, SweepResult};
+use super::universe::UniverseId;
 
 /// How many times `overlay_bytes` the overlay may grow to while checkpoints fail; beyond that,
 /// operations are refused.
@@ -77,6 +78,17 @@ impl Universes {
             // An operation that panics drops its answer channel; it has changed nothing.
             Err(if closed { UniverseError::Closed } else { UniverseError::Panicked })
         })
+    }
+
+    /// Queues one batch of a deletion after the other, until the universe itself is gone.
+    pub(super) async fn delete_in_batches(&self, id: UniverseId) -> Result<Vec<UniverseId>, UniverseError> {
+        let mut deleted = Vec::new();
+        while deleted.first() != Some(&id) {
+            let batch = self.run(0, move |engine| engine.delete(id)).await?;
+            self.shared().events.deleted(batch.len());
+            deleted.splice(..0, batch);
+        }
+        Ok(deleted)
     }
 }
 

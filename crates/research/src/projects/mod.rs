@@ -3,6 +3,7 @@
 mod activity;
 mod changes;
 mod comments;
+mod deletion;
 mod edit;
 mod invitations;
 mod members;
@@ -22,7 +23,7 @@ pub use project::{Collaborator, Project, ProjectEdit, ProjectRole, SharedResult,
 use self::project::{of_member, of_team, public};
 use crate::actor::Actor;
 use crate::error::ResearchError;
-use crate::events::{ResearchEvent, ResearchEvents};
+use crate::events::ResearchEvents;
 use crate::id::{Record, RecordId, Time};
 use crate::profiles::{self, Profile};
 use crate::records::{self, RecordChange, RecordStore, indexed, unindexed};
@@ -210,50 +211,21 @@ impl Projects {
         self.edit(actor, id, ("project.update", least), move |project| project.apply(edit)).await
     }
 
-    /// Deletes a project with its hypotheses and comments.
+    /// Deletes a project with its hypotheses and comments. Thousands of them take several commits,
+    /// and the project goes with the last.
     ///
     /// # Errors
     /// If the caller does not own it.
     pub async fn delete(&self, actor: &Actor, id: RecordId<Project>) -> Result<(), ResearchError> {
-        let (me, who) = (self.clone(), actor.clone());
-        let plan = move |records: &RecordStore, view: &View| {
-            let project = me.needs(view, &who, id, ProjectRole::Owner)?;
-            let digits = id.digits();
-            let mut commands: Vec<Command> =
-                project.indexes().iter().map(|index| unindexed(index, id)).collect();
-            commands.push(Command::delete(records::key(id).into_bytes()));
-            commands.push(records::uncounted(Some(&project.created_by), id));
-            // What belongs to the project, and the indexes of its own.
-            let hypotheses = records::newest::<crate::Hypothesis>(
-                view,
-                &records::index("hypotheses-of", &digits),
-                0,
-                usize::MAX,
-            );
-            for (one, hypothesis) in records.each(view, &hypotheses.ids) {
-                commands.push(records::uncounted(hypothesis.owner_id.as_deref(), one));
+        loop {
+            let (me, who) = (self.clone(), actor.clone());
+            let plan = move |records: &RecordStore, view: &View| {
+                Ok(deletion::next_batch(records, view, me.needs(view, &who, id, ProjectRole::Owner)?))
+            };
+            if self.events.commit(&self.records, actor, plan).await? {
+                return Ok(());
             }
-            commands
-                .extend(hypotheses.ids.iter().map(|one| Command::delete(records::key(*one).into_bytes())));
-            let comments = records::newest::<Comment>(view, &comments::index_of(id), 0, usize::MAX).ids;
-            commands.extend(comments.iter().map(|one| Command::delete(records::key(*one).into_bytes())));
-            let prefixes = [
-                records::index("hypotheses-of", &digits),
-                format!("research:hypotheses-of-{digits}:"),
-                comments::index_of(id),
-                activity::prefix_of(id),
-            ];
-            for prefix in prefixes {
-                commands.extend(view.prefix(prefix.as_bytes()).map(|(key, _)| Command::delete(key)));
-            }
-            let before = json!({ "name": project.name, "hypotheses": hypotheses.total });
-            let entry =
-                AuditEntry::done("project.delete", format!("project:{id}")).with_change(Some(before), None);
-            let mut event = ResearchEvent::new("project.deleted", json!({ "id": id }), None);
-            event.members = Some(project.collaborators.into_iter().map(|it| it.user_id).collect());
-            Ok((RecordChange { entry, commands, result: () }, vec![event]))
-        };
-        self.events.commit(&self.records, actor, plan).await
+        }
     }
 }
 

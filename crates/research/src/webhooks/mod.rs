@@ -23,7 +23,7 @@ use crate::options::ResearchOptions;
 use crate::projects::Projects;
 use crate::records::{self, RecordChange, RecordStore};
 use jobs::{Backoff, JobOwner, JobQueue, NewJob};
-use store::{Command, Transaction, View};
+use store::{Command, View};
 
 /// The most webhooks of one user, and of all.
 const OWN_MAX: usize = 20;
@@ -164,19 +164,18 @@ impl Webhooks {
         let (me, who) = (self.clone(), actor.clone());
         let plan = move |_: &RecordStore, view: &View| {
             me.own(view, &who, id)?;
-            // Listed in the commit: workers write deliveries at any time.
-            let deliveries = Transaction::new(move |view| {
-                Some(view.prefix(deliveries_of(id).as_bytes()).map(|(key, _)| Command::delete(key)).collect())
-            });
-            let commands =
-                vec![Command::delete(records::key(id).into_bytes()), Command::Transact(deliveries)];
             Ok(RecordChange {
                 entry: AuditEntry::done("webhook.delete", format!("webhook:{id}")),
-                commands,
+                commands: vec![Command::delete(records::key(id).into_bytes())],
                 result: (),
             })
         };
-        self.records.change(&actor.caller, plan).await
+        self.records.change(&actor.caller, plan).await?;
+        // No delivery is written from now on. Those that a crash leaves behind expire.
+        if let Err(error) = self.records.delete_entries::<Delivery>(&deliveries_of(id), None).await {
+            tracing::warn!(%error, webhook = %id, "the deliveries of a deleted webhook stay until they expire");
+        }
+        Ok(())
     }
 
     /// Calls a webhook with an event "webhook.test", or once more for an earlier delivery. Returns

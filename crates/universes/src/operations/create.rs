@@ -8,6 +8,7 @@ use super::super::commit::{Commit, CommitNote};
 use super::super::draft::{Draft, StateSizes};
 use super::super::engine::UniverseEngine;
 use super::super::error::UniverseError;
+use super::super::journal::DELETIONS_MAX;
 use super::super::state::check_value;
 use super::super::universe::{ResidentState, Universe, UniverseHead, UniverseId};
 use store::StoreEntry;
@@ -221,16 +222,19 @@ impl UniverseEngine {
         id
     }
 
-    /// Deletes a universe and its descendants. Returns their ids.
+    /// Deletes a universe and its descendants, or as many of the deepest as one commit may. Returns
+    /// their ids, parents first.
     pub(in super::super) fn delete(&mut self, id: UniverseId) -> Result<Vec<UniverseId>, UniverseError> {
         self.universe(id)?;
-        let deleted = self.table.with_descendants(id);
+        let mut all = self.table.with_descendants(id);
+        let deleted = all.split_off(all.len().saturating_sub(DELETIONS_MAX));
         deleted.iter().for_each(|id| self.remove(*id));
         Ok(deleted)
     }
 
     /// Deletes universes whose time to live has passed since their last change, with their
-    /// descendants. A universe with a descendant that was changed since is kept.
+    /// descendants. A universe with a descendant that was changed since is kept. Deletes as many as
+    /// one commit may, descendants first, and returns how many.
     pub(in super::super) fn expire(&mut self) -> usize {
         let ttl = self.options.ttl.as_ms();
         let limit = self.now_ms.saturating_sub(ttl);
@@ -246,6 +250,7 @@ impl UniverseEngine {
                 deleted.push(head.id);
             }
         }
+        deleted.truncate(DELETIONS_MAX);
         deleted.iter().for_each(|id| self.remove(*id));
         deleted.len()
     }

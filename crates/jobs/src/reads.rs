@@ -130,7 +130,7 @@ impl JobQueue {
             let text = "is not a cursor of an earlier response to the same query".to_owned();
             return Err(QueueError::Invalid { place: "cursor", text });
         }
-        let prefixes = prefixes(&view, filter);
+        let prefixes = prefixes(filter);
         let mut page = JobPage { jobs: Vec::new(), next: None };
         let (mut looked_at, mut searched) = (0, 0);
         for prefix in prefixes {
@@ -220,18 +220,18 @@ fn is_cursor(filter: &JobFilter, from: &str) -> bool {
 }
 
 /// The prefixes of the keys that lead to the jobs, in the order of the list.
-fn prefixes(view: &View, filter: &JobFilter) -> Vec<String> {
+fn prefixes(filter: &JobFilter) -> Vec<String> {
     let Some(status) = filter.status else {
         // One letter longer than `job:`, which excludes the keys of deduplication IDs.
         return vec![format!("{}j", keys::JOBS)];
     };
     let mut families = keys::families(status).to_vec();
     families.sort_unstable();
-    let lines = |family: &&'static str| match &filter.kind {
-        Some(kind) => vec![keys::type_prefix(family, kind)],
-        None => keys::types(view, family).map(|kind| keys::type_prefix(family, &kind)).collect(),
+    let prefix = |family: &str| match &filter.kind {
+        Some(kind) => keys::type_prefix(family, kind),
+        None => family.to_owned(),
     };
-    families.iter().flat_map(lines).collect()
+    families.into_iter().map(prefix).collect()
 }
 
 /// The number of jobs in each state, by their index keys with the prefix `prefix(family)`. The keys

@@ -10,6 +10,7 @@ use super::error::QueueError;
 use super::ids::{JobId, JobType, LeaseToken};
 use super::job::AttemptOutcome;
 use super::lease::{BATCH_BYTES_MAX, Lease, WorkerCapacity};
+use super::lease_holders::LeaseHolders;
 use super::step::{EventKind, JobEvent};
 use base::StarlingId;
 
@@ -56,6 +57,7 @@ const NOTABLE: usize = 8;
 #[derive(Debug, Default)]
 pub(super) struct WorkerRegistry {
     pub(super) table: Mutex<WorkerTable>,
+    pub(super) holders: LeaseHolders,
     woken: Notify,
 }
 

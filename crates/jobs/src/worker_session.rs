@@ -7,10 +7,8 @@ use tokio::sync::{mpsc, oneshot};
 use super::JobQueue;
 use super::error::QueueError;
 use super::ids::{JobId, JobType, LeaseToken};
-use super::job::Job;
-use super::keys;
 use super::lease::{BATCH_BYTES_MAX, Lease, WorkerCapacity};
-use super::step::{is_leased, read};
+use super::step::is_leased;
 use super::worker_registry::{Slots, WorkerEntry, WorkerMessage, WorkerRegistration};
 
 /// The session of a registered worker. If it is dropped, its leases stay valid until they expire.
@@ -74,7 +72,11 @@ impl JobQueue {
             same => same.is_none(),
         };
         // Searched outside of the transaction, because there may be many leases.
-        let left = if is_new { self.left_by(&request.worker, request.by.as_deref()) } else { Vec::new() };
+        let holder = (request.worker.clone(), request.by.clone());
+        let left = match is_new {
+            true => self.0.workers.holders.leases_of(self.store(), &holder).await?,
+            false => Vec::new(),
+        };
         let asked = request.held.clone();
         let mut lost = self.transact(move |step| Ok(step.resume(&asked, &left))).await?;
         let (sink, messages) = mpsc::unbounded_channel();
@@ -97,15 +99,6 @@ impl JobQueue {
             tracing::warn!(%error, "the former leases of a worker could not be ended: they end when they expire");
         }
         Ok(session)
-    }
-
-    /// The leases that a worker with this name had before the server started.
-    fn left_by(&self, worker: &str, by: Option<&str>) -> Vec<(JobId, LeaseToken)> {
-        let view = self.store().view();
-        let all = view.prefix(keys::LEASED.as_bytes()).filter_map(|(key, _)| keys::id_of(key));
-        let its = all.filter_map(|id| read(&view, id)).filter(|job| job.worker_id.as_deref() == Some(worker));
-        let lease = |job: Job| Some((job.id, job.lease.filter(|lease| lease.by.as_deref() == by)?.token));
-        its.filter_map(lease).collect()
     }
 
     /// Leases up to `concurrency` jobs. Waits for the first one (long polling), at most `wait`.

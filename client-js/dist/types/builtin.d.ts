@@ -3103,7 +3103,7 @@ export type Delivery = {
   body: string;
   /** Whether it was accepted: by a status from 200 to 299. */
   delivered: boolean;
-  /** Why there was none. */
+  /** Why there was none, or why it is no longer sent. */
   error: string | null;
   /** The event. */
   event: string;
@@ -3578,6 +3578,8 @@ export type JobFailure = {
   details: any;
   message: string;
 };
+
+export type JobId = string;
 
 /** The end of a renewed lease. */
 export type JobLeaseUntil = {
@@ -5301,6 +5303,8 @@ export type Study = {
   hypotheses: StudyHypothesis[];
   /** Its id. */
   id: string;
+  /** The job that works on it. If that ends before the study does, the study has failed. */
+  jobId: JobId | null;
   /** What was learned. */
   lessons: string[];
   /** How many hypotheses it examines. */

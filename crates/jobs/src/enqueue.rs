@@ -15,6 +15,8 @@ use telemetry::TraceContext;
 /// A job to be enqueued. Members that are `None` follow the options.
 #[derive(Clone, Debug)]
 pub struct NewJob {
+    /// Its ID, for a record that refers to it in the same commit. By default a new one.
+    pub id: Option<JobId>,
     /// The type, which selects the handler.
     pub kind: JobType,
     /// The payload: any JSON.
@@ -92,6 +94,7 @@ impl NewJob {
     /// The job belongs to the trace of the current request.
     pub fn new(kind: JobType, payload: Box<RawValue>) -> Self {
         Self {
+            id: None,
             kind,
             payload,
             priority: 0,
@@ -172,7 +175,10 @@ impl JobStep<'_> {
             };
         }
         self.check_capacity(new.owner.as_ref())?;
-        let id = JobId::generate();
+        let id = match new.id {
+            Some(id) if read(self.view, id).is_some() => return Err(QueueError::Duplicate(id)),
+            id => id.unwrap_or_else(JobId::generate),
+        };
         if let Some(dedup) = &new.dedup {
             let lifetime_ms = dedup.lifetime_ms.unwrap_or(self.options.dedup_lifetime.as_ms());
             let until = Expiry::At(self.now_ms.saturating_add(lifetime_ms.max(1)));

@@ -112,6 +112,18 @@ impl JobQueue {
         read(&self.store().view(), id).ok_or(QueueError::NotFound(id))
     }
 
+    /// Why a job has ended without success in a version of the store, and when, in milliseconds
+    /// since the Unix epoch; `None` if it has not. One that was deleted counts, without a time.
+    pub fn failure_in(view: &View, id: JobId) -> Option<(String, Option<u64>)> {
+        let Some(job) = read(view, id) else { return Some(("its job no longer exists".to_owned(), None)) };
+        let reason = match job.status {
+            Status::Pending | Status::InProgress | Status::Done => return None,
+            Status::Cancelled => "its job was cancelled".to_owned(),
+            Status::Failed | Status::Dlq => job.error.unwrap_or_else(|| "its job has failed".to_owned()),
+        };
+        Some((reason, Some(job.last_updated)))
+    }
+
     /// Lists jobs. With a status, the next ones to run or the first ones to finish come first;
     /// without one they are sorted by age. `from` is the cursor of the previous page. The page ends
     /// early, but not before its first job, at a job that `fits_in` refuses.

@@ -40,6 +40,8 @@ mod studies;
 #[cfg(test)]
 mod test_deletions;
 #[cfg(test)]
+mod test_ended_jobs;
+#[cfg(test)]
 mod test_races;
 #[cfg(test)]
 mod test_workspace;

@@ -14,7 +14,7 @@ use crate::blocking_pool::BlockingPool;
 use crate::error::{ResearchError, existing};
 use crate::id::{Record, RecordId, Time};
 use crate::records::{self, RecordStore};
-use jobs::{JobContext, JobFailure, JobOwner, JobQueue, JobReply, NewJob};
+use jobs::{JobContext, JobFailure, JobId, JobOwner, JobQueue, JobReply, NewJob};
 use store::{Command, Condition, Expiry, Transaction, Value, View};
 
 /// The type of the jobs that write files.
@@ -77,6 +77,9 @@ struct Order {
     /// Who has asked for it, for the audit log.
     #[serde(default)]
     caller: AuditCaller,
+    /// If it ends before the file is written, the export has failed.
+    #[serde(default)]
+    job: Option<JobId>,
 }
 
 impl Record for Order {
@@ -157,12 +160,14 @@ impl StoredExports {
             reader: actor.name.clone(),
             is_admin: actor.is_admin,
             caller: actor.caller.clone(),
+            job: Some(JobId::generate()),
         };
         let payload = to_raw_value(&Payload { export: id });
         let payload = payload.map_err(|error| ResearchError::invalid("request", error))?;
         let kind = EXPORT_JOB.parse().map_err(|error| ResearchError::invalid("type", error))?;
         let owner = JobOwner { subject: actor.subject.clone(), grants: actor.grants.clone(), scopes: None };
         let job = NewJob {
+            id: order.job,
             fairness_key: actor.fairness_key(),
             created_by: actor.name.clone(),
             owner: Some(owner),
@@ -237,8 +242,14 @@ impl StoredExports {
     }
 
     fn order(&self, id: RecordId<StoredExport>) -> Result<Order, ResearchError> {
-        let found = self.records().read(records::key(id).as_bytes(), &self.records().view())?;
-        found.ok_or_else(|| ResearchError::NotFound(StoredExport::KIND, id.to_string()))
+        let view = self.records().view();
+        let found: Option<Order> = self.records().read(records::key(id).as_bytes(), &view)?;
+        let mut order = found.ok_or_else(|| ResearchError::NotFound(StoredExport::KIND, id.to_string()))?;
+        let job = order.job.filter(|_| order.file.status == ExportStatus::Pending);
+        if let Some((error, _)) = job.and_then(|job| JobQueue::failure_in(&view, job)) {
+            (order.file.status, order.file.error) = (ExportStatus::Failed, Some(error));
+        }
+        Ok(order)
     }
 
     /// Reads the state of a file.

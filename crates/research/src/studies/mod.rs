@@ -22,7 +22,7 @@ use crate::id::{RecordId, Time};
 use crate::records::{self, RecordChange, RecordStore};
 use crate::runs::Runs;
 use crate::webhooks::outbox;
-use jobs::{JobQueue, NewJob};
+use jobs::{JobId, JobQueue, NewJob};
 use store::{Command, View};
 use universes::Universes;
 
@@ -76,13 +76,15 @@ impl Studies {
             finished_at: None,
             created_by: actor.name.clone(),
             owner_id: actor.subject.clone(),
+            job_id: Some(JobId::generate()),
         };
         let payload = to_raw_value(&StudyWork { study: study.id, strategies: new.strategies });
         let payload = payload.map_err(|error| ResearchError::invalid("strategies", error))?;
         let kind = STUDY_JOB.parse().map_err(|error| ResearchError::invalid("type", error))?;
         // In one commit: a study without its job would wait for ever.
-        let (job, pending) = queue
-            .enqueue_in_commit(NewJob { fairness_key: actor.fairness_key(), ..NewJob::new(kind, payload) })?;
+        let job =
+            NewJob { id: study.job_id, fairness_key: actor.fairness_key(), ..NewJob::new(kind, payload) };
+        let (job, pending) = queue.enqueue_in_commit(job)?;
         let author = actor.clone();
         let plan = move |records: &RecordStore, view: &View| {
             let counted = records.counted(view, &author, study.id)?;
@@ -101,14 +103,16 @@ impl Studies {
     /// # Errors
     /// If there is none.
     pub fn get(&self, id: RecordId<Study>) -> Result<Study, ResearchError> {
-        self.records.get(&self.records.view(), id)
+        let view = self.records.view();
+        Ok(self.records.get::<Study>(&view, id)?.with_failure_of_job(&view))
     }
 
     /// Lists studies, newest first, and returns how many there are.
     pub fn list(&self, (offset, limit): (usize, usize)) -> (Vec<Study>, usize) {
         let view = self.records.view();
         let page = records::newest::<Study>(&view, &records::all::<Study>(), offset, limit);
-        (self.records.get_all(&view, &page.ids).into_iter().map(|(_, study)| study).collect(), page.total)
+        let studies = self.records.each(&view, &page.ids).map(|(_, study)| study.with_failure_of_job(&view));
+        (studies.collect(), page.total)
     }
 
     /// Deletes a study that has ended. Its hypotheses and its universe stay.
@@ -118,7 +122,7 @@ impl Studies {
     pub async fn delete(&self, actor: &Actor, id: RecordId<Study>) -> Result<(), ResearchError> {
         let who = actor.clone();
         let plan = move |records: &RecordStore, view: &View| {
-            let study: Study = records.get(view, id)?;
+            let study = records.get::<Study>(view, id)?.with_failure_of_job(view);
             if !who.owns(study.owner_id.as_ref()) {
                 return Err(ResearchError::Denied("only who has requested a study may delete it".to_owned()));
             }
@@ -143,7 +147,7 @@ impl Studies {
     pub async fn cancel(&self, actor: &Actor, id: RecordId<Study>) -> Result<Study, ResearchError> {
         let (who, now) = (actor.clone(), Time(self.records.store.now_ms()));
         let plan = move |records: &RecordStore, view: &View| {
-            let mut study: Study = records.get(view, id)?;
+            let mut study = records.get::<Study>(view, id)?.with_failure_of_job(view);
             if !who.owns(study.owner_id.as_ref()) {
                 return Err(ResearchError::Denied("only who has requested a study may cancel it".to_owned()));
             }
@@ -162,6 +166,15 @@ impl Study {
     pub(crate) fn event(&self) -> ResearchEvent {
         let data = json!({ "id": self.id, "status": self.status, "progress": self.progress });
         ResearchEvent::new("study.updated", data, None)
+    }
+
+    /// Shows a failure that its job could not write: it was cancelled, the server crashed in its
+    /// last attempt, or the store was full.
+    fn with_failure_of_job(self, view: &View) -> Self {
+        let job = self.job_id.filter(|_| !self.has_ended());
+        let Some((error, at)) = job.and_then(|job| JobQueue::failure_in(view, job)) else { return self };
+        let finished_at = at.map(Time).or(self.started_at).or(Some(self.created_at));
+        Self { status: StudyStatus::Failed, error: Some(error), finished_at, ..self }
     }
 
     /// The commands that write the study and its event.

@@ -8,6 +8,7 @@ use crate::domains::Domain;
 use crate::examination::{ExaminationVerdict, Strategy};
 use crate::hypotheses::{Experiment, Hypothesis};
 use crate::id::{Record, RecordId, Time};
+use jobs::JobId;
 use universes::UniverseId;
 
 /// Experiments with a lower p-value support their hypothesis.
@@ -109,6 +110,9 @@ pub struct Study {
     /// The account that has created it; null if that was anonymous.
     #[serde(default)]
     pub owner_id: Option<String>,
+    /// The job that works on it. If that ends before the study does, the study has failed.
+    #[serde(default)]
+    pub job_id: Option<JobId>,
 }
 
 impl Record for Study {

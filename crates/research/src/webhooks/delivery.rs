@@ -45,7 +45,7 @@ pub struct Delivery {
     pub body: String,
     /// The status of the last answer, if there was one.
     pub status: Option<u16>,
-    /// Why there was none.
+    /// Why there was none, or why it is no longer sent.
     pub error: Option<String>,
     /// Whether it was accepted: by a status from 200 to 299.
     pub delivered: bool,
@@ -135,11 +135,14 @@ impl Webhooks {
     pub async fn work(&self, context: JobContext) -> Result<JobReply, JobFailure> {
         let WebhookCall { webhook: id, delivery, requested } = context.payload()?;
         let view = self.records.view();
-        // It may have been deleted or disabled meanwhile, and so may its owner.
-        let is_called = |it: &Webhook| (it.enabled || requested) && self.may_deliver(it);
-        let webhook = existing(self.records.get::<Webhook>(&view, id))?.filter(is_called);
+        let webhook = existing(self.records.get::<Webhook>(&view, id))?;
         let known = existing(self.delivery(&view, id, delivery))?.filter(|it| !it.delivered);
         let (Some(webhook), Some(delivery)) = (webhook, known) else { return Ok(JobReply::default()) };
+        if let Some(reason) = self.why_not_called(&webhook, requested) {
+            let delivery = Delivery { error: Some(format!("not sent: {reason}")), ..delivery };
+            self.records.write(vec![self.remembered(id, &delivery)]).await?;
+            return Ok(JobReply::default());
+        }
         let (now, started) = (self.records.store.now_ms(), Instant::now());
         let allowed = self.options.webhook_networks.iter().filter_map(|it| it.parse().ok()).collect();
         let trace = context.job().attempt_span();
@@ -169,6 +172,14 @@ impl Webhooks {
                 Err(JobFailure::retry(format!("the webhook has answered with status {status}")))
             }
             (false, Err(error)) => Err(JobFailure::retry(error)),
+        }
+    }
+
+    /// A webhook may have been disabled since its call was queued, and so may its owner.
+    fn why_not_called(&self, webhook: &Webhook, requested: bool) -> Option<String> {
+        match self.check_delivers(webhook) {
+            Ok(()) => (!webhook.enabled && !requested).then(|| "the webhook is disabled".to_owned()),
+            Err(error) => Some(error.to_string()),
         }
     }
 

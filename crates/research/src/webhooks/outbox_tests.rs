@@ -98,3 +98,34 @@ async fn a_page_of_large_deliveries_is_refused_before_it_is_read() {
     assert_eq!(webhooks.deliveries(&Actor::default(), id, (0, 1)).unwrap().1, 4);
     assert!(webhooks.deliveries(&Actor::default(), id, (0, 4)).is_err());
 }
+
+#[tokio::test]
+async fn the_delivery_says_why_a_queued_call_was_not_sent() {
+    let (_dir, research) = open();
+    let (webhooks, id) = (&research.webhooks, add_webhook(&research).await);
+    add_hypothesis(&research).await;
+    research.relay_batch().await.unwrap();
+    webhooks.update(&Actor::default(), id, (Some(false), false)).await.unwrap();
+    let queue = webhooks.queue.clone().unwrap();
+    tokio::spawn(queue.clone().run_maintenance());
+    let worker = jobs::WorkerOptions {
+        worker: "w".to_owned(),
+        types: Vec::new(),
+        concurrency: 1,
+        grace: Default::default(),
+    };
+    let handler = webhooks.clone();
+    let work = move |context| {
+        let handler = handler.clone();
+        async move { handler.work(context).await }
+    };
+    tokio::spawn(jobs::run_worker(queue.clone(), worker, Default::default(), work));
+    while queue.totals().done == 0 {
+        tokio::time::sleep(Duration::from_millis(5)).await;
+    }
+    let delivery = webhooks.deliveries(&Actor::default(), id, (0, 9)).unwrap().0.remove(0);
+    assert_eq!(
+        (delivery.attempts, delivery.error.as_deref()),
+        (0, Some("not sent: the webhook is disabled"))
+    );
+}

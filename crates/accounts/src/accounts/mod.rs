@@ -4,9 +4,9 @@
 //! the rate limit of logins. `hasher` are the threads that hash passwords, `records` the stored
 //! records. `login`, `refresh` and `logout` begin, extend and end a login; `authentication`
 //! verifies tokens and API keys. `users`, `roles` and `keys` are for administrators and owners,
-//! `built_in_roles` writes the default roles, `explain` explains permissions, and `changes`
-//! notifies open sessions. Every check reads the current version of the store: there is no cache
-//! that could be stale.
+//! `built_in_roles` writes the default roles, `role_holders` finds users by theirs, `explain`
+//! explains permissions, and `changes` notifies open sessions. Every check reads the current
+//! version of the store: there is no cache that could be stale.
 
 mod administrator;
 mod authentication;
@@ -24,6 +24,7 @@ mod logout;
 mod options;
 mod records;
 mod refresh;
+mod role_holders;
 mod roles;
 mod secret;
 mod setup;

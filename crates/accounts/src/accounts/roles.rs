@@ -4,7 +4,8 @@ use serde_json::{Value as Json, json};
 
 use super::built_in_roles::{BUILT_IN, built_in, mark_customized};
 use super::login::target;
-use super::records::{ROLES, ROLES_OF, Role, put, read, role_key, roles_of_key};
+use super::records::{ROLES, Role, put, read, role_key, roles_of_key};
+use super::role_holders::users_by_roles;
 use super::{Accounts, PlannedChange};
 use crate::audit::{AuditCaller, AuditEntry};
 use base::UserId;
@@ -131,12 +132,10 @@ impl Accounts {
             };
             me.check_admin_left(view, &|_, roles| Some(roles.to_vec()), &nothing)?;
             let mut commands = Vec::new();
-            for (key, entry) in view.prefix(ROLES_OF.as_bytes()) {
-                let roles: Vec<String> = serde_json::from_slice(entry.value.as_bytes()).unwrap_or_default();
-                if roles.contains(&name) && commands.len() < UNASSIGN_BATCH {
-                    let left: Vec<_> = roles.into_iter().filter(|role| *role != name).collect();
-                    commands.push(put(key.to_vec(), &left));
-                }
+            for holder in users_by_roles(view, |roles| Ok(roles.contains(&name))).take(UNASSIGN_BATCH) {
+                let (user, mut roles) = holder?;
+                roles.retain(|role| *role != name);
+                commands.push(put(roles_of_key(user), &roles));
             }
             let (taken, last) = (commands.len(), commands.len() < UNASSIGN_BATCH);
             // The role is emptied, so that it grants nothing to the users of later batches.

@@ -4,9 +4,10 @@ use serde_json::json;
 
 use super::login::target;
 use super::records::{
-    ROLES_OF, USERS, User, UserSummary, api_key_key, api_keys_of, networks_key, put, read, roles_of_key,
-    user_key, username_key,
+    USERS, User, UserSummary, api_key_key, api_keys_of, networks_key, put, read, roles_of_key, user_key,
+    username_key,
 };
+use super::role_holders::users_by_roles;
 use super::roles::ADMIN;
 use super::validation::{fold_name, password_problem};
 use super::{Accounts, PlannedChange, Role};
@@ -276,13 +277,8 @@ impl Accounts {
         holds: impl Fn(UserId, &[String]) -> Result<bool, AccountError>,
     ) -> Result<Option<bool>, AccountError> {
         let mut found = None;
-        for (key, entry) in view.prefix(ROLES_OF.as_bytes()) {
-            let user: Option<UserId> = String::from_utf8_lossy(&key[ROLES_OF.len()..]).parse().ok();
-            let roles: Vec<String> = serde_json::from_slice(entry.value.as_bytes()).unwrap_or_default();
-            let Some(user) = user.filter(|_| !roles.is_empty()) else { continue };
-            if !self.is_admin(view, &roles, &Role::clone)? {
-                continue;
-            }
+        for admin in users_by_roles(view, |roles| self.is_admin(view, roles, &Role::clone)) {
+            let (user, roles) = admin?;
             if read::<User>(view, &user_key(user))?.0.is_none_or(|user| user.disabled) {
                 continue;
             }

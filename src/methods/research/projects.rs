@@ -100,10 +100,13 @@ async fn update(
     it: ResearchUpdateProjectParams,
 ) -> Result<Project, MethodError> {
     let ResearchUpdateProjectParams { id, name, description, visibility, internal_notes, owner_id } = it;
+    let changes_access = visibility.is_some() || owner_id.is_some();
     let change = ProjectEdit { name, description, visibility, internal_notes, owner_id };
     let updated = deps.research.projects.update(&actor_of(&ctx), id, change).await;
     let project = updated.map_err(|error| errors::research(&error))?;
-    recheck(&ctx, &deps, id);
+    if changes_access {
+        recheck(&ctx, &deps, id);
+    }
     Ok(project)
 }
 

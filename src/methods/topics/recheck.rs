@@ -24,7 +24,9 @@ impl TopicDeps {
 
     /// Ends the subscriptions of all sessions to one topic that are no longer allowed.
     pub(crate) fn recheck_topic(&self, server: &ServerState, affected: &str) {
-        self.recheck_all(server, |topic| topic == affected);
+        for session in server.sessions().into_iter().filter(|session| session.is_subscribed(affected)) {
+            recheck_topics(self, &session, vec![affected.to_owned()]);
+        }
     }
 
     /// Ends the restored subscriptions that are no longer allowed: the configuration may be

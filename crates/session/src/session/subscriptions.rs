@@ -215,6 +215,11 @@ impl Session {
         inner.iter().flat_map(|inner| inner.all.names()).map(ToOwned::to_owned).collect()
     }
 
+    /// Whether it has a subscription to exactly this topic or pattern.
+    pub fn is_subscribed(&self, topic: &str) -> bool {
+        self.subscriptions.0.lock().as_ref().is_some_and(|inner| inner.all.get(topic).is_some())
+    }
+
     /// Subscribes again for a new connection, from the positions that the peer has reported.
     /// Returns the result for each topic, as it is sent to the peer.
     pub(super) fn resubscribe(&self, link: &Arc<Link>, positions: &ResumePositions) -> Map<String, Value> {

@@ -48,6 +48,9 @@ impl Accounts {
     pub async fn bootstrap_admin(&self, name: &str, password: &str) -> Result<bool, AccountError> {
         let key = bootstrap_key(name);
         if self.view().get(&key).is_some() {
+            if self.user_by_name(name)?.is_none() {
+                tracing::info!(user = name, "the first administrator was deleted, and is not created again");
+            }
             return Ok(false);
         }
         let is_new = self.ensure_admin(&AuditCaller::server(), name, password).await?;

@@ -148,7 +148,10 @@ impl AuditLog {
             let command = Command::set(CONFIG, Value::json(config.to_string().into_bytes()));
             Ok::<_, StoreError>((entry, AtomicCommit { commands: vec![command], ..AtomicCommit::default() }))
         };
-        self.commit(&AuditCaller::server(), plan).await.map(drop)
+        match self.commit(&AuditCaller::server(), plan).await? {
+            CommitOutcome::Refused { refusal, .. } => Err(StoreError::Refused(refusal)),
+            _ => Ok(()),
+        }
     }
 
     /// Writes a commit and its audit record atomically. `plan` builds both from the current version

@@ -16,9 +16,12 @@ import { startServer, until } from './helper.js';
  * @param {'refuses' | 'swallows' | 'mutes' | 'passes'} upgrades what it does with WebSockets
  */
 async function network(port, upgrades) {
-  const state = { upgrades, urls: [], loseAnswers: 0, badGateways: 0, held: Promise.resolve(), address: '', close: () => {} };
+  const state = { upgrades, polls: 0, urls: [], loseAnswers: 0, badGateways: 0, held: Promise.resolve(), address: '', close: () => {} };
   const proxy = createServer((incoming, answer) => {
     const { method, url, headers } = incoming;
+    // The body of a poll is the id of its connection alone.
+    const isPoll = method === 'GET' || headers['content-length'] === '32';
+    state.polls += Number(isPoll);
     state.urls.push(url);
     const outgoing = request({ port, host: '127.0.0.1', method, path: url, headers }, async (response) => {
       const parts = [];
@@ -28,7 +31,6 @@ async function network(port, upgrades) {
         state.loseAnswers -= 1;
         return incoming.socket.destroy();
       }
-      const isPoll = headers['content-length'] === '32';
       if (state.badGateways > 0 && isPoll) {
         state.badGateways -= 1;
         return answer.writeHead(502).end();
@@ -79,7 +81,7 @@ test('a client polls where WebSockets are blocked', async (t) => {
   for (const upgrades of ['refuses', 'swallows', 'mutes']) {
     await t.test(`behind a proxy that ${upgrades} them`, async (t) => {
       const { client, proxy } = await through(t, upgrades, { connectTimeout: 1_000 });
-      assert.ok(proxy.urls.length > 0);
+      assert.ok(proxy.polls > 0);
       assert.deepEqual(await client.request('demo:echo', { text: 'ぼ\n\x1e' }), { text: 'ぼ\n\x1e' });
       const heard = [];
       const topic = `demo:${upgrades}`;
@@ -153,11 +155,11 @@ test('a client polls where WebSockets are blocked', async (t) => {
     await until('it has a token', () => client.session.token);
     const { id } = client.session;
     proxy.upgrades = 'passes';
+    const { polls } = proxy;
     await until('it reconnects', () => client.state === 'connected' && !client.connection.socket.socket.address);
-    const requests = proxy.urls.length;
     assert.equal(await client.request('demo:echo', 1), 1);
     assert.equal(client.session.id, id);
-    assert.ok(proxy.urls.length <= requests + 2);
+    assert.ok(proxy.polls <= polls + 2);
   });
 
   await t.test('and whoever reads the log of the proxy can neither read its answers nor disturb it', async (t) => {

@@ -28,8 +28,10 @@ use session::ConnectionHandler;
 
 const PATH: &str = "/socket.io/";
 
-/// What follows the id of a connection in a body, and the most bytes of both.
+/// The byte between the id of a connection and the packets in a body.
 const SEPARATOR: u8 = 0x1e;
+
+/// The most bytes of that id with its separator.
 const SID_BYTES_MAX: usize = 64;
 
 /// What a client says about its connection with each request.
@@ -178,7 +180,7 @@ async fn answer(request: HttpRequest, body: Payload, gateway: Data<GatewayState>
         Method::POST if engine.is_polling() => {
             match payload::read(&request, body, io.body_bytes_max(engine.is_own())).await {
                 Ok(packets) => receive(packets, query.number, &engine).await,
-                Err(error) => unread(&error),
+                Err(error) => refuse_body(&error),
             }
         }
         _ => Refusal::Request.response(),
@@ -190,7 +192,7 @@ async fn answer(request: HttpRequest, body: Payload, gateway: Data<GatewayState>
 async fn answer_own((request, body): (&HttpRequest, Payload), number: u64, io: &SocketIo) -> HttpResponse {
     let mut body = match payload::read(request, body, SID_BYTES_MAX + io.body_bytes_max(true)).await {
         Ok(body) => body,
-        Err(error) => return unread(&error),
+        Err(error) => return refuse_body(&error),
     };
     let end = body.iter().take(SID_BYTES_MAX).position(|byte| *byte == SEPARATOR);
     let sid = std::str::from_utf8(&body[..end.unwrap_or(body.len())]).ok();
@@ -278,7 +280,7 @@ fn refuse(engine: &Engine) -> HttpResponse {
     Refusal::Request.response()
 }
 
-fn unread(error: &PayloadReadError) -> HttpResponse {
+fn refuse_body(error: &PayloadReadError) -> HttpResponse {
     match error {
         PayloadReadError::TooLong => HttpResponse::PayloadTooLarge().finish(),
         PayloadReadError::TimedOut => HttpResponse::RequestTimeout().finish(),

@@ -458,14 +458,22 @@ async fn long_lists_are_joined_in_time() {
     assert_eq!(joined, json!((0..90_000).collect::<Vec<_>>()));
 }
 
-#[tokio::test]
-async fn old_universes_go_unless_a_fork_is_young() {
+fn expiring_after_a_minute(
+    universes_max: usize,
+) -> (tempfile::TempDir, helios::base::Clock, Store, Universes) {
     let directory = tempfile::tempdir().unwrap();
     let options = StoreOptions { data_dir: directory.path().to_owned(), ..StoreOptions::default() };
     let clock = helios::base::Clock::manual(1_000_000);
     let store = Store::open(&options, StoreDeps { clock: clock.clone(), ..StoreDeps::default() }).unwrap();
-    let options = UniverseOptions { ttl: DurationOption::secs(60), ..UniverseOptions::default() };
+    let options =
+        UniverseOptions { ttl: DurationOption::secs(60), universes_max, ..UniverseOptions::default() };
     let universes = Universes::open(&store, &options).unwrap();
+    (directory, clock, store, universes)
+}
+
+#[tokio::test]
+async fn old_universes_go_unless_a_fork_is_young() {
+    let (_directory, clock, _store, universes) = expiring_after_a_minute(10_000);
     let (alone, parent) = (one(&universes, json!({})).await, one(&universes, json!({})).await);
     let child = fork(&universes, parent).await;
     clock.advance_ms(50_000);
@@ -486,16 +494,7 @@ async fn old_universes_go_unless_a_fork_is_young() {
 
 #[tokio::test]
 async fn more_universes_are_deleted_or_expire_than_fit_into_one_commit() {
-    let directory = tempfile::tempdir().unwrap();
-    let options = StoreOptions { data_dir: directory.path().to_owned(), ..StoreOptions::default() };
-    let clock = helios::base::Clock::manual(1_000_000);
-    let store = Store::open(&options, StoreDeps { clock: clock.clone(), ..StoreDeps::default() }).unwrap();
-    let options = UniverseOptions {
-        ttl: DurationOption::secs(60),
-        universes_max: 200_000,
-        ..UniverseOptions::default()
-    };
-    let universes = Universes::open(&store, &options).unwrap();
+    let (_directory, clock, _store, universes) = expiring_after_a_minute(200_000);
     let parent = one(&universes, json!({})).await;
     for parent in [Some(parent); 11].into_iter().chain([None; 101]) {
         universes.create(CreateRequest { count: 1_000, parent, ..CreateRequest::default() }).await.unwrap();

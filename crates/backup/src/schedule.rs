@@ -143,7 +143,7 @@ fn back_up_if_due(
     {
         return Ok(Made { at, new: None });
     }
-    // They may have the room that this one needs.
+    // Incomplete backups may hold the disk space that this one needs.
     if let Err(error) = backups.delete_leftovers(now) {
         tracing::warn!(%error, "an incomplete backup cannot be deleted");
     }
@@ -181,6 +181,6 @@ fn an_old_leftover_is_deleted_although_the_next_backup_fails() {
     std::fs::create_dir(&leftover).unwrap();
     let options = BackupOptions { to: home.path().display().to_string(), ..BackupOptions::default() };
     let missing = BackupSource::Files(home.path().join("missing"));
-    assert!(back_up_if_due((&options, RETRY), &Clock::default(), &missing, &leftover).is_err());
+    assert!(back_up_if_due((&options, RETRY), &Clock::default(), &missing, Path::new("unused")).is_err());
     assert!(!leftover.exists());
 }

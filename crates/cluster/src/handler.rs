@@ -22,7 +22,7 @@ use crate::wire::{Appended, NodeRequest, NodeResponse, VERSION, VoteRequest};
 #[derive(Default, Debug)]
 pub(crate) struct ArrivingSnapshot {
     writer: Mutex<Option<(SnapshotMeta, SnapshotWriter)>>,
-    /// The last entry of the last one that has failed.
+    /// The log position of the last snapshot whose failure was logged.
     failed: parking_lot::Mutex<Option<LogPosition>>,
 }
 

@@ -16,7 +16,7 @@ pub const SCHEDULED_STAGING: &str = "backup-staging";
 pub const MANUAL_STAGING: &str = "backup-by-hand";
 
 /// Locks the directory, and deletes what the last process has left unfinished.
-pub(super) fn take(
+pub(super) fn lock_and_clean(
     disk: &dyn Disk,
     options: &StoreOptions,
 ) -> Result<Box<dyn Send + Sync + Debug>, OpenError> {

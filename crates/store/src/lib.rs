@@ -138,7 +138,7 @@ impl Store {
         disk.create_dir(directory).map_err(OpenError::io(directory, "created"))?;
         // If the parent cannot be flushed, the directory existed before.
         let _ = disk::sync_parent(&*disk, directory);
-        let lock = data_directory::take(&*disk, options)?;
+        let lock = data_directory::lock_and_clean(&*disk, options)?;
         events::restricted_to_owner(directory, disk.restrict_to_owner(directory));
         let mut recovered = recovery::recover(&*disk, options, &atlas)?;
         // Clients may know versions of keys from before a restart.

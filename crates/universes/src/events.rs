@@ -61,7 +61,7 @@ impl UniverseEvents {
         let remedy = match error {
             ObjectStoreError::Refused(_) => "raise store.data_bytes_max, so that the history fits",
             ObjectStoreError::Store(_) => "the next start tries again",
-            _ if error.is_of_the_system() => "mend the cause, such as a full disk, and start again",
+            _ if error.is_os_error() => "fix the cause, such as a full disk, and restart the server",
             _ => "restore objects.redb from a backup, or remove it to start without history",
         };
         tracing::error!(%error, "the object store cannot be opened and universes are disabled: {remedy}");

@@ -32,7 +32,7 @@ pub(in super::super) async fn shed_load<B: MessageBody + 'static>(
     }
     let mut held = socket.as_ref().map(MemoryReservation::new);
     // A request that may have changed something gets its response, however little memory there is.
-    // A client that polls can ask again.
+    // The exception is our polling client: it polls by POST, and resumes after a refusal.
     let may_be_refused = request.method().is_safe() || request.path() == "/ws";
     let mut has_room = |bytes| always || held.as_mut().is_none_or(|held| held.grow(bytes));
     let mut response = match (reserved && !always) || !has_room(REQUEST_BYTES) {

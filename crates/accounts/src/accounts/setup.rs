@@ -48,7 +48,7 @@ impl Accounts {
     pub async fn bootstrap_admin(&self, name: &str, password: &str) -> Result<bool, AccountError> {
         let key = bootstrap_key(name);
         if self.view().get(&key).is_some() {
-            if self.user_by_name(name)?.is_none() {
+            if matches!(self.user_by_name(name), Ok(None)) {
                 tracing::info!(user = name, "the first administrator was deleted, and is not created again");
             }
             return Ok(false);

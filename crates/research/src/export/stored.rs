@@ -77,7 +77,7 @@ struct Order {
     /// Who has asked for it, for the audit log.
     #[serde(default)]
     caller: AuditCaller,
-    /// If it ends before the file is written, the export has failed.
+    /// The job that writes the file. If it ends before that, the export has failed.
     #[serde(default)]
     job: Option<JobId>,
 }

@@ -3,7 +3,7 @@
 use accounts::AuditEntry;
 use serde_json::json;
 
-use super::{Comment, Project, activity, comments};
+use super::{Comment, Project, activity, comments, hypotheses_of};
 use crate::events::ResearchEvent;
 use crate::hypotheses::{Hypothesis, index_of};
 use crate::id::RecordId;
@@ -24,7 +24,7 @@ pub(super) fn next_batch(
     if left > 0 {
         return (RecordChange { entry, commands, result: false }, Vec::new());
     }
-    // The first are entries of hypotheses whose records are unreadable.
+    // The indexes by domain still have the hypotheses whose records are unreadable.
     for prefix in [format!("research:hypotheses-of-{}:", id.digits()), activity::prefix_of(id)] {
         commands.extend(view.prefix(prefix.as_bytes()).map(|(key, _)| Command::delete(key)));
     }
@@ -56,8 +56,4 @@ fn contents(records: &RecordStore, view: &View, id: RecordId<Project>) -> (Vec<C
         commands.extend([Command::delete(records::key(one).into_bytes()), unindexed(&of_comments, one)]);
     }
     (commands, left.iter().sum())
-}
-
-fn hypotheses_of(project: RecordId<Project>) -> String {
-    records::index("hypotheses-of", &project.digits())
 }

@@ -151,7 +151,7 @@ impl Projects {
     pub fn get(&self, actor: &Actor, id: RecordId<Project>) -> Result<Project, ResearchError> {
         let view = self.records.view();
         let (mut project, role) = self.access(&view, actor, id)?;
-        let index = records::index("hypotheses-of", &id.digits());
+        let index = hypotheses_of(id);
         project.hypotheses = records::newest(&view, &index, 0, HYPOTHESES_MAX).ids;
         Ok(shown(&self.records, &view, project, role))
     }
@@ -227,6 +227,11 @@ impl Projects {
             }
         }
     }
+}
+
+/// The index of all hypotheses of a project.
+fn hypotheses_of(project: RecordId<Project>) -> String {
+    records::index("hypotheses-of", &project.digits())
 }
 
 /// What somebody with this role sees of a project. The email address of its owner is not stored

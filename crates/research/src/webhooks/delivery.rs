@@ -175,7 +175,8 @@ impl Webhooks {
         }
     }
 
-    /// A webhook may have been disabled since its call was queued, and so may its owner.
+    /// Why a queued call may no longer be made: the webhook or its owner was disabled meanwhile, or
+    /// its API key has ended.
     fn why_not_called(&self, webhook: &Webhook, requested: bool) -> Option<String> {
         match self.check_delivers(webhook) {
             Ok(()) => (!webhook.enabled && !requested).then(|| "the webhook is disabled".to_owned()),

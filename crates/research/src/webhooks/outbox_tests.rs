@@ -120,7 +120,9 @@ async fn the_delivery_says_why_a_queued_call_was_not_sent() {
         async move { handler.work(context).await }
     };
     tokio::spawn(jobs::run_worker(queue.clone(), worker, Default::default(), work));
+    let begin = std::time::Instant::now();
     while queue.totals().done == 0 {
+        assert!(begin.elapsed() < Duration::from_secs(60), "the job ends");
         tokio::time::sleep(Duration::from_millis(5)).await;
     }
     let delivery = webhooks.deliveries(&Actor::default(), id, (0, 9)).unwrap().0.remove(0);

@@ -143,11 +143,11 @@ pub(crate) fn is_full(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
 }
 
-/// Checks that so many bytes fit into a directory. A large file that does not fit would fill the
-/// disk for a moment, and fail the writes of the log.
+/// Checks the free disk space of a directory. A large file that does not fit would fill the disk
+/// for a moment, and writes of the log would fail with ENOSPC.
 ///
 /// # Errors
-/// If the system knows that they do not.
+/// If fewer than `bytes` are free. An unknown amount counts as enough.
 pub(crate) fn check_room(disk: &dyn Disk, directory: &Path, bytes: u64) -> io::Result<()> {
     let Some(free) = disk.free_bytes(directory).filter(|free| *free < bytes) else { return Ok(()) };
     let text = format!("the disk of {} has {free} bytes free, and this needs {bytes}", directory.display());

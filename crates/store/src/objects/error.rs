@@ -44,9 +44,9 @@ pub enum ObjectStoreError {
 }
 
 impl ObjectStoreError {
-    /// Whether the system has refused an operation on the file, as it does if the disk is full.
-    /// That says nothing against the content of the file.
-    pub fn is_of_the_system(&self) -> bool {
+    /// Whether the cause is an error of the operating system, such as a full disk (ENOSPC). The
+    /// file may be intact then.
+    pub fn is_os_error(&self) -> bool {
         let Self::File { source, .. } = self else { return false };
         matches!(&**source, redb::Error::Io(error) if error.raw_os_error().is_some())
     }

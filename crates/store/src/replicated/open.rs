@@ -67,7 +67,7 @@ pub fn open_replica(
         return Err(OpenError::Options { key, text });
     }
     disk.create_dir(directory).map_err(OpenError::io(directory, "created"))?;
-    let lock = data_directory::take(&*disk, options)?;
+    let lock = data_directory::lock_and_clean(&*disk, options)?;
     events::restricted_to_owner(directory, disk.restrict_to_owner(directory));
     let manifest = read_manifest(&*disk, options, &atlas)?;
     let (state, snapshot) = load(&*disk, directory, &manifest)?;

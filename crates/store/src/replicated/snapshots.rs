@@ -167,7 +167,7 @@ impl Replica {
     /// `length` is that of the whole file, in bytes.
     ///
     /// # Errors
-    /// If the disk fails, or has no room for the rest. Then the part that has arrived is deleted.
+    /// If the disk fails, or has no room for the rest; without room, the partial file is deleted.
     pub fn receive_snapshot(&self, meta: SnapshotMeta, length: u64) -> io::Result<SnapshotWriter> {
         let (disk, directory) = (Arc::clone(&self.0.shared.disk), &self.0.options.data_dir);
         let LogPosition { term, index } = meta.at;

@@ -90,6 +90,7 @@ mod numbers;
 mod operations;
 mod outside;
 mod permissions;
+mod pipelining;
 mod plugins;
 mod plugins_other_ways;
 mod proxy;

@@ -62,7 +62,7 @@ pub(crate) async fn publication(peer: &mut Client) -> (String, Value, Option<Pub
     }
 }
 
-async fn expect_data(peer: &mut Client, wanted: &[i64]) {
+pub(crate) async fn expect_data(peer: &mut Client, wanted: &[i64]) {
     for number in wanted {
         assert_eq!(publication(peer).await.1, json!(number));
     }

@@ -37,6 +37,7 @@ mod presence_page;
 mod publication;
 mod publish;
 mod publish_error;
+mod publish_request;
 mod queries;
 mod replication;
 mod round;
@@ -59,8 +60,9 @@ pub use options::{Access, InvalidAccess, NamespaceOptions, SenderOption, SlowPol
 pub use outlet::{Outlet, PublicationStamp};
 pub use position::Position;
 pub use presence_page::{PresenceGrouping, PresenceMember, PresencePage};
-pub use publish::{PublishReceipt, PublishRequest, Sender, StartedPublication};
+pub use publish::{PreparedPublication, PublishReceipt, StartedPublication};
 pub use publish_error::PublishError;
+pub use publish_request::{PublishRequest, Sender};
 pub use queries::{HistoryEntry, TopicListEntry, TopicSummary, TopicTotals};
 pub use replication::{ReplicationSource, TopicChanges, TopicReplica};
 pub use subscribe::{PositionLost, StartedSubscription, SubscribeError, SubscribeRequest};

@@ -11,8 +11,9 @@ use super::fanout::FanoutCompletion;
 use super::namespace::TopicNamespace;
 use super::notices::UNREACHABLE;
 use super::position::Position;
-use super::publish::{PublishRequest, PublishedBy};
+use super::publish::PublishedBy;
 use super::publish_error::PublishError;
+use super::publish_request::PublishRequest;
 use super::topic::Topic;
 
 /// Takes the publications of this server to others.

@@ -7,7 +7,7 @@ use super::HubDeps;
 use super::filter::Tags;
 use super::listener::Frame;
 use super::position::Position;
-use super::publish::Sender;
+use super::publish_request::Sender;
 use base::StarlingId;
 use protocol::{Dialect, Outgoing, Payload, PublicationMetadata};
 

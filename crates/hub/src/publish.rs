@@ -4,61 +4,20 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use super::Hub;
 use super::durable_history::{PendingPublish, PublicationRecord};
 use super::fanout::{Fanout, FanoutCompletion};
-use super::filter::Tags;
 use super::namespace::TopicNamespace;
 use super::notices::LAGGED;
 use super::outlet::PublicationStamp;
 use super::position::Position;
 use super::publication::{About, Publication, PublicationKind};
 use super::publish_error::{PublishError, TAG_BYTES_MAX, TAGS_MAX};
+use super::publish_request::PublishRequest;
 use super::topic::{Topic, TopicState};
-use base::StarlingId;
 use protocol::{Payload, is_topic_name};
-
-/// A message to publish.
-#[derive(Clone, Debug)]
-pub struct PublishRequest {
-    /// The topic.
-    pub topic: String,
-    /// The data, in either codec.
-    pub data: Payload,
-    /// Tags that subscriber filters match.
-    pub tags: Tags,
-    /// The publisher; `None` if it is not disclosed or is the server itself.
-    pub from: Option<Sender>,
-    /// Only for subscribers who are connected now: it is not kept, and has the position of the one
-    /// before.
-    pub ephemeral: bool,
-    /// The session that does not get it, mostly that of the publisher.
-    pub except: Option<StarlingId>,
-}
-
-impl PublishRequest {
-    /// A message of the server itself.
-    pub fn new(topic: impl Into<String>, data: Payload) -> Self {
-        let (topic, tags) = (topic.into(), Tags::new());
-        Self { topic, data, tags, from: None, ephemeral: false, except: None }
-    }
-}
-
-/// The publisher of a message. Set by the server, so that subscribers can trust it.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "TopicSender")]
-pub struct Sender {
-    /// Its user name.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub user: Option<String>,
-    /// Its session id.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub session: Option<String>,
-}
 
 /// The result of a successful publish.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -68,6 +27,10 @@ pub struct PublishReceipt {
     /// The number of subscribers that the publication was queued for.
     pub delivered: usize,
 }
+
+/// A valid message that has its place among the publications on their way.
+#[derive(Debug)]
+pub struct PreparedPublication(PublishRequest, OwnedSemaphorePermit);
 
 /// A publication on its way to the subscribers. It arrives also if this is dropped.
 #[derive(Debug)]
@@ -106,7 +69,32 @@ impl Hub {
     /// # Errors
     /// If the topic is not available, the data is too long, or the history cannot be written.
     pub async fn publish(&self, request: PublishRequest) -> Result<PublishReceipt, PublishError> {
-        let started = self.start_publication(request).await?;
+        self.publish_prepared(self.prepare(request).await?).await
+    }
+
+    /// Validates a message, and waits for all that must precede its publication. Places among the
+    /// publications on their way are given in the order of the calls.
+    ///
+    /// # Errors
+    /// If the topic is not available, or the data is too long.
+    pub async fn prepare(&self, request: PublishRequest) -> Result<PreparedPublication, PublishError> {
+        let permit = tokio::task::unconstrained(self.admit(&request)).await?;
+        if request.ephemeral {
+            // Its position is that of the last one that is kept.
+            self.preload(std::slice::from_ref(&request.topic)).await;
+        }
+        Ok(PreparedPublication(request, permit))
+    }
+
+    /// The rest of [`Hub::publish`]. The order of the publication is settled before this waits.
+    ///
+    /// # Errors
+    /// If the history cannot be written.
+    pub async fn publish_prepared(
+        &self,
+        prepared: PreparedPublication,
+    ) -> Result<PublishReceipt, PublishError> {
+        let started = self.start_prepared(prepared).await?;
         if started.goes_to_standby && !self.0.changes.replicated().await {
             return Err(PublishError::NotReplicated);
         }
@@ -123,14 +111,17 @@ impl Hub {
         &self,
         request: PublishRequest,
     ) -> Result<StartedPublication, PublishError> {
-        let permit = self.admit(&request).await?;
+        self.start_prepared(self.prepare(request).await?).await
+    }
+
+    async fn start_prepared(
+        &self,
+        prepared: PreparedPublication,
+    ) -> Result<StartedPublication, PublishError> {
+        let PreparedPublication(request, permit) = prepared;
         let kept_in = self.namespace(&request.topic).filter(|_| !request.ephemeral);
         let (durable, goes_to_standby) =
             kept_in.map_or((false, false), |it| (it.options().durable, it.is_replicated()));
-        if request.ephemeral {
-            // Its position is that of the last one that is kept.
-            self.preload(std::slice::from_ref(&request.topic)).await;
-        }
         let (receipt, delivered) = oneshot::channel();
         if durable {
             let (position, pending) = self.append(request, receipt).await?;

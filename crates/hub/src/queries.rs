@@ -13,7 +13,7 @@ use super::history::HistoryBuffer;
 use super::position::Position;
 use super::presence_page::{PresenceGrouping, PresencePage};
 use super::publication::Publication;
-use super::publish::Sender;
+use super::publish_request::Sender;
 use super::subscribe::{PositionLost, SubscribeError};
 use super::topic::{Topic, TopicState};
 use base::StarlingId;

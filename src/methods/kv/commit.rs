@@ -229,8 +229,9 @@ pub(super) async fn commit(
     }
     let commit_deps =
         CommitDeps { topics: &topics, plugins: &deps.plugins, jobs: jobs.as_ref(), owner: None };
-    let OperationEffects { commands, pending, shown } =
-        commands(&ctx, &target, &commit_deps, params.operations, "/operations").await?;
+    let decide = commands(&ctx, &target, &commit_deps, params.operations, "/operations");
+    let OperationEffects { commands, pending, shown } = guard::in_order(&deps.plugins, &ctx, decide).await?;
+    ctx.check_deadline()?;
     let check =
         |check: &KvCheck| Check { key: stored(&check.key), condition: Condition::IfVersion(check.version) };
     let checks = params.checks.iter().map(check).collect();

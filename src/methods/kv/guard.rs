@@ -28,6 +28,14 @@ async fn ask(plugins: &Plugins, command: &mut StoreCommand) -> Result<bool, Meth
     decided.map_err(|refusal| MethodError::of(ErrorCode::PermissionDenied, refusal.to_string()))
 }
 
+/// The queue of a client's writes that wait for plugins.
+struct Decision;
+
+/// Keeps the writes of a client in order while plugins decide about several at once.
+pub(super) async fn in_order<T>(plugins: &Plugins, ctx: &Context, decide: impl Future<Output = T>) -> T {
+    if plugins.see_commands() { ctx.starling().in_order(Decision, decide).await } else { decide.await }
+}
+
 /// Asks about a write. Returns what plugins were shown, for [`Plugins::command_executed`].
 pub(in crate::methods) async fn before_write(
     plugins: &Plugins,

@@ -65,7 +65,8 @@ impl KvDeps {
         mut command: Command,
     ) -> Result<CommandOutcome, MethodError> {
         let KvTarget::Main(store) = target else { return target.run(command).await };
-        let shown = guard::before_write(&self.plugins, ctx, &mut command, store.now_ms()).await?;
+        let decide = guard::before_write(&self.plugins, ctx, &mut command, store.now_ms());
+        let shown = guard::in_order(&self.plugins, ctx, decide).await?;
         ctx.check_deadline()?;
         let outcome = target.run(command).await;
         shown.iter().for_each(|shown| self.plugins.command_executed(shown, outcome.is_ok()));

@@ -12,7 +12,7 @@ use super::access::{self, Action};
 use crate::adapters::append_command;
 use crate::api::{TopicPublishParams, TopicPublished};
 use base::{StarlingId, TokenBucket};
-use hub::{PublishRequest, Sender, SenderOption, TopicNamespace};
+use hub::{Access, PublishRequest, Sender, SenderOption, TopicNamespace};
 use identity::Principal;
 use protocol::{Codec, ErrorCode, Payload, PayloadError};
 use session::dispatch::{Context, IntoReply, MethodError, RateLimitKey, Reply, Transport};
@@ -42,6 +42,11 @@ impl<D: Serialize> TopicPublishParams<D> {
     }
 }
 
+/// The two waits that could reorder the publications of a client. They have a queue each, so that
+/// none holds a place in the hub while a method of the application decides about another.
+struct AccessCheck;
+struct Preparation;
+
 /// Publishes. Returns the position and the number of subscribers that the message was queued for.
 pub(super) async fn publish(
     ctx: Context,
@@ -49,12 +54,19 @@ pub(super) async fn publish(
     payload: Option<Payload>,
 ) -> Result<Reply, MethodError> {
     let mut request = read(payload.as_ref(), ctx.starling().id())?;
-    access::check(ctx.starling(), &deps, &request.topic, Action::Publish).await?;
-    if let Some(namespace) = deps.hub.namespace(&request.topic) {
+    let (starling, namespace) = (ctx.starling(), deps.hub.namespace(&request.topic));
+    let allowed = access::check(starling, &deps, &request.topic, Action::Publish);
+    match namespace.map(|namespace| &namespace.options().publish) {
+        Some(Access::Method(_)) => starling.in_order(AccessCheck, allowed).await?,
+        _ => allowed.await?,
+    }
+    if let Some(namespace) = namespace {
         check_rate_limit(&ctx, &deps, namespace)?;
         request.from = sender(&ctx, &ctx.principal(), namespace);
     }
-    let published = deps.hub.publish(request).await.map_err(|error| errors::publish(&error))?;
+    let failed = |error| errors::publish(&error);
+    let prepared = starling.in_order(Preparation, deps.hub.prepare(request)).await.map_err(failed)?;
+    let published = deps.hub.publish_prepared(prepared).await.map_err(failed)?;
     let position = published.position.to_string();
     let answer = TopicPublished { position, delivered: published.delivered as u64 };
     answer.into_reply(ctx.starling().dialect().codec)

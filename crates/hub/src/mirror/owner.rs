@@ -9,7 +9,7 @@ use crate::durable_history::PublicationRecord;
 use crate::outlet::PublicationStamp;
 use crate::position::Position;
 use crate::publication::Publication;
-use crate::publish::PublishRequest;
+use crate::publish_request::PublishRequest;
 use crate::subscribe::SubscribeError;
 use crate::topic::{Topic, TopicState};
 

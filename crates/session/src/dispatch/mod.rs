@@ -28,6 +28,7 @@ mod send_error;
 mod session_data;
 mod starling;
 mod topic_handlers;
+mod turn;
 
 pub use call::{Call, CallRejected, MethodResult};
 pub use context::{Cancelled, Context};

@@ -76,7 +76,7 @@ export class Load {
     for (let number = 0; number < 2; number += 1) await this.work(await this.connect(), `worker-${number}`);
     this.loops.push(this.enqueue(await this.connect()), this.update(await this.connect()));
     this.loops.push(this.callService(await this.provide(await this.connect()), await this.connect()));
-    this.loops.push(this.notifyClient(await this.connect()), this.notifyServer(await this.connect()));
+    this.loops.push(this.notifyClient(await this.connect()), this.notifyServer(await this.connect()), this.keep(await this.connect()));
     this.inspector = await this.connect();
     this.loops.push(await this.schedule(this.inspector));
   }
@@ -208,6 +208,19 @@ export class Load {
       if (isLost || all.some((it, at) => it !== all[0] + at)) this.violations.push(`after notification ${number}, the server has ${all.slice(-20)}`);
     });
     return () => {};
+  }
+
+  /** What a notification has stored in the session is there under any leader, unless it is reported as unconfirmed. */
+  async keep(client) {
+    const unconfirmed = new Set();
+    client.events.on('unconfirmed', (messages) => messages.forEach(({ data }) => unconfirmed.add(data)));
+    await this.repeat(100, new Set(), async (number) => {
+      const kept = (await client.request('starling:get', { name: 'kept' })).value ?? 0;
+      if (kept !== number - 1 && !unconfirmed.has(number - 1)) this.violations.push(`notification ${number - 1} was confirmed, and the session has ${kept}`);
+      client.notify('demo:keep', number);
+      await client.request('demo:echo');
+    });
+    return () => (this.counts.unconfirmed = unconfirmed.size);
   }
 
   /** Provides a method, and returns the numbers of its calls. None runs twice. */

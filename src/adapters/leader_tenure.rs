@@ -20,15 +20,14 @@ impl LeaderTenure {
     pub(crate) fn begin(relay: Relay) -> Option<Self> {
         Some(Self { tenure: relay.tenure()?, lease: relay.lease(), relay })
     }
-
-    /// Whether the server must end.
-    pub(crate) fn is_over(&self) -> bool {
-        self.is_lost() || self.relay.tenure() != Some(self.tenure)
-    }
 }
 
 impl Leadership for LeaderTenure {
     fn is_lost(&self) -> bool {
         !self.lease.is_valid()
+    }
+
+    fn is_over(&self) -> bool {
+        self.is_lost() || self.relay.tenure() != Some(self.tenure)
     }
 }

@@ -39,6 +39,7 @@ pub(super) fn add(to: &mut RegistryBuilder) {
     let options = options.with_timeout(Duration::from_millis(WAIT_MAX_MS + 1_000));
     to.method("demo:slow", options.with_schema_of::<Slow>(), slow);
     to.topic("demo:**", remember);
+    to.topic("demo:keep", keep);
 }
 
 async fn echo(_: Context, payload: Option<Payload>) -> Result<Reply, MethodError> {
@@ -109,6 +110,14 @@ fn remember(event: TopicEvent<'_>) {
             remembered.bytes -= bytes;
         }
     });
+}
+
+/// Stores the data in the session as `kept`, where `starling:get` finds it, also after a restart.
+fn keep(event: TopicEvent<'_>) {
+    let value: Value = event.data.and_then(|data| data.read().ok()).unwrap_or_default();
+    if let Err(error) = event.starling.set("kept", &value) {
+        tracing::debug!(%error, "cannot keep the notification");
+    }
 }
 
 /// Parameters of `demo:received`.

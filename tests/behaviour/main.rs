@@ -88,6 +88,7 @@ mod nats_clusters;
 mod nats_mirrors;
 mod numbers;
 mod operations;
+mod output_commit;
 mod outside;
 mod permissions;
 mod pipelining;

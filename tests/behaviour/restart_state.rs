@@ -25,15 +25,15 @@ use crate::wait::{PATIENCE, found, until};
 const HOUR_MS: u64 = 3_600_000;
 
 /// Servers that follow each other, with a clock that only the test moves.
-struct Machine {
-    server: TestServer,
+pub(crate) struct Machine {
+    pub(crate) server: TestServer,
     directory: TempDir,
     clock: Clock,
     configure: fn(&mut Config),
 }
 
 impl Machine {
-    fn start(configure: fn(&mut Config)) -> Self {
+    pub(crate) fn start(configure: fn(&mut Config)) -> Self {
         Self::start_on(tempfile::tempdir().unwrap(), Clock::manual(1_795_000_000_000), configure)
     }
 
@@ -51,7 +51,7 @@ impl Machine {
     }
 
     /// Starts the next server on what is on the disk now, `down_ms` later.
-    fn crash(self, down_ms: u64) -> Self {
+    pub(crate) fn crash(self, down_ms: u64) -> Self {
         let next = tempfile::tempdir().unwrap();
         copy_files(self.directory.path(), next.path());
         drop(self.server);
@@ -72,7 +72,7 @@ impl Machine {
         self.stored("session:uptime").as_u64()?.checked_sub(record["disconnected"]["uptimeMs"].as_u64()?)
     }
 
-    async fn resume(&self, client: &mut MockStarling) -> bool {
+    pub(crate) async fn resume(&self, client: &mut MockStarling) -> bool {
         client.cut();
         client.set_url(self.server.ws_url());
         client.resume().await.recovered

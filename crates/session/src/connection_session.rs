@@ -275,8 +275,11 @@ impl ConnectionHandler for ConnectionSession {
         match std::mem::replace(&mut self.state, State::Gone) {
             State::Ready(inbound) => inbound.closed(code),
             State::Resolving(pending) => {
-                let found = pending.borrow_mut().found.take();
-                pending.borrow_mut().closed = true;
+                let mut buffered = pending.borrow_mut();
+                // The lookup may go on for a while, and no longer counts as a connection.
+                (buffered.closed, buffered.frames) = (true, VecDeque::new());
+                let found = buffered.found.take();
+                drop(buffered);
                 if let Some(inbound) = found {
                     inbound.closed(code);
                 }

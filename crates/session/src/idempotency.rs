@@ -57,11 +57,11 @@ impl InboundMessages {
             }
             // The running call answers it.
             RequestStatus::Running => {}
-            RequestStatus::Answered(answer) => session.send_response(&answer),
-            RequestStatus::Forgotten => session.reject_request(&id, ErrorCode::RequestInterrupted.into()),
+            RequestStatus::Answered(answer) => self.respond_in_turn(move |it| it.send_response(&answer)),
+            RequestStatus::Forgotten => self.reject(id, ErrorCode::RequestInterrupted.into()),
             RequestStatus::IdConflict => {
                 let text = "Another call of this session has the same request id";
-                session.reject_request(&id, MethodError::of(ErrorCode::Conflict, text));
+                self.reject(id, MethodError::of(ErrorCode::Conflict, text));
             }
         }
         None
@@ -100,6 +100,9 @@ impl InboundMessages {
                 }),
                 Err(_) => {
                     in_flight.session.undo_call(&id);
+                    if in_flight.session.has_unsaved_effects() {
+                        in_flight.session.close_if_tenure_over();
+                    }
                     let error = MethodError::from(ErrorCode::StoreUnavailable);
                     in_flight.session.reject_request(&id, error);
                 }
@@ -118,10 +121,14 @@ async fn persist_and_respond(
 ) {
     let (session, IdempotentCall { id, sum, secret, .. }) = (&in_flight.session, idempotent);
     let message = session.encode_response(&id, answer);
+    // The request may have been queued before an earlier notification was handled.
+    if session.has_unsaved_effects() {
+        session.wait_for_forwards().await;
+    }
     // Of a secret answer only its existence is stored: a repeat after a restart gets an error.
     let persisted = session.persist_call((id, sum), (!secret).then(|| message.as_slice().into())).await;
     session.end_call(&id, &message);
-    if persisted.is_err() {
+    if persisted.is_err() && !session.close_if_tenure_over() {
         // The call has run: the caller gets its answer all the same, and the log the failure.
         tracing::warn!(starling = %session.id(), request_id = %id, "an answer could not be persisted");
     }

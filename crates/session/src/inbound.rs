@@ -46,6 +46,10 @@ impl InboundMessages {
         if session.shared.drain_phase() == DrainPhase::Refusing {
             link.close(CloseCode::Restart, "the server restarts");
         }
+        // `hello` would confirm the messages that have caused them. The peer tries again.
+        if session.has_unsaved_effects() {
+            link.close(CloseCode::Restart, "earlier messages of the session are not saved yet");
+        }
         let Some(epoch) = session.attach(link, opened) else {
             // The session ended, or was taken, after it was resumed. A new one is neither.
             return Self::open(&starlings.replacement_for(opened), starlings, link);
@@ -108,6 +112,9 @@ impl InboundMessages {
     }
 
     fn handle_text(&self, text: &str, decoded: Decoded<'_>) {
+        if self.block_until_saved(&decoded) {
+            return self.delay(BufferedFrame::Text(text.to_owned()));
+        }
         let listeners = &self.session.shared.hooks.listeners;
         match &decoded {
             Decoded::Foreign(Foreign::Text) => listeners.call(&self.starling, ServerEvent::Text(text)),
@@ -131,6 +138,9 @@ impl InboundMessages {
     }
 
     fn handle_binary(&self, bytes: &[u8], decoded: Decoded<'_>) {
+        if self.block_until_saved(&decoded) {
+            return self.delay(BufferedFrame::Binary(bytes.to_owned()));
+        }
         if let Decoded::Foreign(_) = &decoded {
             self.session.shared.hooks.listeners.call(&self.starling, ServerEvent::Binary(bytes));
         }
@@ -182,7 +192,8 @@ impl InboundMessages {
 
     fn delay(&self, frame: BufferedFrame) {
         let number = Some(self.session.received());
-        let arrived_in_time = self.session.shared.drain_phase() != DrainPhase::Refusing;
+        let arrived_in_time =
+            self.arrived_in_time || self.session.shared.drain_phase() != DrainPhase::Refusing;
         let (inbound, length) = (Self { number, arrived_in_time, ..self.clone() }, frame.len());
         self.sequencer.enqueue(length, Box::new(move || inbound.handle_delayed(&frame)));
     }

@@ -5,10 +5,11 @@
 //! session: together they carry other protocols. `caller` and `session_caller` call methods and
 //! follow topics for them. `connection_session` binds a socket to its session; `inbound` and
 //! `route` process its messages; `idempotency` and `request_sequencer` keep a repeated request from
-//! running twice. `session` is the state that outlives a socket, `recovery` the session resumption,
-//! `manager` the session table with admission control, `account_sessions` the index by account,
-//! `message_pool` the interning of missed messages. Not here: the implementation of any method, the
-//! storage of sessions, and HTTP beyond the raw socket that an upgrade leaves behind.
+//! running twice, and `output_commit` a confirmed notification from being lost. `session` is the
+//! state that outlives a socket, `recovery` the session resumption, `manager` the session table
+//! with admission control, `account_sessions` the index by account, `message_pool` the interning of
+//! missed messages. Not here: the implementation of any method, the storage of sessions, and HTTP
+//! beyond the raw socket that an upgrade leaves behind.
 
 mod account_sessions;
 mod active_users;
@@ -23,6 +24,7 @@ mod connection_traits;
 mod consistency;
 pub mod dispatch;
 mod feed_data;
+mod forward_order;
 mod heartbeat;
 mod hooks;
 mod idempotency;
@@ -37,6 +39,7 @@ mod message_socket;
 mod metrics;
 mod options;
 mod outbox;
+mod output_commit;
 mod pending;
 mod proxy;
 mod proxy_table;

@@ -197,8 +197,8 @@ pub(super) fn error(caller: &Arc<Session>, starlings: &Starlings, failure: &Fail
     });
 }
 
-/// Sends a message to the receiver that the hook chooses. The sender gets failures as error
-/// messages.
+/// Sends a message to the receiver that the hook chooses, after the earlier ones of its sender. The
+/// sender gets failures as error messages.
 fn forward<F>(
     caller: &Arc<Session>,
     starlings: &Starlings,
@@ -214,17 +214,24 @@ fn forward<F>(
     let Some(in_flight) = InFlightRequest::new(caller, bytes) else {
         return caller.send_error(&too_many_requests(caller));
     };
-    let starlings = starlings.clone();
+    let (starlings, turn) = (starlings.clone(), caller.next_forward());
+    caller.note_effects();
     actix_rt::spawn(async move {
         let caller = &in_flight.session;
-        let forwarded = async {
-            let message = message?;
-            let target = choose_target(&hook, message.clone(), caller, &starlings).await?;
-            let peer = Payload::json(&nested_peer(caller.id(), &message.peer)).ok();
-            send(&target, &message, peer.as_ref().map(Payload::as_raw))
-                .map_err(|_| MethodError::from(ErrorCode::ProxyError))
+        let chosen = match message {
+            Ok(message) => {
+                choose_target(&hook, message.clone(), caller, &starlings).await.map(|to| (to, message))
+            }
+            Err(error) => Err(error),
         };
-        match forwarded.await {
+        turn.wait().await;
+        let forwarded = chosen.and_then(|(target, message)| {
+            let peer = Payload::json(&nested_peer(caller.id(), &message.peer)).ok();
+            caller
+                .track_effects(|| send(&target, &message, peer.as_ref().map(Payload::as_raw)))
+                .map_err(|_| MethodError::from(ErrorCode::ProxyError))
+        });
+        match forwarded {
             Ok(()) => caller.shared.connection_metrics.proxied.with_label_values(&["forwarded"]).inc(),
             Err(error) => {
                 caller.shared.connection_metrics.proxied.with_label_values(&["refused"]).inc();

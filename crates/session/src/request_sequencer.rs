@@ -65,7 +65,7 @@ impl RequestBacklog {
     }
 
     /// Completes once this connection and all before it have processed their messages.
-    async fn drained(&self) {
+    pub(super) async fn drained(&self) {
         let mut next = Some(self);
         while let Some(backlog) = next {
             loop {

@@ -14,7 +14,7 @@ use super::shared::DrainPhase;
 use crate::dispatch::{Call, MethodError, Peer, TopicEvent};
 use protocol::{
     CloseCode, Decoded, ErrorCode, Foreign, Incoming, InvalidMessage, Notification, Outgoing, Request,
-    Response, Severity, TOPIC_ACK,
+    RequestId, Response, Severity, TOPIC_ACK,
 };
 
 impl InboundMessages {
@@ -65,12 +65,12 @@ impl InboundMessages {
             InFlightRequest::new(&self.session, payload.map_or(0, |payload| payload.bytes.len()))
         else {
             self.forget_call(idempotent);
-            return self.session.reject_request(&id, too_many_requests(&self.session));
+            return self.reject(id, too_many_requests(&self.session));
         };
         // Checked only after the request was counted: the drain waits until no request is counted.
         if shared.drain_phase() == DrainPhase::Refusing && !self.runs_during_drain() {
             self.forget_call(idempotent);
-            return self.session.reject_request(&id, ErrorCode::ServerDraining.into());
+            return self.reject(id, ErrorCode::ServerDraining.into());
         }
         if let Some(peer) = request.peer {
             return proxy::request(in_flight, &self.starlings, request, peer);
@@ -87,7 +87,7 @@ impl InboundMessages {
             }),
             (Err(refused), idempotent) => {
                 self.forget_call(idempotent);
-                in_flight.session.respond(&id, Err(refused.0));
+                self.respond_in_turn(move |_| in_flight.session.respond(&id, Err(refused.0)));
             }
         }
     }
@@ -96,6 +96,11 @@ impl InboundMessages {
     /// queue does: writes behind it were admitted when they arrived, and must not overtake it.
     fn runs_during_drain(&self) -> bool {
         (self.arrived_in_time && !self.session.shared.is_deposed()) || self.session.admit_nested_request()
+    }
+
+    /// Responds with an error to a request that does not become a call.
+    pub(super) fn reject(&self, id: RequestId, error: MethodError) {
+        self.respond_in_turn(move |session| session.reject_request(&id, error));
     }
 
     fn forget_call(&self, idempotent: Option<IdempotentCall>) {
@@ -137,7 +142,8 @@ impl InboundMessages {
         }
         let event =
             TopicEvent { starling: &self.starling, topic: &notification.topic, data: notification.data };
-        let handled = catch_panic("topic", || self.session.shared.registry.topics().handle(&event));
+        let handlers = self.session.shared.registry.topics();
+        let handled = self.session.track_effects(|| catch_panic("topic", || handlers.handle(&event)));
         // Progress that comes too late for its call is no topic.
         if handled == Some(0) && notification.request_id.is_none() && self.session.dialect().extensions {
             self.report_unhandled(&notification.topic);
@@ -164,8 +170,7 @@ impl InboundMessages {
         if dialect.extensions && self.session.is_resumable() {
             let counted = self.number.unwrap_or_else(|| self.session.received());
             if counted.is_multiple_of(ACKNOWLEDGE_INTERVAL) {
-                // A disconnected peer gets the count when it resumes the session.
-                let _ = self.starling.notify(TOPIC_ACK, &counted);
+                self.acknowledge_when_saved(counted);
             }
         }
     }
@@ -180,13 +185,9 @@ impl InboundMessages {
         let error = MethodError::from(ErrorCode::ProtocolViolation)
             .with_details(&serde_json::json!({ "violations": list }));
         let failure = error.as_failure();
-        let _ = self.session.send(&Outgoing::Error {
-            severity: Severity::Protocol,
-            failure: failure.clone(),
-            peer: None,
-        });
-        if let Some(id) = &refusal.request_id {
-            let _ = self.session.send(&Outgoing::Response { id, result: Err(failure), peer: None });
+        let _ = self.session.send(&Outgoing::Error { severity: Severity::Protocol, failure, peer: None });
+        if let Some(id) = refusal.request_id {
+            self.respond_in_turn(move |session| session.respond(&id, Err(error)));
         }
     }
 }

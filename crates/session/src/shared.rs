@@ -97,6 +97,8 @@ pub struct SessionDeps {
 pub trait Leadership: Debug + Send + Sync {
     /// Whether another node may serve them by now. Once it is `true`, it stays so.
     fn is_lost(&self) -> bool;
+    /// Whether that is so, or the writes of this server are refused for good. Slower to check.
+    fn is_over(&self) -> bool;
 }
 
 impl Deref for ServerState {
@@ -159,6 +161,11 @@ impl ServerState {
     /// Whether another node of the cluster may serve the clients by now.
     pub(super) fn is_deposed(&self) -> bool {
         matches!(&self.deps.leadership, Some(leadership) if leadership.is_lost())
+    }
+
+    /// Whether it is deposed, or about to be: nothing more of it is written.
+    pub(super) fn is_tenure_over(&self) -> bool {
+        matches!(&self.deps.leadership, Some(leadership) if leadership.is_over())
     }
 
     /// Enters a drain phase. The phase never goes back.

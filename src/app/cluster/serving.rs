@@ -10,6 +10,7 @@ use super::client_ports::Clients;
 use super::leading::{HandoverCause, LOOK, Leading};
 use crate::adapters::LeaderTenure;
 use crate::gateway::GatewayOptions;
+use session::Leadership;
 
 /// How long clients of a lost leader that stops have to read their last answers.
 const LAST_WORDS: Duration = Duration::from_secs(1);

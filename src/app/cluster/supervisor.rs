@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use ::cluster::{ClientPort, ClusterNode, Forwarded, TransferRequest};
 use listener::client_descriptors;
+use session::Leadership;
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tokio_util::task::TaskTracker;

@@ -51,6 +51,7 @@ pub use send_error::{CallError, SendError};
 pub use session_data::{DataError, SessionData};
 pub use starling::Starling;
 pub use topic_handlers::{TopicEvent, TopicHandler, TopicHandlers};
+pub(crate) use turn::{Turn, TurnQueue};
 
 use std::future::Future;
 use std::pin::Pin;

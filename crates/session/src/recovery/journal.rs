@@ -13,6 +13,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 
+use super::journal_progress::JournalProgress;
 use super::storage::{JournalEntry, SessionChange, SessionStorage, SessionStorageError};
 use crate::dispatch::Peer;
 use crate::session::Session;
@@ -21,17 +22,18 @@ use protocol::RequestId;
 
 /// The journal. Without a storage, nothing is written and no caller waits.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct SessionJournal(Option<Arc<Inner>>);
+pub(crate) struct SessionJournal(pub(super) Option<Arc<Inner>>);
 
 #[derive(Debug)]
-struct Inner {
+pub(super) struct Inner {
     storage: Arc<dyn SessionStorage>,
     delay: Duration,
     queue: Mutex<JournalQueue>,
     /// There is something to write.
-    has_work: Notify,
+    pub(super) has_work: Notify,
     /// A caller waits for a write.
-    urgent: Notify,
+    pub(super) urgent: Notify,
+    pub(super) progress: JournalProgress,
     closed: AtomicBool,
 }
 
@@ -76,6 +78,7 @@ impl SessionJournal {
             queue: Mutex::default(),
             has_work: Notify::new(),
             urgent: Notify::new(),
+            progress: JournalProgress::default(),
             closed: AtomicBool::new(false),
         };
         Self(storage.map(|storage| Arc::new(inner(storage))))
@@ -96,6 +99,7 @@ impl SessionJournal {
         let Some(inner) = &self.0 else { return };
         // Under the lock, so that a write that is requested after this includes the change.
         let mut queue = inner.queue.lock();
+        inner.progress.count_change();
         if !inner.closed.load(Ordering::SeqCst) && queue.add(session) && queue.sessions.len() == 1 {
             inner.has_work.notify_one();
         }
@@ -110,6 +114,7 @@ impl SessionJournal {
             return;
         }
         queue.entries.push(entry);
+        inner.progress.count_change();
         drop(queue);
         inner.has_work.notify_one();
     }
@@ -214,6 +219,7 @@ impl Drop for RunningJournal {
         self.0.closed.store(true, Ordering::SeqCst);
         let unwritten = std::mem::take(&mut *queue);
         drop((queue, unwritten));
+        self.0.progress.set_written(u64::MAX);
     }
 }
 
@@ -225,6 +231,7 @@ impl Inner {
     /// Writes one batch. Failed changes are retried with a later one, and waiting callers get the
     /// error.
     async fn write_batch(&self) -> Result<(), SessionStorageError> {
+        let last_change = self.progress.last_change();
         let JournalQueue { sessions, entries, waiters, is_final } = std::mem::take(&mut *self.queue.lock());
         // The changes of sessions go first, because the other records may depend on them.
         let mut all: Vec<JournalEntry> =
@@ -235,6 +242,7 @@ impl Inner {
             all.iter().filter(|entry| entry.is_end()).map(|entry| entry.session).collect();
         all.retain(|entry| entry.is_end() || !over.contains(&entry.session));
         let written = self.store_or_mark_incomplete(&sessions, all).await;
+        self.progress.set_written(last_change);
         for (awaited, waiter) in waiters {
             // The caller may have stopped waiting.
             let _ = waiter.send(match &written {

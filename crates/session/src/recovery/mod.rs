@@ -4,6 +4,7 @@
 mod checkpoint;
 mod events;
 mod journal;
+mod journal_progress;
 mod providers;
 mod refusal;
 mod storage;
@@ -19,6 +20,7 @@ pub(super) use checkpoint::write_checkpoints;
 pub(super) use events::emit;
 pub use events::{SessionEndReason, SessionEvent};
 pub(super) use journal::{Awaited, SessionJournal};
+pub(super) use journal_progress::Urgency;
 pub use providers::{InvalidNamespace, StateProvider, check_namespaces};
 pub use refusal::ResumeRefusal;
 pub use storage::{
@@ -140,6 +142,7 @@ impl Starlings {
                 let (refusal, restarted, exact) = restore_stored(&session, claim.position, states).await;
                 // Histories are loaded before `attach` subscribes again under its locks.
                 shared.hub.preload(&session.subscriptions()).await;
+                session.save_received().await;
                 let position = claim.position;
                 let recovery = ResumeOutcome { resumed: true, refusal, position, from_ms, restarted, exact };
                 OpenedSession {
@@ -194,7 +197,11 @@ impl Starlings {
             }
             reserved => reserved?,
         }
+        let is_other = *session.principal() != owner;
         session.set_owner(&owner);
+        if is_other {
+            session.note_effects();
+        }
         Ok(session)
     }
 

@@ -54,9 +54,10 @@ use self::state::SessionState;
 use self::state_machine::{ResumeTokens, TokenState};
 use self::subscriptions::Subscriptions;
 use super::link::Link;
+use super::output_commit::UnsavedEffects;
 use super::pending::PendingRequests;
 use super::read_time;
-use super::request_sequencer::RequestSequencer;
+use super::request_sequencer::{RequestBacklog, RequestSequencer};
 use super::shared::ServerState;
 use crate::dispatch::{Extensions, Peer, RunningCalls, SendError, SessionData, Starling};
 use base::{Random, StarlingId};
@@ -87,6 +88,7 @@ pub struct Session {
     pub(super) shared: Arc<ServerState>,
     pub(super) pending: PendingRequests,
     pub(super) requests: InFlightRequests,
+    pub(super) unsaved: UnsavedEffects,
     running_calls: RunningCalls,
 }
 
@@ -134,6 +136,7 @@ impl Session {
             shared: Arc::clone(shared),
             pending: PendingRequests::default(),
             requests: InFlightRequests::default(),
+            unsaved: UnsavedEffects::default(),
             running_calls: RunningCalls::default(),
         })
     }
@@ -145,6 +148,11 @@ impl Session {
         let next = previous.map_or_else(RequestSequencer::default, |it| RequestSequencer::after(it, link));
         state.backlog = Some(next.backlog());
         next
+    }
+
+    /// What the last connection has received and not processed yet.
+    pub(super) fn backlog(&self) -> Option<Arc<RequestBacklog>> {
+        self.state.lock().backlog.clone()
     }
 
     /// Counts a message of the connection with this epoch. `false` if another one has taken the

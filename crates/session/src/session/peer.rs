@@ -163,7 +163,11 @@ impl SessionPeer for Session {
         let me = self.me().filter(|me| me.is_persisted());
         Box::pin(async move {
             let Some(me) = me else { return false };
-            me.shared.journal.flush(&me, Awaited::Changes(me.id())).await.is_ok()
+            let is_saved = me.shared.journal.flush(&me, Awaited::Changes(me.id())).await.is_ok();
+            if !is_saved {
+                me.close_if_tenure_over();
+            }
+            is_saved
         })
     }
 }

@@ -8,7 +8,9 @@ use crate::api::{
     StarlingSetParams, StarlingStateParams,
 };
 use protocol::ErrorCode;
-use session::dispatch::{Context, DataError, MethodError, MethodOptions, RegistryBuilder, TokenRequest};
+use session::dispatch::{
+    Context, DataError, MethodError, MethodOptions, RegistryBuilder, Starling, TokenRequest,
+};
 
 pub(super) fn add(to: &mut RegistryBuilder) {
     let options =
@@ -66,6 +68,13 @@ async fn end(ctx: Context, _: AnyParams) -> Result<Ended, MethodError> {
         return Err(ErrorCode::StoreUnavailable.into());
     }
     Ok(Ended { ended: true })
+}
+
+/// Waits until a session that survives restarts is on disk. If that fails, it goes on in memory.
+pub(super) async fn save_session(starling: &Starling) {
+    if starling.is_persisted() && !starling.saved().await {
+        tracing::warn!(starling = %starling.id(), "cannot save a session");
+    }
 }
 
 fn data_error(error: &DataError) -> MethodError {

@@ -10,6 +10,7 @@ use crate::api::{
     self, DONE, SessionCall, SessionDetails, SessionDisconnected, SessionEntry, SessionList,
     SessionsDisconnectParams, SessionsGetParams, SessionsListParams, SessionsNotifyParams,
 };
+use crate::methods::sessions::save_session;
 use accounts::{Accounts, AuditEntry};
 use base::StarlingId;
 use protocol::{CloseCode, ErrorCode, TopicPattern};
@@ -53,6 +54,8 @@ pub(super) fn add(to: &mut RegistryBuilder, accounts: Option<&Accounts>) {
             let entry = AuditEntry::done("session.notify", format!("session:{}", params.session));
             audit(accounts.as_ref(), &ctx, entry).await?;
             session.starling().notify(&params.topic, &params.data)?;
+            // The caller may have no session whose journal would take the message along.
+            save_session(&session.starling()).await;
             Ok::<_, MethodError>(DONE)
         }
     });

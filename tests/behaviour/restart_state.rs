@@ -46,7 +46,14 @@ impl Machine {
         let its = clock.clone();
         // An access rule that needs its client.
         let may = async |ctx: Context, _: Value| Ok(ctx.starling().is_connected());
-        let server = TestServer::start_with(set, move |builder| builder.clock(its).method("app:may", may));
+        // One that allows users, and never answers about anybody else.
+        let slow = async |ctx: Context, _: Value| match ctx.principal().name() {
+            Some(_) => Ok(true),
+            None => std::future::pending().await,
+        };
+        let server = TestServer::start_with(set, move |builder| {
+            builder.clock(its).method("app:may", may).method("app:slow", slow)
+        });
         Self { server, directory, clock, configure }
     }
 
@@ -284,6 +291,49 @@ async fn a_session_that_an_administrator_has_ended_stays_ended() {
     let end = json!({ "session": ann.session(), "end": true });
     ask(&mut machine.server.peer().await, "sessions:disconnect", end).await;
     assert!(!machine.crash(0).resume(&mut ann).await);
+}
+
+#[tokio::test]
+async fn answered_changes_of_a_session_by_idempotent_methods_or_by_others_are_kept() {
+    let mut machine = Machine::start(delay_writes);
+    let token = logged_in(&machine.server, "ann").await["accessToken"].take();
+    let mut ann = MockStarling::connect(machine.server.ws_url()).await;
+    ann.request("auth:authenticate", json!({ "accessToken": token })).await.unwrap();
+    machine = machine.crash(0);
+    assert_eq!(machine.server.starlings().filter(|it| it.principal().name() == Some("ann")).len(), 1);
+
+    let mut ann = MockStarling::connect(machine.server.ws_url()).await;
+    ann.request("metrics:subscribe", json!({})).await.unwrap();
+    machine = machine.crash(0);
+    assert_eq!(subscriptions(&machine, &ann).len(), 1);
+
+    let note = json!({ "session": ann.session(), "topic": "note", "data": 7 });
+    ask(&mut machine.server.peer().await, "sessions:notify", note).await;
+    machine = machine.crash(0);
+    assert!(machine.resume(&mut ann).await);
+    assert_eq!(ann.expect_notification("note").await, 7);
+}
+
+fn subscriptions(machine: &Machine, client: &MockStarling) -> Vec<String> {
+    machine.server.starlings().get(client.session().parse().unwrap()).unwrap().subscriptions()
+}
+
+#[tokio::test]
+async fn a_subscription_is_not_restored_if_its_rule_was_still_being_asked_after_a_logout() {
+    let machine = Machine::start(|config| set_rule(config, "private", "method app:slow"));
+    let mut clients = Vec::new();
+    for name in ["ann", "bob"] {
+        let login = logged_in(&machine.server, name).await;
+        let mut client = MockStarling::connect(machine.server.ws_url()).await;
+        client.request("auth:authenticate", json!({ "accessToken": login["accessToken"] })).await.unwrap();
+        client.subscribe("private:a").await;
+        client.request("auth:refresh", json!({ "refreshToken": login["refreshToken"] })).await.unwrap();
+        clients.push(client);
+    }
+    clients[0].request("auth:logout", json!({})).await.unwrap();
+    let machine = machine.crash(0);
+    assert_eq!(subscriptions(&machine, &clients[0]), [""; 0]);
+    assert_eq!(subscriptions(&machine, &clients[1]), ["private:a"], "the rule has admitted it again");
 }
 
 #[tokio::test]

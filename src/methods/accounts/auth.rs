@@ -9,6 +9,7 @@ use crate::api::{
     self, AuthAuthenticateParams, AuthChangePasswordParams, AuthExplainParams, AuthRefreshParams,
     AuthSetupParams, Credentials, DONE, Done, EmptyParams, Explanation, Me, Registered, Tokens,
 };
+use crate::methods::sessions::save_session;
 use accounts::LoginResult;
 use identity::Principal;
 use protocol::ErrorCode;
@@ -102,6 +103,8 @@ async fn authenticate(
         _ => return Err(MethodError::invalid(["payload: give either accessToken or apiKey"])),
     };
     bind_session(&ctx, &principal)?;
+    // Otherwise a crash would bring back the principal before, which may have more permissions.
+    save_session(ctx.starling()).await;
     about(&principal)
 }
 

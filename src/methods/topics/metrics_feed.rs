@@ -8,6 +8,7 @@ use super::access;
 use super::subscribe::confirm_after_answer;
 use super::{TopicDeps, session_of};
 use crate::api::{Ended, IgnoredParams, PerSecond, ServerMetrics};
+use crate::methods::sessions::save_session;
 use hub::{NamespaceOptions, PublishRequest, SlowPolicy, TopicOptions};
 use protocol::Payload;
 use session::ServerState;
@@ -30,7 +31,8 @@ pub(super) async fn subscribe(
     let subscribed = session.ensure_subscribed(TOPIC);
     let subscribed = subscribed.map_err(|error| errors::unsubscribed(&error))?;
     let metrics = server_metrics(&deps, ctx.starling().server(), &MetricCounters::default());
-    confirm_after_answer(ctx, session, vec![(TOPIC.to_owned(), subscribed.number)]);
+    confirm_after_answer(ctx.clone(), session, vec![(TOPIC.to_owned(), subscribed.number)]);
+    save_session(ctx.starling()).await;
     Ok(metrics)
 }
 

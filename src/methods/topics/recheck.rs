@@ -63,12 +63,19 @@ fn recheck_topics(deps: &TopicDeps, session: &Arc<Session>, mut topics: Vec<Stri
     // Only a rule with a method of the application has to wait. All other rules are checked first,
     // before any other task can run.
     topics.sort_by_cached_key(|topic| deps.asks_application(topic));
+    for topic in topics.iter().filter(|topic| deps.asks_application(topic)) {
+        session.mark_unverified(topic, true);
+    }
     let mut looking = Box::pin(tokio::task::unconstrained(async move {
         for topic in topics {
-            if access::check_subscription(&session.starling(), &deps, &topic).await.is_err()
-                && session.unsubscribe(&topic)
-            {
-                session.notify_subscription_ended(&topic);
+            let (starling, asked_as) = (session.starling(), session.starling().principal());
+            match access::check_subscription(&starling, &deps, &topic).await {
+                Err(_) if session.unsubscribe(&topic) => session.notify_subscription_ended(&topic),
+                // For another principal, another check is running.
+                Ok(()) if Arc::ptr_eq(&asked_as, &starling.principal()) => {
+                    session.mark_unverified(&topic, false)
+                }
+                _ => {}
             }
         }
     }));

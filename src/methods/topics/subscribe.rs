@@ -14,6 +14,7 @@ use crate::api::{
     PresenceCounts, TopicEnded, TopicSubscribe, TopicSubscribeParams, TopicSubscription, TopicSubscriptions,
     TopicUnsubscribeParams, TopicUnsubscribed,
 };
+use crate::methods::sessions::save_session;
 use hub::{Filter, Position, PositionLost, PresenceGrouping};
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError};
@@ -85,9 +86,7 @@ pub(super) async fn subscribe(
     confirm_after_answer(ctx.clone(), session, subscribed);
     // If the session survives restarts, the client may rely on the subscription only once it is on
     // disk.
-    if ctx.starling().is_persisted() && !ctx.starling().saved().await {
-        tracing::warn!(starling = %ctx.starling().id(), "cannot save the subscriptions of a session");
-    }
+    save_session(ctx.starling()).await;
     if !single {
         return Ok(TopicSubscribe::Several(TopicSubscriptions { subscriptions: results }));
     }

@@ -4,6 +4,7 @@ use super::super::errors;
 use super::super::topics::{confirm_after_answer, session_of};
 use super::{UniverseDeps, events, id};
 use crate::api::{Ended, SubscribedTopics, UniverseEventsParams};
+use crate::methods::sessions::save_session;
 use session::dispatch::{Context, MethodError};
 
 impl UniverseEventsParams {
@@ -27,7 +28,8 @@ pub(super) async fn subscribe(
         let subscribed = session.ensure_subscribed(topic);
         all.push((topic.clone(), subscribed.map_err(|error| errors::unsubscribed(&error))?.number));
     }
-    confirm_after_answer(ctx, session, all);
+    confirm_after_answer(ctx.clone(), session, all);
+    save_session(ctx.starling()).await;
     Ok(SubscribedTopics { topics })
 }
 

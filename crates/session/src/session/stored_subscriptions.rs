@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::Session;
-use super::subscribe_options::{SessionSubscription, StoredSubscription, boxed};
+use super::subscribe_options::{SessionSubscription, StoredSubscription};
 use crate::dispatch::Peer;
 use crate::recovery::SessionChange;
 use hub::Access;
@@ -11,12 +11,13 @@ use hub::Access;
 impl Session {
     /// Restores a subscription of the previous process.
     pub(crate) fn restore_subscription(&self, topic: &str, written: Value) {
-        let Ok(StoredSubscription { position, rule, options }) = serde_json::from_value(written) else {
+        let Ok(StoredSubscription { position, rule, unverified, options }) = serde_json::from_value(written)
+        else {
             return;
         };
         let Ok(position) = position.parse() else { return };
         if let Some(now @ Access::Method(_)) = self.subscribe_rule(topic)
-            && rule.is_some_and(|then| then != now)
+            && (unverified || rule.is_some_and(|then| then != now))
         {
             return self.discard_subscription(topic);
         }
@@ -31,13 +32,26 @@ impl Session {
         self.shared.hub.restore_presence(topic, self.id(), principal.name(), options.about.as_ref(), away_ms);
         let mut inner = self.subscriptions.0.lock();
         // No response of that process is awaited.
-        let (number, options) = (0, boxed(&options));
-        let held = SessionSubscription { number, options, position, live, answered: true, greeted: true };
+        let held =
+            SessionSubscription { answered: true, ..SessionSubscription::new(0, &options, position, live) };
         inner.get_or_insert_default().all.insert(topic, held);
     }
 
-    /// Deletes a stored subscription that the method of a new rule has not admitted. That method
-    /// may need the client, so it is asked when the client subscribes again.
+    /// Notes whether a method is being asked if the session may keep a subscription. One that is
+    /// unverified is not restored after a crash.
+    pub fn mark_unverified(&self, topic: &str, unverified: bool) {
+        let mut guard = self.subscriptions.0.lock();
+        let Some(held) = guard.as_mut().and_then(|inner| inner.all.get_mut(topic)) else { return };
+        let has_changed = std::mem::replace(&mut held.unverified, unverified) != unverified;
+        drop(guard);
+        if has_changed && self.is_persisted() {
+            self.subscription_changed(topic);
+            self.schedule_write();
+        }
+    }
+
+    /// Deletes a stored subscription that the method of its rule has not admitted. That method may
+    /// need the client, so it is asked when the client subscribes again.
     fn discard_subscription(&self, topic: &str) {
         self.subscriptions.0.lock().get_or_insert_default().changed.insert(topic.into());
         self.schedule_write();
@@ -70,7 +84,7 @@ impl Session {
         changed.into_iter().map(change).collect()
     }
 
-    /// Marks a subscription for another write, because its write has failed.
+    /// Marks a subscription for another write.
     pub(super) fn subscription_changed(&self, topic: &str) {
         if let Some(inner) = &mut *self.subscriptions.0.lock() {
             inner.changed.insert(topic.into());

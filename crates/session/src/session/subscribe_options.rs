@@ -50,9 +50,29 @@ pub(super) struct SessionSubscription {
     pub(super) answered: bool,
     /// `hello` has told the peer about its position on this connection.
     pub(super) greeted: bool,
+    /// An access rule is being asked whether the session may keep it.
+    pub(super) unverified: bool,
 }
 
 impl SessionSubscription {
+    /// A subscription whose response is not sent yet.
+    pub(super) fn new(
+        number: u32,
+        options: &SubscribeOptions,
+        position: Position,
+        live: Option<Subscription>,
+    ) -> Self {
+        Self {
+            number,
+            options: boxed(options),
+            position,
+            live,
+            answered: false,
+            greeted: true,
+            unverified: false,
+        }
+    }
+
     /// Releases the publications, once the peer knows where they begin.
     pub(super) fn release(&self) {
         if let (true, true, Some(live)) = (self.answered, self.greeted, &self.live) {
@@ -63,7 +83,8 @@ impl SessionSubscription {
     /// The subscription as it is persisted.
     pub(super) fn written(&self, rule: Option<Access>) -> Option<Value> {
         let options = self.options.as_deref().cloned().unwrap_or_default();
-        serde_json::to_value(StoredSubscription { position: self.position.to_string(), rule, options }).ok()
+        let (position, unverified) = (self.position.to_string(), self.unverified);
+        serde_json::to_value(StoredSubscription { position, rule, unverified, options }).ok()
     }
 }
 
@@ -78,6 +99,9 @@ pub(super) struct StoredSubscription {
     pub(super) position: String,
     /// The access rule that has admitted it. Older versions did not write it.
     pub(super) rule: Option<Access>,
+    /// That rule has not admitted the present owner of the session yet.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) unverified: bool,
     #[serde(flatten)]
     pub(super) options: SubscribeOptions,
 }

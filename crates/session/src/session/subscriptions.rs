@@ -140,9 +140,8 @@ impl Session {
         // For a disconnected peer with positions, the history keeps the publications.
         let live = (link.is_some() || !self.dialect().extensions).then_some(subscription);
         inner.last_number = inner.last_number.wrapping_add(1);
-        let (number, options) = (inner.last_number, boxed(options));
-        let held = SessionSubscription { number, options, position, live, answered: false, greeted: true };
-        inner.all.insert(topic, held);
+        let number = inner.last_number;
+        inner.all.insert(topic, SessionSubscription::new(number, options, position, live));
         if self.is_persisted() {
             inner.changed.insert(topic.into());
         }

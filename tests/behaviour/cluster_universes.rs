@@ -1,11 +1,12 @@
 //! Universes on a cluster: they survive the loss of each node, and come and go with the data of a
 //! store by itself.
 
-use helios::base::Random;
+use helios::base::{DurationOption, Random};
 use helios::client::{Client, ClientOptions};
 use helios::testing::MockStarling;
 use serde_json::{Value, json};
 
+use crate::accounts::{admin, peer_of, server_with, text};
 use crate::backups::{run, start};
 use crate::cluster_nodes::{Cluster, wait_for};
 use crate::cluster_serve::OPEN;
@@ -144,4 +145,32 @@ async fn garbage_collection_makes_room_in_a_cluster_that_history_has_filled() {
     let (_, swept) = cluster.http(leader, "POST /api/v1/rpc/universe:gc", &token, &json!({})).unwrap();
     assert!(swept["data"]["bytes"].as_u64() > Some(1 << 20), "{swept}");
     ask(&mut ann, "universe:create", states.next().unwrap()).await;
+}
+
+/// A store in memory has its objects in keys, like that of a cluster.
+#[tokio::test]
+async fn a_garbage_collection_can_stop_anywhere_because_commits_go_first_and_the_newest_first() {
+    let server = server_with(|config| {
+        config.store.in_memory = true;
+        config.universes.checkpoint_interval = DurationOption::millis(10);
+    });
+    let mut root = peer_of(&server, &admin(&server).await).await;
+    let universe = ask(&mut root, "universe:create", json!({})).await["universes"][0]["id"].take();
+    let mut commits = Vec::new();
+    for number in 0..20 {
+        ask(&mut root, "universe:update", json!({ "universe": universe, "updates": { "n": number } })).await;
+        let commit = ask(&mut root, "universe:commit", json!({ "universe": universe, "message": "" })).await;
+        commits.insert(0, format!("universe:object:{}", text(&commit["commitId"])));
+    }
+    checkpoint(&mut root).await;
+    ask(&mut root, "universe:delete", json!({ "universe": universe })).await;
+    let mut watch = server.store().watch(b"universe:object:", None).unwrap();
+    ask(&mut root, "universe:gc", json!({})).await;
+    let mut deleted = Vec::new();
+    while deleted.len() < commits.len() {
+        let changes = watch.next().await.unwrap().changes;
+        deleted
+            .extend(changes.iter().map(|change| String::from_utf8(change.key().unwrap().to_vec()).unwrap()));
+    }
+    assert_eq!(deleted[..commits.len()], commits);
 }

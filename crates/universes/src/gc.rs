@@ -12,7 +12,7 @@ use super::commit::Commit;
 use super::error::UniverseError;
 use super::table::UniverseTable;
 use super::writer::UniverseWriter;
-use store::{ObjectStore, ObjectStoreError, ObjectTotals};
+use store::{ObjectStore, ObjectStoreError};
 use trie::ContentId;
 
 /// The retention policy for history. Tagged commits are always kept.
@@ -88,12 +88,10 @@ impl UniverseWriter {
                 name.strip_prefix(BY_TREE).and_then(|id| id.try_into().ok()).map(ContentId::from_bytes);
             commit && tree.is_none_or(|tree| marked.contains(&tree) || trie::Tree::<()>::is_empty_id(tree))
         };
-        // On a cluster a sweep may be cut short. No history may lead to a commit whose state is
-        // partly gone then.
-        let first = match self.shared.store.is_replicated() && !cut.is_empty() {
-            true => objects.sweep(|id| !cut.contains(id), |_, _| true)?,
-            false => ObjectTotals::default(),
-        };
+        // On a cluster a sweep may be cut short, and any commit that is left can be tagged or
+        // forked. So commits go before states, and before their parents.
+        let generation = |object: &[u8]| Commit::read(object).map(|commit| commit.generation);
+        let first = objects.sweep_in_order(|id| marked.contains(id), generation)?;
         let rest = objects.sweep(|id| marked.contains(id), keep_name)?;
         // A state whose last commit was deleted stays addressable by its id through another commit.
         let named = |(tree, commit): (ContentId, ContentId)| {

@@ -8,6 +8,7 @@
 //! | `universe:name:<name>` | the value of a name |
 
 use std::borrow::Cow;
+use std::cmp::Reverse;
 use std::collections::HashSet;
 use std::mem;
 use std::path::{Path, PathBuf};
@@ -161,6 +162,28 @@ impl ObjectKeys {
         }
         writer.flush()?;
         self.count_bytes();
+        Ok(gone)
+    }
+
+    /// Parts are left to the sweep, and so are damaged objects.
+    pub(super) fn sweep_in_order(
+        &self,
+        keep: impl Fn(&ContentId) -> bool,
+        rank: impl Fn(&[u8]) -> Option<u64>,
+    ) -> Result<ObjectTotals, ObjectStoreError> {
+        let (view, mut writer, mut gone) = (self.view(), self.writer()?, ObjectTotals::default());
+        let ranked = view.prefix(OBJECT_KEYS.as_bytes()).filter_map(|(key, entry)| {
+            let id = id_in(key, OBJECT_KEYS).filter(|id| !keep(id))?;
+            Some((rank(&self.find(id).ok()??)?, id, entry.value.len()))
+        });
+        let mut ranked: Vec<_> = ranked.collect();
+        ranked.sort_unstable_by_key(|(rank, ..)| Reverse(*rank));
+        for (_, id, bytes) in ranked {
+            gone.objects += 1;
+            gone.bytes += bytes as u64;
+            writer.push(Command::delete(object_key(id)))?;
+        }
+        writer.flush()?;
         Ok(gone)
     }
 

@@ -211,6 +211,23 @@ impl ObjectStore {
         }
     }
 
+    /// Prepares a sweep that may be cut short, as on a cluster: deletes the objects that are not
+    /// kept and have a `rank`, the highest first, and returns how many that was. A file is swept
+    /// atomically, so nothing is deleted there. Blocks.
+    ///
+    /// # Errors
+    /// If the cluster takes no writes.
+    pub fn sweep_in_order(
+        &self,
+        keep: impl Fn(&ContentId) -> bool,
+        rank: impl Fn(&[u8]) -> Option<u64>,
+    ) -> Result<ObjectTotals, ObjectStoreError> {
+        match &self.0.backend {
+            Backend::Keys(keys) => keys.sweep_in_order(keep, rank),
+            Backend::File(_) | Backend::Unavailable(_) => Ok(ObjectTotals::default()),
+        }
+    }
+
     /// Returns statistics.
     pub fn stats(&self) -> ObjectStoreStats {
         let stats = match &self.0.backend {

@@ -64,10 +64,11 @@ async fn admit<T: AsyncRead + AsyncWrite + Unpin>(
     gateway: GatewayState,
     io: T,
     peer: Option<SocketAddr>,
+    via: Option<cluster::ForwardingNode>,
 ) -> Result<(HttpStream<T>, Protocol, Option<SocketAddr>), DispatchError> {
     let patience = gateway.shared.options.get().handshake_timeout.get();
-    match gateway.http.admit(peer.map(|peer| peer.ip()), patience).await {
-        Ok(socket) => Ok((HttpStream::new(io, socket), Protocol::Http1, peer)),
+    match gateway.http.admit(peer.map(|peer| peer.ip()), via.is_some(), patience).await {
+        Ok(socket) => Ok((HttpStream::new(io, socket).forwarded_by(via), Protocol::Http1, peer)),
         Err(error) => {
             turn_away(io).await;
             Err(DispatchError::Io(error))
@@ -83,7 +84,7 @@ async fn admit_with_tls(
 ) -> Result<(HttpStream<TlsStream<TcpStream>>, Protocol, Option<SocketAddr>), DispatchError> {
     let (peer, limit) = (tcp.peer_addr()?, gateway.shared.options.get().handshake_timeout.get());
     let io = handshakes.handshake(tcp, limit, |tcp| acceptor.accept(tcp)).await?;
-    admit(gateway, io, Some(peer)).await
+    admit(gateway, io, Some(peer), None).await
 }
 
 /// Takes a new connection, unless the store needs the remaining file descriptors.
@@ -122,7 +123,7 @@ pub fn listen(gateway: &GatewayState, socket: ListeningSocket) -> Result<Gateway
             let placed = gateway.clone();
             let placed = fn_service(move |io: TcpStream| {
                 let peer = io.peer_addr().ok();
-                admit(placed.clone(), io, peer)
+                admit(placed.clone(), io, peer, None)
             });
             fn_service(accepted).and_then(placed).and_then(service!(gateway))
         })
@@ -142,8 +143,7 @@ pub(super) async fn serve_connections(
 ) {
     let placed = gateway.clone();
     let connections = fn_service(move |(io, client, via): ForwardedConnection| {
-        let admitted = admit(placed.clone(), io, Some(client));
-        async move { admitted.await.map(|(stream, protocol, peer)| (stream.forwarded_by(via), protocol, peer)) }
+        admit(placed.clone(), io, Some(client), via)
     });
     let Ok(service) = connections.and_then(service!(gateway)).new_service(()).await else { return };
     while let Some(connection) = arriving.recv().await {

@@ -28,7 +28,8 @@ pub struct GatewayOptions {
     /// exempt.
     pub http_connections_per_address: usize,
     /// Maximum number of connections that wait for an event (long polling, server-sent events).
-    /// They are counted separately, and one address may have half of them.
+    /// They are counted separately, and one address may have half of them. As many connections of
+    /// one address may wait for a slot if other nodes of a cluster forward them.
     pub http_waiting_max: usize,
     /// How long a client may leave a response unread before its connection is closed; 0s is no
     /// limit.

@@ -1,6 +1,9 @@
 //! The connections between nodes: the link that carries all web clients of a follower, and those of
 //! Raft.
 
+use std::io::Write;
+use std::net::TcpStream;
+
 use helios::client::{Client, ClientOptions, Received};
 use helios::protocol::TOPIC_PRESENCE;
 use helios::testing::{MockStarling, TestProxy};
@@ -302,5 +305,21 @@ async fn the_leader_counts_forwarded_requests_and_no_others() {
         client.request("system:ping", &json!({})).await.unwrap();
         cluster.http(node, "POST /api/v1/rpc/system:ping", "", &json!({})).unwrap();
         assert_eq!(cluster.metric(leader, "helios_link_requests_total") - before, forwarded);
+    }
+}
+
+#[test]
+fn many_forwarded_clients_of_one_address_wait_for_their_turn() {
+    let cluster = Cluster::start("serve", "gateway.http_connections_per_address = 8\n");
+    let follower = (cluster.leader() + 1) % 3;
+    cluster.serves(follower);
+    let open = |_| TcpStream::connect(&cluster.members[follower].web).unwrap();
+    let clients: Vec<_> = (0..100).map(open).collect();
+    for mut client in &clients {
+        client.write_all(b"GET /health HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n").unwrap();
+    }
+    for client in clients {
+        let answer = std::io::read_to_string(client).unwrap();
+        assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
     }
 }

@@ -14,7 +14,6 @@ mod turn_away;
 mod waiting_queues;
 
 use std::collections::HashMap;
-use std::io;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -31,7 +30,7 @@ pub(super) use self::stream::HttpStream;
 pub(super) use self::turn_away::turn_away;
 use self::waiting_queues::WaitingQueues;
 use super::options::GatewayOptions;
-use base::{Cidr, Live, network};
+use base::{Cidr, Live};
 use listener::client_descriptors;
 
 /// A connection may be evicted if it has no running request and no bytes moved for this long.
@@ -140,33 +139,6 @@ impl HttpConnections {
     fn now_ms(&self) -> u64 {
         // Never 0, which means that no time is set.
         self.0.began.elapsed().as_millis() as u64 + 1
-    }
-
-    /// Admits a connection from an address. Waits for a slot, but not longer than `patience`.
-    pub(super) async fn admit(
-        &self,
-        address: Option<IpAddr>,
-        patience: Duration,
-    ) -> io::Result<Arc<HttpConnection>> {
-        let address = network(address.unwrap_or(IpAddr::from([0, 0, 0, 0])));
-        if let Some(socket) = self.try_admit(address) {
-            return Ok(socket);
-        }
-        let position = self.0.queues.take(address, self.share_of(address));
-        let waiting = async {
-            loop {
-                let slot_freed = self.0.slot_freed.notified();
-                if let Some(socket) = self.try_admit(address) {
-                    return socket;
-                }
-                // Connections that end send a notification; idle ones are only found by searching.
-                let _ = tokio::time::timeout(IDLE_CHECK_INTERVAL, slot_freed).await;
-            }
-        };
-        tokio::select! {
-            admitted = tokio::time::timeout(patience, waiting) => admitted.map_err(|_| io::ErrorKind::TimedOut.into()),
-            () = position.over.cancelled() => Err(io::ErrorKind::ConnectionRefused.into()),
-        }
     }
 
     fn try_admit(&self, address: IpAddr) -> Option<Arc<HttpConnection>> {

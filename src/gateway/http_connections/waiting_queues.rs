@@ -2,11 +2,16 @@
 //! oldest is closed, so that one address cannot use up all connections that can be accepted.
 
 use std::collections::{HashMap, VecDeque};
+use std::io;
 use std::net::IpAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
+
+use super::{HttpConnection, HttpConnections, IDLE_CHECK_INTERVAL};
+use base::network;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct WaitingQueues(Arc<Mutex<Waiting>>);
@@ -19,17 +24,51 @@ struct Waiting {
 
 /// The position of a waiting connection in the queue of its address, until dropped.
 #[derive(Debug)]
-pub(super) struct QueuePosition {
+struct QueuePosition {
     queues: WaitingQueues,
     address: IpAddr,
     number: u64,
     /// Cancelled when the connection has to give up.
-    pub(super) over: CancellationToken,
+    over: CancellationToken,
+}
+
+impl HttpConnections {
+    /// Admits a connection from an address. Waits for a slot, but not longer than `patience`.
+    ///
+    /// Clients that another node forwards arrive all at once after a fail-over, with no accept
+    /// queue to hold them back, and take no file descriptor here. So more of them may wait.
+    pub(in crate::gateway) async fn admit(
+        &self,
+        address: Option<IpAddr>,
+        is_forwarded: bool,
+        patience: Duration,
+    ) -> io::Result<Arc<HttpConnection>> {
+        let address = network(address.unwrap_or(IpAddr::from([0, 0, 0, 0])));
+        if let Some(socket) = self.try_admit(address) {
+            return Ok(socket);
+        }
+        let forwarded_max = if is_forwarded { self.0.options.get().http_waiting_max } else { 0 };
+        let position = self.0.queues.take(address, self.share_of(address).max(forwarded_max));
+        let waiting = async {
+            loop {
+                let slot_freed = self.0.slot_freed.notified();
+                if let Some(socket) = self.try_admit(address) {
+                    return socket;
+                }
+                // Connections that end send a notification; idle ones are only found by searching.
+                let _ = tokio::time::timeout(IDLE_CHECK_INTERVAL, slot_freed).await;
+            }
+        };
+        tokio::select! {
+            admitted = tokio::time::timeout(patience, waiting) => admitted.map_err(|_| io::ErrorKind::TimedOut.into()),
+            () = position.over.cancelled() => Err(io::ErrorKind::ConnectionRefused.into()),
+        }
+    }
 }
 
 impl WaitingQueues {
     /// Joins the queue of an address, in which at most `most` connections wait.
-    pub(super) fn take(&self, address: IpAddr, most: usize) -> QueuePosition {
+    fn take(&self, address: IpAddr, most: usize) -> QueuePosition {
         let over = CancellationToken::new();
         let mut waiting = self.0.lock();
         waiting.last += 1;

@@ -114,7 +114,7 @@ pub(super) fn run(args: AtlasArgs) -> anyhow::Result<ExitCode> {
             tokio::select! {
                 signal = signals.next() => match signal {
                     Signaled::Stop(signal) => break tracing::info!(signal, "stopping"),
-                    Signaled::Reload => reload_telemetry(Some(sources.clone())),
+                    Signaled::Reload => drop(reload_telemetry(Some(sources.clone()))),
                 },
                 () = shutdown.cancelled() => break tracing::info!("stopping: a client has sent SHUTDOWN"),
                 () = store.ended() => bail!("the writer thread of the store has died"),
@@ -173,7 +173,7 @@ async fn node(
             },
             signal = signals.next() => match signal {
                 Signaled::Stop(signal) => break tracing::info!(signal, "stopping"),
-                Signaled::Reload => reload_telemetry(Some(sources.clone())),
+                Signaled::Reload => drop(reload_telemetry(Some(sources.clone()))),
             },
             () = store.ended() => bail!("the node has stopped: {}", store.health().check().err().map_or_else(String::new, |error| error.to_string())),
         }

@@ -396,3 +396,23 @@ fn a_trace_goes_on_through_a_follower_to_the_write_on_the_leader() {
         });
     }
 }
+
+#[test]
+fn a_log_level_that_a_follower_has_read_again_stays_when_it_leads() {
+    let config = "auth.anonymous = [\"admin:config\"]\n";
+    let mut cluster = Cluster::start("serve", config);
+    let leader = cluster.leader();
+    let followers = [(leader + 1) % 3, (leader + 2) % 3];
+    cluster.configure(&format!("{config}telemetry.log_level = \"info,hyper=off\"\n"));
+    for number in followers {
+        cluster.serves(number);
+        cluster.signal(number, "-HUP");
+        wait_for("it has read it", || cluster.log(number).contains("log were read again").then_some(()));
+    }
+    cluster.kill(leader);
+    let level = wait_for("the next leader answers", || {
+        let (_, answer) = cluster.http(followers[0], "POST /api/v1/rpc/config:get", "", &json!({}))?;
+        answer["data"]["telemetry"]["log_level"].as_str().map(str::to_owned)
+    });
+    assert_eq!(level, "info,hyper=off");
+}

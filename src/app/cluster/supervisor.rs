@@ -58,7 +58,7 @@ struct BetweenRoles {
 }
 
 impl Supervisor {
-    pub(super) async fn run(self, others: mpsc::Receiver<Forwarded>) -> Result<(), ClusterServerError> {
+    pub(super) async fn run(mut self, others: mpsc::Receiver<Forwarded>) -> Result<(), ClusterServerError> {
         let (arriving, transfers) = (Arriving::new(others), self.node.transfer_requests());
         let mut state = BetweenRoles { arriving, transfers, former: None };
         let ended = self.serve(&mut state).await;
@@ -81,7 +81,7 @@ impl Supervisor {
     }
 
     /// Follows and leads until this node is asked to stop.
-    async fn serve(&self, state: &mut BetweenRoles) -> Result<Serving, ClusterServerError> {
+    async fn serve(&mut self, state: &mut BetweenRoles) -> Result<Serving, ClusterServerError> {
         let mut next = Next::Follow;
         loop {
             next = match next {
@@ -93,7 +93,7 @@ impl Supervisor {
     }
 
     /// Forwards clients to the leader until this node is the one.
-    async fn follow(&self, state: &mut BetweenRoles) -> Result<Next, ClusterServerError> {
+    async fn follow(&mut self, state: &mut BetweenRoles) -> Result<Next, ClusterServerError> {
         let BetweenRoles { arriving, transfers, .. } = state;
         let (relay, store, mut reloads) = (self.node.relay(), self.node.store(), self.reloads());
         let (clients, _open) = self.forward_clients(arriving)?;
@@ -112,7 +112,11 @@ impl Supervisor {
                 },
                 Ok(()) = reloads.changed() => {
                     info!("this node follows: except for the log, the configuration counts that the leader has read");
-                    reload_telemetry((self.make)().sources);
+                    if let Some(read) = reload_telemetry((self.make)().sources) {
+                        // They stay in effect when this node leads.
+                        let own = &mut self.config.telemetry;
+                        (own.log_level, own.traces.ratio) = (read.log_level, read.traces.ratio);
+                    }
                 }
                 () = store.ended() => return Err(self.stopped()),
                 () = self.stop.cancelled() => break,

@@ -6,6 +6,7 @@ use std::process::ExitCode;
 use clap::{Args, Subcommand};
 use serde_json::json;
 
+use super::backup_staging::with_staging;
 use super::progress::during;
 use super::server::ServerArgs;
 use crate::api::{self, BackupsVerifyParams};
@@ -90,8 +91,8 @@ pub(super) fn run(args: &BackupArgs) -> anyhow::Result<ExitCode> {
         Command::Create { data_dir, to } => {
             if let Some(backups) = in_parts(to)? {
                 let source = BackupSource::Files(data_dir.clone());
-                let made =
-                    during(data_dir, || backups.create(&source, &staging(data_dir), &Clock::default()))?;
+                let create = move |staging: &Path| backups.create(&source, staging, &Clock::default());
+                let made = during(data_dir, || with_staging(data_dir, create))?;
                 match args.json {
                     true => out!("{}", json!({ "name": made.name })),
                     false => out!("created: {}/{}", to.trim_end_matches('/'), made.name),
@@ -137,7 +138,8 @@ pub(super) fn run(args: &BackupArgs) -> anyhow::Result<ExitCode> {
             let (place, name) = place_and_name(backup);
             let intact = match in_parts(place)? {
                 Some(backups) => {
-                    during(Path::new(backup), || backups.verify(name, &staging(&std::env::temp_dir())))?
+                    let verify = move |staging: &Path| backups.verify(&name, staging);
+                    during(Path::new(backup), || with_staging(&std::env::temp_dir(), verify))?
                 }
                 None => during(Path::new(backup), || universes::verify_backup(Path::new(backup)))?,
             };
@@ -149,7 +151,9 @@ pub(super) fn run(args: &BackupArgs) -> anyhow::Result<ExitCode> {
             let beside = data_dir.parent().unwrap_or(Path::new("."));
             let restored = match in_parts(place)? {
                 Some(backups) => {
-                    during(Path::new(backup), || backups.restore(name, &staging(beside), data_dir, until))?
+                    let to = data_dir.clone();
+                    let restore = move |staging: &Path| backups.restore(&name, staging, &to, until);
+                    during(Path::new(backup), || with_staging(beside, restore))?
                 }
                 None => during(Path::new(backup), || {
                     tools::restore_backup_until(Path::new(backup), data_dir, until)
@@ -198,19 +202,15 @@ fn in_parts(place: &str) -> anyhow::Result<Option<Backups>> {
 }
 
 /// The place of a backup and its name in it.
-fn place_and_name(backup: &str) -> (&str, &str) {
+fn place_and_name(backup: &str) -> (&str, String) {
     let backup = backup.trim_end_matches('/');
-    backup.rsplit_once('/').unwrap_or((".", backup))
+    let (place, name) = backup.rsplit_once('/').unwrap_or((".", backup));
+    (place, name.to_owned())
 }
 
 /// Tells that a universe is incomplete in a backup. The rest of it is usable.
 fn exit_code(problem: Option<ToolError>) -> ExitCode {
     problem.inspect(|problem| err!("{problem}")).map_or(ExitCode::SUCCESS, |_| ExitCode::FAILURE)
-}
-
-/// A directory for files from elsewhere, whose name nobody can foresee.
-fn staging(below: &Path) -> PathBuf {
-    below.join(format!(".helios-backup-{}", uuid::Uuid::new_v4()))
 }
 
 fn summary(backup: &Backup) -> String {

@@ -1,6 +1,5 @@
 //! `helios config`: the configuration of a running server.
 
-use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
@@ -163,11 +162,15 @@ fn migrate(file: &Path, write: bool) -> anyhow::Result<()> {
         bail!("{place} is not TOML: write the output to a file that is, without --write");
     }
     let old = PathBuf::from(format!("{place}.old"));
-    let kept = std::fs::read(file)?;
-    let mut beside =
-        std::fs::File::create_new(&old).with_context(|| format!("{} must not exist", old.display()))?;
-    beside.write_all(&kept)?;
-    std::fs::write(file, migrated)?;
+    if old.symlink_metadata().is_ok() {
+        bail!("{} must not exist", old.display());
+    }
+    let write = |path: &Path, bytes: &[u8]| {
+        store::disk::write_atomically(path, bytes)
+            .with_context(|| format!("{} cannot be written", path.display()))
+    };
+    write(&old, &std::fs::read(file)?)?;
+    write(file, migrated.as_bytes())?;
     err!("the old file, with its comments, is {}", old.display());
     Ok(())
 }

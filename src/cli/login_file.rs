@@ -93,12 +93,15 @@ impl LockedLoginFile {
         })
     }
 
+    /// Overwrites the file in place, because the lock belongs to it. Truncating it first would give
+    /// its room away on a full disk.
     fn write(&mut self, login: &Login) -> std::io::Result<()> {
         #[cfg(unix)]
         self.0.set_permissions(std::os::unix::fs::PermissionsExt::from_mode(0o600))?;
+        let text = serde_json::to_vec_pretty(login)?;
         self.0.seek(SeekFrom::Start(0))?;
-        self.0.set_len(0)?;
-        self.0.write_all(serde_json::to_string_pretty(login)?.as_bytes())?;
+        self.0.write_all(&text)?;
+        self.0.set_len(text.len() as u64)?;
         self.0.sync_all()
     }
 }

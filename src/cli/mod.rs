@@ -17,6 +17,7 @@ mod accounts;
 mod aof;
 mod atlas;
 mod backup;
+mod backup_staging;
 mod call;
 mod check_config;
 mod cluster;

@@ -23,6 +23,7 @@ mod bombs;
 mod callbacks;
 mod cli;
 mod cli_accounts;
+mod cli_interrupted;
 mod cli_store;
 mod cli_universe;
 mod client_cases;

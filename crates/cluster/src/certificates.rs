@@ -5,8 +5,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use rcgen::{
-    BasicConstraints, CertificateParams, CertifiedIssuer, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer,
-    KeyPair, KeyUsagePurpose,
+    BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
+    KeyUsagePurpose,
 };
 use thiserror::Error;
 
@@ -50,12 +50,13 @@ pub fn issue_certificates(directory: &Path, nodes: &[String]) -> Result<Vec<Path
     fs::create_dir_all(directory).map_err(file(directory))?;
     let (certificate, key) = (directory.join("ca.pem"), directory.join("ca-key.pem"));
     let mut written = Vec::new();
-    if !certificate.exists() {
-        let authority = CertifiedIssuer::self_signed(authority(), KeyPair::generate()?)?;
-        write(&key, &authority.key().serialize_pem(), &mut written)?;
-        write(&certificate, &authority.pem(), &mut written)?;
+    if !certificate.exists() && !key.exists() {
+        write(&key, &KeyPair::generate()?.serialize_pem(), &mut written)?;
     }
     let signs = KeyPair::from_pem(&fs::read_to_string(&key).map_err(file(&key))?)?;
+    if !certificate.exists() {
+        write(&certificate, &authority().self_signed(&signs)?.pem(), &mut written)?;
+    }
     let authority = Issuer::new(authority(), signs);
     for node in nodes {
         let pair = KeyPair::generate()?;
@@ -83,12 +84,7 @@ fn node_certificate(name: &str) -> Result<CertificateParams, rcgen::Error> {
 
 /// Writes a file that only its owner can read.
 fn write(path: &Path, text: &str, written: &mut Vec<PathBuf>) -> Result<(), CertificateError> {
-    let mut options = fs::OpenOptions::new();
-    options.write(true).create(true).truncate(true);
-    #[cfg(unix)]
-    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-    let mut opened = options.open(path).map_err(file(path))?;
-    io::Write::write_all(&mut opened, text.as_bytes()).map_err(file(path))?;
+    store::disk::write_atomically(path, text.as_bytes()).map_err(file(path))?;
     written.push(path.to_owned());
     Ok(())
 }

@@ -1,6 +1,7 @@
 //! The abstraction of the file system, so that tests can cut the power, fill the disk and fail a
 //! flush at any moment.
 
+mod atomic_write;
 mod null;
 pub(super) mod private;
 mod real;
@@ -9,6 +10,7 @@ use std::fmt::Debug;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
+pub use atomic_write::write_atomically;
 pub(super) use null::NullDisk;
 pub use real::RealDisk;
 

@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use super::super::disk::{self, RealDisk};
 use super::super::error::OpenError;
 use super::super::manifest::{self, ManifestError, StoreManifest};
-use super::super::state::View;
+use super::super::state::{StoreState, View};
 use super::super::{Store, archive, log, snapshot};
 use super::files::{clear, copy, copy_opened, files_of, hash, length, make_empty, open};
 use super::node::copy_node;
@@ -89,11 +89,15 @@ pub fn create_backup_of(store: &Store, to: &Path) -> Result<Backup, ToolError> {
 }
 
 fn create(from: &Path, to: &Path, known: u64, clock: &Clock) -> Result<Backup, ToolError> {
+    fill(to, || copy_whole(from, to, known).and_then(|()| list(to, clock)))
+}
+
+/// Writes to an empty or new directory, and leaves it as it was if that fails.
+fn fill(to: &Path, write: impl FnOnce() -> Result<Backup, ToolError>) -> Result<Backup, ToolError> {
     let is_new = !to.exists();
     make_empty(to)?;
-    let made = copy_whole(from, to, known).and_then(|()| list(to, clock));
-    made.inspect_err(|_| {
-        // An incomplete backup is useless. Errors here are ignored: the first one is the cause.
+    write().inspect_err(|_| {
+        // An incomplete copy is useless. Errors here are ignored: the first one is the cause.
         let _ = clear(to);
         if is_new {
             let _ = fs::remove_dir(to);
@@ -172,11 +176,16 @@ pub fn restore_backup(from: &Path, to: &Path) -> Result<Backup, ToolError> {
 /// (point-in-time recovery). Returns what the restored store has, and the files of the backup.
 ///
 /// # Errors
-/// If the backup is damaged, its log begins later, or a file cannot be read or written.
+/// If the backup is damaged, its log begins later, or a file cannot be read or written. Then the
+/// incomplete copy is deleted.
 pub fn restore_backup_until(from: &Path, to: &Path, until: Option<u64>) -> Result<Backup, ToolError> {
     let backup = verify_backup(from)?;
     let earlier = until.map(|until| state::at(from, &read_manifest(from)?, until)).transpose()?;
-    make_empty(to)?;
+    fill(to, || restore(from, to, backup, earlier))
+}
+
+/// Copies the files of a backup, with an `earlier` state in place of its log if there is one.
+fn restore(from: &Path, to: &Path, backup: Backup, earlier: Option<StoreState>) -> Result<Backup, ToolError> {
     let is_log = |path: &Path| log::segment_first(path).is_some() || snapshot::revision_of(path).is_some();
     for file in backup.files.iter().filter(|file| file.name != manifest::NAME) {
         let path = from.join(&file.name);

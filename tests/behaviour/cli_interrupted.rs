@@ -1,0 +1,107 @@
+//! A command that cannot write, or is interrupted, loses no file and leaves none behind.
+
+use std::fs;
+use std::os::unix::fs::{PermissionsExt, symlink};
+use std::path::Path;
+use std::process::Command;
+
+use serde_json::json;
+
+use crate::backups::{get, run, start};
+use crate::cli::helios;
+use crate::jobs::ask;
+use crate::wait::until;
+
+/// Runs a command that can write no file longer than so many blocks of 512 bytes, and must fail.
+fn fails_for_room(blocks: u32, arguments: &[&str]) {
+    let script = format!("trap '' XFSZ; ulimit -f {blocks}; exec \"$0\" \"$@\"");
+    let output =
+        Command::new("sh").args(["-c", &script, env!("CARGO_BIN_EXE_helios")]).args(arguments).output();
+    let error = String::from_utf8(output.unwrap().stderr).unwrap();
+    assert!(error.contains("File too large"), "{error}");
+}
+
+fn succeeds(arguments: &[&str]) {
+    let (is_done, text) = run(arguments, "");
+    assert!(is_done, "{text}");
+}
+
+fn names_in(directory: &Path) -> Vec<String> {
+    let entries = fs::read_dir(directory).into_iter().flatten();
+    let mut names: Vec<_> = entries.map(|it| it.unwrap().file_name().into_string().unwrap()).collect();
+    names.sort();
+    names
+}
+
+#[test]
+fn keys_of_a_cluster_are_never_cut_short_and_that_of_its_authority_is_never_replaced() {
+    let home = tempfile::tempdir().unwrap();
+    let certs = ["cluster", "certs", "--nodes", "a", "--out", home.path().to_str().unwrap()];
+    let read = |name: &str| fs::read_to_string(home.path().join(name)).unwrap();
+    fails_for_room(0, &certs);
+    assert_eq!(names_in(home.path()), [""; 0]);
+    succeeds(&certs);
+    let keys = (read("ca-key.pem"), read("a-key.pem"));
+    fails_for_room(0, &certs);
+    assert_eq!((read("ca-key.pem"), read("a-key.pem")), keys);
+    fs::remove_file(home.path().join("ca.pem")).unwrap();
+    succeeds(&certs);
+    assert_eq!(read("ca-key.pem"), keys.0);
+    assert_eq!(names_in(home.path()), ["a-key.pem", "a.pem", "ca-key.pem", "ca.pem"]);
+}
+
+#[test]
+fn a_migrated_configuration_is_whole_and_its_copy_is_as_private() {
+    let home = tempfile::tempdir().unwrap();
+    let [file, link, copy] = ["real.toml", "helios.toml", "helios.toml.old"].map(|it| home.path().join(it));
+    let old = "[observability]\nlog_level = \"warn\"\n";
+    fs::write(&file, old).unwrap();
+    fs::set_permissions(&file, fs::Permissions::from_mode(0o640)).unwrap();
+    symlink(&file, &link).unwrap();
+    let migrate = ["config", "migrate", "--write", link.to_str().unwrap()];
+    fails_for_room(0, &migrate);
+    assert_eq!(names_in(home.path()), ["helios.toml", "real.toml"]);
+    succeeds(&migrate);
+    assert!(fs::read_to_string(&file).unwrap().contains("[telemetry]"));
+    assert_eq!(fs::read_to_string(&copy).unwrap(), old);
+    assert_eq!([file, copy].map(|it| it.metadata().unwrap().permissions().mode() & 0o777), [0o640, 0o600]);
+}
+
+/// A store with one value of 100 kB.
+async fn store_in(data: &Path) -> &str {
+    let server = start(data);
+    ask(&mut server.peer().await, "kv:set", json!({ "key": "a", "value": "x".repeat(100_000) })).await;
+    data.to_str().unwrap()
+}
+
+#[tokio::test]
+async fn a_restore_that_has_failed_can_be_repeated() {
+    let home = tempfile::tempdir().unwrap();
+    let [data, backup, new] = ["data", "backup", "new"].map(|name| home.path().join(name));
+    succeeds(&["backup", "create", "--data-dir", store_in(&data).await, backup.to_str().unwrap()]);
+    let restore = ["backup", "restore", backup.to_str().unwrap(), "--data-dir", new.to_str().unwrap()];
+    fails_for_room(16, &restore);
+    assert!(!new.exists());
+    succeeds(&restore);
+    assert_eq!(get(&start(&new), "a").await, "x".repeat(100_000));
+}
+
+#[tokio::test]
+async fn an_interrupted_command_leaves_no_decrypted_copy_of_a_backup() {
+    let [data, place, temporary] = [(); 3].map(|()| tempfile::tempdir().unwrap());
+    let key = "a passphrase that is long enough for a key";
+    let create =
+        ["backup", "create", "--data-dir", store_in(data.path()).await, place.path().to_str().unwrap()];
+    let (is_done, text) = run(&create, key);
+    assert!(is_done, "{text}");
+    let backup = place.path().join(&names_in(place.path())[0]);
+    // The last part is never read to its end.
+    fs::create_dir(backup.join("z")).unwrap();
+    assert!(Command::new("mkfifo").arg(backup.join("z/00000")).status().unwrap().success());
+    let mut verify = helios(&["backup", "verify", backup.to_str().unwrap()]);
+    let mut child = verify.env("HELIOS__BACKUP__KEY", key).env("TMPDIR", temporary.path()).spawn().unwrap();
+    until("the copy is there", || !names_in(temporary.path()).is_empty()).await;
+    assert!(Command::new("kill").args(["-INT", &child.id().to_string()]).status().unwrap().success());
+    assert!(!child.wait().unwrap().success());
+    assert_eq!(names_in(temporary.path()), [""; 0]);
+}

@@ -311,10 +311,14 @@ async fn the_leader_counts_forwarded_requests_and_no_others() {
 #[test]
 fn many_forwarded_clients_of_one_address_wait_for_their_turn() {
     let cluster = Cluster::start("serve", "gateway.http_connections_per_address = 8\n");
-    let follower = (cluster.leader() + 1) % 3;
+    let leader = cluster.leader();
+    let follower = (leader + 1) % 3;
     cluster.serves(follower);
+    let forwarded = || cluster.metric(leader, "helios_link_clients_total");
+    let before = forwarded();
     let open = |_| TcpStream::connect(&cluster.members[follower].web).unwrap();
     let clients: Vec<_> = (0..100).map(open).collect();
+    wait_for("all have arrived", || (forwarded() >= before + 100).then_some(()));
     for mut client in &clients {
         client.write_all(b"GET /health HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n").unwrap();
     }

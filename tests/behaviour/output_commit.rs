@@ -11,6 +11,7 @@ use helios::testing::{MockStarling, TestServer};
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 
+use crate::cluster_nodes::Cluster;
 use crate::restart_state::Machine;
 use crate::wait::until;
 
@@ -42,6 +43,22 @@ async fn a_response_confirms_only_what_is_persisted() {
         client.request("demo:echo", json!(null)).await.unwrap();
     }
     assert_eq!(kept_after_crash(machine, &mut client).await, 3);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_next_leader_has_what_was_confirmed() {
+    let mut cluster = Cluster::start("serve", "demo.enabled = true\nsessions.write_delay = \"1h\"\n");
+    let leader = cluster.leader();
+    let follower = (leader + 1) % 3;
+    cluster.serves(follower);
+    let mut client = MockStarling::connect(&cluster.url(follower)).await;
+    client.notify("demo:keep", json!(7)).await;
+    client.request("demo:echo", json!(null)).await.unwrap();
+    cluster.kill(leader);
+    client.cut();
+    cluster.serves(follower);
+    assert!(client.resume().await.recovered);
+    assert_eq!(client.request("starling:get", json!({ "name": "kept" })).await.unwrap()["value"], 7);
 }
 
 #[tokio::test]

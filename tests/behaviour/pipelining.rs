@@ -1,14 +1,14 @@
 //! What a client sends without waiting for answers takes effect in order, however long its checks
 //! take.
 
-use std::sync::Arc;
+use std::sync::{Arc, Barrier};
 
 use helios::client::{Client, Received};
 use helios::dispatch::Context;
 use helios::hub::NamespaceOptions;
 use helios::plugins::{Manifest, Permission, Plugin, PluginError, StoreCommand, Verdict};
 use helios::testing::TestServer;
-use parking_lot::{Condvar, Mutex};
+use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 
@@ -76,9 +76,10 @@ async fn publications_keep_their_order_under_backpressure() {
     }
 }
 
-/// Decides about the value 1 only after two others.
+/// Decides about the value 1 only when the test has joined it at the barrier, which the test does
+/// after it has decided about others.
 #[derive(Debug)]
-struct SlowForOne(Manifest, Mutex<u32>, Condvar);
+struct SlowForOne(Manifest, Arc<(Barrier, Semaphore)>);
 
 impl Plugin for SlowForOne {
     fn manifest(&self) -> &Manifest {
@@ -94,12 +95,11 @@ impl Plugin for SlowForOne {
     }
 
     fn before_command(&self, command: &StoreCommand) -> Result<Verdict, PluginError> {
-        let mut others = self.1.lock();
+        let (barrier, others) = &*self.1;
         if command.clone().only_value().is_some_and(|value| value.as_bytes() == b"1") {
-            self.2.wait_while(&mut others, |others| *others < 2);
+            barrier.wait();
         } else {
-            *others += 1;
-            self.2.notify_all();
+            others.add_permits(1);
         }
         Ok(Verdict::Allow)
     }
@@ -108,8 +108,8 @@ impl Plugin for SlowForOne {
 #[tokio::test]
 async fn writes_keep_their_order_if_a_plugin_is_slow_for_one() {
     let manifest = Manifest::new("slow", "A test.", [Permission::Commands, Permission::Values]);
-    let plugin =
-        SlowForOne(Manifest { decision_timeout_ms: 5_000, ..manifest }, Mutex::new(0), Condvar::new());
+    let shared = Arc::new((Barrier::new(2), Semaphore::new(0)));
+    let plugin = SlowForOne(Manifest { decision_timeout_ms: 20_000, ..manifest }, Arc::clone(&shared));
     let server = TestServer::start_with(|_| {}, move |builder| builder.plugin(plugin));
     let mut peer = server.peer().await;
     let set = |value: u64| json!({ "op": "set", "key": "a", "value": value });
@@ -118,6 +118,12 @@ async fn writes_keep_their_order_if_a_plugin_is_slow_for_one() {
         ("kv:commit", json!({ "operations": [set(2)] })),
         ("kv:increment", json!({ "key": "a", "by": 10 })),
     ];
-    pipeline(&mut peer, writes).await;
+    let release = async {
+        drop(shared.1.acquire_many(2).await);
+        // By its answer, writes that do not wait for the first one are done.
+        ask(&mut server.peer().await, "kv:set", json!({ "key": "b", "value": 2 })).await;
+        shared.0.wait();
+    };
+    tokio::join!(pipeline(&mut peer, writes), release);
     assert_eq!(ask(&mut peer, "kv:get", json!({ "key": "a" })).await["value"], 12);
 }

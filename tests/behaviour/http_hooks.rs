@@ -3,7 +3,7 @@
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use helios::base::DurationOption;
@@ -172,4 +172,25 @@ async fn an_application_that_fails_is_spared_and_comes_back() {
     broken.store(false, std::sync::atomic::Ordering::SeqCst);
     crate::wait::found("it is asked again", async || peer.request("slow:call", &json!({})).await.ok()).await;
     assert!(seen.lock().iter().all(|(_, event)| event["event"] == "method"), "a call is never sent twice");
+}
+
+#[tokio::test]
+async fn calls_that_wait_for_the_endpoint_end_with_their_session() {
+    static OPEN: OnceLock<()> = OnceLock::new();
+    let (address, seen) = application(|_| (200, json!({ "data": OPEN.wait() })));
+    let server = server(address, |config| {
+        (config.hooks.methods, config.hooks.timeout) = (vec!["chat:send".into()], DurationOption::secs(25));
+    });
+    let mut peer = server.peer().await;
+    for _ in 0..300 {
+        peer.send_request("chat:send", Some(&json!({}))).await.unwrap();
+    }
+    let in_flight = || server.connection_metrics().in_flight.get();
+    until("all wait", || in_flight() == 300).await;
+    drop(peer);
+    until("only those are left that have begun", || in_flight() == 128).await;
+    OPEN.set(()).unwrap();
+    server.peer().await.request("chat:send", &json!({})).await.unwrap();
+    until("all are done", || in_flight() == 0).await;
+    assert_eq!(seen.lock().len(), 129);
 }

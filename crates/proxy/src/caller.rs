@@ -18,6 +18,7 @@ use thiserror::Error;
 use tokio::runtime::{Builder, Handle};
 use tokio::sync::Semaphore;
 use tokio::task::JoinHandle;
+use tokio_util::sync::CancellationToken;
 
 use crate::body::RequestBody;
 use crate::config::{Backend, HealthCheck, UpstreamTls};
@@ -58,6 +59,9 @@ pub enum HttpCallError {
     /// The endpoint has failed several times in a row and is left alone for a while.
     #[error("the endpoint has failed several times and is not called for a while")]
     Unavailable,
+    /// It was not called: the caller has given up before its turn.
+    #[error("the call was cancelled before its turn")]
+    Cancelled,
     /// It has not answered.
     #[error("the endpoint has failed: {0}")]
     Failed(String),
@@ -126,7 +130,8 @@ impl HttpCaller {
         Ok(Self(Arc::new(Caller { endpoint, url: parsed, background, turns: Semaphore::new(CALLS_MAX) })))
     }
 
-    /// Posts JSON and returns the status and the body of the response.
+    /// Posts JSON and returns the status and the body of the response. Once `cancelled`, the call
+    /// no longer waits for its turn; one that has begun goes on.
     ///
     /// # Errors
     /// If there is no response in time.
@@ -135,8 +140,9 @@ impl HttpCaller {
         body: Bytes,
         headers: Vec<(HeaderName, HeaderValue)>,
         timeout: Duration,
+        cancelled: CancellationToken,
     ) -> Result<(u16, Vec<u8>), HttpCallError> {
-        let call = self.spawn(body, headers, timeout);
+        let call = self.spawn(body, headers, timeout, cancelled);
         call.await.unwrap_or_else(|error| Err(HttpCallError::Failed(error.to_string())))
     }
 
@@ -147,9 +153,17 @@ impl HttpCaller {
         body: Bytes,
         headers: Vec<(HeaderName, HeaderValue)>,
         timeout: Duration,
+        cancelled: CancellationToken,
     ) -> JoinHandle<Result<(u16, Vec<u8>), HttpCallError>> {
         let caller = Arc::clone(&self.0);
-        self.0.background.spawn(async move { caller.call(body, headers, timeout).await })
+        self.0.background.spawn(async move {
+            let _turn = tokio::select! {
+                biased;
+                turn = caller.turns.acquire() => turn,
+                () = cancelled.cancelled() => return Err(HttpCallError::Cancelled),
+            };
+            caller.call(body, headers, timeout).await
+        })
     }
 }
 
@@ -160,7 +174,6 @@ impl Caller {
         headers: Vec<(HeaderName, HeaderValue)>,
         limit: Duration,
     ) -> Result<(u16, Vec<u8>), HttpCallError> {
-        let _turn = self.turns.acquire().await;
         let endpoint = &self.endpoint;
         let closed = matches!(endpoint.availability(), Availability::Open | Availability::Down);
         let mut permit = endpoint.admit(false).filter(|_| !closed).ok_or(HttpCallError::Unavailable)?;

@@ -8,6 +8,7 @@ use http::header::{HeaderName, HeaderValue};
 use ring::hmac;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
+use tokio_util::sync::CancellationToken;
 
 use super::HookOptions;
 use base::Clock;
@@ -55,23 +56,26 @@ impl HookEndpoint {
         Ok(Self { methods, decisions, server, options: options.clone(), clock })
     }
 
-    /// Posts an event and returns the data of the response. A `safe` one, which changes nothing, is
-    /// tried twice.
+    /// Posts an event and returns the data of the response. Any but the call of a method, which may
+    /// have done its work, is tried twice. It is not posted if it is `cancelled` while others are.
     pub(super) async fn ask(
         &self,
         event: &str,
         caller: &Json,
         mut about: Json,
-        safe: bool,
+        cancelled: CancellationToken,
     ) -> Result<Json, MethodError> {
         (about["event"], about["caller"]) = (event.into(), caller.clone());
         let body = about.to_string();
+        // Parsed, it may take a hundred times the memory of its text.
+        drop(about);
         let timeout = self.options.timeout.get();
-        let http = if event == "method" { &self.methods } else { &self.decisions };
+        let (http, safe) = if event == "method" { (&self.methods, false) } else { (&self.decisions, true) };
         let (span, started) = (Span::begin(telemetry::current_trace()), Instant::now());
-        let mut response = http.post(body.clone().into(), self.headers(&body, span), timeout).await;
+        let post = || http.post(body.clone().into(), self.headers(&body, span), timeout, cancelled.clone());
+        let mut response = post().await;
         if safe && !matches!(response, Ok((..500, _)) | Err(HttpCallError::Unavailable)) {
-            response = http.post(body.clone().into(), self.headers(&body, span), timeout).await;
+            response = post().await;
         }
         let fault = match &response {
             Ok((..500, _)) => None,
@@ -88,6 +92,7 @@ impl HookEndpoint {
             Ok((200..=299, text)) => read(event, &text),
             Ok((401 | 403, _)) => Err(ErrorCode::PermissionDenied.into()),
             Ok((status, _)) => Err(failed(event, &format!("it has answered with status {status}"))),
+            Err(HttpCallError::Cancelled) => Err(ErrorCode::ConnectionLost.into()),
             Err(error) => Err(failed(event, &error.to_string())),
         }
     }

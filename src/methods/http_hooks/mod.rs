@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
+use tokio_util::sync::CancellationToken;
 
 use self::endpoint::HookEndpoint;
 pub use self::options::HookOptions;
@@ -43,7 +44,10 @@ pub fn add_http_hooks(
         let options = MethodOptions { private: true, ..MethodOptions::described("Asks about a topic.") };
         to.built_in(&format!("hooks:{action}"), options, move |ctx: Context, question: TopicQuestion| {
             let mine = Arc::clone(&mine);
-            async move { mine.ask(action, &caller_of(&ctx), json!({ "topic": question.topic }), true).await }
+            async move {
+                mine.ask(action, &caller_of(&ctx), json!({ "topic": question.topic }), ctx.cancellation())
+                    .await
+            }
         });
     }
     if options.connect {
@@ -73,9 +77,9 @@ async fn call(
 ) -> Result<Reply, MethodError> {
     let payload = payload.map(|payload| payload.read::<Json>()).transpose();
     let payload = payload.map_err(|error| MethodError::invalid([error]))?;
-    let question = json!({ "method": ctx.method(), "payload": payload });
-    // A method may have done its work although its answer is lost.
-    let answer = endpoint.ask("method", &caller_of(&ctx), question, false).await?;
+    let mut question = json!({ "method": ctx.method() });
+    question["payload"] = payload.unwrap_or_default();
+    let answer = endpoint.ask("method", &caller_of(&ctx), question, ctx.cancellation()).await?;
     let codec = ctx.starling().dialect().codec;
     Payload::write(codec, &answer).map(Reply::raw).map_err(|_| ErrorCode::InternalError.into())
 }
@@ -110,7 +114,8 @@ struct Admission {
 async fn connect(endpoint: &HookEndpoint, request: ConnectRequest) -> Result<Option<Principal>, MethodError> {
     let ConnectRequest { query, headers, address } = request;
     let question = json!({ "query": query, "headers": headers });
-    let answer = endpoint.ask("connect", &json!({ "address": address }), question, true).await?;
+    let answer =
+        endpoint.ask("connect", &json!({ "address": address }), question, CancellationToken::new()).await?;
     let admission = serde_json::from_value::<Option<Admission>>(answer).map_err(|error| {
         tracing::error!(%error, "the answer of the connect hook is invalid");
         MethodError::from(ErrorCode::InternalError)
@@ -125,7 +130,7 @@ fn report_ends(hooks: &mut Hooks, endpoint: Arc<HookEndpoint>) {
             let (mine, caller) = (Arc::clone(&endpoint), describe(starling));
             let about = json!({ "reason": format!("{reason:?}").to_lowercase() });
             actix_rt::spawn(async move {
-                if let Err(error) = mine.ask("closed", &caller, about, true).await {
+                if let Err(error) = mine.ask("closed", &caller, about, CancellationToken::new()).await {
                     tracing::warn!(%error, "the end of a session could not be reported");
                 }
             });

@@ -129,7 +129,8 @@ impl Context {
     /// calls and refuses all others meanwhile, so it gives such work only one more second.
     ///
     /// # Errors
-    /// With `METHOD_BUSY` if the work was dropped.
+    /// With `METHOD_BUSY` if the work was dropped for that, and with `CONNECTION_LOST` if the call
+    /// was cancelled: those of a session that has ended count for no limit, and must not pile up.
     pub async fn unless_draining<T>(&self, work: impl Future<Output = T>) -> Result<T, MethodError> {
         let is_late = async {
             self.starling().server().refusing.cancelled().await;
@@ -138,6 +139,7 @@ impl Context {
         tokio::select! {
             biased;
             done = work => Ok(done),
+            _ = self.cancelled() => Err(ErrorCode::ConnectionLost.into()),
             // Clients would repeat SERVER_DRAINING under the same id, whose answer may be stored.
             () = is_late => Err(MethodError::of(ErrorCode::MethodBusy, "The server stops: call it again")),
         }

@@ -3,17 +3,21 @@
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use helios::base::DurationOption;
 use helios::client::{Client, ClientError, ClientOptions, ConnectError};
 use helios::config::Config;
+use helios::dispatch::Context;
 use helios::hub::NamespaceOptions;
 use helios::testing::TestServer;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
+use tokio::sync::Semaphore;
 
+use crate::accounts::{logged_in, server_of};
 use crate::rest::with;
 use crate::wait::until;
 
@@ -193,4 +197,34 @@ async fn calls_that_wait_for_the_endpoint_end_with_their_session() {
     server.peer().await.request("chat:send", &json!({})).await.unwrap();
     until("all are done", || in_flight() == 0).await;
     assert_eq!(seen.lock().len(), 129);
+}
+
+#[tokio::test]
+async fn changes_of_credentials_ask_about_one_subscription_at_a_time_and_about_all() {
+    let (asked, answers) = (Arc::new(AtomicUsize::new(0)), Arc::new(Semaphore::new(2)));
+    let (counted, given) = (Arc::clone(&asked), Arc::clone(&answers));
+    let may = move |ctx: Context, _: Value| {
+        let (given, is_user) = (Arc::clone(&given), ctx.principal().name().is_some());
+        counted.fetch_add(1, Ordering::SeqCst);
+        async move {
+            given.acquire().await.unwrap().forget();
+            Ok(is_user)
+        }
+    };
+    let rules = NamespaceOptions { subscribe: "method app:may".parse().unwrap(), ..NamespaceOptions::open() };
+    let configure = |config: &mut Config| drop(config.topics.namespaces.insert("private".into(), rules));
+    let server = server_of(configure, move |builder| builder.method("app:may", may));
+    let token = json!({ "accessToken": logged_in(&server, "ann").await["accessToken"] });
+    let mut ann = server.peer().await;
+    ann.request("auth:authenticate", &token).await.unwrap();
+    ann.request("topic:subscribe", &json!({ "topics": ["private:a", "private:b"] })).await.unwrap();
+    for _ in 0..5 {
+        ann.request("auth:authenticate", &token).await.unwrap();
+    }
+    ann.request("auth:logout", &json!({})).await.unwrap();
+    assert_eq!(asked.load(Ordering::SeqCst), 2 + 1);
+    answers.add_permits(3);
+    let sessions =
+        || server.starlings().filter(|_| true).into_iter().filter_map(|it| server.starlings().get(it.id()));
+    until("both have ended", || sessions().all(|session| session.subscriptions().is_empty())).await;
 }

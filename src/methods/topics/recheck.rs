@@ -1,5 +1,6 @@
 //! Checks subscriptions again after a change of the identity, the permissions or the rules.
 
+use std::collections::{HashSet, VecDeque};
 use std::sync::Arc;
 
 use super::super::{cluster_events, jobs, research};
@@ -55,32 +56,67 @@ impl TopicDeps {
     }
 }
 
-fn recheck_topics(deps: &TopicDeps, session: &Arc<Session>, mut topics: Vec<String>) {
+/// The subscriptions of a session about which the application has yet to be asked. One task asks,
+/// however often the client changes its credentials, and in turn, so that it cannot avoid any.
+#[derive(Default)]
+struct Questions {
+    order: VecDeque<String>,
+    waiting: HashSet<String>,
+    is_asking: bool,
+}
+
+impl Questions {
+    /// Returns whether a task must be started.
+    fn add(&mut self, topics: Vec<String>) -> bool {
+        self.order.extend(topics.into_iter().filter(|topic| self.waiting.insert(topic.clone())));
+        !std::mem::replace(&mut self.is_asking, true)
+    }
+
+    fn next(&mut self) -> Option<String> {
+        let Some(topic) = self.order.pop_front() else {
+            *self = Self::default();
+            return None;
+        };
+        self.waiting.take(&topic)
+    }
+}
+
+fn recheck_topics(deps: &TopicDeps, session: &Arc<Session>, topics: Vec<String>) {
     if topics.is_empty() {
         return;
     }
-    let (deps, session) = (deps.clone(), Arc::clone(session));
     // Only a rule with a method of the application has to wait. All other rules are checked first,
     // before any other task can run.
-    topics.sort_by_cached_key(|topic| deps.asks_application(topic));
-    for topic in topics.iter().filter(|topic| deps.asks_application(topic)) {
-        session.mark_unverified(topic, true);
-    }
+    let (asked, at_once): (Vec<_>, Vec<_>) =
+        topics.into_iter().partition(|topic| deps.asks_application(topic));
+    let (deps, session, starling) = (deps.clone(), Arc::clone(session), session.starling());
+    let must_ask = !asked.is_empty()
+        && starling.extensions().with(|questions: &mut Questions| {
+            asked.iter().for_each(|topic| session.mark_unverified(topic, true));
+            questions.add(asked)
+        });
     let mut looking = Box::pin(tokio::task::unconstrained(async move {
-        for topic in topics {
-            let (starling, asked_as) = (session.starling(), session.starling().principal());
-            match access::check_subscription(&starling, &deps, &topic).await {
-                Err(_) if session.unsubscribe(&topic) => session.notify_subscription_ended(&topic),
-                // For another principal, another check is running.
-                Ok(()) if Arc::ptr_eq(&asked_as, &starling.principal()) => {
-                    session.mark_unverified(&topic, false)
-                }
-                _ => {}
-            }
+        for topic in at_once {
+            end_if_denied(&deps, &session, &topic).await;
+        }
+        while must_ask && let Some(topic) = starling.extensions().with(Questions::next) {
+            end_if_denied(&deps, &session, &topic).await;
+            starling.extensions().with(|questions: &mut Questions| {
+                session.mark_unverified(&topic, questions.waiting.contains(&topic));
+            });
         }
     }));
     let mut context = std::task::Context::from_waker(std::task::Waker::noop());
     if looking.as_mut().poll(&mut context).is_pending() {
         actix_rt::spawn(looking);
+    }
+}
+
+async fn end_if_denied(deps: &TopicDeps, session: &Arc<Session>, topic: &str) {
+    if session.is_subscribed(topic)
+        && access::check_subscription(&session.starling(), deps, topic).await.is_err()
+        && session.unsubscribe(topic)
+    {
+        session.notify_subscription_ended(topic);
     }
 }

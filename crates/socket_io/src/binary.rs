@@ -1,9 +1,12 @@
 //! Binary attachments. In the data of a session, which is JSON, bytes are `{"$binary": "base64"}`.
 
-use base64::Engine;
+use std::sync::Arc;
+
+use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 
+use super::engine::Engine;
 use super::packet::{ATTACHMENTS_MAX, Packet, WaitingPacket};
 
 const BINARY: &str = "$binary";
@@ -19,6 +22,24 @@ pub(super) struct Assembler {
 
 /// A packet and its size.
 type Assembled = Option<(Packet, usize)>;
+
+impl Engine {
+    /// Handles a packet if it is complete. Returns whether it was expected.
+    pub(super) fn assemble(
+        self: &Arc<Self>,
+        add: impl FnOnce(&mut Assembler) -> Result<Option<(Packet, usize)>, Unexpected>,
+    ) -> bool {
+        if self.has_ended() {
+            return true;
+        }
+        let added = add(&mut self.assembler.lock());
+        match added {
+            Ok(complete) => complete.into_iter().for_each(|(packet, bytes)| self.handle(packet, bytes)),
+            Err(Unexpected) => return false,
+        }
+        true
+    }
+}
 
 impl Assembler {
     /// Takes a packet, and returns it if it is complete. Fails while another one is not.

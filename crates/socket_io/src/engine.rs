@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use serde_json::json;
 use tokio::sync::Notify;
 
-use super::binary::{Assembler, Unexpected};
+use super::binary::Assembler;
 use super::connect::ClientEvents;
 use super::engine_packet::EnginePacket;
 use super::heartbeat;
@@ -56,7 +56,7 @@ pub struct Engine {
     left: AtomicBool,
     /// The server has ended a session of this connection, or its last session has ended.
     pub(super) dismissed: AtomicBool,
-    assembler: Mutex<Assembler>,
+    pub(super) assembler: Mutex<Assembler>,
     /// The WebSocket that is being probed.
     pub(super) probe: Mutex<Option<Arc<Link>>>,
 }
@@ -249,19 +249,6 @@ impl Engine {
             .is_some_and(|packet| self.assemble(|assembler| assembler.packet(packet, text.len())))
     }
 
-    /// Handles a packet if it is complete. Returns whether it was expected.
-    fn assemble(
-        self: &Arc<Self>,
-        add: impl FnOnce(&mut Assembler) -> Result<Option<(Packet, usize)>, Unexpected>,
-    ) -> bool {
-        let added = add(&mut self.assembler.lock());
-        match added {
-            Ok(complete) => complete.into_iter().for_each(|(packet, bytes)| self.handle(packet, bytes)),
-            Err(Unexpected) => return false,
-        }
-        true
-    }
-
     /// Gives the place of the connection up. Clients that may come back have taken it before.
     pub(super) fn release_slot(&self) {
         let slot = self.slot.lock().take();
@@ -285,8 +272,14 @@ impl Engine {
             if matches!(state.transport, PacketTransport::Ended(_)) {
                 return;
             }
+            // Timers keep the engine for a while, and it no longer counts as a connection.
+            let is_polled = matches!(state.transport, PacketTransport::Polling { waiting: Some(_) });
+            if !is_polled && (last.is_none() || self.has_left()) {
+                state.clear();
+            }
             std::mem::replace(&mut state.transport, PacketTransport::Ended(last.clone()))
         };
+        *self.assembler.lock() = Assembler::default();
         self.backlog.read_from(None);
         if let PacketTransport::WebSocket(link) = transport {
             link.close(CloseCode::Normal, "");

@@ -102,6 +102,11 @@ impl TransportState {
         self.queued_bytes.saturating_sub(self.queue.front().map_or(0, EnginePacket::len))
     }
 
+    /// Drops the packets that wait.
+    pub(super) fn clear(&mut self) {
+        (self.queue, self.queued_bytes) = (VecDeque::new(), 0);
+    }
+
     /// Whether the client has read enough that a message of `length` bytes may follow, or reads
     /// nothing any more. `queue_bytes_max` is the limit for clients that poll.
     pub(super) fn has_room(&self, length: usize, queue_bytes_max: usize) -> bool {

@@ -38,9 +38,9 @@ const PART_BYTES: usize = 256 << 10;
 const COMMIT_BYTES: usize = 1 << 20;
 const COMMIT_COMMANDS: usize = 2_000;
 
-/// Whether a store has objects or names in its keys.
+/// Whether a store has objects, parts or names in its keys.
 pub(super) fn has_object_keys(view: &View) -> bool {
-    view.count(OBJECT_KEYS.as_bytes()) + view.count(NAMES.as_bytes()) > 0
+    OBJECT_PREFIXES.iter().any(|prefix| view.count(prefix.as_bytes()) > 0)
 }
 
 /// The objects in the keys of a store. [`super::ObjectStore`] describes its operations.

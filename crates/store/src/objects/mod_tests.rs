@@ -1,7 +1,7 @@
 //! An object is durable, verified on every read, and deleted by a sweep.
 
 use super::*;
-use crate::{Store, StoreDeps, StoreOptions};
+use crate::{Command, Store, StoreDeps, StoreOptions, Value};
 use base::{ByteSize, Random};
 
 fn some(count: u8) -> Vec<(ContentId, Vec<u8>)> {
@@ -130,4 +130,14 @@ fn objects_in_keys_have_any_size_and_move_to_the_file_of_a_store_by_itself() {
         assert_eq!(file.find(*id).unwrap().as_deref(), (number != 3).then_some(object.as_slice()));
     }
     assert_eq!(file.named(b"last").unwrap(), Some(vec![5]));
+}
+
+#[test]
+fn a_node_without_the_file_does_not_serve_an_import_that_was_cut_short() {
+    let options = StoreOptions { in_memory: true, ..StoreOptions::default() };
+    let store = Store::open(&options, StoreDeps::default()).unwrap();
+    put(&store.objects(0).unwrap(), &some(3));
+    commit(&store, vec![Command::set(transfer::IMPORTING, Value::bytes([]))]).unwrap();
+    let objects = ObjectStore::unavailable(Path::new(""), &store.objects(0).unwrap_err());
+    assert!(format!("{:?}", objects.usable()).contains("let the node lead that has objects.redb"));
 }

@@ -13,6 +13,9 @@ use trie::ContentId;
 /// Exists once a cluster has the objects of the file that it began with. The file stays as it was.
 const IMPORTED: &[u8] = b"universe:imported";
 
+/// Exists while they are being copied. Another node must not take a part of them for all.
+pub(super) const IMPORTING: &[u8] = b"universe:importing";
+
 /// The bytes of objects that are in memory at the same time on their way.
 const BATCH_BYTES: usize = 16 << 20;
 
@@ -37,11 +40,16 @@ impl Store {
             self.0.shared.disk.list(directory).is_ok_and(|all| all.contains(&directory.join(FILE)));
         if has_file && self.view().get(IMPORTED).is_none() {
             let file = self.object_file(0)?;
+            commit(self, vec![Command::set(IMPORTING, Value::bytes([]))])?;
             // An import that was cut short has brought a part already.
             objects.check_room(file.stats().file_bytes.saturating_sub(objects.stats().file_bytes) as usize)?;
             copy_all(file.contents()?, |id| file.find(id), &objects)?;
-            commit(self, vec![Command::set(IMPORTED, Value::bytes([]))])?;
+            commit(self, vec![Command::delete(IMPORTING), Command::set(IMPORTED, Value::bytes([]))])?;
             tracing::info!(objects = objects.stats().objects, "the cluster has the objects of {FILE} now");
+        } else if self.view().get(IMPORTING).is_some() {
+            let reason =
+                format!("the cluster has only a part of the objects: let the node lead that has {FILE}");
+            return Err(objects.unusable(&reason));
         }
         Ok(objects)
     }
@@ -50,8 +58,8 @@ impl Store {
         let path = self.options().data_dir.join(FILE);
         let objects = ObjectStore::of(&path, Backend::File(self.object_file(cache_bytes)?));
         let view = self.view();
-        if view.get(IMPORTED).is_some() {
-            commit(self, vec![Command::delete(IMPORTED)])?;
+        if view.get(IMPORTED).or(view.get(IMPORTING)).is_some() {
+            commit(self, vec![Command::delete(IMPORTED), Command::delete(IMPORTING)])?;
         }
         if has_object_keys(&view) {
             let keys = ObjectKeys::new(self);

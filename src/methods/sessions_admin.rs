@@ -54,7 +54,7 @@ pub(super) fn add(to: &mut RegistryBuilder, accounts: Option<&Accounts>) {
             let entry = AuditEntry::done("session.notify", format!("session:{}", params.session));
             audit(accounts.as_ref(), &ctx, entry).await?;
             session.starling().notify(&params.topic, &params.data)?;
-            // The caller may have no session whose journal would take the message along.
+            // For a caller without a token, nothing else persists the message before the answer.
             save_session(&session.starling()).await;
             Ok::<_, MethodError>(DONE)
         }

@@ -51,7 +51,7 @@ impl Session {
         self.forwards().awaited_until().is_none()
     }
 
-    /// Waits until that is so.
+    /// Waits until the notifications so far are forwarded, refused or overdue.
     pub(super) async fn wait_for_forwards(&self) {
         let forwards = self.forwards();
         if let Some(deadline) = forwards.awaited_until() {

@@ -46,7 +46,7 @@ impl InboundMessages {
         if session.shared.drain_phase() == DrainPhase::Refusing {
             link.close(CloseCode::Restart, "the server restarts");
         }
-        // `hello` would confirm the messages that have caused them. The peer tries again.
+        // `hello` would confirm messages whose effects are not saved. The peer reconnects.
         if session.has_unsaved_effects() {
             link.close(CloseCode::Restart, "earlier messages of the session are not saved yet");
         }

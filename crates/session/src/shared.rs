@@ -97,7 +97,7 @@ pub struct SessionDeps {
 pub trait Leadership: Debug + Send + Sync {
     /// Whether another node may serve them by now. Once it is `true`, it stays so.
     fn is_lost(&self) -> bool;
-    /// Whether that is so, or the writes of this server are refused for good. Slower to check.
+    /// Whether the leadership is lost, or its writes are refused for good. Slower than `is_lost`.
     fn is_over(&self) -> bool;
 }
 
@@ -163,7 +163,7 @@ impl ServerState {
         matches!(&self.deps.leadership, Some(leadership) if leadership.is_lost())
     }
 
-    /// Whether it is deposed, or about to be: nothing more of it is written.
+    /// Whether this server is deposed, or about to be: none of its writes can succeed any more.
     pub(super) fn is_tenure_over(&self) -> bool {
         matches!(&self.deps.leadership, Some(leadership) if leadership.is_over())
     }

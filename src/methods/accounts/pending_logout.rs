@@ -35,7 +35,7 @@ impl<'a> PendingLogout<'a> {
     pub(super) fn finish(mut self, revoked: Result<(), AccountError>) -> Result<Done, MethodError> {
         if let Some(session) = self.session.take_if(|_| revoked.is_err()) {
             session.replace_principal(&session.principal(), (*self.owner).clone());
-            // They have fitted before.
+            // The values were within the limit of the session before.
             self.values.iter().for_each(|(name, value)| drop(session.set(name, value)));
         }
         revoked?;

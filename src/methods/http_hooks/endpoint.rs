@@ -56,8 +56,8 @@ impl HookEndpoint {
         Ok(Self { methods, decisions, server, options: options.clone(), clock })
     }
 
-    /// Posts an event and returns the data of the response. Any but the call of a method, which may
-    /// have done its work, is tried twice. It is not posted if it is `cancelled` while others are.
+    /// Posts an event and returns the data of the response. All events but calls of methods, which
+    /// may have done their work, are retried once. A `cancelled` event leaves the queue unsent.
     pub(super) async fn ask(
         &self,
         event: &str,

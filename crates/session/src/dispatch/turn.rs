@@ -1,4 +1,4 @@
-//! Keeps the effects of one client's messages in order, although each waits in a task of its own
+//! FIFO order for the pipelined messages of one client, although each waits in a task of its own
 //! for something that may take any time, such as an access rule.
 
 use std::marker::PhantomData;

@@ -28,7 +28,7 @@ impl JournalProgress {
         self.changes.fetch_add(1, Ordering::SeqCst);
     }
 
-    /// At least 1.
+    /// The number of the last change. It begins at 1, so that 0 can stand for none.
     pub(super) fn last_change(&self) -> u64 {
         self.changes.load(Ordering::SeqCst) + 1
     }

@@ -13,7 +13,7 @@ use trie::ContentId;
 /// Exists once a cluster has the objects of the file that it began with. The file stays as it was.
 const IMPORTED: &[u8] = b"universe:imported";
 
-/// Exists while they are being copied. Another node must not take a part of them for all.
+/// Exists while a cluster imports the objects of its file, so that no other node serves a part.
 pub(super) const IMPORTING: &[u8] = b"universe:importing";
 
 /// The bytes of objects that are in memory at the same time on their way.

@@ -45,7 +45,7 @@ const HELD_MAX: usize = 1_000;
 /// Publications that wait for a subscriber.
 #[derive(Debug, Default)]
 pub(super) struct SubscriberBacklog {
-    /// Nothing is sent yet, because the subscription was not confirmed to the client.
+    /// Nothing is sent: the subscription was not confirmed to the client, or is being authorized.
     pub(super) held: bool,
     /// Whether the shard drains it periodically.
     pub(super) listed: bool,
@@ -149,6 +149,10 @@ impl Subscriber {
     /// Sends the backlog as far as the socket accepts it. Returns whether the backlog is empty.
     pub(super) fn drain(&mut self, rules: &NamespaceOptions, deps: &HubDeps) -> bool {
         let Some(mut backlog) = self.backlog.take() else { return true };
+        if backlog.missed > 0 && !self.dialect.extensions && rules.slow == SlowPolicy::Disconnect {
+            // It has overflowed while it was held, and existing clients know no gap notification.
+            self.listener.close_slow();
+        }
         while self.takes(backlog.queue.front(), rules, deps) {
             if backlog.replays == 0 && backlog.missed > 0 {
                 self.send_gap(&mut backlog, deps);

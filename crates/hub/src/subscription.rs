@@ -36,6 +36,15 @@ impl Subscription {
         self.shard.release(self.topic.id, self.slot);
     }
 
+    /// Holds publications back again, until [`Subscription::release`].
+    pub fn hold(&self) {
+        let mut topics = self.shard.topics.lock();
+        let local = topics.all.get_mut(&self.topic.id);
+        if let Some(subscriber) = local.and_then(|local| local.outside_groups(self.slot)) {
+            subscriber.backlog.get_or_insert_default().held = true;
+        }
+    }
+
     /// Changes the options in place, so publications that are on their way still arrive.
     pub fn change(&mut self, filter: Filter, presence: bool, about: Option<Arc<Value>>) {
         let mut state = self.topic.state.lock();

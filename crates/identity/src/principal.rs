@@ -150,11 +150,53 @@ impl Principal {
         let within = |mine: &String| covers(mine, grant);
         self.permissions.iter().any(within) && scopes.is_none_or(|scopes| scopes.iter().any(within))
     }
+
+    /// Whether it lacks something that it had `before`: its name, a role, a permission or a scope.
+    /// A login or a new token loses nothing.
+    pub fn has_lost_rights(&self, before: &Self) -> bool {
+        if !self.is_same(before) {
+            return before.name.is_some();
+        }
+        let keeps_account = self.account().zip(before.account()).is_none_or(|(now, then)| now.includes(then));
+        !keeps_account || !before.grants().iter().all(|grant| self.covers(grant))
+    }
+}
+
+impl Account {
+    /// Whether it has all roles and scopes of another. Access rules may ask for those directly.
+    fn includes(&self, other: &Self) -> bool {
+        let has_scopes = self.scopes.as_deref().is_none_or(|mine| {
+            let is_covered = |scope: &String| mine.iter().any(|it| covers(it, scope));
+            other.scopes.as_deref().is_some_and(|others| others.iter().all(is_covered))
+        });
+        has_scopes && other.roles.iter().all(|role| self.roles.contains(role))
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn rights_are_lost_with_a_name_a_role_a_permission_or_a_scope() {
+        let list = |text: &str| text.split_whitespace().map(str::to_owned).collect::<Arc<[String]>>();
+        let user = UserId::generate();
+        let ann = |roles, permissions, scopes: Option<&str>| {
+            let proof = Proof::Key { id: Uuid::new_v4(), expires_at: 0 };
+            let account = Account { user, roles: list(roles), scopes: scopes.map(list), proof };
+            Principal::of_account("ann", list(permissions), account)
+        };
+        let before = ann("user", "kv:get", Some("kv:get chat:*"));
+        for same_or_more in [ann("user", "kv:get", Some("kv:* chat:*")), ann("staff user", "kv:*", None)] {
+            assert!(!same_or_more.has_lost_rights(&before), "{same_or_more:?}");
+        }
+        let fewer = [ann("", "kv:get", None), ann("user", "", None), ann("user", "kv:get", Some("kv:get"))];
+        for less in fewer.into_iter().chain([Principal::anonymous(), Principal::named("bob", ["*".into()])]) {
+            assert!(less.has_lost_rights(&before), "{less:?}");
+        }
+        let everyone = Principal::anonymous_with(list("job:create"));
+        assert!(!before.has_lost_rights(&everyone) && Principal::anonymous().has_lost_rights(&everyone));
+    }
 
     #[test]
     fn somebody_may_what_was_granted() {

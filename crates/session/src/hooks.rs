@@ -88,16 +88,17 @@ pub struct Hooks {
 pub struct IdentityHook(Recheck);
 
 /// Checks again what a session is permitted to do.
-type Recheck = Box<dyn Fn(&Arc<Session>) + Send + Sync>;
+type Recheck = Box<dyn Fn(&Arc<Session>, &Principal) + Send + Sync>;
 
 impl IdentityHook {
-    /// Creates a hook. `recheck` runs on the thread that makes the change, so it must be short.
-    pub fn new(recheck: impl Fn(&Arc<Session>) + Send + Sync + 'static) -> Self {
+    /// Creates a hook. `recheck` also gets the principal from before the change. It runs on the
+    /// thread that makes the change, so it must be short.
+    pub fn new(recheck: impl Fn(&Arc<Session>, &Principal) + Send + Sync + 'static) -> Self {
         Self(Box::new(recheck))
     }
 
-    pub(crate) fn call(&self, session: &Arc<Session>) {
-        (self.0)(session);
+    pub(crate) fn call(&self, session: &Arc<Session>, before: &Principal) {
+        (self.0)(session, before);
     }
 }
 

@@ -63,7 +63,7 @@ impl TopicDeps {
     /// The hook that checks subscriptions again when the permissions of a session have changed.
     pub fn identity_hook(&self) -> IdentityHook {
         let deps = self.clone();
-        IdentityHook::new(move |session: &Arc<Session>| recheck(&deps, session))
+        IdentityHook::new(move |session: &Arc<Session>, before: &Principal| recheck(&deps, session, before))
     }
 
     /// Registers who may be subscribed to topics that have their own subscribe method.

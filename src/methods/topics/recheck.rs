@@ -7,14 +7,20 @@ use super::super::{cluster_events, jobs, research};
 use super::TopicDeps;
 use super::access;
 use hub::Access;
-use session::{ServerState, Session};
+use identity::Principal;
+use session::{ServerState, Session, SubscriptionAuthorization};
 
 /// The access methods of the server itself. They need no client, and do not wait.
 const OWN_RULES: [&str; 3] = [cluster_events::MAY_SUBSCRIBE, jobs::MAY_SUBSCRIBE, research::MAY_SUBSCRIBE];
 
-/// Ends the subscriptions that the owner of a session is no longer allowed to have.
-pub(super) fn recheck(deps: &TopicDeps, session: &Arc<Session>) {
-    recheck_topics(deps, session, session.subscriptions());
+/// Ends the subscriptions that the owner of a session is no longer allowed to have. If it has lost
+/// rights that it had `before`, it gets no publications until the application has answered.
+pub(super) fn recheck(deps: &TopicDeps, session: &Arc<Session>, before: &Principal) {
+    let meanwhile = match session.starling().principal().has_lost_rights(before) {
+        true => SubscriptionAuthorization::Suspended,
+        false => SubscriptionAuthorization::Pending,
+    };
+    recheck_topics(deps, session, session.subscriptions(), meanwhile);
 }
 
 impl TopicDeps {
@@ -26,7 +32,7 @@ impl TopicDeps {
     /// Ends the subscriptions of all sessions to one topic that are no longer allowed.
     pub(crate) fn recheck_topic(&self, server: &ServerState, affected: &str) {
         for session in server.sessions().into_iter().filter(|session| session.is_subscribed(affected)) {
-            recheck_topics(self, &session, vec![affected.to_owned()]);
+            recheck_topics(self, &session, vec![affected.to_owned()], SubscriptionAuthorization::Suspended);
         }
     }
 
@@ -51,7 +57,7 @@ impl TopicDeps {
         for session in server.sessions() {
             let mut topics = session.subscriptions();
             topics.retain(|topic| is_affected(topic));
-            recheck_topics(self, &session, topics);
+            recheck_topics(self, &session, topics, SubscriptionAuthorization::Suspended);
         }
     }
 }
@@ -81,7 +87,12 @@ impl Questions {
     }
 }
 
-fn recheck_topics(deps: &TopicDeps, session: &Arc<Session>, topics: Vec<String>) {
+fn recheck_topics(
+    deps: &TopicDeps,
+    session: &Arc<Session>,
+    topics: Vec<String>,
+    meanwhile: SubscriptionAuthorization,
+) {
     if topics.is_empty() {
         return;
     }
@@ -92,7 +103,7 @@ fn recheck_topics(deps: &TopicDeps, session: &Arc<Session>, topics: Vec<String>)
     let (deps, session, starling) = (deps.clone(), Arc::clone(session), session.starling());
     let must_ask = !asked.is_empty()
         && starling.extensions().with(|questions: &mut Questions| {
-            asked.iter().for_each(|topic| session.mark_unverified(topic, true));
+            asked.iter().for_each(|topic| session.set_authorization(topic, meanwhile));
             questions.add(asked)
         });
     let mut looking = Box::pin(tokio::task::unconstrained(async move {
@@ -102,7 +113,9 @@ fn recheck_topics(deps: &TopicDeps, session: &Arc<Session>, topics: Vec<String>)
         while must_ask && let Some(topic) = starling.extensions().with(Questions::next) {
             end_if_denied(&deps, &session, &topic).await;
             starling.extensions().with(|questions: &mut Questions| {
-                session.mark_unverified(&topic, questions.waiting.contains(&topic));
+                if !questions.waiting.contains(&topic) {
+                    session.set_authorization(&topic, SubscriptionAuthorization::Granted);
+                }
             });
         }
     }));

@@ -69,7 +69,7 @@ pub(super) async fn subscribe(
     let registered = LatestRequest::register(&ctx, &names);
     let asked_as = ctx.starling().principal();
     for name in &names {
-        access::check_subscription(ctx.starling(), &deps, name).await?;
+        ctx.unless_draining(access::check_subscription(ctx.starling(), &deps, name)).await??;
     }
     deps.hub.preload_since(&names, since).await;
     if !registered.is_latest(&names) {
@@ -80,7 +80,7 @@ pub(super) async fn subscribe(
     let (results, subscribed) = subscribe_all(&deps, &session, &names, since, &options)?;
     // If the identity of the session changed after the access check, the check must be repeated.
     if !Arc::ptr_eq(&asked_as, &ctx.starling().principal()) {
-        recheck(&deps, &session);
+        recheck(&deps, &session, &asked_as);
     }
     // Publications are held back at most until the answer is sent.
     confirm_after_answer(ctx.clone(), session, subscribed);

@@ -59,7 +59,7 @@ impl Session {
         }
         self.pending.clear();
         self.unsubscribe_all();
-        if self.is_persisted() && !self.is_revoked() {
+        if self.is_written() {
             self.persist_end();
         }
         if reason != SessionEndReason::Moved {

@@ -46,7 +46,9 @@ pub(super) use outbound::{MessageScope, opcode_of};
 pub(super) use request_log::RequestStatus;
 pub(super) use reservation::{INSTANCE_MAX, ResumingClient};
 pub(super) use subscribe_options::publish;
-pub use subscribe_options::{SessionSubscribeError, SubscribeOptions, SubscribeResult};
+pub use subscribe_options::{
+    SessionSubscribeError, SubscribeOptions, SubscribeResult, SubscriptionAuthorization,
+};
 pub(super) use subscriptions::ResumePositions;
 
 use self::in_flight::InFlightRequests;

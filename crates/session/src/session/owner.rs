@@ -50,7 +50,7 @@ impl Session {
             }
         }
         if let Some(hook) = &self.shared.hooks.on_identity {
-            hook.call(self);
+            hook.call(self, from);
         }
         true
     }

@@ -89,6 +89,11 @@ impl Session {
         self.shared.journal.is_persisted() && self.is_resumable()
     }
 
+    /// Whether the journal takes the changes of the session. Otherwise none may be noted for it.
+    pub(super) fn is_written(&self) -> bool {
+        self.is_persisted() && !self.is_revoked()
+    }
+
     /// Reports to the journal that the session has changes to persist.
     pub(crate) fn schedule_write(&self) {
         if self.is_persisted()

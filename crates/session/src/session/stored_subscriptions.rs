@@ -3,10 +3,10 @@
 use serde_json::Value;
 
 use super::Session;
-use super::subscribe_options::{SessionSubscription, StoredSubscription};
+use super::subscribe_options::{SessionSubscription, StoredSubscription, SubscriptionAuthorization};
 use crate::dispatch::Peer;
 use crate::recovery::SessionChange;
-use hub::Access;
+use hub::{Access, Subscription};
 
 impl Session {
     /// Restores a subscription of the previous process.
@@ -37,14 +37,23 @@ impl Session {
         inner.get_or_insert_default().all.insert(topic, held);
     }
 
-    /// Notes whether a method is being asked if the session may keep a subscription. One that is
-    /// unverified is not restored after a crash.
-    pub fn mark_unverified(&self, topic: &str, unverified: bool) {
+    /// Notes how far a subscription is authorized. One that is suspended stays so until it is
+    /// granted.
+    pub fn set_authorization(&self, topic: &str, to: SubscriptionAuthorization) {
+        use SubscriptionAuthorization::{Granted, Pending, Suspended};
         let mut guard = self.subscriptions.0.lock();
         let Some(held) = guard.as_mut().and_then(|inner| inner.all.get_mut(topic)) else { return };
-        let has_changed = std::mem::replace(&mut held.unverified, unverified) != unverified;
+        if held.authorization == to || (held.authorization, to) == (Suspended, Pending) {
+            return;
+        }
+        held.authorization = to;
+        match to {
+            Granted => held.release(),
+            Pending => {}
+            Suspended => held.live.iter().for_each(Subscription::hold),
+        }
         drop(guard);
-        if has_changed && self.is_persisted() {
+        if self.is_written() {
             self.subscription_changed(topic);
             self.schedule_write();
         }

@@ -50,8 +50,19 @@ pub(super) struct SessionSubscription {
     pub(super) answered: bool,
     /// `hello` has told the peer about its position on this connection.
     pub(super) greeted: bool,
-    /// An access rule is being asked whether the session may keep it.
-    pub(super) unverified: bool,
+    pub(super) authorization: SubscriptionAuthorization,
+}
+
+/// Whether the access rule of a subscription has admitted the present principal of its session.
+/// Until then, the subscription is not restored after a crash.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum SubscriptionAuthorization {
+    /// It has.
+    Granted,
+    /// It is being asked, and publications are delivered meanwhile.
+    Pending,
+    /// It is being asked, and publications are held back, because the principal has lost rights.
+    Suspended,
 }
 
 impl SessionSubscription {
@@ -69,13 +80,14 @@ impl SessionSubscription {
             live,
             answered: false,
             greeted: true,
-            unverified: false,
+            authorization: SubscriptionAuthorization::Granted,
         }
     }
 
-    /// Releases the publications, once the peer knows where they begin.
+    /// Releases the publications, once the peer knows where they begin and may have them.
     pub(super) fn release(&self) {
-        if let (true, true, Some(live)) = (self.answered, self.greeted, &self.live) {
+        let is_allowed = self.authorization != SubscriptionAuthorization::Suspended;
+        if let Some(live) = self.live.as_ref().filter(|_| self.answered && self.greeted && is_allowed) {
             live.release();
         }
     }
@@ -83,7 +95,8 @@ impl SessionSubscription {
     /// The subscription as it is persisted.
     pub(super) fn written(&self, rule: Option<Access>) -> Option<Value> {
         let options = self.options.as_deref().cloned().unwrap_or_default();
-        let (position, unverified) = (self.position.to_string(), self.unverified);
+        let position = self.position.to_string();
+        let unverified = self.authorization != SubscriptionAuthorization::Granted;
         serde_json::to_value(StoredSubscription { position, rule, unverified, options }).ok()
     }
 }

@@ -72,23 +72,24 @@ async fn watch(
     let frames = session.watch_frames().ok_or_else(away)?;
     let ended = ctx.starling().page_ended().child_token();
     replace(ctx.starling(), Some(ended.clone()));
-    actix_rt::spawn(forward_frames(ctx.starling().clone(), params.session, frames, ended));
+    actix_rt::spawn(forward_frames(ctx.clone(), params.session, frames, ended));
     Ok(SessionFrames { watching: true })
 }
 
-/// Notifies of each frame until the connection, or the one who watches it, ends.
+/// Notifies of each frame until the connection or the watcher ends, or that loses its permission.
 async fn forward_frames(
-    watcher: Starling,
+    ctx: Context,
     session: String,
     mut frames: mpsc::Receiver<WatchedFrame>,
     ended: CancellationToken,
 ) {
+    let watcher = ctx.starling();
     loop {
         let next = tokio::select! {
             () = ended.cancelled() => return,
             next = frames.recv() => next,
         };
-        let Some(frame) = next else {
+        let Some(frame) = next.filter(|_| ctx.recheck_permission().is_ok()) else {
             // A disconnected watcher needs no notification.
             let _ = watcher.notify(FRAME, &json!({ "session": session, "ended": true }));
             return;

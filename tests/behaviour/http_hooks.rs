@@ -17,7 +17,7 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 
-use crate::accounts::{logged_in, server_of};
+use crate::accounts::{logged_in, peer_of, server_of, text};
 use crate::rest::with;
 use crate::wait::until;
 
@@ -227,4 +227,30 @@ async fn changes_of_credentials_ask_about_one_subscription_at_a_time_and_about_a
     let sessions =
         || server.starlings().filter(|_| true).into_iter().filter_map(|it| server.starlings().get(it.id()));
     until("both have ended", || sessions().all(|session| session.subscriptions().is_empty())).await;
+}
+
+#[tokio::test]
+async fn calls_that_wait_for_the_endpoint_are_not_sent_after_a_logout() {
+    static OPEN: OnceLock<()> = OnceLock::new();
+    let (address, _) = application(|_| (200, json!({ "data": OPEN.wait() })));
+    let server = server(address, |config| {
+        (config.hooks.methods, config.hooks.timeout) = (vec!["chat:send".into()], DurationOption::secs(25));
+        config.auth.bcrypt_cost = 4;
+    });
+    let mut ann = peer_of(&server, &text(&logged_in(&server, "ann").await["accessToken"])).await;
+    let mut calls = Vec::new();
+    // One more than the endpoint gets at a time.
+    for _ in 0..129 {
+        calls.push(ann.send_request("chat:send", Some(&json!({}))).await.unwrap());
+    }
+    let in_flight = || server.connection_metrics().in_flight.get();
+    until("all wait", || in_flight() == 129).await;
+    ann.request("auth:logout", &json!({})).await.unwrap();
+    until("only those are left that have begun", || in_flight() == 128).await;
+    OPEN.set(()).unwrap();
+    let mut refusals = Vec::new();
+    for call in calls {
+        refusals.extend(ann.answer(&call).await.err().map(|error| error.to_string()));
+    }
+    assert!(matches!(&*refusals, [only] if only.contains("UNAUTHENTICATED")), "{refusals:?}");
 }

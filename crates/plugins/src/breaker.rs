@@ -18,15 +18,16 @@ struct State {
 }
 
 impl Breaker {
-    /// Whether the next call may be made. After the pause, one is let through to try.
-    pub(crate) fn allows(&self) -> bool {
+    /// Whether the next call may be made. After the pause, one is let through to try. It takes
+    /// `patience` at most; if its caller gives it up, the next one may try then.
+    pub(crate) fn allows(&self, patience: Duration) -> bool {
         let mut state = self.0.lock();
         match state.open_until {
             None => true,
             Some(until) if Instant::now() < until => false,
             Some(_) => {
                 // Others wait until this one has ended.
-                state.open_until = Some(Instant::now() + REST);
+                state.open_until = Some(Instant::now() + patience);
                 true
             }
         }
@@ -61,15 +62,22 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_trial_call_that_is_given_up_does_not_begin_another_pause() {
+        let breaker = Breaker(Mutex::new(State { failures: FAILURES, open_until: Some(Instant::now()) }));
+        assert!(breaker.allows(Duration::ZERO) && breaker.allows(REST));
+        assert!(!breaker.allows(REST));
+    }
+
+    #[test]
     fn five_failures_in_a_row_open_it() {
         let breaker = Breaker::default();
         (0..4).for_each(|_| breaker.record(false));
         breaker.record(true);
         (0..4).for_each(|_| breaker.record(false));
-        assert!(breaker.allows() && !breaker.is_open());
+        assert!(breaker.allows(REST) && !breaker.is_open());
         breaker.record(false);
-        assert!(!breaker.allows() && breaker.is_open());
+        assert!(!breaker.allows(REST) && breaker.is_open());
         breaker.reset();
-        assert!(breaker.allows());
+        assert!(breaker.allows(REST));
     }
 }

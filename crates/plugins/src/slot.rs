@@ -152,7 +152,10 @@ impl PluginSlot {
         within_ms: u64,
         run: impl FnOnce(&dyn Plugin) -> Result<T, PluginError> + Send + 'static,
     ) -> Result<T, PluginError> {
-        if !breaker.allows() {
+        // A little more than a module has itself, so that its own error is the one that is
+        // reported.
+        let patience = Duration::from_millis(within_ms + 50);
+        if !breaker.allows(patience) {
             return Err(PluginError::Suspended);
         }
         let began = Instant::now();
@@ -175,9 +178,6 @@ impl PluginSlot {
                 });
                 work.await.unwrap_or_else(|error| Err(PluginError::Failed(error.to_string())))
             };
-            // A little more than a module has itself, so that its own error is the one that is
-            // reported.
-            let patience = Duration::from_millis(within_ms + 50);
             tokio::time::timeout(patience, working).await.unwrap_or(Err(PluginError::TimedOut(within_ms)))
         };
         breaker.record(ended.is_ok());

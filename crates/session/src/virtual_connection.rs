@@ -68,8 +68,11 @@ impl VirtualConnection {
         self.handler.session_id()
     }
 
-    /// Passes a message of the peer on.
+    /// Passes a message of the peer on, unless the server has closed the connection.
     pub fn receive(&mut self, text: &str) {
+        if self.link.is_closing() {
+            return;
+        }
         self.link.heard(true, heartbeat::now());
         if text.len() <= self.message_bytes_max {
             return self.handler.text(text);

@@ -4,7 +4,9 @@
 mod endpoint;
 mod options;
 
+use std::pin::pin;
 use std::sync::Arc;
+use std::time::Duration;
 
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
@@ -18,6 +20,9 @@ use identity::Principal;
 use protocol::{ErrorCode, Payload};
 use session::dispatch::{Context, MethodError, MethodOptions, RegistryBuilder, Reply, Starling};
 use session::{ConnectRequest, Hooks, ServerEvent, SessionEvent};
+
+/// How often the caller of a method that waits for the endpoint is checked again.
+const RIGHTS_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Registers the methods that the endpoint answers, and the hooks of sessions.
 ///
@@ -79,9 +84,29 @@ async fn call(
     let payload = payload.map_err(|error| MethodError::invalid([error]))?;
     let mut question = json!({ "method": ctx.method() });
     question["payload"] = payload.unwrap_or_default();
-    let answer = endpoint.ask("method", &caller_of(&ctx), question, ctx.cancellation()).await?;
+    let (caller, unwanted) = (caller_of(&ctx), ctx.cancellation().child_token());
+    let mut asked = pin!(endpoint.ask("method", &caller, question, unwanted.clone()));
+    let answer = tokio::select! {
+        answer = &mut asked => answer?,
+        error = rights_lost(&ctx) => {
+            // It leaves the queue. If it was sent already, it may have had its effect.
+            unwanted.cancel();
+            let is_unsent = |it: &MethodError| it.code() == ErrorCode::ConnectionLost.as_str();
+            asked.await.map_err(|other| if is_unsent(&other) { error } else { other })?
+        }
+    };
     let codec = ctx.starling().dialect().codec;
     Payload::write(codec, &answer).map(Reply::raw).map_err(|_| ErrorCode::InternalError.into())
+}
+
+/// Completes when the caller is no longer the one that the endpoint would be told of.
+async fn rights_lost(ctx: &Context) -> MethodError {
+    loop {
+        tokio::time::sleep(RIGHTS_CHECK_INTERVAL).await;
+        if let Err(error) = ctx.recheck_rights() {
+            return error;
+        }
+    }
 }
 
 /// Who calls.

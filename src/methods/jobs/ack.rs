@@ -55,6 +55,8 @@ async fn ack_each(
         acks.push(ack);
         with.push(pending);
     }
+    // Decisions about the later effects may have taken long.
+    ctx.recheck_rights()?;
     let done = batch::each(acks, |acks| deps.queue.ack_each(acks)).await;
     let mut all = Vec::with_capacity(done.len());
     for (done, pending) in done.into_iter().zip(with) {

@@ -66,7 +66,6 @@ impl LeaseDelivery {
                 message = session.next() => match message {
                     // Another session has taken over the worker, or the worker was unregistered.
                     None => break false,
-                    Some(_) if !self.deps.may(&starling.principal(), WORK) => break true,
                     Some(message) => if self.deliver(message, &mut session).await.is_err() { break true },
                 },
                 // The worker has let a lease expire: it gets no more until it sends a heartbeat.
@@ -128,6 +127,11 @@ impl LeaseDelivery {
     async fn hand_over(&self, leases: Vec<JobShape>, session: &WorkerSession) -> Result<(), SendError> {
         if leases.is_empty() {
             return Ok(());
+        }
+        if !self.deps.may(&self.ctx.starling().principal(), WORK) {
+            session.set_away(true);
+            self.give_back(leases).await;
+            return Err(SendError::PermissionLost);
         }
         let sent = match &*leases {
             [lease] if !self.together => self.ctx.starling().notify(LEASE, lease),

@@ -23,8 +23,8 @@ fn shown(ctx: &Context, name: &str, writes: bool, keys: Vec<CommandKey>) -> Stor
     StoreCommand { name: name.to_owned(), writes, keys, session, user }
 }
 
-async fn ask(plugins: &Plugins, command: &mut StoreCommand) -> Result<bool, MethodError> {
-    let decided = plugins.before_command(command).await;
+async fn ask(plugins: &Plugins, ctx: &Context, command: &mut StoreCommand) -> Result<bool, MethodError> {
+    let decided = ctx.recheck_after(Box::pin(plugins.before_command(command))).await?;
     decided.map_err(|refusal| MethodError::of(ErrorCode::PermissionDenied, refusal.to_string()))
 }
 
@@ -32,8 +32,15 @@ async fn ask(plugins: &Plugins, command: &mut StoreCommand) -> Result<bool, Meth
 struct Decision;
 
 /// Keeps the writes of a client in order while plugins decide about several at once.
-pub(super) async fn in_order<T>(plugins: &Plugins, ctx: &Context, decide: impl Future<Output = T>) -> T {
-    if plugins.see_commands() { ctx.starling().in_order(Decision, decide).await } else { decide.await }
+pub(super) async fn in_order<T>(
+    plugins: &Plugins,
+    ctx: &Context,
+    decide: impl Future<Output = Result<T, MethodError>>,
+) -> Result<T, MethodError> {
+    if !plugins.see_commands() {
+        return decide.await;
+    }
+    ctx.recheck_after(Box::pin(ctx.starling().in_order(Decision, decide))).await?
 }
 
 /// Asks about a write. Returns what plugins were shown, for [`Plugins::command_executed`].
@@ -45,7 +52,7 @@ pub(in crate::methods) async fn before_write(
 ) -> Result<Option<StoreCommand>, MethodError> {
     let Some(name) = name(command).filter(|_| plugins.see_commands()) else { return Ok(None) };
     let mut shown = shown(ctx, name, true, CommandKey::of(command, now_ms).into_iter().collect());
-    if ask(plugins, &mut shown).await?
+    if ask(plugins, ctx, &mut shown).await?
         && let (Command::Set { value, .. }, Some(replaced)) = (command, shown.only_value())
     {
         value.clone_from(replaced);
@@ -62,7 +69,7 @@ pub(in crate::methods) async fn before_read(
 ) -> Result<(), MethodError> {
     if plugins.see_commands() {
         let mut shown = shown(ctx, name, false, key.map(CommandKey::named).into_iter().collect());
-        ask(plugins, &mut shown).await?;
+        ask(plugins, ctx, &mut shown).await?;
         // A read that is allowed succeeds.
         plugins.command_executed(&shown, true);
     }

@@ -49,6 +49,8 @@ pub(super) async fn run(
         let answer = call(&method, provider, &ctx, payload.clone()).await;
         drop(observer);
         match answer {
+            // It may be a long poll, and the caller loses nothing by asking again.
+            Ok(answer) if method.idempotent => return ctx.recheck_permission().map(|()| Reply::raw(answer)),
             Ok(answer) => return Ok(Reply::raw(answer)),
             // It has stopped to provide the method at this moment.
             Err(CallError::Failed(error)) if is_unknown(&error, &method.name) => {}

@@ -1,6 +1,7 @@
 //! `topic:publish`, and publications as part of a commit.
 
 use std::collections::HashMap;
+use std::pin::pin;
 
 use serde::Serialize;
 use serde_json::value::RawValue;
@@ -57,7 +58,9 @@ pub(super) async fn publish(
     let (starling, namespace) = (ctx.starling(), deps.hub.namespace(&request.topic));
     let allowed = access::check(starling, &deps, &request.topic, Action::Publish);
     match namespace.map(|namespace| &namespace.options().publish) {
-        Some(Access::Method(_)) => starling.in_order(AccessCheck, allowed).await?,
+        Some(Access::Method(_)) => {
+            ctx.recheck_after(Box::pin(starling.in_order(AccessCheck, allowed))).await??
+        }
         _ => allowed.await?,
     }
     if let Some(namespace) = namespace {
@@ -65,7 +68,8 @@ pub(super) async fn publish(
         request.from = sender(&ctx, &ctx.principal(), namespace);
     }
     let failed = |error| errors::publish(&error);
-    let prepared = starling.in_order(Preparation, deps.hub.prepare(request)).await.map_err(failed)?;
+    let prepared = ctx.recheck_after(pin!(starling.in_order(Preparation, deps.hub.prepare(request)))).await?;
+    let prepared = prepared.map_err(failed)?;
     let published = deps.hub.publish_prepared(prepared).await.map_err(failed)?;
     let position = published.position.to_string();
     let answer = TopicPublished { position, delivered: published.delivered as u64 };
@@ -156,7 +160,7 @@ impl TopicPublishParams {
         let session = ctx.starling().id();
         let request = self.request(session).map_err(|error| MethodError::invalid([error]))?;
         let topic = &request.topic;
-        access::check(ctx.starling(), deps, topic, Action::Publish).await?;
+        ctx.recheck_after(Box::pin(access::check(ctx.starling(), deps, topic, Action::Publish))).await??;
         let namespace = deps.hub.namespace(topic).filter(|namespace| namespace.options().durable);
         let Some(namespace) = namespace else {
             let text =

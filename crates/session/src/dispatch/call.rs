@@ -196,16 +196,25 @@ impl Call {
     }
 
     /// Waits for the handler; `None` at the deadline. Cancels the context when nobody waits for the
-    /// answer any more.
+    /// answer any more, and gives a read up then: it would no longer count for any limit.
     async fn wait(&self, work: impl Future<Output = Outcome>) -> Option<MethodResult> {
-        let ended = self.context.starling().ended();
+        let (ended, is_read) =
+            (self.context.starling().ended(), self.context.method_entry().options().read_only);
         let deadline = tokio::time::sleep_until(self.context.deadline().into());
         tokio::pin!(work, deadline);
         let mut gone = false;
         loop {
             tokio::select! {
                 biased;
-                outcome = &mut work => return Some(self.catch_panic(outcome)),
+                outcome = &mut work => {
+                    let result = self.catch_panic(outcome);
+                    // It may have read what was written after the caller has lost its access.
+                    let denial = is_read.then(|| self.context.recheck_rights().err());
+                    return Some(denial.flatten().map_or(result, Err));
+                }
+                () = std::future::ready(()), if gone && is_read => {
+                    return Some(Err(ErrorCode::ConnectionLost.into()));
+                }
                 () = &mut deadline => {
                     self.context.cancel();
                     return None;

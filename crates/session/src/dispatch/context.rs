@@ -105,26 +105,6 @@ impl Context {
         if self.remaining().is_zero() { Err(ErrorCode::RequestTimeout.into()) } else { Ok(()) }
     }
 
-    /// Checks the permission of the method again, for a handler that has waited.
-    ///
-    /// # Errors
-    /// If the caller has logged out or lost the permission since the call began.
-    pub fn recheck_permission(&self) -> Result<(), MethodError> {
-        let (then, now) = (self.first_principal(), self.starling().principal());
-        if Arc::ptr_eq(then, &now) {
-            return Ok(());
-        }
-        if then.name().is_some() && !then.is_same(&now) {
-            return Err(match now.name() {
-                Some(_) => {
-                    MethodError::of(ErrorCode::PermissionDenied, "The session belongs to another user now")
-                }
-                None => MethodError::of(ErrorCode::Unauthenticated, "The session has logged out"),
-            });
-        }
-        self.method_entry().admits(&now)
-    }
-
     /// Waits for work that may take long and has no effect. A server that stops waits for running
     /// calls and refuses all others meanwhile, so it gives such work only one more second.
     ///
@@ -180,8 +160,8 @@ impl Context {
     /// answer: clients drop later ones.
     ///
     /// # Errors
-    /// If the topic name is invalid, the data cannot be encoded, the peer is gone, or the request
-    /// was answered.
+    /// If the topic name is invalid, the data cannot be encoded, the peer is gone, the request was
+    /// answered, or the caller has logged out or lost the permission of the method.
     pub fn notify<T: Serialize + ?Sized>(&self, topic: &str, data: &T) -> Result<(), SendError> {
         self.send_notification(topic, data, false)
     }
@@ -249,9 +229,7 @@ impl Context {
     /// # Errors
     /// As [`Context::notify`].
     pub fn forward(&self, topic: &str, data: Option<Raw<'_>>) -> Result<(), SendError> {
-        if self.0.answered.load(Ordering::SeqCst) {
-            return Err(SendError::Answered);
-        }
+        self.check_may_notify()?;
         let (request_id, progress) = (Some(&self.0.request_id), topic == "progress");
         self.0.starling.send(&Outgoing::Notification { request_id, topic, progress, data, peer: None })
     }
@@ -262,9 +240,7 @@ impl Context {
         data: &T,
         progress: bool,
     ) -> Result<(), SendError> {
-        if self.0.answered.load(Ordering::SeqCst) {
-            return Err(SendError::Answered);
-        }
+        self.check_may_notify()?;
         if !is_topic_name(topic) {
             return Err(SendError::Topic(topic.to_owned()));
         }
@@ -276,6 +252,13 @@ impl Context {
             data: Some(data.as_raw()),
             peer: None,
         })
+    }
+
+    fn check_may_notify(&self) -> Result<(), SendError> {
+        if self.0.answered.load(Ordering::SeqCst) {
+            return Err(SendError::Answered);
+        }
+        self.check_permission_of(&self.starling().principal()).map_err(|_| SendError::PermissionLost)
     }
 
     /// Closes the request for notifications.

@@ -110,6 +110,7 @@ impl From<SendError> for MethodError {
     fn from(error: SendError) -> Self {
         match error {
             SendError::NoSession => Self::needs_session(),
+            SendError::PermissionLost => Self::from(ErrorCode::PermissionDenied),
             _ => Self::from(ErrorCode::MethodError),
         }
     }

@@ -43,7 +43,8 @@ pub struct MethodOptions {
     pub private: bool,
     /// Repeating a call has no further effect, so clients may retry it.
     pub idempotent: bool,
-    /// The method changes nothing.
+    /// The method changes nothing. Its handler is dropped when the session ends, and its answer is
+    /// withheld from a caller that has lost rights while it waited.
     pub read_only: bool,
     /// The handler is not cancellation-safe, for example because it commits and then publishes. At
     /// its time limit the caller gets `REQUEST_TIMEOUT`, but the handler goes on, unless 1,024

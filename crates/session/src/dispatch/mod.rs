@@ -20,6 +20,7 @@ mod method_options;
 mod options;
 mod payload_schema;
 mod peer;
+mod reauthorization;
 mod registry;
 mod reply;
 mod running_calls;

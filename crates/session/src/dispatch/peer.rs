@@ -113,6 +113,9 @@ pub trait SessionPeer: Send + Sync {
     fn close(&self, code: CloseCode, reason: &'static str);
     /// Ends the session and revokes its tokens. An open socket stays open until it is closed.
     fn revoke(&self);
+    /// Returns whether work that has waited may still be done for it: not after [`Self::close`], or
+    /// once its credentials were revoked.
+    fn admits_queued(&self) -> bool;
     /// Issues a session resumption token.
     fn state_token(&self, request: TokenRequest) -> BoxFuture<Result<IssuedToken, MethodError>>;
     /// Returns whether a socket is connected.

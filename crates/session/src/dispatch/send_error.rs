@@ -28,6 +28,9 @@ pub enum SendError {
     /// The request was answered; clients drop later notifications of it.
     #[error("the request was already answered")]
     Answered,
+    /// The caller has logged out, or lost the permission of the method, since the call began.
+    #[error("the caller has logged out or lost its permission")]
+    PermissionLost,
     /// The value cannot be encoded.
     #[error(transparent)]
     Payload(#[from] PayloadError),

@@ -119,6 +119,10 @@ impl SessionPeer for Session {
         self.end_if_disconnected();
     }
 
+    fn admits_queued(&self) -> bool {
+        self.me().is_some_and(|me| Session::admits_queued(&me))
+    }
+
     fn state_token(&self, request: TokenRequest) -> BoxFuture<Result<IssuedToken, MethodError>> {
         let me = self.me();
         Box::pin(async move { recovery::issue(&me.ok_or(ErrorCode::InternalError)?, request).await })

@@ -181,6 +181,34 @@ async fn the_port_of_the_store_knows_accounts() {
 }
 
 #[tokio::test]
+async fn a_command_that_has_waited_for_a_pause_does_not_run_with_a_revoked_key() {
+    let server =
+        server_with(|config| (config.atlas.listen, config.atlas.accounts) = ("127.0.0.1:0".into(), true));
+    let root = with(&server, &admin(&server).await);
+    let params = json!({ "name": "port", "scopes": ["atlas:access"] });
+    let (revoked, kept) = (
+        root.post("/api/v1/auth/keys", params.clone()).await.1,
+        root.post("/api/v1/auth/keys", params).await.1,
+    );
+    let connect = async |key: &serde_json::Value| {
+        let mut stream = tokio::net::TcpStream::connect(server.atlas_address().unwrap()).await.unwrap();
+        assert_eq!(port(&mut stream, &format!("AUTH root {}", text(&key["key"]))).await, "+OK");
+        stream
+    };
+    let mut thief = connect(&revoked).await;
+    assert_eq!(port(&mut thief, "CLIENT PAUSE 600000 WRITE").await, "+OK");
+    let revoke = async {
+        let mut witness = connect(&revoked).await;
+        root.delete(&format!("/api/v1/auth/keys/{}", text(&revoked["id"]))).await;
+        let is_out = async || port(&mut witness, "GET a").await.starts_with("-NOAUTH").then_some(());
+        crate::wait::found("the revocation is felt", is_out).await;
+        assert_eq!(port(&mut connect(&kept).await, "CLIENT UNPAUSE").await, "+OK");
+    };
+    let (answer, ()) = tokio::join!(port(&mut thief, "SET a 1"), revoke);
+    assert!(answer.starts_with("-NOAUTH"), "{answer}");
+}
+
+#[tokio::test]
 async fn no_name_commands_a_terminal() {
     let server = server();
     let evil = json!({ "username": "\u{1b}]0;owned\u{7}eve", "password": "not hers!!" });

@@ -3,12 +3,32 @@
 use super::answer::ResponseBuffer;
 use super::batch::ResponseBatch;
 use super::request::Args;
-use super::session::RedisSession;
+use super::session::{NOAUTH, RedisSession};
 
 /// The longest name of a client.
 const NAME_BYTES_MAX: usize = 256;
 
 impl RedisSession {
+    /// Waits for the end of CLIENT PAUSE. Returns whether the command may run then.
+    pub(super) async fn wait_for_unpause(
+        &mut self,
+        command: usize,
+        writes: bool,
+        batch: &mut ResponseBatch,
+    ) -> bool {
+        // The commands before it were authorized, and must not wait with it.
+        batch.finish().await;
+        if !self.port.client_list.wait(writes, self.closing_token()).await {
+            self.closing = true;
+            return false;
+        }
+        self.recheck_permission();
+        if !self.authenticated {
+            self.refuse(command, NOAUTH, batch);
+        }
+        self.authenticated
+    }
+
     /// CLIENT SETNAME | GETNAME | ID | INFO | LIST | KILL | PAUSE | UNPAUSE; SETINFO is accepted
     /// and ignored.
     pub(super) fn client(&mut self, command: usize, args: Args<'_>, batch: &mut ResponseBatch) {

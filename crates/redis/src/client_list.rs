@@ -210,9 +210,14 @@ impl ClientList {
         *pause
     }
 
+    /// Whether there may be a pause.
+    pub(super) fn is_paused(&self) -> bool {
+        self.paused.load(Ordering::Acquire)
+    }
+
     /// Waits until a command may run. Returns `false` if the connection ends before.
     pub(super) async fn wait(&self, writes: bool, closing: &CancellationToken) -> bool {
-        while self.paused.load(Ordering::Acquire)
+        while self.is_paused()
             && let Some(Pause { until, writes_only }) = self.current_pause()
             && (writes || !writes_only)
         {

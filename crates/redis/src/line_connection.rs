@@ -31,6 +31,10 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
         };
         let end = self.searched + end;
         self.searched = 0;
+        if self.port.client_list.is_paused() {
+            // The lines before it were authorized, and must not wait with it.
+            self.batch.finish().await;
+        }
         if let Some(text) = size_problem(&self.buffer[..end], limit) {
             self.refused("line");
             self.batch.answer(COMMANDS.len(), |to| lines::error(&text, &mut to.bytes));

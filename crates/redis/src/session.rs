@@ -24,6 +24,9 @@ use store::{Check, Keyspace, Store, is_reserved};
 const RESERVED_KEY: &str = "NOPERM this key is the server's own: only an account with the permission atlas:access \
     may access it (AUTH name key, with atlas.accounts)";
 
+/// The error for a client that has not authenticated, or has lost its access.
+pub(super) const NOAUTH: &str = "NOAUTH Authentication required.";
+
 /// The state of a connection.
 #[derive(Debug)]
 pub(super) struct RedisSession {
@@ -126,7 +129,7 @@ impl RedisSession {
         }
         self.recheck_permission();
         if !self.authenticated && !is_allowed_before_auth(spec.kind) {
-            return self.refuse(command, "NOAUTH Authentication required.", batch);
+            return self.refuse(command, NOAUTH, batch);
         }
         batch.keyspace = self.keyspace();
         if batch.keyspace == Keyspace::Application && spec.keys(args).any(is_reserved) {
@@ -151,9 +154,9 @@ impl RedisSession {
             return;
         }
         if let Some(writes) = spec.kind.writes()
-            && !self.port.client_list.wait(writes, self.closing_token()).await
+            && self.port.client_list.is_paused()
+            && !self.wait_for_unpause(command, writes, batch).await
         {
-            self.closing = true;
             return;
         }
         match spec.kind {

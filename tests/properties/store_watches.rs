@@ -55,11 +55,9 @@ fn a_caller_that_follows_the_changes_sees_what_is_there_through_breaks_and_resta
         let mut random = Random::seeded(seed);
         let mut disk = MemoryDisk::new(seed);
         let mut store = open(&disk, |_| {});
-        let mut watch = store.watch(b"k:1", None).unwrap();
-        let mut seen: Seen = watch
-            .snapshot()
-            .map(|view| view.prefix(b"k:1").map(|(k, e)| (k.to_vec(), e.value.as_bytes().to_vec())).collect())
-            .unwrap();
+        let (mut watch, view) = store.watch_with_snapshot(b"k:1").unwrap();
+        let mut seen: Seen =
+            view.prefix(b"k:1").map(|(k, e)| (k.to_vec(), e.value.as_bytes().to_vec())).collect();
         for _ in 0..200 {
             store.clock().advance_ms(random.next_u64() % 20);
             let operation = ModelCommand::any(&mut random, store.clock().now_ms());

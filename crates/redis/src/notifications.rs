@@ -138,8 +138,6 @@ impl PortState {
                 }
                 () = closing.cancelled() => return,
             }
-            // The version that comes before the changes would be kept in memory.
-            drop(watch.as_mut().and_then(Watch::snapshot));
         }
     }
 

@@ -222,16 +222,6 @@ impl Store {
         answered.blocking_recv().unwrap_or(Err(StoreError::Closed))
     }
 
-    /// Subscribes to changes of the keys that begin with `prefix`. Without a position the watch
-    /// starts with a snapshot of the current state; with one, with the changes since then.
-    ///
-    /// # Errors
-    /// If the position is no longer in the history, or the store is closed.
-    pub fn watch(&self, prefix: &[u8], from: Option<StorePosition>) -> Result<Watch, WatchError> {
-        let shared = &self.0.shared;
-        shared.watches.watch(prefix, from, shared.clock.now_ms())
-    }
-
     /// Writes a snapshot that includes every answered write, and returns its revision.
     ///
     /// # Errors

@@ -10,8 +10,8 @@ use tokio::sync::Notify;
 
 use super::change::{Change, CommitRecord};
 use super::position::StorePosition;
-use super::state::View;
 use super::watch_registry::WatchRegistry;
+use super::{Store, View};
 
 /// An event of a watch: all changes of one commit below the watched prefix.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -49,7 +49,6 @@ pub struct Watch {
     all: Arc<WatchRegistry>,
     shared: Arc<WatchQueue>,
     position: StorePosition,
-    snapshot: Option<View>,
 }
 
 /// The queue of one watch.
@@ -71,6 +70,27 @@ struct PendingCommits {
     last_revision: u64,
     lagged: bool,
     closed: bool,
+}
+
+impl Store {
+    /// Subscribes to changes of the keys that begin with `prefix`. They begin after a position,
+    /// or now.
+    ///
+    /// # Errors
+    /// If the position is no longer in the history, or the store is closed.
+    pub fn watch(&self, prefix: &[u8], from: Option<StorePosition>) -> Result<Watch, WatchError> {
+        Ok(self.0.shared.watches.watch(prefix, from)?.0)
+    }
+
+    /// Subscribes to changes from now on, and returns the version that they follow. Drop that soon:
+    /// it keeps all values of the store in memory that are overwritten or deleted later.
+    ///
+    /// # Errors
+    /// If the store is closed.
+    pub fn watch_with_snapshot(&self, prefix: &[u8]) -> Result<(Watch, View), WatchError> {
+        let (watch, state) = self.0.shared.watches.watch(prefix, None)?;
+        Ok((watch, View::new(state, self.now_ms())))
+    }
 }
 
 impl WatchQueue {
@@ -120,13 +140,8 @@ impl WatchQueue {
 }
 
 impl Watch {
-    pub(super) fn new(
-        all: Arc<WatchRegistry>,
-        shared: Arc<WatchQueue>,
-        position: StorePosition,
-        snapshot: Option<View>,
-    ) -> Self {
-        Self { all, shared, position, snapshot }
+    pub(super) fn new(all: Arc<WatchRegistry>, shared: Arc<WatchQueue>, position: StorePosition) -> Self {
+        Self { all, shared, position }
     }
 
     /// Returns the position after the last event taken, or the one at which the watch started.
@@ -140,12 +155,6 @@ impl Watch {
         let (position, at) = self.all.caught_up(&self.shared).filter(|(now, _)| *now != self.position)?;
         self.position = position;
         Some(WatchEvent { position, revision: position.revision, at, changes: Vec::new() })
-    }
-
-    /// Takes the snapshot that precedes the changes, if the watch started without a position.
-    /// Returns it only once.
-    pub fn snapshot(&mut self) -> Option<View> {
-        self.snapshot.take()
     }
 
     /// Waits for the next event. Cancelling the call loses nothing.

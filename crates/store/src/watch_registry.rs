@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use super::change::CommitRecord;
 use super::options::StoreOptions;
 use super::position::StorePosition;
-use super::state::{StoreState, View};
+use super::state::StoreState;
 use super::watch::{Watch, WatchError, WatchQueue};
 
 /// All watches of a store, and the latest commits (the replay buffer).
@@ -102,19 +102,18 @@ impl WatchRegistry {
         inner.watches.values().flat_map(HashMap::values).for_each(|waiting| waiting.lag());
     }
 
+    /// Begins a watch. Also returns the current version, which one without a position follows.
     pub(super) fn watch(
         self: &Arc<Self>,
         prefix: &[u8],
         from: Option<StorePosition>,
-        now_ms: u64,
-    ) -> Result<Watch, WatchError> {
+    ) -> Result<(Watch, StoreState), WatchError> {
         let mut inner = self.inner.lock();
         if inner.closed {
             return Err(WatchError::Closed);
         }
         let here = StorePosition { epoch: inner.epoch, revision: inner.state.revision };
         let missed = from.map(|from| inner.missed(from)).transpose()?;
-        let snapshot = from.is_none().then(|| View::new(inner.state.clone(), now_ms));
         // Missed commits are queued beyond the limit; the history bounds their size.
         let missed_bytes: usize = missed.iter().flatten().map(|commit| commit.bytes()).sum();
         let commits_max = inner.queue_max + missed.as_ref().map_or(0, Vec::len);
@@ -125,7 +124,7 @@ impl WatchRegistry {
         }
         inner.watches.entry(prefix.into()).or_default().insert(address(&shared), Arc::clone(&shared));
         *inner.lengths.entry(prefix.len()).or_default() += 1;
-        Ok(Watch::new(Arc::clone(self), shared, from.unwrap_or(here), snapshot))
+        Ok((Watch::new(Arc::clone(self), shared, from.unwrap_or(here)), inner.state.clone()))
     }
 
     /// Returns the id of the history that revisions belong to.

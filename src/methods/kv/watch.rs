@@ -85,19 +85,27 @@ pub(super) async fn watch(
     }
     let only = params.key.as_deref().map(stored);
     let prefix = only.clone().unwrap_or_else(|| stored(&params.prefix));
+    let limit = deps.store.options().key_bytes_max.0;
+    if prefix.len() > limit {
+        let place = if only.is_some() { "key" } else { "prefix" };
+        return Err(MethodError::invalid([format!("/{place}: is longer than a key may be ({limit} bytes)")]));
+    }
     // The client may load another page while plugins decide.
     let ended = ctx.starling().page_ended().child_token();
     let command = if only.is_some() { "GET" } else { "SCAN" };
     deps.check_read(&ctx, &deps.get(&ctx, None, READ)?, command, only.as_deref()).await?;
     let number = register_watch(ctx.starling(), &ended, settings)?;
-    let started = deps.store.watch(&prefix, from);
-    let mut watch = started.map_err(|error| {
+    let started = match from {
+        Some(_) => deps.store.watch(&prefix, from).map(|watch| (watch, None)),
+        None => deps.store.watch_with_snapshot(&prefix).map(|(watch, view)| (watch, Some(view))),
+    };
+    let (watch, snapshot) = started.map_err(|error| {
         unregister_watch(ctx.starling(), number);
         errors::watch(&error)
     })?;
     let position = watch.position().to_string();
     let mut answer = KvWatch { watch: number, position, entries: None, cursor: None };
-    if let Some(view) = watch.snapshot() {
+    if let Some(view) = snapshot {
         let limit = params.limit.unwrap_or(LIMIT).clamp(1, LIMIT_MAX);
         let mut page = deps.rules.page(&ctx.principal(), &view, [prefix.as_ref(), b""], limit);
         if let Some(only) = &only {

@@ -148,7 +148,9 @@ async fn node(
     let own = config.clone();
     node.administrator().watch_drift(move |salt| own.digests("atlas", salt));
     let (store, socket) = (node.store(), socket.in_cluster(Arc::new(PortRelay::new(&node))));
-    let socket = socket.with_plugins(&Plugins::open(&store, &config.plugins, Vec::new()));
+    let plugins = Plugins::open(&store, &config.plugins, Vec::new());
+    let socket = socket.with_plugins(&plugins);
+    tokio::spawn(plugins.follow_snapshots());
     let port = AtlasPort::open(socket, &store, &config.atlas, None, Keyspace::Everything)?;
     let open = |listener| MetricsPort::open(listener, &config.gateway, &store, Some(node.administrator()));
     let _metrics = metrics_port.map(open).transpose()?;

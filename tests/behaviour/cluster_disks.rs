@@ -30,7 +30,7 @@ fn small_disk(member: &Member) -> PathBuf {
     format!("/proc/{}/root{}", pid.trim(), member.directory.display()).into()
 }
 
-fn write_megabytes(cluster: &Cluster, leader: usize, count: usize) {
+pub(crate) fn write_megabytes(cluster: &Cluster, leader: usize, count: usize) {
     for number in 0..count * 20 {
         cluster.ask(leader, &format!("SET key{number} {}", "x".repeat(50_000)));
     }

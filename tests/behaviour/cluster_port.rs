@@ -145,3 +145,20 @@ fn a_scan_leaves_out_no_key_when_a_node_leads_that_has_restarted() {
     let rest = cluster.ask(next, &format!("SCAN {} COUNT 100", page.split(' ').nth(2).unwrap()));
     assert!(keys.iter().all(|key| page.contains(key) || rest.contains(key)), "{page}, then {rest}");
 }
+
+#[test]
+fn a_node_that_joins_later_obeys_the_plugins_that_the_store_enables() {
+    let mut cluster = Cluster::start("atlas", &format!("{LATE_ELECTIONS}cluster.log_bytes_max = \"1MiB\""));
+    let leader = cluster.leader();
+    let record = json!({ "enabled": true, "settings": {}, "permissions": ["commands"] });
+    let set = json!({ "cmd": "SET", "key": "plugins:guard", "value": record.to_string() });
+    assert_eq!(line(&cluster.members[leader].clients, &set).unwrap()["ok"], true);
+    crate::cluster_disks::write_megabytes(&cluster, leader, 6);
+    cluster.admin(leader, &["snapshot"]).unwrap();
+    cluster.add_member();
+    let join = cluster.members[leader].address.clone();
+    cluster.run_with(3, &["--join", &join]);
+    wait_for("it misses the plugin", || {
+        cluster.log(3).contains("an enabled plugin is missing").then_some(())
+    });
+}

@@ -119,6 +119,23 @@ impl Plugins {
         }
     }
 
+    /// For a node of a store without a server: applies the records of each snapshot that it gets,
+    /// as a start does. It does not follow each change: clients may use such keys for other things.
+    pub async fn follow_snapshots(self) {
+        while let Ok(mut watch) = self.0.store.watch(records::PREFIX.as_bytes(), None) {
+            self.apply();
+            if self.lacks_enabled_plugin() {
+                self.reload().await;
+            }
+            // A snapshot ends all watches. So does a burst of changes, which does no harm.
+            while watch.next().await.is_ok() {}
+        }
+    }
+
+    fn lacks_enabled_plugin(&self) -> bool {
+        PluginRecord::all_enabled(&self.0.store.view()).any(|(name, _)| self.slot(name).is_err())
+    }
+
     /// The state of all plugins.
     pub fn list(&self) -> Vec<PluginStatus> {
         let slots = self.slots();

@@ -64,6 +64,14 @@ impl ReplicaState {
         self.engine.state = self.committed.clone();
     }
 
+    /// Unless this node leads, its engine has what is committed: for reads in the order of the
+    /// requests, and so that it keeps no old version in memory.
+    pub(super) fn update_idle_engine(&mut self) {
+        if !self.leads() {
+            self.engine.state = self.committed.clone();
+        }
+    }
+
     pub(super) fn not_leader(&self) -> StoreError {
         // An elected node that does not execute requests cannot send clients to itself.
         StoreError::NotLeader { leader: self.leader.clone().filter(|_| self.elected.is_none()) }
@@ -160,6 +168,7 @@ impl Replica {
         let mut state = self.0.state.lock();
         let mut applied = Applied::default();
         let done = entries.iter().try_for_each(|entry| state.apply(entry, &mut applied));
+        state.update_idle_engine();
         if !applied.commits.is_empty() {
             self.0.shared.atlas.commits.inc_by(applied.commits.len() as u64);
             self.0.publisher.publish(state.committed.clone(), mem::take(&mut applied.commits));
@@ -175,14 +184,16 @@ impl Replica {
     pub(super) fn replace_state(
         &self,
         epoch: u64,
-        committed: StoreState,
+        mut committed: StoreState,
         applied: LogPosition,
         members: (Option<LogPosition>, Members),
     ) {
         let mut state = self.0.state.lock();
         let replies = state.fail_in_flight(&StoreError::OutcomeUnknown);
         (state.applied, state.members) = (Some(applied), members);
+        committed.succeed(&state.committed);
         state.committed = committed.clone();
+        state.update_idle_engine();
         self.0.shared.published.store(std::sync::Arc::new(committed.clone()));
         self.0.shared.watches.restart(epoch, committed);
         drop(state);

@@ -256,10 +256,7 @@ impl ReplicaState {
             Ok(()) => Some(self.not_leader()),
             Err(error) => Some(error),
         };
-        if !self.leads() {
-            // For reads in the order of the requests.
-            self.engine.state = self.committed.clone();
-        }
+        self.update_idle_engine();
         let at = shared.clock.now_ms();
         let mut execute = |work: StoreWork| {
             if let (Some(error), false) = (&refused, work.is_read()) {

@@ -7,8 +7,9 @@ use bytes::Bytes;
 
 use super::*;
 use crate::disk::Disk;
+use crate::state::StoreState;
 use crate::testing::MemoryDisk;
-use crate::{Command, OpenError, StoreDeps, StoreError, Value};
+use crate::{Command, OpenError, StoreDeps, StoreEntry, StoreError, Value};
 use base::Random;
 
 fn open(disk: &MemoryDisk) -> Result<ReplicaStart, OpenError> {
@@ -230,4 +231,34 @@ async fn a_handle_of_an_earlier_tenure_cannot_write() {
     };
     assert_eq!(write(&earlier).await, Err(StoreError::NotLeader { leader: None }));
     assert_eq!(write(&current).await, Ok(1), "it is proposed");
+}
+
+/// Installs a version of the time 100 with these keys, which expire at `expires_at`.
+fn install(replica: &Replica, keys: &[&str], expires_at: u64) {
+    let mut state = StoreState::default();
+    for key in keys {
+        state.put(key.as_bytes(), StoreEntry { value: Value::bytes(*b"value"), version: 1, expires_at });
+    }
+    state.finish(1, 100);
+    replica.replace_state(1, state, LogPosition { term: 1, index: 1 }, Default::default());
+}
+
+#[test]
+fn an_installed_snapshot_makes_scans_step_back_and_frees_the_version_before() {
+    let replica = open(&MemoryDisk::new(1)).unwrap().replica;
+    install(&replica, &["a", "b", "c"], 0);
+    install(&replica, &["c"], 0);
+    assert!(replica.store().view().deleted() >= 2);
+    assert!(replica.0.state.lock().engine.state.raw(b"c").is_some());
+}
+
+#[test]
+fn a_snapshot_has_the_expired_keys_that_other_nodes_have_yet_to_delete() {
+    let disk = MemoryDisk::new(1);
+    let replica = open(&disk).unwrap().replica;
+    install(&replica, &["a"], 50);
+    replica.begin_snapshot().unwrap().run().unwrap();
+    drop(replica);
+    let view = open(&disk).unwrap().replica.store().view();
+    assert_eq!((view.count(b""), view.len()), (1, 0));
 }

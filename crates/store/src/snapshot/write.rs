@@ -18,7 +18,7 @@ const ENTRY_BYTES: usize = 25;
 /// # Errors
 /// If the disk is full or fails. The incomplete file is deleted.
 pub(crate) fn write(disk: &dyn Disk, directory: &Path, view: &View) -> io::Result<u64> {
-    disk::check_room(disk, directory, (view.bytes() + view.len() * ENTRY_BYTES) as u64)?;
+    disk::check_room(disk, directory, (view.bytes() + view.count(b"") * ENTRY_BYTES) as u64)?;
     let path = super::path(directory, view.revision());
     let temporary = path.with_extension("rdb.tmp");
     let written = write_temporary(disk, &temporary, view).and_then(|bytes| {
@@ -39,7 +39,8 @@ fn write_temporary(disk: &dyn Disk, temporary: &Path, view: &View) -> io::Result
     file.truncate(0)?;
     file.append(&head(view))?;
     let (mut block, mut checksums) = (Vec::with_capacity(2 * BLOCK_BYTES), 0);
-    for (key, entry) in view.prefix(b"") {
+    // With expired keys, so that a node that loads it deletes them on all nodes when it leads.
+    for (key, entry) in view.from_rank(0) {
         push(&mut block, key, entry);
         if block.len() >= BLOCK_BYTES {
             end_block(&mut *file, &mut block, &mut checksums)?;
@@ -57,7 +58,7 @@ fn write_temporary(disk: &dyn Disk, temporary: &Path, view: &View) -> io::Result
 fn head(view: &View) -> Vec<u8> {
     let mut head = MAGIC.to_vec();
     head.extend_from_slice(&VERSION.to_le_bytes());
-    for number in [view.revision(), view.now_ms(), view.len() as u64] {
+    for number in [view.revision(), view.now_ms(), view.count(b"") as u64] {
         head.extend_from_slice(&number.to_le_bytes());
     }
     let crc = crc32c::crc32c(&head);

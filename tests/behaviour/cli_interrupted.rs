@@ -87,6 +87,23 @@ async fn a_restore_that_has_failed_can_be_repeated() {
 }
 
 #[tokio::test]
+async fn a_restore_that_was_killed_is_not_taken_for_a_store() {
+    let home = tempfile::tempdir().unwrap();
+    let [data, backup, new] = ["data", "backup", "new"].map(|name| home.path().join(name));
+    let (backup, new) = (backup.to_str().unwrap(), new.to_str().unwrap());
+    succeeds(&["backup", "create", "--data-dir", store_in(&data).await, backup]);
+    // SIGXFSZ kills it in the first record of the log.
+    let script = ["-c", "ulimit -c 0; ulimit -f 1; exec \"$0\" \"$@\"", env!("CARGO_BIN_EXE_helios")];
+    let killed =
+        Command::new("sh").args(script).args(["backup", "restore", backup, "--data-dir", new]).status();
+    assert_eq!(killed.unwrap().code(), None);
+    for command in [&["aof", "check", new][..], &["aof", "repair", new, "--write"]] {
+        let (is_done, text) = run(command, "");
+        assert!(!is_done && text.contains("restore the backup again"), "{text}");
+    }
+}
+
+#[tokio::test]
 async fn an_interrupted_command_leaves_no_decrypted_copy_of_a_backup() {
     let [data, place, temporary] = [(); 3].map(|()| tempfile::tempdir().unwrap());
     let key = "a passphrase that is long enough for a key";

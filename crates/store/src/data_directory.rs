@@ -8,6 +8,7 @@ use std::path::Path;
 use super::disk::Disk;
 use super::error::OpenError;
 use super::options::StoreOptions;
+use super::recovery::{RESTORING, check_restored};
 
 /// The directory in the data directory where a scheduled backup is staged. Each start deletes it.
 pub const SCHEDULED_STAGING: &str = "backup-staging";
@@ -26,8 +27,10 @@ pub(super) fn lock_and_clean(
         _ => OpenError::io(&path, "locked")(source),
     })?;
     // Errors are ignored: these files only take room.
-    for path in disk.list(directory).unwrap_or_default() {
-        if is_half_done(&path) {
+    let files = disk.list(directory).unwrap_or_default();
+    let is_restored = check_restored(directory, &files).is_ok();
+    for path in files {
+        if is_half_done(&path) || (is_restored && path.ends_with(RESTORING)) {
             let _ = disk.remove(&path);
         } else if path.ends_with(SCHEDULED_STAGING) || path.ends_with(MANUAL_STAGING) {
             let _ = std::fs::remove_dir_all(&path);

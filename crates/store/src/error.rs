@@ -67,6 +67,9 @@ pub enum OpenError {
         #[source]
         source: io::Error,
     },
+    /// The directory holds a part of a backup.
+    #[error("a restore into {} was interrupted: delete the directory, and restore the backup again", .0.display())]
+    UnfinishedRestore(PathBuf),
     /// The directory holds data of Redis.
     #[error(
         "{} belongs to Redis, whose files this store cannot read, so it would start empty: \

@@ -113,9 +113,22 @@ pub(super) fn incomplete(directory: &Path, file: PathBuf, reason: impl Into<Stri
 /// Files in which Redis keeps its data, besides `*.rdb`.
 const REDIS: [&str; 2] = ["appendonly.aof", "appendonlydir"];
 
+/// The file that marks a directory while a backup is restored into it.
+pub(super) const RESTORING: &str = "RESTORING";
+
+/// Fails if these files of a directory are those of an interrupted restore.
+pub(super) fn check_restored(directory: &Path, files: &[PathBuf]) -> Result<(), OpenError> {
+    let has = |name: &str| files.contains(&directory.join(name));
+    match has(RESTORING) && !has(manifest::NAME) {
+        true => Err(OpenError::UnfinishedRestore(directory.to_owned())),
+        false => Ok(()),
+    }
+}
+
 /// Creates an empty store, unless the directory holds files of an existing one.
 fn begin(disk: &dyn Disk, directory: &Path) -> Result<RecoveredStore, OpenError> {
     let files = disk.list(directory).map_err(OpenError::io(directory, "read"))?;
+    check_restored(directory, &files)?;
     let left = |path: &&PathBuf| {
         // A first segment without a manifest is left by an interrupted first start.
         log::segment_first(path).is_some_and(|first| first != 1) || snapshot::revision_of(path).is_some()

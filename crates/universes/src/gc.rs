@@ -74,6 +74,11 @@ impl UniverseWriter {
         cut.retain(|id| !marked.contains(id));
         // Record the cuts before the sweep: a crash in between leaves too many records, but no gap.
         let names = cut.iter().map(|id| ([CUT, id.as_bytes()].concat(), id.as_bytes().to_vec()));
+        // A state whose last commit is deleted stays addressable by its id through another commit.
+        let named = |(tree, commit): (ContentId, ContentId)| {
+            ([BY_TREE, tree.as_bytes()].concat(), commit.as_bytes().to_vec())
+        };
+        let names = names.chain(by_tree.into_iter().map(named));
         objects.put([], names.chain([(CUTS_NAMED.to_vec(), Vec::new())]))?;
         let keep_name = |name: &[u8], id: &[u8]| {
             let id = id.try_into().ok().map(ContentId::from_bytes);
@@ -93,11 +98,6 @@ impl UniverseWriter {
         let generation = |object: &[u8]| Commit::read(object).map(|commit| commit.generation);
         let first = objects.sweep_in_order(|id| marked.contains(id), generation)?;
         let rest = objects.sweep(|id| marked.contains(id), keep_name)?;
-        // A state whose last commit was deleted stays addressable by its id through another commit.
-        let named = |(tree, commit): (ContentId, ContentId)| {
-            ([BY_TREE, tree.as_bytes()].concat(), commit.as_bytes().to_vec())
-        };
-        objects.put([], by_tree.into_iter().map(named))?;
         Ok(SweepResult {
             objects: first.objects + rest.objects,
             bytes: first.bytes + rest.bytes,

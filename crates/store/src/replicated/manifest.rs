@@ -86,9 +86,14 @@ impl ReplicaManifest {
     /// # Errors
     /// If the disk is full or fails.
     pub(super) fn write(&self, disk: &dyn Disk, directory: &Path) -> io::Result<()> {
+        self.write_to(disk, &directory.join(NAME))
+    }
+
+    /// As [`Self::write`], with another name of the file.
+    pub(super) fn write_to(&self, disk: &dyn Disk, path: &Path) -> io::Result<()> {
         let mut line = serde_json::to_vec(self).map_err(io::Error::other)?;
         line.pop();
         log::append_checksum(&mut line, 0);
-        disk::replace(disk, &directory.join(NAME), &line)
+        disk::replace(disk, path, &line)
     }
 }

@@ -69,6 +69,7 @@ pub fn open_replica(
     disk.create_dir(directory).map_err(OpenError::io(directory, "created"))?;
     let lock = data_directory::lock_and_clean(&*disk, options)?;
     events::restricted_to_owner(directory, disk.restrict_to_owner(directory));
+    super::recover::finish(&*disk, directory).map_err(OpenError::io(directory, "written to"))?;
     let manifest = read_manifest(&*disk, options, &atlas)?;
     let (state, snapshot) = load(&*disk, directory, &manifest)?;
     let mut content = LogContent::read(&*disk, directory)?;

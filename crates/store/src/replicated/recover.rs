@@ -1,6 +1,7 @@
 //! The last resort after most nodes of a cluster are lost for good: one node begins a new cluster
 //! with what it has.
 
+use std::io;
 use std::path::Path;
 
 use super::entry::LogPosition;
@@ -60,11 +61,23 @@ fn replace(disk: &dyn Disk, directory: &Path, view: &View) -> Result<(), OpenErr
     snapshot::write(disk, directory, view).map_err(io())?;
     let old = disk::read(disk, &path).map_err(OpenError::io(&path, "read"))?;
     disk::replace(disk, &directory.join("manifest-before-recovery.json"), &old).map_err(io())?;
-    ReplicaManifest::with_data(view.revision()).write(disk, directory).map_err(io())?;
-    for file in disk.list(directory).map_err(io())? {
-        if segments::number_of(&file).is_some() {
-            disk.remove(&file).map_err(io())?;
-        }
+    ReplicaManifest::with_data(view.revision())
+        .write_to(disk, &directory.join(NEXT_MANIFEST))
+        .map_err(io())?;
+    finish(disk, directory).map_err(io())
+}
+
+/// The manifest that takes effect once the old log is deleted. Neither fits the other.
+const NEXT_MANIFEST: &str = "manifest-after-recovery.json";
+
+/// Completes a recovery, if one has begun: it may have been interrupted.
+pub(super) fn finish(disk: &dyn Disk, directory: &Path) -> io::Result<()> {
+    let (files, next) = (disk.list(directory)?, directory.join(NEXT_MANIFEST));
+    if !files.contains(&next) {
+        return Ok(());
     }
-    Ok(())
+    files.iter().filter(|file| segments::number_of(file).is_some()).try_for_each(|file| disk.remove(file))?;
+    disk.sync_dir(directory)?;
+    disk.rename(&next, &directory.join(manifest::NAME))?;
+    disk.sync_dir(directory)
 }

@@ -262,3 +262,15 @@ fn a_snapshot_has_the_expired_keys_that_other_nodes_have_yet_to_delete() {
     let view = open(&disk).unwrap().replica.store().view();
     assert_eq!((view.count(b""), view.len()), (1, 0));
 }
+
+#[test]
+fn a_start_completes_a_recovery_that_was_interrupted() {
+    let disk = MemoryDisk::new(1);
+    let start = open(&disk).unwrap();
+    start.log.append(vec![entry(1, 0)], Box::new(drop));
+    drop(start);
+    let (next, directory) = (ReplicaManifest::new(), StoreOptions::default().data_dir);
+    next.write_to(&disk, &directory.join("manifest-after-recovery.json")).unwrap();
+    assert_eq!(open(&disk).unwrap().log.state().last, None);
+    assert_eq!(ReplicaManifest::read(&disk, &directory).unwrap().unwrap().node, next.node);
+}

@@ -16,6 +16,7 @@ use serde::{Deserialize, Serialize};
 use super::super::disk::{self, RealDisk};
 use super::super::error::OpenError;
 use super::super::manifest::{self, ManifestError, StoreManifest};
+use super::super::recovery::RESTORING;
 use super::super::state::{StoreState, View};
 use super::super::{Store, archive, log, snapshot};
 use super::files::{clear, copy, copy_opened, files_of, hash, length, make_empty, open};
@@ -181,7 +182,14 @@ pub fn restore_backup(from: &Path, to: &Path) -> Result<Backup, ToolError> {
 pub fn restore_backup_until(from: &Path, to: &Path, until: Option<u64>) -> Result<Backup, ToolError> {
     let backup = verify_backup(from)?;
     let earlier = until.map(|until| state::at(from, &read_manifest(from)?, until)).transpose()?;
-    fill(to, || restore(from, to, backup, earlier))
+    fill(to, || {
+        // Without it, a server would take the first part of a log for a new store.
+        let marker = to.join(RESTORING);
+        disk::replace(&RealDisk, &marker, b"").map_err(ToolError::io(&marker, "written"))?;
+        let restored = restore(from, to, backup, earlier)?;
+        fs::remove_file(&marker).map_err(ToolError::io(&marker, "removed"))?;
+        Ok(restored)
+    })
 }
 
 /// Copies the files of a backup, with an `earlier` state in place of its log if there is one.

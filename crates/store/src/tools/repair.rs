@@ -15,7 +15,7 @@ use super::super::error::OpenError;
 use super::super::log;
 use super::super::manifest::{self, ManifestError, StoreManifest};
 use super::super::objects;
-use super::super::recovery::{JUMP, RecoveredStore};
+use super::super::recovery::{JUMP, RecoveredStore, check_restored};
 use super::super::snapshot;
 use super::check::{file, objects_file};
 use super::{ToolError, name, recover};
@@ -54,6 +54,7 @@ enum Step {
 /// If the files cannot be read, another process uses them, or nothing can be recovered.
 pub fn repair(directory: &Path, write: bool) -> Result<Repair, ToolError> {
     let listed = RealDisk.list(directory).map_err(ToolError::io(directory, "read"))?;
+    check_restored(directory, &listed)?;
     let ours = |path: &PathBuf| log::segment_first(path).is_some() || snapshot::revision_of(path).is_some();
     if !listed.iter().any(ours) {
         return Err(ToolError::invalid(directory, "there is no store here"));
@@ -68,6 +69,13 @@ pub fn repair(directory: &Path, write: bool) -> Result<Repair, ToolError> {
     let actions = steps.iter().map(describe).collect();
     if !write || steps.is_empty() {
         return Ok(Repair { left, written: false, actions, revision: None, keys: None });
+    }
+    if steps.iter().any(|step| matches!(step, Step::Manifest(_)))
+        && let Ok(Some(mut manifest)) = StoreManifest::read(&RealDisk, directory)
+    {
+        // First: a repair that is interrupted may leave a shorter log without any damage.
+        manifest.anew = true;
+        execute(directory, &Step::Manifest(manifest))?;
     }
     for step in &steps {
         execute(directory, step)?;

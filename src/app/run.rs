@@ -59,8 +59,8 @@ impl HeliosBuilder {
     }
 }
 
-/// Serves until the first signal, then shuts down gracefully. SIGHUP makes it read its
-/// configuration again, and a second signal ends the waiting.
+/// Serves until the first signal, then shuts down gracefully. A second signal ends the
+/// waiting.
 pub(crate) async fn serve_until_stopped(
     server: RunningServer,
     signals: &mut Signals,

@@ -1,5 +1,5 @@
-//! The signals of the process: SIGTERM and SIGINT stop it, SIGHUP makes it read its configuration
-//! again.
+//! The signals of the process: SIGTERM and SIGINT stop it. SIGHUP makes it read its configuration
+//! again, or stops it if it has none to read.
 
 use std::io;
 
@@ -9,8 +9,9 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 pub(crate) struct Signals {
     terminate: Signal,
     interrupt: Signal,
-    /// Without it, SIGHUP ends the process, as when its terminal is closed.
+    /// Without it, SIGHUP does what the process has inherited.
     hangup: Option<Signal>,
+    on_hangup: Signaled,
 }
 
 /// What a signal asks for.
@@ -25,12 +26,13 @@ pub(crate) enum Signaled {
 impl Signals {
     pub(crate) fn new() -> io::Result<Self> {
         let (terminate, interrupt) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
-        Ok(Self { terminate, interrupt, hangup: None })
+        let hangup = is_killed_by_hangup().then(|| signal(SignalKind::hangup())).transpose()?;
+        Ok(Self { terminate, interrupt, hangup, on_hangup: Signaled::Stop("SIGHUP") })
     }
 
-    /// Also listens for SIGHUP.
+    /// Takes SIGHUP for a request to read the configuration again.
     pub(crate) fn with_reload(self) -> io::Result<Self> {
-        Ok(Self { hangup: Some(signal(SignalKind::hangup())?), ..self })
+        Ok(Self { hangup: Some(signal(SignalKind::hangup())?), on_hangup: Signaled::Reload, ..self })
     }
 
     pub(crate) async fn next(&mut self) -> Signaled {
@@ -43,7 +45,7 @@ impl Signals {
         tokio::select! {
             _ = self.terminate.recv() => Signaled::Stop("SIGTERM"),
             _ = self.interrupt.recv() => Signaled::Stop("SIGINT"),
-            _ = hangup => Signaled::Reload,
+            _ = hangup => self.on_hangup,
         }
     }
 
@@ -55,4 +57,14 @@ impl Signals {
             }
         }
     }
+}
+
+/// Whether SIGHUP is known to end the process. It does not under `nohup`, or as the first process
+/// of a container, and a handler would undo that. Only Linux tells this without unsafe code.
+fn is_killed_by_hangup() -> bool {
+    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let ignored =
+        status.lines().find_map(|line| u64::from_str_radix(line.strip_prefix("SigIgn:")?.trim(), 16).ok());
+    // The lowest bit is that of signal 1.
+    std::process::id() != 1 && ignored.is_some_and(|signals| signals & 1 == 0)
 }

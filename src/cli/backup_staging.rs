@@ -13,7 +13,7 @@ use crate::app::Signals;
 /// The work may create another file while the directory is being removed.
 const ATTEMPTS: usize = 5;
 
-/// Runs `work` with the path of a directory that nobody can foresee. On SIGINT or SIGTERM, removes
+/// Runs `work` with the path of a directory that nobody can foresee. On a signal to stop, removes
 /// the directory and fails; the work then ends with the process.
 pub(super) fn with_staging<T: Send + 'static>(
     below: &Path,

@@ -103,6 +103,28 @@ async fn a_restore_that_was_killed_is_not_taken_for_a_store() {
     }
 }
 
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn a_hangup_stops_a_server_gracefully_unless_it_is_ignored() {
+    for (launcher, signal) in [("--default-signal=HUP", "SIGHUP"), ("--ignore-signal=HUP", "SIGTERM")] {
+        let home = tempfile::tempdir().unwrap();
+        let log = home.path().join("log");
+        let mut serve = Command::new("env");
+        serve.args([launcher, env!("CARGO_BIN_EXE_helios"), "serve", "--listen", ":0", "--in-memory"]);
+        let mut child = serve.current_dir(&home).stdout(fs::File::create(&log).unwrap()).spawn().unwrap();
+        let logged = |text: &str| fs::read_to_string(&log).unwrap().contains(text);
+        until("it listens", || logged("listening")).await;
+        let send =
+            |name: &str| Command::new("kill").args(["-s", name, &child.id().to_string()]).status().unwrap();
+        send("HUP");
+        if signal == "SIGTERM" {
+            send("TERM");
+        }
+        assert!(child.wait().unwrap().success());
+        assert!(logged(signal));
+    }
+}
+
 #[tokio::test]
 async fn an_interrupted_command_leaves_no_decrypted_copy_of_a_backup() {
     let [data, place, temporary] = [(); 3].map(|()| tempfile::tempdir().unwrap());

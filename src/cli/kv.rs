@@ -129,7 +129,11 @@ async fn folders(peer: &mut Client, mut params: KvFoldersParams) -> anyhow::Resu
     loop {
         let page = peer.call(api::KV_FOLDERS.with(&params)).await?;
         for entry in page.entries {
-            out!("{}{}", entry.name, entry.keys.map(|count| format!("  {count} keys")).unwrap_or_default());
+            stream!(
+                "{}{}",
+                entry.name,
+                entry.keys.map(|count| format!("  {count} keys")).unwrap_or_default()
+            );
         }
         params.cursor = page.cursor;
         if params.cursor.is_none() {
@@ -163,7 +167,7 @@ async fn watch(peer: &mut Client, prefix: String, from: Option<String>) -> anyho
             // Progress notifications without changes are not printed.
             Received::Notification { topic, data, .. }
                 if topic == "kv:changes" && data["changes"] == json!([]) => {}
-            Received::Notification { topic, data, .. } if topic == "kv:changes" => out!("{data}"),
+            Received::Notification { topic, data, .. } if topic == "kv:changes" => stream!("{data}"),
             Received::Notification { topic, data, .. } if topic == "kv:ended" => {
                 bail!("the watch has ended: {data}")
             }

@@ -8,8 +8,16 @@ macro_rules! err {
 }
 
 /// Prints a line of the result to standard output. If the reader has closed it (a broken pipe, as
-/// with `| head`), the command ends with exit code 0.
+/// with `| head`), the command still does its work, and has its own exit code.
 macro_rules! out {
+    ($($part:tt)*) => {
+        $crate::cli::terminal::ignore_broken_pipe($crate::cli::terminal::out(format_args!($($part)*)))?
+    };
+}
+
+/// As `out!`, for a command that only prints, and could go on for long: a broken pipe ends it with
+/// exit code 0.
+macro_rules! stream {
     ($($part:tt)*) => { $crate::cli::terminal::out(format_args!($($part)*))? };
 }
 

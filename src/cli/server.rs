@@ -165,7 +165,7 @@ impl ServerArgs {
             loop {
                 let Received::Notification { topic: of, data, .. } = peer.receive().await? else { continue };
                 if of == topic {
-                    out!("{data}");
+                    stream!("{data}");
                     if data["ended"] == true {
                         return Ok(ExitCode::SUCCESS);
                     }

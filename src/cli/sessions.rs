@@ -111,7 +111,7 @@ fn print(sessions: &[SessionEntry]) -> anyhow::Result<()> {
     for SessionEntry { id, username, connected, topics, address, .. } in sessions {
         let [username, address] = [username, address].map(|text| text.as_deref().unwrap_or("-"));
         let state = if *connected { "connected" } else { "away" };
-        out!("{id}  {username:16}  {state:9}  {topics:>4} topics  {address}");
+        stream!("{id}  {username:16}  {state:9}  {topics:>4} topics  {address}");
     }
     Ok(())
 }

@@ -63,7 +63,7 @@ pub(super) fn logs(args: &LogsArgs) -> anyhow::Result<ExitCode> {
             LogsListParams { after: 0, contains: args.contains.clone(), limit: Some(args.lines) };
         loop {
             for line in peer.call(api::LOGS_LIST.with(&params)).await?.lines {
-                out!("{}", line.text.trim_end());
+                stream!("{}", line.text.trim_end());
                 params.after = line.number;
             }
             if !args.follow {

@@ -17,6 +17,11 @@ pub(super) fn out(text: fmt::Arguments<'_>) -> io::Result<()> {
     print(io::stdout().lock(), io::stdout().is_terminal(), text)
 }
 
+/// Takes it for no failure if the reader has closed the output.
+pub(super) fn ignore_broken_pipe(printed: io::Result<()>) -> io::Result<()> {
+    printed.or_else(|error| if error.kind() == io::ErrorKind::BrokenPipe { Ok(()) } else { Err(error) })
+}
+
 /// Prints a line to standard error. Failures are ignored: a closed standard error must not stop the
 /// command.
 pub(super) fn err(text: fmt::Arguments<'_>) {

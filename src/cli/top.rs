@@ -69,7 +69,7 @@ fn print(
     while count == 0 || shown < count {
         std::thread::park_timeout(INTERVAL);
         let now = read()?;
-        out!("{}", render(&ServerActivity::between(&before, &now)));
+        stream!("{}", render(&ServerActivity::between(&before, &now)));
         (before, shown) = (now, shown + 1);
     }
     Ok(())

@@ -170,7 +170,7 @@ async fn listen(peer: &mut Client, args: &mut SubArgs) -> anyhow::Result<Ended> 
         if !place.tags.is_null() {
             line["tags"] = place.tags;
         }
-        out!("{line}");
+        stream!("{line}");
         args.since = single.then_some(place.position);
         args.count = args.count.map(|count| count - 1);
     }

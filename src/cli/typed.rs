@@ -47,7 +47,7 @@ pub(super) fn print_json(answer: &impl Serialize) -> anyhow::Result<()> {
 /// Prints each item as a line of JSON.
 pub(super) fn print_json_lines(items: &[impl Serialize]) -> anyhow::Result<()> {
     for item in items {
-        out!("{}", json!(item));
+        stream!("{}", json!(item));
     }
     Ok(())
 }

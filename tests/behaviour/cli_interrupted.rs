@@ -1,10 +1,12 @@
 //! A command that cannot write, or is interrupted, loses no file and leaves none behind.
 
 use std::fs;
+use std::io::Write;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::Path;
-use std::process::Command;
+use std::process::{Command, Stdio};
 
+use helios::testing::TestServer;
 use serde_json::json;
 
 use crate::backups::{get, run, start};
@@ -101,6 +103,26 @@ async fn a_restore_that_was_killed_is_not_taken_for_a_store() {
         let (is_done, text) = run(command, "");
         assert!(!is_done && text.contains("restore the backup again"), "{text}");
     }
+}
+
+/// Runs a command whose output nobody reads, and returns its exit code.
+fn with_closed_output(arguments: &[&str], input: &str) -> Option<i32> {
+    let (_, output) = std::io::pipe().unwrap();
+    let mut child = helios(arguments).stdin(Stdio::piped()).stdout(output).spawn().unwrap();
+    child.stdin.take().unwrap().write_all(input.as_bytes()).unwrap();
+    child.wait().unwrap().code()
+}
+
+#[tokio::test]
+async fn a_closed_output_neither_hides_a_failure_nor_cuts_work_short() {
+    let home = tempfile::tempdir().unwrap();
+    assert_eq!(with_closed_output(&["aof", "check", home.path().to_str().unwrap()], ""), Some(1));
+    let server = TestServer::start();
+    assert_eq!(with_closed_output(&["pub", "demo:a", "--url", server.ws_url()], "1\n2\n3\n"), Some(0));
+    let history = ask(&mut server.peer().await, "topic:history", json!({ "topic": "demo:a" })).await;
+    assert_eq!(history["publications"].as_array().unwrap().len(), 3);
+    // What only prints does end.
+    assert_eq!(with_closed_output(&["top", "--url", server.ws_url()], ""), Some(0));
 }
 
 #[cfg(target_os = "linux")]

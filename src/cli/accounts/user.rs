@@ -83,12 +83,12 @@ fn list(server: &ServerArgs, json: bool) -> anyhow::Result<ExitCode> {
         let page = server.call(api::USERS_LIST.with(&params))?;
         for user in &page.users {
             if json {
-                out!("{}", json!(user));
+                stream!("{}", json!(user));
                 continue;
             }
             let state = if user.disabled { "  disabled" } else { "" };
             let (roles, made) = (user.roles.join(", "), time(user.created_at));
-            out!("{}  {:24}  {roles:24}  {made}{state}", user.id, user.username);
+            stream!("{}  {:24}  {roles:24}  {made}{state}", user.id, user.username);
         }
         params.cursor = page.cursor;
         if params.cursor.is_none() {

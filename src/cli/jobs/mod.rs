@@ -207,12 +207,12 @@ fn list(args: &JobsArgs, mut params: JobsListParams, mut left: usize) -> anyhow:
         let page = args.server.call(api::JOBS_LIST.with(&params))?;
         for job in &page.jobs {
             if args.json {
-                out!("{}", json!(job));
+                stream!("{}", json!(job));
                 continue;
             }
             let attempts = format!("{}/{}", job.attempts, job.max_attempts);
             let error = job.error.as_deref().and_then(|error| error.lines().next()).unwrap_or_default();
-            out!(
+            stream!(
                 "{}  {:<11}  {:<24}  {attempts:>5}  {error}",
                 job.id,
                 job.status.as_str(),

@@ -95,7 +95,7 @@ pub(super) async fn serve(
     let (starlings, RequestedProtocol { dialect, resumes }) = (&gateway.starlings, requested);
     let principal = principal_of(gateway, request).await?;
     let opened = match token::resume_request_of(request) {
-        Some(claim) => starlings.resume_session(&claim, dialect, principal).await,
+        Some(claim) => starlings.resume_session(claim, dialect, principal).await,
         None if resumes => {
             return Ok(ConnectionSession::awaiting_token(dialect, principal, starlings.clone(), place));
         }

@@ -169,7 +169,7 @@ async fn resolve_session(pending: PendingSession, claim: Option<ResumeRequest>, 
     };
     let opened = match claim.as_ref().filter(|claim| !claim.token.is_empty() || claim.access_token.is_none())
     {
-        Some(claim) => starlings.resume_session(claim, dialect, principal).await,
+        Some(claim) => starlings.resume(claim, dialect, principal).await,
         None => starlings.new_session(dialect, principal),
     };
     if pending.borrow().closed {

@@ -21,7 +21,7 @@ pub(super) fn add(to: &mut AccountMethods<'_>) {
     to.method(api::AUTH_REGISTER, about("Creates an account."), register);
     let text =
         "Creates the first administrator, with the code that the server prints when it starts without one.";
-    to.method(api::AUTH_SETUP, about(text), setup);
+    to.method(api::AUTH_SETUP, about(text).run_to_completion(), setup);
     to.method(
         api::AUTH_LOGIN,
         secret("Logs in and returns tokens. Over a WebSocket, the session then belongs to the account."),
@@ -39,8 +39,8 @@ pub(super) fn add(to: &mut AccountMethods<'_>) {
         about("Returns the account of the caller, with its roles and permissions.").read_only(),
         me,
     );
-    to.method(api::AUTH_LOGOUT, about("Logs out: ends the current login."), logout);
-    to.method(api::AUTH_LOGOUT_ALL, about("Ends all logins of the caller."), logout_all);
+    to.method(api::AUTH_LOGOUT, about("Logs out: ends the current login.").run_to_completion(), logout);
+    to.method(api::AUTH_LOGOUT_ALL, about("Ends all logins of the caller.").run_to_completion(), logout_all);
     let text = "Changes the password of the caller and ends all its other logins.";
     to.method(api::AUTH_CHANGE_PASSWORD, secret(text), change_password);
     to.method(

@@ -15,6 +15,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use serde_json::{Map, Value};
+use tokio::sync::oneshot;
 
 pub(super) use checkpoint::write_checkpoints;
 pub(super) use events::emit;
@@ -124,6 +125,22 @@ impl Starlings {
     /// reason: an invalid token is no reason to refuse the connection.
     pub async fn resume_session(
         &self,
+        claim: ResumeRequest,
+        dialect: Dialect,
+        principal: Principal,
+    ) -> OpenedSession {
+        let (starlings, claimant, (sender, opened)) = (self.clone(), principal.clone(), oneshot::channel());
+        // It must not stop halfway if this future is dropped with its HTTP request.
+        actix_rt::spawn(async move {
+            let resumed = starlings.resume(&claim, dialect, claimant).await;
+            sender.send(resumed).unwrap_or_else(OpenedSession::abandon);
+        });
+        opened.await.unwrap_or_else(|_| self.new_session(dialect, principal))
+    }
+
+    /// [`Starlings::resume_session`] for a caller that is never cancelled.
+    pub(super) async fn resume(
+        &self,
         claim: &ResumeRequest,
         dialect: Dialect,
         principal: Principal,
@@ -192,7 +209,10 @@ impl Starlings {
         match session.reserve(claimant) {
             // The connection of the current client may be dead without anybody having noticed.
             Err(ResumeRefusal::InUse) if !session.is_client_alive().await => {
-                session.forget_client();
+                // An earlier attempt of the same client may have taken it over meanwhile.
+                if !claimant.instance.is_some_and(|name| session.has_client(name)) {
+                    session.forget_client();
+                }
                 session.reserve(claimant)?;
             }
             reserved => reserved?,

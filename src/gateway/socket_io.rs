@@ -118,7 +118,14 @@ pub(super) async fn negotiate(
     let (response, _) = handshake::accept(gateway, request)?;
     let address = client_address(request.peer_addr, request.headers(), &gateway.proxies);
     let socket = match &query.sid {
-        Some(sid) => EngineSocket::upgrading(io.find(sid).ok_or_else(|| refused(Refusal::Unknown))?),
+        Some(sid) => {
+            let engine = io.find(sid).ok_or_else(|| refused(Refusal::Unknown))?;
+            let slot = match engine.count_probe() {
+                true => None,
+                false => Some(handshake::admit(gateway, address).await?),
+            };
+            EngineSocket::upgrading(engine, slot)
+        }
         None => EngineSocket::new(io, admit(gateway, request, address).await?),
     };
     Ok((response, socket, address))

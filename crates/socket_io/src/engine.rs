@@ -20,7 +20,6 @@ use super::transport::{
     PAYLOAD_BYTES_MAX, PAYLOAD_PACKETS_MAX, PacketTransport, PollError, TransportState, write,
 };
 use identity::Principal;
-use protocol::CloseCode;
 use session::{Backlog, ConnectionSlot, Link, VirtualConnection, wait_for_room};
 
 /// Sends each message back, as the test suite of Engine.IO wants it: HELIOS_TEST_ENGINE_ECHO. Not
@@ -44,6 +43,7 @@ pub struct Engine {
     /// Something waits for a long-polling request, or its end has come.
     pub(super) changed: Notify,
     pub(super) pong: Notify,
+    pub(super) ended: Notify,
     /// The events of each namespace that the client is connected to.
     pub(super) namespaces: Mutex<HashMap<String, ClientEvents>>,
     /// One of our own clients, which has no namespaces.
@@ -59,6 +59,8 @@ pub struct Engine {
     pub(super) assembler: Mutex<Assembler>,
     /// The WebSocket that is being probed.
     pub(super) probe: Mutex<Option<Arc<Link>>>,
+    /// The client has opened a WebSocket for an upgrade.
+    pub(super) was_probed: AtomicBool,
 }
 
 impl Engine {
@@ -93,6 +95,7 @@ impl Engine {
             state: Mutex::new(TransportState::new(transport)),
             changed: Notify::new(),
             pong: Notify::new(),
+            ended: Notify::new(),
             namespaces: Mutex::default(),
             connected: AtomicBool::new(own.is_some()),
             own,
@@ -101,6 +104,7 @@ impl Engine {
             dismissed: AtomicBool::new(false),
             assembler: Mutex::default(),
             probe: Mutex::default(),
+            was_probed: AtomicBool::new(false),
         });
         engine.send(EnginePacket::Open(hello.to_string()));
         actix_rt::spawn(heartbeat::beat(Arc::clone(&engine)));
@@ -263,39 +267,6 @@ impl Engine {
     /// Whether the client has said that it leaves.
     pub(super) fn has_left(&self) -> bool {
         self.left.load(Ordering::Relaxed)
-    }
-
-    /// Ends the connection. A waiting request gets the last packet.
-    pub(super) fn end(&self, last: Option<EnginePacket>) {
-        let transport = {
-            let mut state = self.state.lock();
-            if matches!(state.transport, PacketTransport::Ended(_)) {
-                return;
-            }
-            // Timers keep the engine for a while, and it no longer counts as a connection.
-            let is_polled = matches!(state.transport, PacketTransport::Polling { waiting: Some(_) });
-            if !is_polled && (last.is_none() || self.has_left()) {
-                state.clear();
-            }
-            std::mem::replace(&mut state.transport, PacketTransport::Ended(last.clone()))
-        };
-        *self.assembler.lock() = Assembler::default();
-        self.backlog.read_from(None);
-        if let PacketTransport::WebSocket(link) = transport {
-            link.close(CloseCode::Normal, "");
-        }
-        let namespaces = std::mem::take(&mut *self.namespaces.lock());
-        if namespaces.is_empty() {
-            self.release_slot();
-        }
-        namespaces.into_values().for_each(|events| events.close());
-        if let Some(own) = &self.own {
-            own.close();
-        }
-        self.changed.notify_one();
-        // A request that comes now still learns how it has ended.
-        let patience = if last.is_some() { self.io.options().ping_timeout.get() } else { Default::default() };
-        self.io.forget(&self.id, patience);
     }
 }
 

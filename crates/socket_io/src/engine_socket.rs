@@ -7,13 +7,15 @@ use super::engine_packet::EnginePacket;
 use super::server::{SocketIo, SocketIoHandshake};
 use protocol::CloseCode;
 use session::websocket::Opcode;
-use session::{ConnectionHandler, Link};
+use session::{ConnectionHandler, ConnectionSlot, Link};
 
 /// Handles the messages of one WebSocket.
 #[derive(Debug)]
 pub struct EngineSocket {
     role: Role,
     link: Option<Arc<Link>>,
+    /// Its place among the connections of the server, until it is the transport of one.
+    slot: Option<ConnectionSlot>,
 }
 
 #[derive(Debug)]
@@ -31,12 +33,12 @@ enum Role {
 impl EngineSocket {
     /// The socket of a new connection.
     pub fn new(io: &SocketIo, handshake: SocketIoHandshake) -> Self {
-        Self { role: Role::New(io.clone(), Some(Box::new(handshake))), link: None }
+        Self { role: Role::New(io.clone(), Some(Box::new(handshake))), link: None, slot: None }
     }
 
-    /// A socket to which an existing connection may change.
-    pub fn upgrading(engine: Arc<Engine>) -> Self {
-        Self { role: Role::Probe(engine), link: None }
+    /// A socket to which an existing connection may change. See [`Engine::count_probe`].
+    pub fn upgrading(engine: Arc<Engine>, slot: Option<ConnectionSlot>) -> Self {
+        Self { role: Role::Probe(engine), link: None, slot }
     }
 
     fn receive(&mut self, packet: Option<EnginePacket>) {
@@ -48,8 +50,10 @@ impl EngineSocket {
                 link.send(Opcode::Text, EnginePacket::Pong(text).to_text().as_bytes()).is_ok()
             }
             (Role::Probe(engine), Some(EnginePacket::Upgrade)) => {
-                engine.complete_upgrade(link);
-                self.role = Role::Transport(Arc::clone(engine));
+                if !engine.complete_upgrade(link) {
+                    return link.close(CloseCode::Policy, "the connection has ended");
+                }
+                (self.role, self.slot) = (Role::Transport(Arc::clone(engine)), None);
                 true
             }
             _ => false,

@@ -8,16 +8,22 @@ use tokio::time::{Instant, sleep, timeout};
 use super::engine::Engine;
 use super::engine_packet::EnginePacket;
 
-/// Pings the client until it does not answer, or has connected to no namespace in time.
+/// Keeps a connection until it has ended.
 pub(super) async fn beat(engine: Arc<Engine>) {
+    tokio::select! {
+        biased;
+        () = engine.ended.notified() => {}
+        () = ping(&engine) => {}
+    }
+}
+
+/// Pings the client until it does not answer, or has connected to no namespace in time.
+async fn ping(engine: &Engine) {
     let opened = Instant::now();
     loop {
         let options = engine.io.options();
         sleep(options.ping_interval.get()).await;
         let is_new = !engine.connected.load(Ordering::Relaxed);
-        if engine.has_ended() {
-            return;
-        }
         let pinged = std::time::Instant::now();
         engine.send(EnginePacket::Ping(String::new()));
         let answered = timeout(options.ping_timeout.get(), engine.pong.notified()).await.is_ok();

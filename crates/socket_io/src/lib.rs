@@ -14,6 +14,7 @@ mod asked_calls;
 mod binary;
 mod client;
 mod connect;
+mod ending;
 mod engine;
 mod engine_packet;
 mod engine_socket;

@@ -54,6 +54,11 @@ impl PollingClient {
         *self.polled.lock() = (request, answer.to_owned());
     }
 
+    /// The size of that answer.
+    pub(super) fn kept_bytes(&self) -> usize {
+        self.polled.lock().1.len()
+    }
+
     /// Carries messages between the client and its session.
     pub(super) async fn carry(self: Arc<Self>, engine: Arc<Engine>, mut connection: Box<VirtualConnection>) {
         let mut slice = TimeSlice::begin();

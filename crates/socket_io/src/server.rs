@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, HashMap};
 use std::net::IpAddr;
 use std::sync::{Arc, Weak};
-use std::time::Duration;
 
 use parking_lot::Mutex;
 use serde_json::{Value, json};
@@ -117,17 +116,9 @@ impl SocketIo {
         self.0.engines.lock().get(id)?.upgrade()
     }
 
-    /// Forgets a connection after a while.
-    pub(super) fn forget(&self, id: &str, after: Duration) {
-        if after.is_zero() {
-            self.0.engines.lock().remove(id);
-            return;
-        }
-        let Some(engine) = self.find(id) else { return };
-        actix_rt::spawn(async move {
-            tokio::time::sleep(after).await;
-            engine.io.forget(engine.id(), Duration::ZERO);
-        });
+    /// Forgets a connection.
+    pub(super) fn forget(&self, id: &str) {
+        self.0.engines.lock().remove(id);
     }
 
     pub(super) fn starlings(&self) -> &Starlings {

@@ -102,6 +102,10 @@ impl TransportState {
         self.queued_bytes.saturating_sub(self.queue.front().map_or(0, EnginePacket::len))
     }
 
+    pub(super) fn queued_bytes(&self) -> usize {
+        self.queued_bytes
+    }
+
     /// Drops the packets that wait.
     pub(super) fn clear(&mut self) {
         (self.queue, self.queued_bytes) = (VecDeque::new(), 0);

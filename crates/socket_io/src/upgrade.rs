@@ -1,6 +1,7 @@
 //! The change of a connection from polling to a WebSocket.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio::time::sleep;
@@ -14,6 +15,12 @@ use session::Link;
 const PROBE_MAX: Duration = Duration::from_secs(10);
 
 impl Engine {
+    /// Counts a WebSocket for an upgrade. Returns whether it is the first one, which needs no place
+    /// among the connections of the server: that of the polling client covers it.
+    pub fn count_probe(&self) -> bool {
+        !self.was_probed.swap(true, Ordering::Relaxed)
+    }
+
     /// Lets a WebSocket probe the connection: one at a time, and not for long. Our own clients
     /// never upgrade.
     pub(super) fn begin_probe(self: &Arc<Self>, link: &Arc<Link>) -> bool {
@@ -23,9 +30,10 @@ impl Engine {
         }
         *probe = Some(Arc::clone(link));
         drop(probe);
-        let (engine, link) = (Arc::clone(self), Arc::clone(link));
+        let (engine, link) = (Arc::downgrade(self), Arc::downgrade(link));
         actix_rt::spawn(async move {
             sleep(PROBE_MAX).await;
+            let Some((engine, link)) = engine.upgrade().zip(link.upgrade()) else { return };
             let is_used = matches!(&engine.state.lock().transport, PacketTransport::WebSocket(used) if Arc::ptr_eq(used, &link));
             if !is_used {
                 engine.cancel_upgrade(&link);
@@ -50,16 +58,17 @@ impl Engine {
         }
     }
 
-    /// Switches to a WebSocket, with the packets that wait.
-    pub(super) fn complete_upgrade(&self, link: &Arc<Link>) {
+    /// Switches to a WebSocket, with the packets that wait. Returns `false` if it polls no more.
+    pub(super) fn complete_upgrade(&self, link: &Arc<Link>) -> bool {
         let mut state = self.state.lock();
         if !matches!(state.transport, PacketTransport::Polling { .. }) {
-            return;
+            return false;
         }
         state.change_to(link);
         self.backlog.read_from(Some(Arc::clone(link)));
         drop(state);
         *self.probe.lock() = None;
         self.changed.notify_one();
+        true
     }
 }

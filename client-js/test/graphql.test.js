@@ -99,6 +99,8 @@ test('GraphQL', async (t) => {
     for (const [query, error] of bombs) {
       assert.match((await ask(server, { query, variables: { v: 'x'.repeat(800_000) } })).errors[0].message, error, query.slice(0, 50));
     }
+    const ballast = `subscription A { topic(name: "demo:a") { data } } mutation B { call(method: "a:b", payload: [${'{a:0}'.repeat(5_000)}]) }`;
+    assert.match((await ask(server, { query: ballast, operationName: 'A' })).errors[0].message, /too large for a subscription/);
     assert.equal((await fetch(`${server.http}/graphql?query=${bombs[0][0]}`)).status, 400);
     const { value } = await socket(t, server).iterate({ query: wide('__typename') }).next();
     assert.equal(value.errors[0].extensions.code, 'RESPONSE_TOO_LARGE');

@@ -138,7 +138,7 @@ impl<'a> MethodCaller<'a> {
     pub(super) async fn call(
         &self,
         method: &str,
-        payload: &Json,
+        payload: Json,
         progress: Option<ProgressSender>,
     ) -> CallOutcome {
         let shared = &self.gateway.shared;
@@ -183,11 +183,11 @@ impl<'a> MethodCaller<'a> {
         &self,
         starling: Starling,
         method: &str,
-        payload: &Json,
+        payload: Json,
     ) -> Result<Option<Payload>, MethodError> {
         let shared = &self.gateway.shared;
-        // null stands for no payload, as over a WebSocket.
-        let payload = Some(payload).filter(|payload| !payload.is_null()).map(Payload::json);
+        // null stands for no payload, as over a WebSocket. Only the text is kept during the call.
+        let payload = Some(payload).filter(|payload| !payload.is_null()).map(|parsed| Payload::json(&parsed));
         let payload = payload.transpose().map_err(|error| MethodError::invalid([error]))?;
         let admit = if self.limited { Call::admit } else { Call::admit_private };
         let admitted = admit(&starling, self.id, method);
@@ -228,8 +228,5 @@ pub(super) async fn call<A: DeserializeOwned>(
     http: &HttpRequest,
     request: MethodRequest<A>,
 ) -> Result<A, MethodError> {
-    MethodCaller::of(gateway, http, Transport::Demo)?
-        .call(request.method, &request.payload, None)
-        .await
-        .read()
+    MethodCaller::of(gateway, http, Transport::Demo)?.call(request.method, request.payload, None).await.read()
 }

@@ -6,12 +6,15 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
+use tokio::sync::Semaphore;
 use tokio::time::sleep;
 
 use crate::api::{DemoScheduled, DemoSent, DemoSteps};
 use hub::{Access, NamespaceOptions, TopicOptions};
-use protocol::Payload;
-use session::dispatch::{Context, MethodError, MethodOptions, RegistryBuilder, Reply, Starling, TopicEvent};
+use protocol::{ErrorCode, Payload};
+use session::dispatch::{
+    Context, IntoReply, MethodError, MethodOptions, RegistryBuilder, Reply, Starling, TopicEvent,
+};
 
 /// The longest delay of a demo method, in milliseconds.
 const WAIT_MAX_MS: u64 = 60_000;
@@ -19,6 +22,10 @@ const WAIT_MAX_MS: u64 = 60_000;
 /// The maximum number and size of notifications remembered per session.
 const RECEIVED_MAX: usize = 1_000;
 const RECEIVED_BYTES_MAX: usize = 256 * 1024;
+
+/// The memory for all notifications of `demo:later`, and what each takes besides its text.
+static DELAYED_BYTES: Semaphore = Semaphore::const_new(32 << 20);
+const TASK_BYTES: usize = 1_024;
 
 pub(super) fn add(to: &mut RegistryBuilder) {
     let options = MethodOptions::described("Returns the payload unchanged.").read_only();
@@ -62,7 +69,7 @@ async fn progress(ctx: Context, params: Option<Progress>) -> Result<DemoSteps, M
     let wait = Duration::from_millis(params.step_ms.unwrap_or(0).min(1_000));
     for step in 0..=steps {
         if step > 0 && !wait.is_zero() {
-            sleep(wait).await;
+            pause(&ctx, wait).await?;
         }
         let percent = f64::from(step) * 100.0 / f64::from(steps);
         let details = json!({ "step": step, "of": steps });
@@ -70,6 +77,27 @@ async fn progress(ctx: Context, params: Option<Progress>) -> Result<DemoSteps, M
         ctx.progress(percent, Some(status), Some(&details))?;
     }
     Ok(DemoSteps { steps })
+}
+
+/// Waits, unless the caller goes away: its calls would count for no limit then.
+async fn pause(ctx: &Context, time: Duration) -> Result<(), MethodError> {
+    tokio::select! {
+        () = sleep(time) => Ok(()),
+        _ = ctx.cancelled() => Err(ErrorCode::ConnectionLost.into()),
+    }
+}
+
+/// A value that waits, as JSON text. Parsed, it may take a hundred times the memory.
+struct KeptValue(String);
+
+impl KeptValue {
+    fn of(value: Value) -> Self {
+        Self(value.to_string())
+    }
+
+    fn parse(&self) -> Value {
+        serde_json::from_str(&self.0).unwrap_or_default()
+    }
 }
 
 /// Parameters of `demo:topic`.
@@ -94,14 +122,14 @@ fn notify(starling: &Starling, topic: &str, data: &Value) -> Result<(), MethodEr
 /// The notifications that a session has sent, the oldest first.
 #[derive(Default)]
 struct Remembered {
-    items: VecDeque<(String, Value, usize)>,
+    items: VecDeque<(String, KeptValue, usize)>,
     bytes: usize,
 }
 
 fn remember(event: TopicEvent<'_>) {
-    let bytes = event.data.map_or(0, |data| data.bytes.len()) + event.topic.len();
     // Data that serde cannot parse (lone surrogates, deep nesting) is remembered as null.
-    let data = event.data.and_then(|data| data.read().ok()).unwrap_or(Value::Null);
+    let data = KeptValue::of(event.data.and_then(|data| data.read().ok()).unwrap_or_default());
+    let bytes = data.0.len() + event.topic.len();
     event.starling.extensions().with(|remembered: &mut Remembered| {
         remembered.items.push_back((event.topic.to_owned(), data, bytes));
         remembered.bytes += bytes;
@@ -130,7 +158,7 @@ struct Received {
 async fn received(ctx: Context, params: Received) -> Result<Vec<Value>, MethodError> {
     Ok(ctx.starling().extensions().with(|remembered: &mut Remembered| {
         let fitting = remembered.items.iter().filter(|(topic, ..)| *topic == params.topic);
-        fitting.map(|(_, data, _)| data.clone()).collect()
+        fitting.map(|(_, data, _)| data.parse()).collect()
     }))
 }
 
@@ -144,9 +172,12 @@ struct CallMe {
     payload: Value,
 }
 
-async fn call_me(ctx: Context, params: CallMe) -> Result<Value, MethodError> {
-    let answer = ctx.starling().request(&params.method, &params.payload, Duration::from_secs(10)).await;
-    Ok(answer?)
+async fn call_me(ctx: Context, params: CallMe) -> Result<Reply, MethodError> {
+    let CallMe { method, payload } = params;
+    let text = Payload::json(&payload).map_err(|error| MethodError::invalid([error]))?;
+    drop(payload);
+    let answer = ctx.starling().request_raw(&method, Some(text), Duration::from_secs(10)).await;
+    answer?.map_or_else(|| Value::Null.into_reply(ctx.starling().dialect().codec), |it| Ok(Reply::raw(it)))
 }
 
 /// Parameters of `demo:fail`.
@@ -183,13 +214,16 @@ struct Later {
 }
 
 async fn later(ctx: Context, params: Later) -> Result<DemoScheduled, MethodError> {
-    let starling = ctx.starling().clone();
+    let (starling, topic, data) = (ctx.starling().clone(), params.topic, KeptValue::of(params.data));
     let wait = Duration::from_millis(params.delay_ms.min(WAIT_MAX_MS));
+    let bytes = u32::try_from(topic.len() + data.0.len() + TASK_BYTES).unwrap_or(u32::MAX);
+    let room = DELAYED_BYTES.try_acquire_many(bytes);
+    let room = room.map_err(|_| MethodError::of(ErrorCode::MethodBusy, "Too many notifications wait"))?;
     actix_rt::spawn(async move {
-        let ended = starling.ended();
+        let (_room, ended) = (room, starling.ended());
         tokio::select! {
             () = sleep(wait) => {
-                if let Err(error) = notify(&starling, &params.topic, &params.data) {
+                if let Err(error) = notify(&starling, &topic, &data.parse()) {
                     tracing::debug!(%error, "cannot send the delayed notification");
                 }
             }
@@ -209,9 +243,10 @@ struct Slow {
     value: Value,
 }
 
-async fn slow(_: Context, params: Slow) -> Result<Value, MethodError> {
-    sleep(Duration::from_millis(params.ms.min(WAIT_MAX_MS))).await;
-    Ok(params.value)
+async fn slow(ctx: Context, Slow { ms, value }: Slow) -> Result<Value, MethodError> {
+    let value = KeptValue::of(value);
+    pause(&ctx, Duration::from_millis(ms.min(WAIT_MAX_MS))).await?;
+    Ok(value.parse())
 }
 
 /// Opens the namespace `demo` and the server's statistics.

@@ -27,7 +27,7 @@ const RESPONSE_BYTES_MAX: usize = 128 << 20;
 /// What a field or an item of a list counts beside its value, so there are half a million at most.
 const FIELD_BYTES: usize = 256;
 
-/// The memory of the variables of a subscription, which it keeps as long as it runs.
+/// The memory of the variables and literals of a subscription, which it keeps as long as it runs.
 const SUBSCRIPTION_BYTES_MAX: usize = 128 << 10;
 
 /// The most validation errors of a response, as in graphql-js, and the length of one: it may quote
@@ -70,9 +70,9 @@ impl Extension for RequestCost {
     ) -> ServerResult<Request> {
         let (variables, chosen) = (std::mem::take(&mut request.variables), request.operation_name.clone());
         let document = request.parsed_query()?;
-        let unresolved = check_expansion(document, &variables, self.selections_max);
-        let unresolved = unresolved.map_err(|text| ServerError::new(text, None))?;
-        self.object_bytes.store(unresolved * FIELD_BYTES, Ordering::Relaxed);
+        let size = check_expansion(document, &variables, self.selections_max);
+        let size = size.map_err(|text| ServerError::new(text, None))?;
+        self.object_bytes.store(size.unresolved_max * FIELD_BYTES, Ordering::Relaxed);
         variable_definitions(document).try_for_each(|it| check_known(&it.var_type.node, context))?;
         let subscribes = document.operations.iter().any(|(name, operation)| {
             let is_chosen = chosen.is_none() || chosen.as_deref() == name.map(Name::as_str);
@@ -80,8 +80,11 @@ impl Extension for RequestCost {
         });
         let variable_bytes =
             || variables.iter().map(|(name, value)| name.len() + memory_of(value)).sum::<usize>();
-        if subscribes && variable_bytes() > SUBSCRIPTION_BYTES_MAX {
-            return Err(ServerError::new("the variables are too large for a subscription", None));
+        if subscribes && variable_bytes() + size.literal_bytes > SUBSCRIPTION_BYTES_MAX {
+            return Err(ServerError::new(
+                "the variables and literals are too large for a subscription",
+                None,
+            ));
         }
         next.run(context, request.variables(variables)).await
     }

@@ -36,8 +36,15 @@ struct Expansion<'a> {
     selections: usize,
     introspections: usize,
     argument_bytes: usize,
-    /// The most `unresolved` selections of an object.
-    unresolved_max: usize,
+    size: QuerySize,
+}
+
+/// What a query that is within the limits takes.
+pub(crate) struct QuerySize {
+    /// The most selections of an object that call no resolver.
+    pub(crate) unresolved_max: usize,
+    /// The memory of the literals in all its operations and fragments.
+    pub(crate) literal_bytes: usize,
 }
 
 #[derive(Default)]
@@ -57,8 +64,7 @@ struct ObjectSelections<'a> {
 
 type Checked<T = ()> = Result<T, &'static str>;
 
-/// Checks a document, in time that is proportional to the limits. Returns the most selections of an
-/// object that call no resolver.
+/// Checks a document, in time that is proportional to the limits.
 ///
 /// # Errors
 /// Which limit it exceeds, with a sentence for the client.
@@ -66,10 +72,12 @@ pub(crate) fn check_expansion(
     document: &ExecutableDocument,
     variables: &Variables,
     selections: usize,
-) -> Checked<usize> {
+) -> Checked<QuerySize> {
     let operations = || document.operations.iter().map(|(_, operation)| &operation.node);
-    let defaults = variable_definitions(document)
-        .filter_map(|it| Some((&it.name.node, &it.default_value.as_ref()?.node)));
+    let defaults = || {
+        variable_definitions(document)
+            .filter_map(|it| Some((&it.name.node, &it.default_value.as_ref()?.node)))
+    };
     if variable_definitions(document).count() > VARIABLES_MAX {
         return Err("a query may define at most 1,000 variables");
     }
@@ -79,9 +87,12 @@ pub(crate) fn check_expansion(
         selections,
         introspections: INTROSPECTIONS_MAX,
         argument_bytes: ARGUMENT_BYTES_MAX,
-        unresolved_max: 0,
+        size: QuerySize {
+            unresolved_max: 0,
+            literal_bytes: defaults().map(|(_, value)| memory_of(value)).sum(),
+        },
     };
-    for (name, value) in variables.iter().chain(defaults) {
+    for (name, value) in variables.iter().chain(defaults()) {
         let used = left.variables.entry(name).or_default();
         used.bytes = used.bytes.max(memory_of(value));
     }
@@ -92,7 +103,7 @@ pub(crate) fn check_expansion(
         left.directives(directives)?;
         left.object(&set.node, 0)?;
     }
-    Ok(left.unresolved_max)
+    Ok(left.size)
 }
 
 /// The variable definitions of all operations of the document.
@@ -106,7 +117,7 @@ impl<'a> Expansion<'a> {
     fn object(&mut self, set: &'a SelectionSet, level: usize) -> Checked {
         let mut object = ObjectSelections::default();
         self.selection_set(set, &mut object, (level, 0))?;
-        self.unresolved_max = self.unresolved_max.max(object.unresolved);
+        self.size.unresolved_max = self.size.unresolved_max.max(object.unresolved);
         Ok(())
     }
 
@@ -201,7 +212,9 @@ impl<'a> Expansion<'a> {
             Ok::<_, Infallible>(Value::Null)
         });
         let too_large = "the arguments are too large with each use of a variable or a fragment counted";
-        bytes += memory_of(&literal);
+        let literal = memory_of(&literal);
+        self.size.literal_bytes += literal;
+        bytes += literal;
         self.argument_bytes = self.argument_bytes.checked_sub(bytes - free).ok_or(too_large)?;
         self.count(variables.max(1)).map(|()| bytes)
     }

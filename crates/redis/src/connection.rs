@@ -114,7 +114,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
 
     /// Reads more bytes. Returns `false` if there are none, or the connection has to close.
     async fn receive(&mut self) -> io::Result<bool> {
-        if self.buffer.is_empty() && self.buffer.capacity() > IDLE_BYTES {
+        // `capacity` would count only what lies behind the last request.
+        if self.buffer.is_empty() && self.buffer.try_reclaim(IDLE_BYTES + 1) {
             self.buffer = BytesMut::new();
         }
         self.buffer.reserve(IDLE_BYTES / 2);

@@ -116,6 +116,9 @@ pub(super) struct ParseProgress {
     left: usize,
 }
 
+/// The arguments for which a connection keeps room between requests.
+const IDLE_ARGUMENTS: usize = 1_024;
+
 impl ParseProgress {
     /// The arguments of a complete request.
     pub(super) fn ranges(&self) -> &[Range<usize>] {
@@ -125,6 +128,7 @@ impl ParseProgress {
     /// Resets the state for the next request.
     pub(super) fn restart(&mut self) {
         self.ranges.clear();
+        self.ranges.shrink_to(IDLE_ARGUMENTS);
         (self.at, self.left) = (0, 0);
     }
 }

@@ -288,7 +288,7 @@ impl<T: SocketStream, S: ConnectionHandler> Connection<T, S> {
                 }
             };
             match event {
-                None => {}
+                None | Some(Event::Pong) => {}
                 Some(Event::Close(close)) => {
                     let (code, reason) = close.unwrap_or((1005, ""));
                     self.link.close_with(code, reason.to_owned().into());
@@ -297,7 +297,6 @@ impl<T: SocketStream, S: ConnectionHandler> Connection<T, S> {
                 Some(Event::Ping(payload)) => {
                     let _ = self.link.send(Opcode::Pong, payload);
                 }
-                Some(Event::Pong) => {}
                 Some(_) if self.phase != Phase::Open => {}
                 Some(message) => {
                     spoken = true;
@@ -318,6 +317,7 @@ impl<T: SocketStream, S: ConnectionHandler> Connection<T, S> {
                 break;
             }
         }
+        self.decoder.give_back();
         self.link.heard(spoken, heartbeat::now());
         if is_long { Reading::Long } else { Reading::Some }
     }

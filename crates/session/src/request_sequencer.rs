@@ -211,6 +211,9 @@ impl RequestSequencer {
             slice.yield_if_used().await;
             was_full |= self.is_full();
         }
+        if !self.is_blocked() {
+            self.0.borrow_mut().slots.shrink_to(IDLE_SLOTS);
+        }
         if was_full {
             link.resume_reading();
         }
@@ -235,6 +238,9 @@ impl RequestSequencer {
         Some((work, slot.bytes))
     }
 }
+
+/// The slots for which a connection keeps room after a burst.
+const IDLE_SLOTS: usize = 256;
 
 impl fmt::Debug for RequestSequencer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

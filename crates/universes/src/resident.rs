@@ -17,7 +17,12 @@ pub(super) fn load_tree(
     now_ms: u64,
 ) -> Result<Tree<StoreEntry>, UniverseError> {
     universe.touch(now_ms);
-    if let Some(tree) = universe.resident.lock().tree.clone() {
+    let resident = || universe.resident.lock().tree.clone();
+    if let Some(tree) = resident() {
+        return Ok(tree);
+    }
+    let _loading = universe.loading.lock();
+    if let Some(tree) = resident() {
         return Ok(tree);
     }
     // The parent is likely to have most nodes in memory.

@@ -122,6 +122,8 @@ pub struct Universe {
     /// The persisted record.
     pub head: UniverseHead,
     pub(super) resident: Mutex<ResidentState>,
+    /// Held while its state is read from disk, so that concurrent readers share one copy.
+    pub(super) loading: Mutex<()>,
     /// An estimate of the memory that it takes beyond what it shares.
     pub(super) own_memory: AtomicU64,
     /// The time of the last access, in milliseconds since the Unix epoch.
@@ -136,7 +138,8 @@ impl Universe {
         now_ms: u64,
     ) -> Arc<Self> {
         let (resident, own_memory) = (Mutex::new(resident), AtomicU64::new(own_memory));
-        Arc::new(Self { head, resident, own_memory, last_used_ms: AtomicU64::new(now_ms) })
+        let (loading, last_used_ms) = (Mutex::new(()), AtomicU64::new(now_ms));
+        Arc::new(Self { head, resident, loading, own_memory, last_used_ms })
     }
 
     /// Whether there are no uncommitted changes.

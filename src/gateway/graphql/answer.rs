@@ -96,7 +96,7 @@ async fn call(
     payload: Option<Json>,
     answer: oneshot::Sender<CallerAnswer>,
 ) {
-    let result = sender.call(&method, &payload.unwrap_or_default(), None).await.read();
+    let result = sender.call(&method, payload.unwrap_or_default(), None).await.read();
     // The request may have failed meanwhile.
     let _ = answer.send(result.map_err(|error| call_error(&error)));
 }

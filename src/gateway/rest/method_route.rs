@@ -242,8 +242,8 @@ async fn answer(route: &'static MethodRoute, rest: RestRequest, payload: Payload
     }
     let (params, names) = method_params::collect(route, &rest, payload).await?;
     let answer = match is_anonymous {
-        true => rest.call_anonymously(route.method, &params).await,
-        false => rest.call_waiting(route.method, &params).await,
+        true => rest.call_anonymously(route.method, params).await,
+        false => rest.call_waiting(route.method, params).await,
     };
     let answer = answer.map_err(|error| error.with_fields(|ours| names.sent_for(ours)))?;
     let answer = if route.keeps_names { answer } else { rest.in_rest_shape(route.method, answer) };

@@ -80,7 +80,7 @@ impl RestRequest {
     }
 
     /// Calls a public method without the credentials of the request.
-    pub(super) async fn call_anonymously(&self, method: &str, payload: &Json) -> Result<Json, RestError> {
+    pub(super) async fn call_anonymously(&self, method: &str, payload: Json) -> Result<Json, RestError> {
         let caller = MethodCaller::anonymous(&self.gateway, &self.request, Transport::Rest);
         let caller = caller.map_err(|error| self.failure(&error, false))?;
         self.answered(caller.call(method, payload, None).await, false)
@@ -90,7 +90,7 @@ impl RestRequest {
     pub(super) async fn call_by_name<A: DeserializeOwned>(
         &self,
         method: &str,
-        payload: &Json,
+        payload: Json,
         progress: Option<ProgressSender>,
     ) -> Result<A, RestError> {
         let caller = self.caller()?;
@@ -103,7 +103,7 @@ impl RestRequest {
     pub(super) async fn call_waiting<A: DeserializeOwned>(
         &self,
         method: &str,
-        payload: &Json,
+        payload: Json,
     ) -> Result<A, RestError> {
         let waits = method == api::JOBS_LEASE.name && payload["waitMs"].as_u64().is_some_and(|ms| ms > 0);
         let _long_poll = if waits { self.begin_long_poll()? } else { None };
@@ -139,7 +139,7 @@ impl RestRequest {
         request: MethodRequest<A>,
     ) -> Result<A, RestError> {
         let anonymous = caller.principal().name().is_none();
-        self.answered(caller.call(request.method, &request.payload, None).await, anonymous)
+        self.answered(caller.call(request.method, request.payload, None).await, anonymous)
     }
 
     fn answered<A: DeserializeOwned>(&self, outcome: CallOutcome, anonymous: bool) -> Result<A, RestError> {

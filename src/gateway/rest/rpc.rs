@@ -28,6 +28,6 @@ pub(super) async fn call(
     if wants(stream::EVENTS) > 0.0 && wants(stream::EVENTS) >= wants("application/json") {
         return stream::answer(rest, method, payload).await;
     }
-    let answer: Box<RawValue> = rest.call_waiting(&method, &payload).await?;
+    let answer: Box<RawValue> = rest.call_waiting(&method, payload).await?;
     Ok(envelope(&rest.request, answer))
 }

@@ -54,7 +54,7 @@ pub(super) async fn answer(
     actix_rt::spawn(async move {
         tokio::select! {
             // A task of its own, so that a slow reader does not delay the method.
-            result = rest.call_by_name(&method, &payload, Some(progress)) => drop(done.send(result).await),
+            result = rest.call_by_name(&method, payload, Some(progress)) => drop(done.send(result).await),
             () = alive.closed() => {}
         }
     });

@@ -275,7 +275,7 @@ impl Decoder {
     }
 
     /// Frees the buffer that the last event borrowed.
-    fn give_back(&mut self) {
+    pub fn give_back(&mut self) {
         if std::mem::take(&mut self.lent) {
             if self.head.control() {
                 self.control.clear();

@@ -2,6 +2,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use proptest::prelude::*;
 
+use super::writes::PendingWrites;
 use super::*;
 
 const LIMITS: BufferLimits = BufferLimits { messages_max: 4, bytes_max: 1_000 };
@@ -286,4 +287,13 @@ fn a_missed_message_is_held_once_and_keeps_its_place() {
     assert_eq!(kept(&replay_buffer, 0), ["sent", "missed", "answer"]);
     replay_buffer.acknowledge(2);
     assert_eq!((kept(&replay_buffer, 0), replay_buffer.buffered_bytes()), (vec!["answer".to_owned()], 6));
+}
+
+#[test]
+fn a_long_message_leaves_no_allocation_behind() {
+    let mut buffer = ReplayBuffer::after(0);
+    buffer.append(&vec![0; 1 << 20], Durability::Transient);
+    buffer.append(b"never acknowledged", Durability::Transient);
+    buffer.acknowledge(1);
+    assert!(buffer.bytes.capacity() <= KEEP_BYTES);
 }

@@ -6,6 +6,8 @@
 //! acknowledges what its application has handled; of others it is only known what their socket has
 //! taken.
 
+mod writes;
+
 use std::collections::VecDeque;
 use std::sync::Arc;
 
@@ -67,7 +69,7 @@ enum Entry {
     Shared(Arc<[u8]>),
 }
 
-/// An empty buffer with more capacity than this is freed.
+/// A buffer with more capacity than this shrinks when it is mostly empty.
 const KEEP_BYTES: usize = 64 * 1024;
 
 /// A peer that acknowledges this many messages at once is busy, and its empty buffer is kept.
@@ -196,7 +198,7 @@ impl ReplayBuffer {
             self.drop_first();
         }
         // A busy peer fills the buffer again at once. The empty buffer of a quiet one is freed.
-        if self.entries.is_empty() && (before < BUSY || self.bytes.capacity() > KEEP_BYTES) {
+        if self.entries.is_empty() && before < BUSY {
             (self.bytes, self.entries) = (Vec::new(), VecDeque::new());
         }
     }
@@ -226,11 +228,10 @@ impl ReplayBuffer {
             self.bytes.drain(..self.start);
             self.start = 0;
         }
-    }
-
-    /// Whether there are persisted messages to delete.
-    pub(crate) fn has_pending_deletes(&self) -> bool {
-        !self.done.is_empty()
+        // The limits count messages, not the room that a long one has left behind.
+        if self.bytes.capacity() > KEEP_BYTES.max(4 * self.bytes.len()) {
+            self.bytes.shrink_to(2 * self.bytes.len());
+        }
     }
 
     /// Whether the buffer has every message after `number`.
@@ -281,40 +282,8 @@ impl ReplayBuffer {
         let stale = self.written.iter().find(|number| **number < self.first())?;
         Some(format!("message {stale} is persisted, but no longer buffered"))
     }
-
-    /// Takes the changes since the last call: messages to persist, and persisted ones to delete.
-    /// `all` also includes messages that are not durable, for a graceful shutdown.
-    pub(crate) fn collect(&mut self, all: bool) -> PendingWrites {
-        let from = if all { 0 } else { self.collected };
-        let wanted = |number: u64, kind| number > from && (all || kind == Durability::Durable);
-        let new: Vec<(u64, Arc<[u8]>)> = self
-            .messages()
-            .zip(&self.entries)
-            .filter(|((number, _, kind), _)| wanted(*number, *kind))
-            .map(|((number, payload, kind), entry)| match (entry, kind) {
-                (Entry::Shared(payload), _) => (number, Arc::clone(payload)),
-                (_, Durability::Secret) => (number, Arc::default()),
-                _ => (number, payload.into()),
-            })
-            .collect();
-        if all {
-            self.written.clear();
-        }
-        self.written.extend(new.iter().map(|(number, _)| *number));
-        self.collected = self.sent;
-        PendingWrites { new, done: std::mem::take(&mut self.done) }
-    }
-}
-
-/// The changes between the buffer and its persisted copy.
-#[derive(Debug, Default, PartialEq)]
-pub(crate) struct PendingWrites {
-    /// The messages to persist, with their numbers. A secret one is empty.
-    pub(crate) new: Vec<(u64, Arc<[u8]>)>,
-    /// The numbers of the messages to delete.
-    pub(crate) done: Vec<u64>,
 }
 
 #[cfg(test)]
-#[path = "replay_buffer_tests.rs"]
+#[path = "mod_tests.rs"]
 mod tests;

@@ -13,7 +13,7 @@ use crate::rest::call;
 use crate::restarts::Server;
 
 /// A server whose memory is measured. Otherwise its allocator would keep free pages for seconds.
-const MEASURED: [(&str, &str); 2] =
+pub(crate) const MEASURED: [(&str, &str); 2] =
     [("HELIOS__GATEWAY__WORKERS", "1"), ("_RJEM_MALLOC_CONF", "dirty_decay_ms:0")];
 
 /// JSON of 4,800 levels: `serde_json` parses the text at this key again, with a new limit of 128.

@@ -77,6 +77,7 @@ mod jobs_together;
 mod jobs_workers;
 mod kv;
 mod kv_rules;
+mod leftovers;
 mod limits;
 mod messages;
 mod method_spec;

@@ -14,6 +14,9 @@ use session::MethodFailure;
 /// The most operations that run at the same time.
 const OPERATIONS_MAX: usize = 100;
 
+/// The limit for their ids, which are kept and repeated in each result.
+const ID_BYTES_MAX: usize = 256;
+
 /// Close codes of the protocol.
 const INVALID_MESSAGE: u16 = 4400;
 const ALREADY_EXISTS: u16 = 4409;
@@ -59,6 +62,8 @@ impl Operations {
                         INVALID_MESSAGE,
                         format!("at most {OPERATIONS_MAX} operations run at the same time"),
                     ))
+                } else if id.len() > ID_BYTES_MAX {
+                    Err((INVALID_MESSAGE, format!("the id of an operation has at most {ID_BYTES_MAX} bytes")))
                 } else if !state.running.insert(id.clone()) {
                     Err((ALREADY_EXISTS, format!("Subscriber for {id} already exists")))
                 } else {

@@ -128,10 +128,13 @@ impl RedisSession {
         }
         // The watched versions are those after all earlier commands.
         batch.finish().await;
-        let view = self.store().view();
+        let (view, limit) = (self.store().view(), self.store().options().key_bytes_max.0);
         for key in args.from(1) {
             if self.watched.iter().any(|check| *check.key == *key) {
                 continue;
+            }
+            if key.len() > limit {
+                return batch.answer(command, |to| to.error(&format!("ERR a key may have {limit} bytes")));
             }
             if self.watched.len() == WATCHED_MAX {
                 let text = format!("ERR a connection may watch {WATCHED_MAX} keys");

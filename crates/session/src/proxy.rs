@@ -18,10 +18,15 @@ use super::session::Session;
 use crate::dispatch::{MethodError, MethodResult, Peer, Reply};
 use base::StarlingId;
 use protocol::{
-    ErrorCode, Failure, Notification, Outgoing, Payload, Raw, Request, RequestId, Response, Severity,
+    Codec, ErrorCode, Failure, Notification, Outgoing, Payload, Raw, Request, RequestId, Response, Severity,
     TraceFields, is_about_connection,
 };
 use telemetry::TraceContext;
+
+/// The memory that the field `peer` takes while its message waits: there are several parsed copies.
+pub(super) fn peer_bytes(peer: Raw<'_>) -> usize {
+    3 * peer.translate(Codec::Json).map_or(0, |json| protocol::parsed_size(json.as_ref()))
+}
 
 /// Forwards a request to another peer and returns the response to the caller.
 pub(super) fn request(
@@ -181,7 +186,7 @@ pub(super) fn notification(
         return caller.send_error(&MethodError::of(ErrorCode::ProxyForbidden, text));
     }
     let message = proxy_request(caller, ProxyKind::Notification, peer, &topic, notification.data);
-    forward(caller, starlings, message, "notifications", move |target, message, peer| {
+    forward(caller, starlings, (message, peer), "notifications", move |target, message, peer| {
         let data = message.payload.as_ref().map(Payload::as_raw);
         target.send(&Outgoing::Notification { request_id: None, topic: &topic, progress: false, data, peer })
     });
@@ -191,7 +196,7 @@ pub(super) fn notification(
 pub(super) fn error(caller: &Arc<Session>, starlings: &Starlings, failure: &Failure<'_>, peer: Raw<'_>) {
     let error = MethodError::from(failure);
     let message = proxy_request(caller, ProxyKind::Error, peer, "", None);
-    forward(caller, starlings, message, "notifications", move |target, _, peer| {
+    forward(caller, starlings, (message, peer), "notifications", move |target, _, peer| {
         let failure = error.as_failure();
         target.send(&Outgoing::Error { severity: Severity::Application, failure, peer })
     });
@@ -202,7 +207,7 @@ pub(super) fn error(caller: &Arc<Session>, starlings: &Starlings, failure: &Fail
 fn forward<F>(
     caller: &Arc<Session>,
     starlings: &Starlings,
-    message: Result<ProxyRequest, MethodError>,
+    (message, peer): (Result<ProxyRequest, MethodError>, Raw<'_>),
     what: &'static str,
     send: F,
 ) where
@@ -211,7 +216,7 @@ fn forward<F>(
     let Some(hook) = caller.shared.hooks.proxy.clone() else { return caller.forbid_proxy(what) };
     let bytes = message.as_ref().ok().and_then(|message| message.payload.as_ref()).map_or(0, Payload::len);
     // A message that waits for the hook counts like a request, so that their number is bounded.
-    let Some(in_flight) = InFlightRequest::new(caller, bytes) else {
+    let Some(in_flight) = InFlightRequest::new(caller, bytes + peer_bytes(peer)) else {
         return caller.send_error(&too_many_requests(caller));
     };
     let (starlings, turn) = (starlings.clone(), caller.next_forward());

@@ -61,9 +61,9 @@ impl InboundMessages {
             },
             false => None,
         };
-        let Some(in_flight) =
-            InFlightRequest::new(&self.session, payload.map_or(0, |payload| payload.bytes.len()))
-        else {
+        let bytes =
+            payload.map_or(0, |payload| payload.bytes.len()) + request.peer.map_or(0, proxy::peer_bytes);
+        let Some(in_flight) = InFlightRequest::new(&self.session, bytes) else {
             self.forget_call(idempotent);
             return self.reject(id, too_many_requests(&self.session));
         };
@@ -152,6 +152,7 @@ impl InboundMessages {
 
     /// Tells the sender once that nobody handles its notifications: the name may be mistyped.
     fn report_unhandled(&self, topic: &str) {
+        let topic = &topic[..topic.floor_char_boundary(UNHANDLED_BYTES_MAX)];
         let is_new = self.starling.extensions().with(|reported: &mut UnhandledTopics| {
             reported.0.len() < UNHANDLED_MAX && reported.0.insert(topic.into())
         });
@@ -195,6 +196,9 @@ impl InboundMessages {
 /// Topics of a peer without a handler, as far as they were reported to it.
 #[derive(Default)]
 struct UnhandledTopics(HashSet<Box<str>>);
+
+/// The bytes that are kept of each: a topic may be as long as a message.
+const UNHANDLED_BYTES_MAX: usize = 256;
 
 /// How many of them are reported.
 const UNHANDLED_MAX: usize = 8;

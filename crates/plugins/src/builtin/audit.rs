@@ -56,15 +56,26 @@ impl What {
         let mut entry = json!(event);
         for key in entry["data"]["keys"].as_array_mut().into_iter().flatten().filter_map(Json::as_object_mut)
         {
+            shorten(key.get_mut("key"), KEY_BYTES_MAX);
             for member in ["value", "valueBase64"] {
-                let Some(Json::String(text)) = key.get_mut(member) else { continue };
-                text.truncate(text.floor_char_boundary(self.max_value_preview_bytes));
+                shorten(key.get_mut(member), self.max_value_preview_bytes);
                 if !self.include_values {
                     key.remove(member);
                 }
             }
         }
         entry
+    }
+}
+
+/// The bytes that are kept of a key. Plugins also see those that are too long for the store.
+const KEY_BYTES_MAX: usize = 4_096;
+
+/// Truncates a text, and frees the rest of it.
+fn shorten(value: Option<&mut Json>, bytes_max: usize) {
+    if let Some(Json::String(text)) = value {
+        text.truncate(text.floor_char_boundary(bytes_max));
+        text.shrink_to_fit();
     }
 }
 

@@ -1,6 +1,7 @@
 //! `traffic_guard`: limits how many commands come in a window of time.
 
 use std::collections::HashMap;
+use std::hash::BuildHasher;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
@@ -81,7 +82,8 @@ pub(super) struct TrafficGuard {
     manifest: Manifest,
     limit: Settings<Limit>,
     /// When the window of each bucket began, and what was counted since.
-    windows: Mutex<HashMap<Vec<u8>, (Instant, u32)>>,
+    /// Buckets are known by their hash, since a key may be as long as a message here.
+    windows: Mutex<HashMap<u64, (Instant, u32)>>,
 }
 
 impl TrafficGuard {
@@ -100,6 +102,7 @@ impl TrafficGuard {
     fn count(&self, limit: &Limit, bucket: Vec<u8>) -> bool {
         let (now, window) = (Instant::now(), Duration::from_millis(limit.window_ms));
         let mut windows = self.windows.lock();
+        let bucket = windows.hasher().hash_one(bucket);
         if windows.len() >= limit.max_buckets && !windows.contains_key(&bucket) {
             windows.retain(|_, (began, _)| now.duration_since(*began) < window);
             if windows.len() >= limit.max_buckets {

@@ -104,6 +104,14 @@ impl SessionData {
         true
     }
 
+    /// Forgets that a name was removed, for a session that is not persisted. Removed names count
+    /// for no limit, and would pile up.
+    pub(crate) fn forget_removal(&self, name: &str) {
+        if let Some(values) = self.values.lock().as_mut().filter(|it| !it.values.contains_key(name)) {
+            values.changed.remove(name);
+        }
+    }
+
     /// Returns the names that have changed since the last call, with their current values as JSON.
     pub fn take_changed(&self) -> Vec<(String, Option<Box<str>>)> {
         let mut values = self.values.lock();

@@ -178,8 +178,10 @@ impl Starling {
     /// Removes a value of the session data. Returns whether there was one.
     pub fn unset(&self, name: &str) -> bool {
         let was_there = self.0.data().remove(name);
-        if was_there {
-            self.data_changed();
+        match self.0.session().filter(|session| session.is_written()) {
+            Some(session) if was_there => session.data_changed(),
+            Some(_) => {}
+            None => self.0.data().forget_removal(name),
         }
         was_there
     }

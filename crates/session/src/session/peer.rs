@@ -163,6 +163,10 @@ impl SessionPeer for Session {
         Session::is_persisted(self)
     }
 
+    fn is_written(&self) -> bool {
+        Session::is_written(self)
+    }
+
     fn saved(&self) -> BoxFuture<bool> {
         let me = self.me().filter(|me| me.is_persisted());
         Box::pin(async move {

@@ -258,6 +258,9 @@ impl Session {
         if let Some(resume) = &mut state.resume {
             resume.request_log.answered(id, Some(answer), now_ms);
             resume.request_log.prune(now_ms, window);
+            if !self.is_written() {
+                resume.request_log.take_dropped();
+            }
         }
     }
 

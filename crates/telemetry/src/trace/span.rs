@@ -35,6 +35,10 @@ pub enum SpanKind {
     Consumer,
 }
 
+/// The limit for the text of an attribute. Clients choose some, such as paths, and spans wait in a
+/// queue.
+const TEXT_BYTES_MAX: usize = 1_024;
+
 /// The value of an attribute of a span.
 #[derive(Clone, PartialEq, Debug)]
 pub enum AttributeValue {
@@ -98,9 +102,15 @@ impl EndedSpan {
     }
 
     /// Adds an attribute. Names are those of OpenTelemetry's semantic conventions where it has
-    /// them.
+    /// them. A text is truncated to 1 KiB.
     pub fn with(mut self, name: &'static str, value: impl Into<AttributeValue>) -> Self {
-        self.attributes.push((name, value.into()));
+        let mut value = value.into();
+        if let AttributeValue::Text(text) = &mut value
+            && text.len() > TEXT_BYTES_MAX
+        {
+            *text = text[..text.floor_char_boundary(TEXT_BYTES_MAX)].to_owned().into();
+        }
+        self.attributes.push((name, value));
         self
     }
 

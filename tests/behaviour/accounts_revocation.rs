@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use helios::client::{Client, Received};
+use helios::client::{Client, ClientOptions, Credential, Received};
 use helios::config::Config;
 use helios::dispatch::Context;
 use helios::hub::{NamespaceOptions, PublishRequest};
@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use tokio::sync::watch;
 
 use crate::accounts::{admin, logged_in, peer_of, server, server_of, text};
-use crate::accounts_sockets::reported;
+use crate::accounts_sockets::{closed, reported};
 use crate::drain_waiting::occupy;
 use crate::jobs::ask;
 use crate::topics::{expect_data, subscribe};
@@ -203,4 +203,19 @@ fn a_virtual_connection_takes_no_call_once_the_server_has_closed_it() {
         set(2);
         assert_eq!(starling.get::<u64>("a"), Some(1));
     });
+}
+
+#[tokio::test]
+async fn an_existing_client_is_closed_if_more_was_held_back_than_is_kept() {
+    let mut scene = Scene::start().await;
+    let credential = Some(Credential(scene.token.clone()));
+    scene.ann =
+        scene.server.connect(&ClientOptions { plain: true, credential, ..ClientOptions::default() }).await;
+    subscribe(&mut scene.ann, "private:a").await;
+    scene.verdict.send_replace(None);
+    scene.take_role().await;
+    until("the application is asked", || scene.verdict.receiver_count() == 1).await;
+    futures_util::future::join_all((0..1_001).map(|number| scene.publish(number))).await;
+    scene.verdict.send_replace(Some(true));
+    assert_eq!(closed(&mut scene.ann).await, CloseCode::SlowConsumer.code());
 }

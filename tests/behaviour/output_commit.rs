@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use helios::base::DurationOption;
-use helios::client::Received;
+use helios::client::{ClientError, ClientOptions, Received, Resume};
 use helios::config::Config;
 use helios::protocol::{Outgoing, Payload};
 use helios::session::ProxyMode;
@@ -13,7 +13,7 @@ use tokio::sync::Semaphore;
 
 use crate::cluster_nodes::Cluster;
 use crate::restart_state::Machine;
-use crate::wait::until;
+use crate::wait::{slow_disk, until};
 
 /// Nothing is written unless somebody waits for it.
 fn lazy(config: &mut Config) {
@@ -83,6 +83,24 @@ async fn a_resume_confirms_only_what_is_persisted() {
     until("it is handled", handled).await;
     assert!(machine.resume(&mut client).await);
     assert_eq!(kept_after_crash(machine, &mut client).await, 1);
+}
+
+#[tokio::test]
+async fn a_resume_confirms_nothing_while_the_disk_is_stalled() {
+    let machine = Machine::start(lazy);
+    let mut client = MockStarling::connect(machine.server.ws_url()).await;
+    let disk = slow_disk(&machine.server).await;
+    client.notify("demo:keep", json!(1)).await;
+    let handled = || machine.server.starlings().filter(|it| it.get::<u64>("kept").is_some()).len() == 1;
+    until("it is handled", handled).await;
+    client.cut();
+    let session = machine.server.starlings().filter(|_| true).remove(0);
+    until("it is disconnected", || !session.is_connected()).await;
+    let resume = Some(Resume { token: client.token().to_owned(), ..Resume::default() });
+    let mut early = machine.server.connect(&ClientOptions { resume, ..ClientOptions::default() }).await;
+    let first = early.receive().await;
+    assert!(matches!(first, Err(ClientError::Closed(Some(1012)))), "{first:?}");
+    drop((disk, session));
 }
 
 #[tokio::test]

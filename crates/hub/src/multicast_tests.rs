@@ -144,6 +144,28 @@ fn subscribers_on_other_nodes_are_served_by_themselves_once_and_then_as_one_grou
     });
 }
 
+#[test]
+fn a_member_that_is_held_gets_nothing_from_its_group_and_everything_afterwards() {
+    actix_rt::System::new().block_on(async {
+        let (hub, node) = (hub(), Node::default());
+        let all: Vec<_> = (0..SLICE).map(|_| subscribe(&hub, Some(&node))).collect();
+        let Subscribed { socket, subscription, .. } = &all[0];
+        let publish = async |numbers: std::ops::Range<u64>| {
+            for number in numbers {
+                hub.publish(message(number)).await.unwrap();
+            }
+        };
+        publish(0..2).await;
+        assert_eq!(socket.alone.load(Ordering::Relaxed), 1, "it is a member");
+        subscription.hold();
+        publish(2..4).await;
+        assert_eq!(*socket.numbers.lock(), [0, 1]);
+        subscription.release();
+        publish(4..6).await;
+        assert!(all.iter().all(|it| *it.socket.numbers.lock() == [0, 1, 2, 3, 4, 5]));
+    });
+}
+
 #[derive(Clone, Debug)]
 enum Step {
     /// For all but one.

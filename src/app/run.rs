@@ -59,8 +59,7 @@ impl HeliosBuilder {
     }
 }
 
-/// Serves until the first signal, then shuts down gracefully. A second signal ends the
-/// waiting.
+/// Serves until the first signal, then shuts down gracefully. A second signal ends the waiting.
 pub(crate) async fn serve_until_stopped(
     server: RunningServer,
     signals: &mut Signals,

@@ -17,7 +17,7 @@ pub(super) fn out(text: fmt::Arguments<'_>) -> io::Result<()> {
     print(io::stdout().lock(), io::stdout().is_terminal(), text)
 }
 
-/// Takes it for no failure if the reader has closed the output.
+/// Treats a broken pipe (EPIPE) as success: the reader has closed the output.
 pub(super) fn ignore_broken_pipe(printed: io::Result<()>) -> io::Result<()> {
     printed.or_else(|error| if error.kind() == io::ErrorKind::BrokenPipe { Ok(()) } else { Err(error) })
 }

@@ -76,7 +76,7 @@ async fn watch(
     Ok(SessionFrames { watching: true })
 }
 
-/// Notifies of each frame until the connection or the watcher ends, or that loses its permission.
+/// Notifies the watcher of each frame, until either side ends or the watcher loses its permission.
 async fn forward_frames(
     ctx: Context,
     session: String,

@@ -18,8 +18,8 @@ struct State {
 }
 
 impl Breaker {
-    /// Whether the next call may be made. After the pause, one is let through to try. It takes
-    /// `patience` at most; if its caller gives it up, the next one may try then.
+    /// Whether the next call may be made. After the pause, one trial call is let through
+    /// (half-open). If that is cancelled, the next trial may begin after `patience`.
     pub(crate) fn allows(&self, patience: Duration) -> bool {
         let mut state = self.0.lock();
         match state.open_until {

@@ -197,10 +197,10 @@ impl InboundMessages {
 #[derive(Default)]
 struct UnhandledTopics(HashSet<Box<str>>);
 
-/// The bytes that are kept of each: a topic may be as long as a message.
+/// The bytes that are kept of an unhandled topic, which may be as long as a message.
 const UNHANDLED_BYTES_MAX: usize = 256;
 
-/// How many of them are reported.
+/// The number of unhandled topics that are reported to one session.
 const UNHANDLED_MAX: usize = 8;
 
 /// Messages of a peer between two acknowledgements.

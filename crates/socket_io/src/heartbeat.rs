@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::engine::Engine;
 use super::engine_packet::EnginePacket;
 
-/// Keeps a connection until it has ended.
+/// Runs the heartbeat of a connection, and keeps its engine alive until the connection has ended.
 pub(super) async fn beat(engine: Arc<Engine>) {
     tokio::select! {
         biased;

@@ -54,7 +54,7 @@ impl PollingClient {
         *self.polled.lock() = (request, answer.to_owned());
     }
 
-    /// The size of that answer.
+    /// The size of the answer that is kept for a repeated request, in bytes.
     pub(super) fn kept_bytes(&self) -> usize {
         self.polled.lock().1.len()
     }

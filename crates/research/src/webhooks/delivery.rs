@@ -137,7 +137,7 @@ impl Webhooks {
         let view = self.records.view();
         let webhook = existing(self.records.get::<Webhook>(&view, id))?;
         let known = existing(self.delivery(&view, id, delivery))?.filter(|it| !it.delivered);
-        // It would keep what is overwritten during the call in memory.
+        // The view would keep all values in memory that are overwritten during the call.
         drop(view);
         let (Some(webhook), Some(delivery)) = (webhook, known) else { return Ok(JobReply::default()) };
         if let Some(reason) = self.why_not_called(&webhook, requested) {

@@ -135,8 +135,8 @@ pub trait SessionPeer: Send + Sync {
     fn data_changed(&self);
     /// Returns whether the session is persisted.
     fn is_persisted(&self) -> bool;
-    /// Returns whether its changes are written: it is persisted, and its tokens are not revoked.
-    fn is_written(&self) -> bool;
+    /// Returns whether the journal takes its changes: it is persisted, and has no revoked tokens.
+    fn is_journaled(&self) -> bool;
     /// Waits until all state so far is on disk. Returns `false` if it cannot be written, or the
     /// session is not persisted.
     fn saved(&self) -> BoxFuture<bool>;

@@ -36,10 +36,10 @@ impl Context {
     }
 
     /// Does work that precedes a write, and calls [`Context::recheck_rights`] if it had to wait.
-    /// The caller pins the work: done here, each handler would have room for it twice.
+    /// `work` must be pinned already: pinning it here would store it twice in each handler.
     ///
     /// # Errors
-    /// As that.
+    /// As [`Context::recheck_rights`].
     pub async fn recheck_after<T>(
         &self,
         mut work: impl Future<Output = T> + Unpin,

@@ -178,7 +178,7 @@ impl Starling {
     /// Removes a value of the session data. Returns whether there was one.
     pub fn unset(&self, name: &str) -> bool {
         let was_there = self.0.data().remove(name);
-        match self.0.session().filter(|session| session.is_written()) {
+        match self.0.session().filter(|session| session.is_journaled()) {
             Some(session) if was_there => session.data_changed(),
             Some(_) => {}
             None => self.0.data().forget_removal(name),

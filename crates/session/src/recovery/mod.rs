@@ -130,7 +130,7 @@ impl Starlings {
         principal: Principal,
     ) -> OpenedSession {
         let (starlings, claimant, (sender, opened)) = (self.clone(), principal.clone(), oneshot::channel());
-        // It must not stop halfway if this future is dropped with its HTTP request.
+        // Cancellation safety: the resume goes on if this future is dropped with its HTTP request.
         actix_rt::spawn(async move {
             let resumed = starlings.resume(&claim, dialect, claimant).await;
             sender.send(resumed).unwrap_or_else(OpenedSession::abandon);

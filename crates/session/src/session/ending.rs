@@ -59,7 +59,7 @@ impl Session {
         }
         self.pending.clear();
         self.unsubscribe_all();
-        if self.is_written() {
+        if self.is_journaled() {
             self.persist_end();
         }
         if reason != SessionEndReason::Moved {

@@ -163,8 +163,8 @@ impl SessionPeer for Session {
         Session::is_persisted(self)
     }
 
-    fn is_written(&self) -> bool {
-        Session::is_written(self)
+    fn is_journaled(&self) -> bool {
+        Session::is_journaled(self)
     }
 
     fn saved(&self) -> BoxFuture<bool> {

@@ -90,7 +90,7 @@ impl Session {
     }
 
     /// Whether the journal takes the changes of the session. Otherwise none may be noted for it.
-    pub(super) fn is_written(&self) -> bool {
+    pub(super) fn is_journaled(&self) -> bool {
         self.is_persisted() && !self.is_revoked()
     }
 
@@ -258,7 +258,8 @@ impl Session {
         if let Some(resume) = &mut state.resume {
             resume.request_log.answered(id, Some(answer), now_ms);
             resume.request_log.prune(now_ms, window);
-            if !self.is_written() {
+            if !self.is_journaled() {
+                // Otherwise only the journal takes the ids of pruned requests.
                 resume.request_log.take_dropped();
             }
         }

@@ -53,7 +53,7 @@ impl Session {
             Suspended => held.live.iter().for_each(Subscription::hold),
         }
         drop(guard);
-        if self.is_written() {
+        if self.is_journaled() {
             self.subscription_changed(topic);
             self.schedule_write();
         }

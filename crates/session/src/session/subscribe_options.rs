@@ -57,11 +57,11 @@ pub(super) struct SessionSubscription {
 /// Until then, the subscription is not restored after a crash.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum SubscriptionAuthorization {
-    /// It has.
+    /// The rule has admitted the principal.
     Granted,
-    /// It is being asked, and publications are delivered meanwhile.
+    /// The rule is being asked, and publications are delivered meanwhile.
     Pending,
-    /// It is being asked, and publications are held back, because the principal has lost rights.
+    /// The rule is being asked, and publications are held back: the principal has lost rights.
     Suspended,
 }
 

@@ -109,7 +109,7 @@ impl Session {
         live.change(options.filter.clone(), options.presence, options.about.clone());
         let changed = SubscribeResult { number: entry.number, position: live.position(), replay: None };
         entry.options = boxed(options);
-        if self.is_written() {
+        if self.is_journaled() {
             table.changed.insert(topic.into());
         }
         drop(guard);
@@ -142,7 +142,7 @@ impl Session {
         inner.last_number = inner.last_number.wrapping_add(1);
         let number = inner.last_number;
         inner.all.insert(topic, SessionSubscription::new(number, options, position, live));
-        if self.is_written() {
+        if self.is_journaled() {
             inner.changed.insert(topic.into());
         }
         Ok(SubscribeResult { number, position, replay })
@@ -190,7 +190,7 @@ impl Session {
         let mut inner = self.subscriptions.0.lock();
         let Some(inner) = &mut *inner else { return false };
         let Some(entry) = inner.all.remove(topic) else { return false };
-        if self.is_written() {
+        if self.is_journaled() {
             inner.changed.insert(topic.into());
         }
         if let Some(live) = entry.live {
@@ -227,7 +227,7 @@ impl Session {
         let Some(inner) = &mut *inner else { return results };
         if let (Some(wanted), true) = (&positions.at, positions.only) {
             for (topic, entry) in inner.all.take_unless(|topic| wanted.contains_key(topic)) {
-                if self.is_written() {
+                if self.is_journaled() {
                     inner.changed.insert(topic);
                 }
                 entry.live.into_iter().for_each(Subscription::leave);

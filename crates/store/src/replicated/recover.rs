@@ -67,7 +67,7 @@ fn replace(disk: &dyn Disk, directory: &Path, view: &View) -> Result<(), OpenErr
     finish(disk, directory).map_err(io())
 }
 
-/// The manifest that takes effect once the old log is deleted. Neither fits the other.
+/// The manifest of the new cluster. It takes effect once the old log is deleted, never beside it.
 const NEXT_MANIFEST: &str = "manifest-after-recovery.json";
 
 /// Completes a recovery, if one has begun: it may have been interrupted.

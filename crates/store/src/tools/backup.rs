@@ -183,7 +183,7 @@ pub fn restore_backup_until(from: &Path, to: &Path, until: Option<u64>) -> Resul
     let backup = verify_backup(from)?;
     let earlier = until.map(|until| state::at(from, &read_manifest(from)?, until)).transpose()?;
     fill(to, || {
-        // Without it, a server would take the first part of a log for a new store.
+        // Without the marker, a server would start empty on a log that is partly copied.
         let marker = to.join(RESTORING);
         disk::replace(&RealDisk, &marker, b"").map_err(ToolError::io(&marker, "written"))?;
         let restored = restore(from, to, backup, earlier)?;

@@ -113,6 +113,7 @@ async fn the_application_decides_who_connects_and_subscribes() {
             (200, json!({ "data": { "name": "ann", "permissions": ["kv:get"] } }))
         }
         "connect" => (403, json!({})),
+        "subscribe" if event["topic"] == "room:broken" => (502, json!({})),
         "subscribe" => {
             (200, json!({ "data": event["topic"] == "room:open" && event["caller"]["name"] == "ann" }))
         }
@@ -139,6 +140,9 @@ async fn the_application_decides_who_connects_and_subscribes() {
         matches!(&closed, Err(ClientError::Failed(failure)) if failure.code == "PERMISSION_DENIED"),
         "{closed:?}"
     );
+    let unanswered =
+        crate::jobs::refused(&mut ann, "topic:subscribe", json!({ "topic": "room:broken" })).await;
+    assert_eq!(unanswered.0, "METHOD_BUSY", "that is no refusal");
     drop(ann);
     until("the end is reported", || seen.lock().iter().any(|(_, event)| event["event"] == "closed")).await;
 }

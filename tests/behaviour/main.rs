@@ -113,6 +113,7 @@ mod second_user;
 mod secrets;
 mod server_events;
 mod sessions;
+mod subscription_rechecks;
 mod time_slices;
 mod tls;
 mod topic_stream;

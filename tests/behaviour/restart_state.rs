@@ -544,3 +544,18 @@ async fn the_number_of_a_watch_from_before_a_restart_ends_no_other() {
     ann.request("kv:watch", json!({ "prefix": "b" })).await.unwrap();
     assert_eq!(ann.request("kv:unwatch", json!({ "watch": old["watch"] })).await.unwrap()["ended"], false);
 }
+
+#[tokio::test]
+async fn the_application_is_asked_about_a_restored_subscription_whose_owner_has_lost_rights() {
+    let mut machine = Machine::start(|config| set_rule(config, "private", "method app:may"));
+    let token = text(&logged_in(&machine.server, "ann").await["accessToken"]);
+    let options = ClientOptions { credential: Some(Credential(token)), ..ClientOptions::default() };
+    let mut ann = MockStarling::connect_with(machine.server.ws_url(), options).await;
+    ann.request("topic:subscribe", json!({ "topic": "private:a" })).await.unwrap();
+    machine.configure = |config| {
+        set_rule(config, "private", "method app:may");
+        config.auth.enabled = false;
+    };
+    machine = machine.crash(0);
+    until("it has ended", || subscriptions(&machine, &ann).is_empty()).await;
+}

@@ -64,6 +64,11 @@ impl Subscription {
     /// Ends the subscription at the request of the client, which leaves the topic at once, without
     /// a grace period.
     pub fn leave(self) {
+        self.leave_presence();
+    }
+
+    /// Takes the session out of the presence of the topic at once. The subscription goes on.
+    pub fn leave_presence(&self) {
         let mut state = self.topic.state.lock();
         let here = state.presence.as_mut().zip(self.session);
         let changed = here.map(|(here, session)| here.leave(session));

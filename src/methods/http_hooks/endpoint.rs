@@ -142,5 +142,8 @@ fn read(event: &str, text: &[u8]) -> Result<Json, MethodError> {
 /// Clients learn only that it has failed; the log says why.
 fn failed(event: &str, problem: &str) -> MethodError {
     tracing::error!(event, problem, "an HTTP hook has failed");
-    MethodError::of(ErrorCode::MethodError, "The application did not answer")
+    // A question about a topic has had no effect, and its failure is no refusal.
+    let is_retryable = matches!(event, "subscribe" | "publish");
+    let code = if is_retryable { ErrorCode::MethodBusy } else { ErrorCode::MethodError };
+    MethodError::of(code, "The application did not answer")
 }

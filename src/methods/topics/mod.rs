@@ -7,11 +7,13 @@ mod metrics_feed;
 mod publish;
 mod reads;
 mod recheck;
+mod recheck_queue;
 mod subscribe;
 
 use std::fmt;
 use std::sync::{Arc, Weak};
 
+use actix_rt::{Arbiter, ArbiterHandle};
 use parking_lot::Mutex;
 
 pub(super) use metrics_feed::add_topics as add_metrics_topics;
@@ -34,6 +36,8 @@ pub struct TopicDeps {
     guards: Arc<Mutex<Vec<Guard>>>,
     /// The rate limits of publishers over HTTP, by namespace.
     rates: Arc<Mutex<Rates>>,
+    /// Asks access rules for threads that have no arbiter.
+    arbiter: ArbiterHandle,
 }
 
 type Rates = BoundedTable<(Box<str>, RateLimitKey), TokenBucket>;
@@ -51,12 +55,13 @@ impl fmt::Debug for Guard {
 }
 
 impl TopicDeps {
-    /// Creates the dependencies for the topics of a hub.
+    /// Creates the dependencies for the topics of a hub. Call it on an arbiter.
     pub fn new(hub: &Hub) -> Self {
         Self {
             hub: hub.clone(),
             guards: Arc::default(),
             rates: Arc::new(Mutex::new(Rates::new(publish::RATES_MAX))),
+            arbiter: Arbiter::current(),
         }
     }
 

@@ -1,11 +1,13 @@
 //! Checks subscriptions again after a change of the identity, the permissions or the rules.
 
-use std::collections::{HashSet, VecDeque};
 use std::sync::Arc;
+
+use futures_util::FutureExt;
+use tokio::task::unconstrained;
 
 use super::super::{cluster_events, jobs, research};
 use super::TopicDeps;
-use super::access;
+use super::recheck_queue::{self, RecheckOutcome, recheck_one};
 use hub::Access;
 use identity::Principal;
 use session::{ServerState, Session, SubscriptionAuthorization};
@@ -62,74 +64,22 @@ impl TopicDeps {
     }
 }
 
-/// The subscriptions of a session about which the application has yet to be asked. One task asks,
-/// however often the client changes its credentials, and in turn, so that it cannot avoid any.
-#[derive(Default)]
-struct Questions {
-    order: VecDeque<String>,
-    waiting: HashSet<String>,
-    is_asking: bool,
-}
-
-impl Questions {
-    /// Returns whether a task must be started.
-    fn add(&mut self, topics: Vec<String>) -> bool {
-        self.order.extend(topics.into_iter().filter(|topic| self.waiting.insert(topic.clone())));
-        !std::mem::replace(&mut self.is_asking, true)
-    }
-
-    fn next(&mut self) -> Option<String> {
-        let Some(topic) = self.order.pop_front() else {
-            *self = Self::default();
-            return None;
-        };
-        self.waiting.take(&topic)
-    }
-}
-
+/// Only a rule with a method of the application has to wait. All other rules are checked before any
+/// other task can run.
 fn recheck_topics(
     deps: &TopicDeps,
     session: &Arc<Session>,
-    topics: Vec<String>,
+    mut topics: Vec<String>,
     meanwhile: SubscriptionAuthorization,
 ) {
-    if topics.is_empty() {
-        return;
-    }
-    // Only a rule with a method of the application has to wait. All other rules are checked first,
-    // before any other task can run.
-    let (asked, at_once): (Vec<_>, Vec<_>) =
-        topics.into_iter().partition(|topic| deps.asks_application(topic));
-    let (deps, session, starling) = (deps.clone(), Arc::clone(session), session.starling());
-    let must_ask = !asked.is_empty()
-        && starling.extensions().with(|questions: &mut Questions| {
-            asked.iter().for_each(|topic| session.set_authorization(topic, meanwhile));
-            questions.add(asked)
-        });
-    let mut looking = Box::pin(tokio::task::unconstrained(async move {
-        for topic in at_once {
-            end_if_denied(&deps, &session, &topic).await;
-        }
-        while must_ask && let Some(topic) = starling.extensions().with(Questions::next) {
-            end_if_denied(&deps, &session, &topic).await;
-            starling.extensions().with(|questions: &mut Questions| {
-                if !questions.waiting.contains(&topic) {
-                    session.set_authorization(&topic, SubscriptionAuthorization::Granted);
-                }
-            });
-        }
-    }));
-    let mut context = std::task::Context::from_waker(std::task::Waker::noop());
-    if looking.as_mut().poll(&mut context).is_pending() {
-        actix_rt::spawn(looking);
-    }
-}
-
-async fn end_if_denied(deps: &TopicDeps, session: &Arc<Session>, topic: &str) {
-    if session.is_subscribed(topic)
-        && access::check_subscription(&session.starling(), deps, topic).await.is_err()
-        && session.unsubscribe(topic)
-    {
-        session.notify_subscription_ended(topic);
+    topics.retain(|topic| {
+        deps.asks_application(topic)
+            || !matches!(
+                unconstrained(recheck_one(deps, session, topic)).now_or_never(),
+                Some(RecheckOutcome::Allowed | RecheckOutcome::Ended)
+            )
+    });
+    if !topics.is_empty() {
+        recheck_queue::enqueue(deps, session, topics, meanwhile);
     }
 }

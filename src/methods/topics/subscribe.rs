@@ -129,8 +129,8 @@ fn check_options(session: &Session, names: &[String], options: &SubscribeOptions
 /// Subscriptions whose answer is not sent yet: topic and number of each.
 pub(in super::super) type Unconfirmed = Vec<(String, u32)>;
 
-/// Subscribes to all topics or to none, by checking them before changing anything. Only when the
-/// server reaches its limit of topics, existing subscriptions can already have the new options.
+/// Subscribes to all topics or to none, by checking them before changing anything. The server may
+/// still reach its limit of topics, so existing subscriptions, which begin anew, are changed last.
 fn subscribe_all(
     deps: &TopicDeps,
     session: &Arc<Session>,
@@ -142,7 +142,8 @@ fn subscribe_all(
     check(deps, &before, names).map_err(|error| errors::unsubscribed(&error))?;
     check_options(session, names, options)?;
     let (mut results, mut all) = (BTreeMap::new(), Unconfirmed::new());
-    for name in names {
+    let (existing, new): (Vec<_>, Vec<_>) = names.iter().partition(|name| before.binary_search(name).is_ok());
+    for name in new.into_iter().chain(existing) {
         match session.subscribe(name, since, options) {
             Ok(subscribed) => {
                 let mut about = subscription(name, subscribed.position, subscribed.replay);

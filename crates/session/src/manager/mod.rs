@@ -92,17 +92,20 @@ impl Starlings {
     /// Loads the sessions of the previous process. They wait for their peers to reconnect.
     fn load_stored_sessions(&self) {
         let Some(storage) = self.shared.journal.storage() else { return };
+        let mut sessions = Vec::new();
         for (id, record) in storage.sessions() {
             let session = Session::from_record(&self.shared, id, record);
             self.shared.table.write().insert(Arc::clone(&session));
             session.wait_for_resume();
-            session.recheck_restored_principal();
+            sessions.push(session);
         }
         for (id, topic, written) in storage.subscriptions() {
             if let Some(session) = self.get(id) {
                 session.restore_subscription(&topic, written);
             }
         }
+        // Last, because a change of the principal checks the subscriptions again.
+        sessions.iter().for_each(Session::recheck_restored_principal);
     }
 
     /// Requests a slot for a new connection.

@@ -27,7 +27,15 @@ impl Session {
         let shows = |topic: &String| {
             is_topic_name(topic) && hub.namespace(topic).is_some_and(|it| it.options().presence)
         };
-        let topics = self.subscriptions().into_iter().filter(shows);
+        let is_absent = |topic: &String| {
+            self.subscriptions
+                .0
+                .lock()
+                .as_ref()
+                .and_then(|inner| inner.all.get(topic))
+                .is_some_and(|it| it.is_absent)
+        };
+        let topics = self.subscriptions().into_iter().filter(|topic| shows(topic) && !is_absent(topic));
         topics.map(|topic| (topic, self.id, name.clone())).collect()
     }
 }

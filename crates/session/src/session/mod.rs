@@ -30,6 +30,7 @@ mod state_machine;
 mod stored_subscriptions;
 mod subscribe_options;
 mod subscriptions;
+mod topic_presence;
 
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock, Weak};

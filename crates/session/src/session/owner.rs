@@ -38,19 +38,16 @@ impl Session {
             self.retry_record();
             self.schedule_write();
         }
-        if !from.is_same(&to) {
-            if from.name().is_some() {
-                self.drop_owner_data();
-            }
-            self.resume_subscriptions();
-            let state = self.state.lock();
-            // A disconnected session stays so under its new owner.
-            if state.lifecycle.link().is_none() {
-                self.pause_and_unlock(state);
-            }
+        let is_new_owner = !from.is_same(&to);
+        if is_new_owner && from.name().is_some() {
+            self.drop_owner_data();
         }
         if let Some(hook) = &self.shared.hooks.on_identity {
             hook.call(self, from);
+        }
+        // After the hook, so that the new owner does not appear in topics that are closed to it.
+        if is_new_owner {
+            self.show_new_owner();
         }
         true
     }

@@ -52,7 +52,11 @@ impl Session {
             Pending => {}
             Suspended => held.live.iter().for_each(Subscription::hold),
         }
+        let joins = to == Granted && std::mem::take(&mut held.is_absent);
         drop(guard);
+        if joins {
+            self.join_presence(topic);
+        }
         if self.is_journaled() {
             self.subscription_changed(topic);
             self.schedule_write();

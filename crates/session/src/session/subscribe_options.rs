@@ -51,6 +51,8 @@ pub(super) struct SessionSubscription {
     /// `hello` has told the peer about its position on this connection.
     pub(super) greeted: bool,
     pub(super) authorization: SubscriptionAuthorization,
+    /// The session has a new owner, who is not present in the topic until the rule has admitted it.
+    pub(super) is_absent: bool,
 }
 
 /// Whether the access rule of a subscription has admitted the present principal of its session.
@@ -81,6 +83,7 @@ impl SessionSubscription {
             answered: false,
             greeted: true,
             authorization: SubscriptionAuthorization::Granted,
+            is_absent: false,
         }
     }
 

@@ -253,6 +253,7 @@ impl Session {
             });
             entry.position = subscribed.position;
             (entry.live, entry.greeted) = (Some(subscribed.subscription), false);
+            entry.leave_if_absent();
             results.insert(topic.to_string(), describe_replay(subscribed.position, replay));
         }
         results
@@ -265,31 +266,6 @@ impl Session {
                 held.greeted = true;
                 held.release();
             }
-        }
-    }
-
-    /// Pauses all subscriptions of a disconnected peer. A peer with positions needs none meanwhile.
-    pub(super) fn pause_subscriptions(&self) {
-        let extensions = self.dialect().extensions;
-        if let Some(inner) = &mut *self.subscriptions.0.lock() {
-            for (_, entry) in inner.all.iter_mut() {
-                if let Some(live) = &entry.live {
-                    live.mark_away();
-                }
-                if extensions {
-                    entry.live = None;
-                }
-            }
-        }
-    }
-
-    /// Resumes all subscriptions of a peer that has reconnected.
-    pub(super) fn resume_subscriptions(&self) {
-        if let Some(inner) = &*self.subscriptions.0.lock() {
-            // Under the lock, so that after two concurrent log-ins the name of the last one is set.
-            let principal = self.principal();
-            let live = inner.all.values().filter_map(|entry| entry.live.as_ref());
-            live.for_each(|live| live.mark_present(principal.name()));
         }
     }
 

@@ -1,0 +1,75 @@
+//! The presence of a session in the topics of its subscriptions.
+
+use super::Session;
+use super::subscribe_options::{SessionSubscription, SubscriptionAuthorization};
+use crate::dispatch::Peer;
+use hub::Subscription;
+
+impl Session {
+    /// Pauses all subscriptions of a disconnected peer. A peer with positions needs none meanwhile.
+    pub(super) fn pause_subscriptions(&self) {
+        let extensions = self.dialect().extensions;
+        if let Some(inner) = &mut *self.subscriptions.0.lock() {
+            for (_, entry) in inner.all.iter_mut() {
+                if let Some(live) = &entry.live {
+                    live.mark_away();
+                }
+                if extensions {
+                    entry.live = None;
+                }
+            }
+        }
+    }
+
+    /// Resumes all subscriptions of a peer that has reconnected.
+    pub(super) fn resume_subscriptions(&self) {
+        if let Some(inner) = &*self.subscriptions.0.lock() {
+            // Under the lock, so that after two concurrent log-ins the name of the last one is set.
+            let principal = self.principal();
+            let live = inner.all.values().filter(|entry| !entry.is_absent).filter_map(|it| it.live.as_ref());
+            live.for_each(|live| live.mark_present(principal.name()));
+        }
+    }
+
+    /// Shows the session under the name of its new owner, and takes it out of the topics whose
+    /// access rule has yet to admit that owner.
+    pub(super) fn show_new_owner(&self) {
+        if let Some(inner) = &mut *self.subscriptions.0.lock() {
+            for (_, entry) in inner.all.iter_mut() {
+                entry.is_absent = entry.authorization == SubscriptionAuthorization::Suspended;
+                entry.leave_if_absent();
+            }
+        }
+        self.resume_subscriptions();
+        let state = self.state.lock();
+        // A disconnected session stays so under its new owner.
+        if state.lifecycle.link().is_none() {
+            self.pause_and_unlock(state);
+        }
+    }
+
+    /// Shows the session in a topic whose access rule has admitted its new owner.
+    pub(super) fn join_presence(&self, topic: &str) {
+        loop {
+            let is_away = self.is_disconnected();
+            let inner = self.subscriptions.0.lock();
+            let entry = inner.as_ref().and_then(|inner| inner.all.get(topic)).filter(|it| !it.is_absent);
+            let Some(live) = entry.and_then(|entry| entry.live.as_ref()) else { return };
+            live.mark_present(self.principal().name());
+            if is_away {
+                live.mark_away();
+            }
+            drop(inner);
+            // Otherwise a connection has come or gone, and its mark may have been overwritten.
+            if is_away == self.is_disconnected() {
+                return;
+            }
+        }
+    }
+}
+
+impl SessionSubscription {
+    pub(super) fn leave_if_absent(&self) {
+        self.live.iter().filter(|_| self.is_absent).for_each(Subscription::leave_presence);
+    }
+}

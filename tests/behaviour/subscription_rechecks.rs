@@ -1,0 +1,173 @@
+//! The application is asked again about a subscription, and answers late or not at all.
+
+use std::sync::Arc;
+
+use helios::client::{Client, ClientOptions, Credential};
+use helios::config::Config;
+use helios::dispatch::{Context, MethodError};
+use helios::hub::{NamespaceOptions, PresenceGrouping, PublishRequest};
+use helios::protocol::{ErrorCode, Payload};
+use helios::testing::TestServer;
+use serde_json::{Value, json};
+use tokio::sync::{mpsc, oneshot};
+
+use crate::accounts::{PASSWORD, logged_in, refused, server_of, server_with, text};
+use crate::accounts_sockets::reported;
+use crate::jobs::ask;
+use crate::topics::{expect_data, subscribe};
+use crate::wait::{PATIENCE, until};
+
+type Verdict = oneshot::Sender<Result<bool, MethodError>>;
+
+/// Ann is subscribed to `private:a`, and the test answers for the application.
+struct Scene {
+    server: TestServer,
+    ann: Client,
+    token: String,
+    questions: mpsc::UnboundedReceiver<(Option<String>, Verdict)>,
+}
+
+impl Scene {
+    async fn start(plain: bool) -> Self {
+        let (asked, questions) = mpsc::unbounded_channel();
+        let asked = Arc::new(asked);
+        let may = move |ctx: Context, _: Value| {
+            let (verdict, answer) = oneshot::channel();
+            let _ = asked.send((ctx.principal().name().map(str::to_owned), verdict));
+            async move { answer.await.unwrap_or(Ok(false)) }
+        };
+        let rules = NamespaceOptions {
+            subscribe: "method app:may".parse().unwrap(),
+            presence: true,
+            ..NamespaceOptions::open()
+        };
+        let configure = |config: &mut Config| drop(config.topics.namespaces.insert("private".into(), rules));
+        let server = server_of(configure, |builder| builder.method("app:may", may));
+        let token = text(&logged_in(&server, "ann").await["accessToken"]);
+        let credential = Some(Credential(token.clone()));
+        let ann = server.connect(&ClientOptions { plain, credential, ..ClientOptions::default() }).await;
+        let mut scene = Self { server, ann, token, questions };
+        let call = scene.ann.send_request("topic:subscribe", Some(&json!({ "topic": "private:a" }))).await;
+        scene.question(Some("ann")).await.send(Ok(true)).unwrap();
+        scene.ann.answer(&call.unwrap()).await.unwrap();
+        scene
+    }
+
+    /// Waits until the application is asked about this user.
+    async fn question(&mut self, about: Option<&str>) -> Verdict {
+        let asked = tokio::time::timeout(PATIENCE, self.questions.recv()).await;
+        let (name, verdict) = asked.expect("the application is asked").unwrap();
+        assert_eq!(name.as_deref(), about);
+        verdict
+    }
+
+    async fn authenticate(&mut self, token: &str) {
+        ask(&mut self.ann, "auth:authenticate", json!({ "accessToken": token })).await;
+    }
+
+    async fn publish(&self, number: u64) {
+        let request = PublishRequest::new("private:a", Payload::json(&number).unwrap());
+        self.server.hub().publish(request).await.unwrap();
+    }
+
+    fn present(&self) -> Vec<Option<String>> {
+        let page = self.server.hub().presence("private:a", PresenceGrouping::Session, None, 10).unwrap();
+        page.into_iter().flat_map(|page| page.members).map(|it| it.user.map(|it| it.to_string())).collect()
+    }
+}
+
+#[tokio::test]
+async fn a_new_password_keeps_the_subscription_and_a_logout_still_ends_it() {
+    let mut scene = Scene::start(false).await;
+    let change = json!({ "currentPassword": PASSWORD, "newPassword": "better horse" });
+    ask(&mut scene.ann, "auth:changePassword", change).await;
+    scene.question(Some("ann")).await.send(Ok(true)).unwrap();
+    scene.publish(1).await;
+    expect_data(&mut scene.ann, &[1]).await;
+    ask(&mut scene.ann, "auth:logout", json!({})).await;
+    scene.question(None).await.send(Ok(false)).unwrap();
+    reported(&mut scene.ann, "topic:ended").await;
+}
+
+#[tokio::test]
+async fn a_refusal_that_a_login_has_overtaken_does_not_end_the_subscription() {
+    let mut scene = Scene::start(false).await;
+    let bob = text(&logged_in(&scene.server, "bob").await["accessToken"]);
+    ask(&mut scene.ann, "auth:logout", json!({})).await;
+    let late = scene.question(None).await;
+    scene.authenticate(&bob).await;
+    late.send(Ok(false)).unwrap();
+    scene.question(Some("bob")).await.send(Ok(true)).unwrap();
+    scene.publish(1).await;
+    expect_data(&mut scene.ann, &[1]).await;
+}
+
+#[tokio::test]
+async fn a_new_token_of_the_same_user_does_not_put_off_a_refusal() {
+    let mut scene = Scene::start(false).await;
+    let token = scene.token.clone();
+    scene.authenticate(&token).await;
+    let late = scene.question(Some("ann")).await;
+    scene.authenticate(&token).await;
+    late.send(Ok(false)).unwrap();
+    reported(&mut scene.ann, "topic:ended").await;
+}
+
+#[tokio::test]
+async fn an_application_that_gives_no_verdict_is_asked_again() {
+    let mut scene = Scene::start(false).await;
+    scene.authenticate(&scene.token.clone()).await;
+    for code in [ErrorCode::RequestTimeout, ErrorCode::MethodNotFound] {
+        scene.question(Some("ann")).await.send(Err(code.into())).unwrap();
+    }
+    let last = scene.question(Some("ann")).await;
+    scene.publish(1).await;
+    expect_data(&mut scene.ann, &[1]).await;
+    last.send(Err(MethodError::new("BANNED", "An error of the application is a refusal"))).unwrap();
+    reported(&mut scene.ann, "topic:ended").await;
+}
+
+#[tokio::test]
+async fn publications_are_held_back_while_the_application_keeps_failing() {
+    let mut scene = Scene::start(false).await;
+    scene.authenticate(&scene.token.clone()).await;
+    for _ in 0..5 {
+        scene.question(Some("ann")).await.send(Err(ErrorCode::MethodBusy.into())).unwrap();
+    }
+    let last = scene.question(Some("ann")).await;
+    scene.publish(1).await;
+    ask(&mut scene.ann, "system:ping", json!({})).await;
+    assert!(!format!("{:?}", scene.ann.take_waiting()).contains("private:a"));
+    last.send(Ok(true)).unwrap();
+    expect_data(&mut scene.ann, &[1]).await;
+}
+
+#[tokio::test]
+async fn a_new_owner_is_present_only_once_the_application_has_admitted_it() {
+    for plain in [false, true] {
+        let mut scene = Scene::start(plain).await;
+        let bob = text(&logged_in(&scene.server, "bob").await["accessToken"]);
+        assert_eq!(scene.present(), [Some("ann".to_owned())]);
+        ask(&mut scene.ann, "auth:logout", json!({})).await;
+        scene.authenticate(&bob).await;
+        let outdated = scene.questions.recv().await.unwrap();
+        assert_eq!(scene.present(), []);
+        outdated.1.send(Ok(true)).unwrap();
+        if outdated.0.is_none() {
+            scene.question(Some("bob")).await.send(Ok(true)).unwrap();
+        }
+        until("Bob is present", || scene.present() == [Some("bob".to_owned())]).await;
+    }
+}
+
+#[tokio::test]
+async fn a_request_that_reaches_the_limit_of_topics_leaves_existing_subscriptions_as_they_were() {
+    let server = server_with(|config| config.topics.topics_max = 10);
+    let mut ann = server.peer().await;
+    subscribe(&mut ann, "demo:a").await;
+    let topics = Vec::from_iter(["a".to_owned()].into_iter().chain((0..20).map(|it| format!("t{it}"))));
+    let topics = Vec::from_iter(topics.iter().map(|name| format!("demo:{name}")));
+    refused(&mut ann, "topic:subscribe", json!({ "topics": topics, "filter": { "room": "b" } })).await;
+    ask(&mut ann, "topic:publish", json!({ "topic": "demo:a", "data": 1 })).await;
+    expect_data(&mut ann, &[1]).await;
+}

@@ -384,8 +384,8 @@ export class Subscription {
    * @returns {Promise<unknown>[]} promises of handlers that are still running
    */
   receive(publication) {
-    // Publications before the response belong to an earlier subscription, and are replayed after it.
-    if (this.subscribing && this.parent.client.options.extensions) return [];
+    // Publications before the confirmation belong to an earlier subscription, and are replayed after it.
+    if (!this.confirmed && this.parent.client.options.extensions) return [];
     const entry = { position: publication.position, done: false };
     this.seen = publication.position ?? this.seen;
     this.unhandled.push(entry);

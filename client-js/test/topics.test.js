@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 
-import { Starling } from '../src/node.js';
+import { RequestError, Starling } from '../src/node.js';
 import { Members } from '../src/presence.js';
 import { cable } from './cable.js';
 import { clients } from './clients.js';
@@ -317,4 +317,29 @@ test('the members of a topic are kept up to date, over cuts and lost sessions', 
   const here = () => [client, ...others].map(({ session }) => session.id).sort();
   await until('the list is true', () => JSON.stringify(ids()) === JSON.stringify(here()), 20_000);
   assert.throws(() => new Members(others[0].subscription(topic)), /needs the option presence/);
+});
+
+test('a change of a subscription that has to be tried again loses no publication', async () => {
+  const [topic, ann, bob, seen] = [fresh(), await connected(), await connected(), []];
+  const subscription = bob.subscribe(topic, (data) => seen.push(data));
+  await subscription.ready;
+  const { parent } = subscription;
+  const request = parent.request.bind(parent);
+  const arrives = async (number) => {
+    await ann.publish(topic, number);
+    await bob.request('system:ping');
+  };
+  // The first publication comes while the request waits, the second one after it has failed.
+  const first = arrives(1);
+  parent.request = () => first.then(() => Promise.reject(new RequestError('METHOD_BUSY', 'for the moment')));
+  subscription.describe({ typing: true });
+  const subscribe = subscription.subscribe.bind(subscription);
+  const retried = new Promise((resolve) => (subscription.subscribe = resolve));
+  await first;
+  await arrives(2);
+  await retried;
+  parent.request = request;
+  subscribe();
+  await until('both are there', () => seen.length === 2);
+  assert.deepEqual(seen, [1, 2]);
 });

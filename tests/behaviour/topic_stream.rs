@@ -3,13 +3,15 @@
 use std::io::{BufRead, BufReader};
 use std::time::Duration;
 
-use helios::hub::NamespaceOptions;
+use helios::base::ByteSize;
+use helios::hub::{NamespaceOptions, PublishRequest, SlowPolicy, TopicMetrics};
+use helios::protocol::Payload;
 use helios::testing::TestServer;
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 
 use crate::http::{agent, get};
-use crate::wait::until;
+use crate::wait::{found, until};
 
 /// The events of a stream, each with its name, id and data.
 struct Events(mpsc::UnboundedReceiver<(String, String, Value)>);
@@ -199,4 +201,25 @@ async fn patterns_filters_and_presence_are_streamed_too() {
     }
     let refused = get(&server, "/api/v1/topics/news:a/stream?filter=no").await;
     assert_eq!(refused.0, 400, "{refused:?}");
+}
+
+#[tokio::test]
+async fn the_stream_of_a_pattern_tells_of_dropped_publications() {
+    let slow = NamespaceOptions {
+        slow: SlowPolicy::DropOldest,
+        slow_bytes: ByteSize(1),
+        slow_queue: 1,
+        ..NamespaceOptions::open()
+    };
+    let server =
+        TestServer::start_with(|config| drop(config.topics.namespaces.insert("news".into(), slow)), |it| it);
+    let mut events = Events::open(&server, "news:*/stream", "").await;
+    let drops = server.metrics().group::<TopicMetrics>().drops.with_label_values(&["drop_oldest"]);
+    let burst = || (0..100).map(|it| PublishRequest::new("news:a", Payload::json(&it).unwrap()));
+    found("some are dropped", async || {
+        futures_util::future::join_all(burst().map(|request| server.hub().publish(request))).await;
+        (drops.get() > 0).then_some(())
+    })
+    .await;
+    while events.next().await.expect("a gap comes before the end").0 != "gap" {}
 }

@@ -56,6 +56,8 @@ pub struct SessionEnd {
 #[serde(default)]
 struct FeedAddress {
     topic: String,
+    /// The subscription that `topic` has matched.
+    pattern: Option<String>,
     watch: Option<u64>,
     changes: Vec<IgnoredAny>,
 }
@@ -261,7 +263,8 @@ impl SessionCaller {
             }
             (TOPIC_PRESENCE, _) => self.publish(&address().topic, FeedItem::Presence, data, None),
             (TOPIC_GAP, _) => {
-                let topic = address().topic;
+                let FeedAddress { topic, pattern, .. } = address();
+                let topic = pattern.unwrap_or(topic);
                 self.end_topic(&topic, MethodFailure::missed(read(data)));
                 self.call("topic:unsubscribe", Some(json!({ "topic": topic })), Waiting::Ended);
             }

@@ -971,3 +971,26 @@ async fn a_publication_can_be_for_those_who_are_there_and_leave_out_its_publishe
         assert_eq!(bob.request("topic:subscribe", &since).await.unwrap()["replayed"], 1);
     }
 }
+
+#[tokio::test]
+async fn the_backlogs_of_a_connection_are_bounded_by_their_memory() {
+    for plain in [false, true] {
+        let rules =
+            NamespaceOptions { slow: SlowPolicy::DropOldest, history_size: 0, ..NamespaceOptions::open() };
+        let rules = NamespaceOptions { slow_queue: 1_000, ..rules };
+        let server = TestServer::start_with(
+            |config| drop(config.topics.namespaces.insert("soft".into(), rules)),
+            |it| it,
+        );
+        let mut bob = if plain { server.plain_peer().await } else { server.peer().await };
+        subscribe(&mut bob, "soft:a").await;
+        let data = helios::protocol::Payload::json(&"x".repeat(60_000)).unwrap();
+        for _ in 0..600 {
+            server.hub().publish(helios::hub::PublishRequest::new("soft:a", data.clone())).await.unwrap();
+        }
+        // About 140 fit, and kernels buffer some megabytes.
+        let drops = &server.metrics().group::<helios::hub::TopicMetrics>().drops;
+        assert!(drops.with_label_values(&["drop_oldest"]).get() > 200);
+        assert_eq!(server.starlings().count(), 1);
+    }
+}

@@ -11,6 +11,7 @@
 //! Not here on purpose: sockets and sessions (a subscriber is anything that implements
 //! [`Listener`]), keys and values, and authorization, which callers check first.
 
+mod backlog;
 mod batch;
 #[cfg(any(debug_assertions, feature = "testing"))]
 mod consistency;
@@ -48,6 +49,7 @@ mod subscription;
 mod topic;
 mod topic_table;
 
+pub use backlog::BacklogBytes;
 pub use durable_history::{AppendFuture, HistoryStore, NotPersisted, StoredHistory};
 pub use filter::{Filter, Tags};
 pub use listener::{DeliveryError, Frame, FrameBatch, Listener};

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use thiserror::Error;
 
+use super::backlog::BacklogBytes;
 use super::multicast::RemoteSocket;
 use super::publication::Publication;
 use protocol::Dialect;
@@ -89,6 +90,12 @@ pub trait Listener: Send + Sync + 'static {
 
     /// Closes the connection because it reads too slowly.
     fn close_slow(&self);
+
+    /// Returns the counter by which the hub bounds the memory of all its backlogs. Without one,
+    /// only the number of publications is bounded.
+    fn backlog_bytes(&self) -> Option<&BacklogBytes> {
+        None
+    }
 
     /// Calls `join` with its socket, if that is on another node and nothing waits for it. Returns
     /// `false` if it will never be called.

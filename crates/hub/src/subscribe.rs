@@ -7,6 +7,7 @@ use serde_json::Value;
 use thiserror::Error;
 
 use super::Hub;
+use super::backlog::BacklogBytes;
 use super::filter::Filter;
 use super::listener::Listener;
 use super::position::Position;
@@ -142,9 +143,16 @@ impl Hub {
         if state.replication.is_new() {
             self.mark_changed(topic, state);
         }
+        let replayed = request.listener.backlog_bytes().map_or(0, BacklogBytes::replayed);
         let replay = request.since.map(|since| match topic.pattern {
             Some(_) => Err(PositionLost::Pattern),
-            None => state.history.since(topic.position(since.offset).epoch, since),
+            None => match state.history.since(topic.position(since.offset).epoch, since)? {
+                // Replays that are not read would keep histories in memory, one after the other.
+                missed if !missed.is_empty() && replayed > self.0.options.history_bytes_max.0 => {
+                    Err(PositionLost::Expired)
+                }
+                missed => Ok(missed),
+            },
         });
         let now = topic.position(state.history.offset());
         let position = request.since.filter(|_| matches!(replay, Some(Ok(_)))).unwrap_or(now);

@@ -1,11 +1,11 @@
 //! One subscriber of a topic: its filter, and its backlog while its socket does not keep up (slow
 //! consumer).
 
-use std::collections::VecDeque;
 use std::fmt;
 use std::sync::Arc;
 
 use super::HubDeps;
+use super::backlog::SubscriberBacklog;
 use super::batch::PublicationBatch;
 use super::filter::Filter;
 use super::listener::{DeliveryError, Listener};
@@ -39,24 +39,6 @@ pub(super) enum Membership {
     Member,
 }
 
-/// The minimum limit of a backlog that is not the subscriber's fault.
-const HELD_MAX: usize = 1_000;
-
-/// Publications that wait for a subscriber.
-#[derive(Debug, Default)]
-pub(super) struct SubscriberBacklog {
-    /// Nothing is sent: the subscription was not confirmed to the client, or is being authorized.
-    pub(super) held: bool,
-    /// Whether the shard drains it periodically.
-    pub(super) listed: bool,
-    queue: VecDeque<Arc<Publication>>,
-    /// The number of replayed publications at the front of the queue. The history bounds them, not
-    /// the policy.
-    replays: usize,
-    /// The number of dropped publications.
-    missed: u64,
-}
-
 /// The outcome of offering a publication to one subscriber.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum OfferOutcome {
@@ -74,15 +56,15 @@ impl Subscriber {
     /// Holds all publications back until the subscription is confirmed; `replays` go out first.
     /// Returns how many of them match the filter.
     pub(super) fn hold(&mut self, replays: Vec<Arc<Publication>>) -> usize {
-        let wanted: VecDeque<_> = replays.into_iter().filter(|it| self.wants(it)).collect();
-        let replays = wanted.len();
-        self.backlog = Some(Box::new(SubscriberBacklog {
-            held: true,
-            replays,
-            queue: wanted,
-            ..SubscriberBacklog::default()
-        }));
-        replays
+        let wanted: Vec<_> = replays.into_iter().filter(|it| self.wants(it)).collect();
+        let count = wanted.len();
+        self.backlog = Some(SubscriberBacklog::new(&self.listener, wanted));
+        self.ensure_backlog().held = true;
+        count
+    }
+
+    pub(super) fn ensure_backlog(&mut self) -> &mut SubscriberBacklog {
+        self.backlog.get_or_insert_with(|| SubscriberBacklog::new(&self.listener, Vec::new()))
     }
 
     fn wants(&self, publication: &Publication) -> bool {
@@ -109,18 +91,10 @@ impl Subscriber {
             if !(patient && self.listener.waiting() > rules.slow_bytes.0) {
                 return self.send(publication, deps);
             }
-            self.backlog = Some(Box::default());
         }
-        let Some(backlog) = &mut self.backlog else { return OfferOutcome::Unwanted };
-        match backlog.push(publication, rules) {
+        match self.ensure_backlog().push(publication, rules, deps.burst_bytes) {
             true => OfferOutcome::Queued,
-            false => {
-                // The subscriber notices: its connection is closed, or it gets a gap notification.
-                if rules.slow == SlowPolicy::Disconnect && !backlog.held {
-                    self.listener.close_slow();
-                }
-                OfferOutcome::Dropped(reason(rules.slow))
-            }
+            false => OfferOutcome::Dropped(reason(rules.slow)),
         }
     }
 
@@ -153,17 +127,16 @@ impl Subscriber {
             // It has overflowed while it was held, and existing clients know no gap notification.
             self.listener.close_slow();
         }
-        while self.takes(backlog.queue.front(), rules, deps) {
-            if backlog.replays == 0 && backlog.missed > 0 {
+        while self.takes(backlog.front(), rules, deps) {
+            if !backlog.is_replaying() && backlog.missed > 0 {
                 self.send_gap(&mut backlog, deps);
             }
-            let Some(next) = backlog.queue.pop_front() else { return true };
-            backlog.replays = backlog.replays.saturating_sub(1);
+            let Some(next) = backlog.pop() else { return true };
             if self.send(&next, deps) == OfferOutcome::Dropped("closed") {
                 return true;
             }
         }
-        let done = backlog.queue.is_empty() && backlog.missed == 0;
+        let done = backlog.front().is_none() && backlog.missed == 0;
         if !done {
             self.backlog = Some(backlog);
         }
@@ -182,7 +155,7 @@ impl Subscriber {
     /// clients do not get it.
     fn send_gap(&self, backlog: &mut SubscriberBacklog, deps: &HubDeps) {
         let missed = std::mem::take(&mut backlog.missed);
-        let (true, Some(next)) = (self.dialect.extensions, backlog.queue.front()) else { return };
+        let (true, Some(next)) = (self.dialect.extensions, backlog.front()) else { return };
         let mut data = serde_json::json!({ "topic": &*next.topic, "missed": missed, "reason": "slow" });
         if let Some(pattern) = &next.pattern {
             data["pattern"] = (&**pattern).into();
@@ -211,63 +184,11 @@ fn reason(policy: SlowPolicy) -> &'static str {
     }
 }
 
-impl SubscriberBacklog {
-    /// Queues a publication. Returns `false` if another one was dropped for it.
-    fn push(&mut self, publication: &Arc<Publication>, rules: &NamespaceOptions) -> bool {
-        let (replays, kind) = (self.replays, publication.kind);
-        let mut whole = true;
-        if rules.slow == SlowPolicy::Latest && !self.held {
-            // What is not kept must not replace what is.
-            let ephemeral = publication.about.ephemeral;
-            let older = |it: &Arc<Publication>| {
-                it.kind == kind && it.topic == publication.topic && it.about.ephemeral == ephemeral
-            };
-            if let Some(at) = self.queue.iter().skip(replays).position(older) {
-                self.queue.remove(replays + at);
-                whole = false;
-            }
-        }
-        // Waiting for a confirmation, or behind a replay, is not the subscriber's fault.
-        let patient = self.held || rules.slow == SlowPolicy::Disconnect;
-        let limit = if patient { rules.slow_queue.max(HELD_MAX) } else { rules.slow_queue };
-        if self.queue.len() - replays >= limit {
-            self.queue.remove(replays);
-            self.missed += 1;
-            whole = false;
-        }
-        self.queue.push_back(Arc::clone(publication));
-        whole
-    }
-}
-
 impl fmt::Debug for Subscriber {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Sub")
             .field("dialect", &self.dialect)
             .field("lag", &self.backlog)
             .finish_non_exhaustive()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::super::position::Position;
-    use super::*;
-
-    #[test]
-    fn the_latest_of_a_topic_is_not_replaced_by_what_is_not_kept() {
-        let rules = NamespaceOptions { slow: SlowPolicy::Latest, ..NamespaceOptions::open() };
-        let (topic, mut backlog) = (Arc::from("price"), SubscriberBacklog::default());
-        for (number, ephemeral) in [(1, false), (2, true), (3, false), (4, true)] {
-            let at = (Position { epoch: 1, offset: number }, number);
-            let about = About { ephemeral, ..About::default() };
-            let data = Payload::json(&number).expect("a number is JSON");
-            backlog.push(
-                &Arc::new(Publication::new(PublicationKind::Message, &topic, at, 0, data, about)),
-                &rules,
-            );
-        }
-        let kept: Vec<u64> = backlog.queue.iter().map(|it| it.sequence).collect();
-        assert_eq!(kept, [3, 4]);
     }
 }

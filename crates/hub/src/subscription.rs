@@ -41,7 +41,7 @@ impl Subscription {
         let mut topics = self.shard.topics.lock();
         let local = topics.all.get_mut(&self.topic.id);
         if let Some(subscriber) = local.and_then(|local| local.outside_groups(self.slot)) {
-            subscriber.backlog.get_or_insert_default().held = true;
+            subscriber.ensure_backlog().held = true;
         }
     }
 

@@ -26,7 +26,7 @@ use super::outbox::Outbox;
 use super::websocket::Opcode;
 use crate::ConnectionMetrics;
 use base::ConnectionId;
-use hub::DeliveryError;
+use hub::{BacklogBytes, DeliveryError};
 use protocol::CloseCode;
 
 /// A thread-safe handle of a connection.
@@ -46,6 +46,7 @@ pub struct Link {
     can_move: AtomicBool,
     /// Whether it has a forwarder; saves other connections the lock.
     is_forwarded: AtomicBool,
+    pub(crate) backlog_bytes: BacklogBytes,
 }
 
 /// The interval at which a task looks at what the peer has done.
@@ -105,21 +106,19 @@ impl Link {
         metrics: Arc<ConnectionMetrics>,
         now: Liveness,
     ) -> Self {
-        let state = Mutex::default();
-        let liveness = AtomicU64::new(now.pack());
-        let (heard_count, is_watched, can_move, is_forwarded) = Default::default();
-        let id = ConnectionId::next();
+        let (state, heard_count, is_watched, can_move, is_forwarded) = Default::default();
         Self {
-            id,
+            id: ConnectionId::next(),
             address,
             outbox_bytes_max,
             metrics,
             state,
-            liveness,
+            liveness: AtomicU64::new(now.pack()),
             heard_count,
             is_watched,
             can_move,
             is_forwarded,
+            backlog_bytes: BacklogBytes::default(),
         }
     }
 

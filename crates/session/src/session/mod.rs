@@ -78,6 +78,8 @@ pub struct Session {
     me: Weak<Self>,
     state: Mutex<SessionState>,
     subscriptions: Subscriptions,
+    /// For a peer without positions. Others subscribe by their connection.
+    backlog_bytes: hub::BacklogBytes,
     extensions: Extensions,
     data: SessionData,
     tokens: TokenState,
@@ -129,6 +131,7 @@ impl Session {
             me: me.clone(),
             state: Mutex::default(),
             subscriptions: Subscriptions::default(),
+            backlog_bytes: hub::BacklogBytes::default(),
             extensions: Extensions::default(),
             data: SessionData::new(shared.session_options.data_bytes_max.0),
             tokens: TokenState::default(),

@@ -2,7 +2,7 @@
 
 use super::Session;
 use crate::link::Link;
-use hub::{DeliveryError, Frame, FrameBatch, Listener, RemoteSocket};
+use hub::{BacklogBytes, DeliveryError, Frame, FrameBatch, Listener, RemoteSocket};
 use protocol::CloseCode;
 
 /// The listener of a disconnected session: the history keeps the publications.
@@ -37,6 +37,10 @@ impl Listener for Link {
         self.close(CloseCode::SlowConsumer, "slow consumer");
     }
 
+    fn backlog_bytes(&self) -> Option<&BacklogBytes> {
+        Some(&self.backlog_bytes)
+    }
+
     fn with_remote_socket(&self, join: &mut dyn FnMut(&dyn RemoteSocket)) -> bool {
         self.with_forwarder(join)
     }
@@ -61,6 +65,10 @@ impl Listener for Session {
 
     fn close_slow(&self) {
         self.close_link(CloseCode::SlowConsumer, "slow consumer");
+    }
+
+    fn backlog_bytes(&self) -> Option<&BacklogBytes> {
+        Some(&self.backlog_bytes)
     }
 
     fn with_remote_socket(&self, join: &mut dyn FnMut(&dyn RemoteSocket)) -> bool {

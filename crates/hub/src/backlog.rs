@@ -1,0 +1,142 @@
+//! The publications that wait for one subscriber, bounded by their number, and by the memory of all
+//! backlogs of its connection.
+
+use std::collections::VecDeque;
+use std::fmt;
+use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::Ordering::Relaxed;
+
+use super::listener::Listener;
+use super::options::{NamespaceOptions, SlowPolicy};
+use super::publication::Publication;
+
+/// The minimum limit of a backlog that is not the subscriber's fault.
+const HELD_MAX: usize = 1_000;
+
+/// The memory of the backlogs of one listener beyond which their oldest publications are dropped,
+/// in units of [`HubDeps::burst_bytes`](super::HubDeps::burst_bytes).
+const BURSTS_MAX: usize = 64;
+
+/// The memory of the publications that wait for one listener, in all its subscriptions.
+#[derive(Debug, Default)]
+pub struct BacklogBytes {
+    live: AtomicUsize,
+    replayed: AtomicUsize,
+}
+
+impl BacklogBytes {
+    pub(super) fn replayed(&self) -> usize {
+        self.replayed.load(Relaxed)
+    }
+}
+
+/// Publications that wait for a subscriber.
+pub(super) struct SubscriberBacklog {
+    /// Nothing is sent: the subscription was not confirmed to the client, or is being authorized.
+    pub(super) held: bool,
+    /// Whether the shard drains it periodically.
+    pub(super) listed: bool,
+    /// The number of dropped publications.
+    pub(super) missed: u64,
+    queue: VecDeque<Arc<Publication>>,
+    /// The number of replayed publications at the front of the queue. The history bounds them, not
+    /// the policy.
+    replays: usize,
+    listener: Arc<dyn Listener>,
+}
+
+impl SubscriberBacklog {
+    pub(super) fn new(listener: &Arc<dyn Listener>, replays: Vec<Arc<Publication>>) -> Box<Self> {
+        if let Some(bytes) = listener.backlog_bytes() {
+            bytes.replayed.fetch_add(replays.iter().map(|it| it.weight()).sum(), Relaxed);
+        }
+        let (listener, queue) = (Arc::clone(listener), VecDeque::from(replays));
+        Box::new(Self { held: false, listed: false, missed: 0, replays: queue.len(), queue, listener })
+    }
+
+    pub(super) fn front(&self) -> Option<&Arc<Publication>> {
+        self.queue.front()
+    }
+
+    pub(super) fn is_replaying(&self) -> bool {
+        self.replays > 0
+    }
+
+    pub(super) fn pop(&mut self) -> Option<Arc<Publication>> {
+        self.remove(0)
+    }
+
+    fn remove(&mut self, index: usize) -> Option<Arc<Publication>> {
+        let (publication, is_replay) = (self.queue.remove(index)?, index < self.replays);
+        self.replays -= usize::from(is_replay);
+        if let Some(bytes) = self.listener.backlog_bytes() {
+            if is_replay { &bytes.replayed } else { &bytes.live }.fetch_sub(publication.weight(), Relaxed);
+        }
+        Some(publication)
+    }
+
+    fn live_bytes(&self) -> usize {
+        self.listener.backlog_bytes().map_or(0, |bytes| bytes.live.load(Relaxed))
+    }
+
+    /// Queues a publication. Returns `false` if others were dropped for it. The subscriber notices
+    /// that: its connection is closed, or it gets a gap notification.
+    pub(super) fn push(
+        &mut self,
+        publication: &Arc<Publication>,
+        rules: &NamespaceOptions,
+        burst: usize,
+    ) -> bool {
+        let (before, bytes_max) = (self.queue.len(), burst.saturating_mul(BURSTS_MAX));
+        if rules.slow == SlowPolicy::Latest && !self.held {
+            self.remove_superseded(publication);
+        }
+        // Waiting for a confirmation, or behind a replay, is not the subscriber's fault.
+        let patient = self.held || rules.slow == SlowPolicy::Disconnect;
+        let limit = if patient { rules.slow_queue.max(HELD_MAX) } else { rules.slow_queue };
+        while (self.queue.len() - self.replays >= limit || self.live_bytes() > bytes_max)
+            && self.remove(self.replays).is_some()
+        {
+            self.missed += 1;
+        }
+        let whole = self.queue.len() == before;
+        // The latest publication of each subscription is kept, and a connection may have many.
+        let is_too_long = self.live_bytes() / 2 > bytes_max;
+        if is_too_long || (!whole && rules.slow == SlowPolicy::Disconnect && !self.held) {
+            self.listener.close_slow();
+        }
+        if let Some(bytes) = self.listener.backlog_bytes() {
+            bytes.live.fetch_add(publication.weight(), Relaxed);
+        }
+        self.queue.push_back(Arc::clone(publication));
+        whole
+    }
+
+    fn remove_superseded(&mut self, by: &Publication) {
+        // What is not kept must not replace what is.
+        let is_older = |it: &Arc<Publication>| {
+            it.kind == by.kind && it.topic == by.topic && it.about.ephemeral == by.about.ephemeral
+        };
+        if let Some(at) = self.queue.iter().skip(self.replays).position(is_older) {
+            self.remove(self.replays + at);
+        }
+    }
+}
+
+impl Drop for SubscriberBacklog {
+    fn drop(&mut self) {
+        while self.pop().is_some() {}
+    }
+}
+
+impl fmt::Debug for SubscriberBacklog {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { held, missed, queue, .. } = self;
+        write!(f, "{} waiting, {missed} missed, held: {held}", queue.len())
+    }
+}
+
+#[cfg(test)]
+#[path = "backlog_tests.rs"]
+mod tests;

@@ -93,6 +93,7 @@ mod numbers;
 mod operations;
 mod output_commit;
 mod outside;
+mod peer_rights;
 mod permissions;
 mod pipelining;
 mod plugins;

@@ -21,13 +21,13 @@ fn by_id() -> TestServer {
 }
 
 /// A connected peer and its session's id.
-async fn joined(server: &TestServer) -> (Client, String) {
+pub(crate) async fn joined(server: &TestServer) -> (Client, String) {
     let mut peer = server.connect(&Default::default()).await;
     let Received::Notification { data, .. } = peer.receive().await.unwrap() else { panic!() };
     (peer, data["session"].as_str().unwrap().to_owned())
 }
 
-async fn call(peer: &mut Client, to: &Value, method: &str, payload: &Value) -> RequestId {
+pub(crate) async fn call(peer: &mut Client, to: &Value, method: &str, payload: &Value) -> RequestId {
     let id = RequestId::generate();
     let (to, payload) = (Payload::json(to).unwrap(), Payload::json(payload).unwrap());
     let (to, payload) = (Some(to.as_raw()), Some(payload.as_raw()));
@@ -35,7 +35,7 @@ async fn call(peer: &mut Client, to: &Value, method: &str, payload: &Value) -> R
     id
 }
 
-async fn asked(peer: &mut Client) -> (RequestId, String, Value, Value) {
+pub(crate) async fn asked(peer: &mut Client) -> (RequestId, String, Value, Value) {
     match peer.expect(|it| matches!(it, Received::Request { .. })).await.unwrap() {
         Received::Request { id, method, payload, peer, .. } => {
             (RequestId::parse(&id).unwrap(), method, payload, peer.unwrap())
@@ -44,7 +44,7 @@ async fn asked(peer: &mut Client) -> (RequestId, String, Value, Value) {
     }
 }
 
-async fn answer(peer: &mut Client, wanted: RequestId) -> (Result<Value, String>, Option<Value>) {
+pub(crate) async fn answer(peer: &mut Client, wanted: RequestId) -> (Result<Value, String>, Option<Value>) {
     let wanted = wanted.to_string();
     let fits = |it: &Received| matches!(it, Received::Response { id, .. } if *id == wanted);
     match peer.expect(fits).await.unwrap() {

@@ -12,14 +12,14 @@ use tracing::debug;
 
 use super::hooks::{ProxyHook, ProxyKind, ProxyRequest};
 use super::manager::Starlings;
-use super::proxy_table::PendingForward;
+use super::proxy_table::{PendingForward, ProxySender};
 use super::responses::{InFlightRequest, too_many_requests};
 use super::session::Session;
 use crate::dispatch::{MethodError, MethodResult, Peer, Reply};
 use base::StarlingId;
 use protocol::{
     Codec, ErrorCode, Failure, Notification, Outgoing, Payload, Raw, Request, RequestId, Response, Severity,
-    TraceFields, is_about_connection,
+    TraceFields,
 };
 use telemetry::TraceContext;
 
@@ -52,17 +52,18 @@ pub(super) fn request(
         (Err(error), _) => return refuse(caller, &id, error, &original),
     };
     let (starlings, trace) = (starlings.clone(), passed_on(request.trace.as_ref()));
+    let sender = ProxySender::of(caller);
     actix_rt::spawn(async move {
         let caller = &in_flight.session;
         let forwarded_call = ForwardedCall {
-            caller,
+            caller: &sender,
             id,
             method: &message.name,
             payload: message.payload.clone(),
             peer: &message.peer,
             trace,
         };
-        match choose_target(&hook, message.clone(), caller, &starlings).await {
+        match choose_target(&hook, message.clone(), &sender, &starlings).await {
             Ok(target) => {
                 let answer = forwarded_call.send_and_wait(&target).await;
                 if let Err(error) = &answer {
@@ -94,7 +95,7 @@ fn refuse(caller: &Session, id: &RequestId, error: MethodError, peer: &Payload) 
 
 /// A request that is being forwarded.
 struct ForwardedCall<'a> {
-    caller: &'a Arc<Session>,
+    caller: &'a ProxySender,
     id: RequestId,
     method: &'a str,
     payload: Option<Payload>,
@@ -106,16 +107,16 @@ struct ForwardedCall<'a> {
 impl ForwardedCall<'_> {
     /// Forwards the request and waits for the response, the timeout, or the end of either session.
     async fn send_and_wait(&self, target: &Arc<Session>) -> MethodResult {
-        let shared = &self.caller.shared;
+        let shared = &self.caller.session.shared;
         let outcome = |name: &str| shared.connection_metrics.proxied.with_label_values(&[name]).inc();
         let key = (target.id(), self.id);
         let (sender, answer) = oneshot::channel();
-        let forward = PendingForward { caller: Arc::clone(self.caller), answer: sender };
+        let forward = PendingForward { caller: self.caller.clone(), answer: sender };
         let Some(_guard) = shared.proxied.insert(key, forward) else {
             let text = "The other peer is still working on a request with this id";
             return Err(MethodError::of(ErrorCode::ProxyError, text));
         };
-        let peer = Payload::json(&nested_peer(self.caller.id(), self.peer)).ok();
+        let peer = Payload::json(&nested_peer(self.caller.session.id(), self.peer)).ok();
         let sent = target.send(&Outgoing::Request {
             id: &self.id,
             method: self.method,
@@ -129,7 +130,7 @@ impl ForwardedCall<'_> {
             return Err(ErrorCode::ProxyError.into());
         }
         outcome("forwarded");
-        let (theirs, ours) = (target.ended(), self.caller.ended());
+        let (theirs, ours) = (target.ended(), self.caller.session.ended());
         tokio::select! {
             biased;
             Ok(answer) = answer => answer,
@@ -160,7 +161,11 @@ pub(super) fn response(from: &Session, response: &Response<'_>) -> bool {
 pub(super) fn forward_progress(from: &Session, notification: &Notification<'_>) -> bool {
     let Some(id) = notification.request_id else { return false };
     let Some(caller) = from.shared.proxied.caller_of((from.id(), id)) else { return false };
-    let sent = caller.send(&Outgoing::Notification {
+    if !caller.has_its_rights() || from.shared.is_reserved_topic(&notification.topic) {
+        debug!(topic = &*notification.topic, "progress is not forwarded");
+        return true;
+    }
+    let sent = caller.session.send(&Outgoing::Notification {
         request_id: Some(&id),
         topic: &notification.topic,
         progress: notification.topic == "progress",
@@ -181,7 +186,7 @@ pub(super) fn notification(
     peer: Raw<'_>,
 ) {
     let topic = notification.topic.to_string();
-    if is_about_connection(&topic) {
+    if caller.shared.is_reserved_topic(&topic) {
         let text = format!("{topic} is reserved for notifications between a peer and its server");
         return caller.send_error(&MethodError::of(ErrorCode::ProxyForbidden, text));
     }
@@ -219,18 +224,19 @@ fn forward<F>(
     let Some(in_flight) = InFlightRequest::new(caller, bytes + peer_bytes(peer)) else {
         return caller.send_error(&too_many_requests(caller));
     };
-    let (starlings, turn) = (starlings.clone(), caller.next_forward());
+    let (starlings, turn, sender) = (starlings.clone(), caller.next_forward(), ProxySender::of(caller));
     caller.note_effects();
     actix_rt::spawn(async move {
         let caller = &in_flight.session;
         let chosen = match message {
             Ok(message) => {
-                choose_target(&hook, message.clone(), caller, &starlings).await.map(|to| (to, message))
+                choose_target(&hook, message.clone(), &sender, &starlings).await.map(|to| (to, message))
             }
             Err(error) => Err(error),
         };
         turn.wait().await;
         let forwarded = chosen.and_then(|(target, message)| {
+            check_rights(&sender)?;
             let peer = Payload::json(&nested_peer(caller.id(), &message.peer)).ok();
             caller
                 .track_effects(|| send(&target, &message, peer.as_ref().map(Payload::as_raw)))
@@ -262,9 +268,10 @@ fn proxy_request(
 async fn choose_target(
     hook: &ProxyHook,
     message: ProxyRequest,
-    caller: &Session,
+    sender: &ProxySender,
     starlings: &Starlings,
 ) -> Result<Arc<Session>, MethodError> {
+    let caller = &sender.session;
     let route = AssertUnwindSafe(async { hook(message).await }).catch_unwind();
     let ended = caller.ended();
     let id = tokio::select! {
@@ -278,8 +285,14 @@ async fn choose_target(
         }
         () = ended.cancelled() => return Err(ErrorCode::ConnectionLost.into()),
     };
+    check_rights(sender)?;
     let target = id.and_then(|id| starlings.get(id));
     target.ok_or_else(|| MethodError::of(ErrorCode::ProxyForbidden, "Invalid proxy target returned"))
+}
+
+fn check_rights(sender: &ProxySender) -> Result<(), MethodError> {
+    let text = "The sender has lost rights while the message waited";
+    sender.has_its_rights().then_some(()).ok_or_else(|| MethodError::of(ErrorCode::ProxyForbidden, text))
 }
 
 /// The `peer` field of a forwarded message: the sender, and the field as the sender wrote it.

@@ -11,6 +11,7 @@ use tokio::sync::oneshot;
 use super::session::Session;
 use crate::dispatch::MethodResult;
 use base::StarlingId;
+use identity::Principal;
 use protocol::{ErrorCode, RequestId};
 
 /// The receiver of a request, and its id.
@@ -20,9 +21,27 @@ type ForwardKey = (StarlingId, RequestId);
 #[derive(Debug, Default)]
 pub(super) struct ProxyTable(Mutex<HashMap<ForwardKey, PendingForward, RandomState>>);
 
+/// The sender of a message to another peer, and who it was when the hook was asked.
+#[derive(Clone, Debug)]
+pub(super) struct ProxySender {
+    pub(super) session: Arc<Session>,
+    principal: Arc<Principal>,
+}
+
+impl ProxySender {
+    pub(super) fn of(session: &Arc<Session>) -> Self {
+        Self { session: Arc::clone(session), principal: session.starling().principal() }
+    }
+
+    /// Whether the decision of the hook still holds: not after a logout, or the loss of a role.
+    pub(super) fn has_its_rights(&self) -> bool {
+        self.session.admits_queued() && !self.session.starling().principal().has_lost_rights(&self.principal)
+    }
+}
+
 #[derive(Debug)]
 pub(super) struct PendingForward {
-    pub(super) caller: Arc<Session>,
+    pub(super) caller: ProxySender,
     pub(super) answer: oneshot::Sender<MethodResult>,
 }
 
@@ -51,8 +70,8 @@ impl ProxyTable {
         self.0.lock().remove(&key)
     }
 
-    pub(super) fn caller_of(&self, key: ForwardKey) -> Option<Arc<Session>> {
-        self.0.lock().get(&key).map(|forward| Arc::clone(&forward.caller))
+    pub(super) fn caller_of(&self, key: ForwardKey) -> Option<ProxySender> {
+        self.0.lock().get(&key).map(|forward| forward.caller.clone())
     }
 
     /// Whether a request waits for the response of this receiver.

@@ -25,10 +25,16 @@ use super::resume_timeouts::ResumeTimeouts;
 use super::session::{Session, SessionOptions, publish};
 use crate::dispatch::{BoxFuture, MethodError, PublishResult, Registry};
 use base::{Clock, Live, Random, StarlingId};
-use hub::Hub;
+use hub::{Access, Hub};
 use identity::{Authenticator, StateTokens};
-use protocol::{Codec, OUTGOING_BYTES_MAX, PROTOCOL_NAME, PROTOCOL_VERSION, Payload};
+use protocol::{
+    Codec, OUTGOING_BYTES_MAX, PROTOCOL_NAME, PROTOCOL_VERSION, Payload, SERVER_TOPIC_NAMESPACES,
+};
 use telemetry::Metrics;
+
+/// More namespaces of notifications that our clients act on: frames of a watched session, and the
+/// messages between browser tabs. Unlike those of the protocol, a configuration may use them.
+const CLIENT_TOPIC_NAMESPACES: [&str; 2] = ["sessions", "tabs"];
 
 /// The state that all sessions share. Its dependencies are read like fields of its own.
 #[derive(Debug)]
@@ -144,6 +150,14 @@ impl ServerState {
     /// Publishes in the name of the server.
     pub fn publish(&self, topic: &str, data: Payload) -> BoxFuture<Result<PublishResult, MethodError>> {
         publish(&self.hub, topic, data)
+    }
+
+    /// Whether a client would take a notification on this topic for one of the server, or for a
+    /// publication that an access rule has admitted. Other clients must not send it one.
+    pub fn is_reserved_topic(&self, topic: &str) -> bool {
+        let namespace = topic.split(':').next().unwrap_or_default();
+        SERVER_TOPIC_NAMESPACES.iter().chain(&CLIENT_TOPIC_NAMESPACES).any(|it| *it == namespace)
+            || self.hub.namespace(topic).is_some_and(|it| it.options().publish != Access::Everyone)
     }
 
     /// The current drain phase.

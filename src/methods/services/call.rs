@@ -167,6 +167,13 @@ async fn call(
         timeout: ctx.remaining(),
         caller: Payload::json(&caller).ok(),
         listener: Some(Box::new(move |topic, data| {
+            if !may_notify(&back, topic) {
+                return tracing::debug!(
+                    method = back.method(),
+                    topic,
+                    "a provider has used a reserved topic"
+                );
+            }
             // The caller may have gone.
             let _ = back.forward(topic, data);
         })),
@@ -176,6 +183,13 @@ async fn call(
         answer = starling.call(request) => answer,
         () = lost(starling) => Err(CallError::Lost),
     }
+}
+
+/// A provider speaks for the namespace of its method, also if that has topics with access rules.
+fn may_notify(ctx: &Context, topic: &str) -> bool {
+    let server = ctx.starling().server();
+    let is_its_own = topic.split(':').next() == ctx.method().split(':').next();
+    (is_its_own && server.hub.namespace(topic).is_some()) || !server.is_reserved_topic(topic)
 }
 
 /// Completes when a provider has been disconnected for some time.

@@ -56,6 +56,17 @@ test('clients of Socket.IO', async (t) => {
     });
   }
 
+  await t.test('are refused with an auth that is too long', async (t) => {
+    await assert.rejects(connect(t, server, { auth: { list: Array(10_000).fill(0) } }), /auth has more than 16384 bytes/);
+  });
+
+  await t.test('get an error for an event that grows beyond the longest message', async (t) => {
+    const socket = await connect(t, server, { transports: ['websocket'] });
+    // Bytes become text, which is longer.
+    const answer = await socket.timeout(20_000).emitWithAck('demo:echo', { bytes: Buffer.alloc(950_000) });
+    assert.equal(answer.error.code, 'PROTOCOL_VIOLATION');
+  });
+
   await t.test('leave and come back at once', async (t) => {
     const socket = await connect(t, server);
     for (let round = 0; round < 5; round += 1) {

@@ -90,6 +90,18 @@ impl VirtualConnection {
         self.write(&Outgoing::Request { id, method, payload, peer: None, trace: None })
     }
 
+    /// As [`VirtualConnection::call`], but a call that is too long for a message gets a response
+    /// that says so.
+    pub fn call_or_refuse(&mut self, id: &RequestId, method: &str, payload: Option<&Value>) {
+        let Err(EncodeError::TooLarge { bytes, .. }) = self.call(id, method, payload) else { return };
+        // The start of a request, from which the session reads the id.
+        let mut start = Vec::new();
+        let request = Outgoing::Request { id, method: "", payload: None, peer: None, trace: None };
+        if Codec::Json.encode(&request, self.clock.now_ms(), &mut start).is_ok() && !self.link.is_closing() {
+            self.handler.too_long(bytes as u64, &start);
+        }
+    }
+
     /// Notifies the server for the peer.
     ///
     /// # Errors

@@ -219,7 +219,7 @@ impl NamespaceClient {
     fn call(&mut self, connection: &mut VirtualConnection, method: &str, payload: Option<Value>, call: Call) {
         let id = RequestId::generate();
         self.calls.insert(id, call);
-        events::log_lost(connection.call(&id, method, payload.as_ref()));
+        connection.call_or_refuse(&id, method, payload.as_ref());
     }
 
     /// Handles an event or an acknowledgement of the client.

@@ -46,10 +46,11 @@ pub(super) struct ResumedClient {
 const API_KEY: &str = "hk_";
 
 /// Connects a client to a namespace, or refuses it. The first one has the place of the connection.
+/// Its `auth` counts as unread until then, so that a client cannot start any number of these tasks.
 pub(super) async fn connect(
     (engine, is_first): (Arc<Engine>, bool),
     namespace: String,
-    auth: Option<Value>,
+    mut unread: Unread<Option<Value>>,
     events: ClientEvents,
 ) {
     let hooks = &engine.io.shared().hooks;
@@ -57,7 +58,7 @@ pub(super) async fn connect(
         // The client reconnects, so that the hook decides again who it is.
         return engine.end(Some(EnginePacket::Close(String::new())));
     }
-    let auth = auth.unwrap_or_else(|| json!({}));
+    let auth = unread.item.take().unwrap_or_else(|| json!({}));
     let own = Arc::clone(&events);
     let refuse = |error: Value| {
         engine.leave(&namespace, &own);

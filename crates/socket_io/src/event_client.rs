@@ -92,7 +92,7 @@ impl EventClient {
             EventMeaning::Call(method, payload) => {
                 let id = RequestId::generate();
                 self.calls.insert(id, (ack, event));
-                events::log_lost(connection.call(&id, &method, payload.as_ref()));
+                connection.call_or_refuse(&id, &method, payload.as_ref());
             }
             EventMeaning::Notify(topic, data) => events::log_lost(connection.notify(&topic, data.as_ref())),
         }

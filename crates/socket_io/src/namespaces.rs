@@ -11,6 +11,9 @@ use super::engine::Engine;
 use super::engine_packet::EnginePacket;
 use super::packet::{Packet, PacketKind};
 
+/// The longest packet that connects to a namespace. Its `auth` is kept parsed during the checks.
+const CONNECT_BYTES_MAX: usize = 16 * 1024;
+
 impl Engine {
     /// Handles the packets of a request, and waits until more may come. Returns whether a client
     /// may send them all.
@@ -39,9 +42,12 @@ impl Engine {
         let event = match kind {
             PacketKind::Connect if !self.io.options().namespaces.contains(namespace) => {
                 drop(namespaces);
-                let error = json!({ "message": "Invalid namespace" });
-                let refusal = Packet::new(PacketKind::ConnectError, namespace, None, Some(error));
-                return self.send(EnginePacket::Text(refusal.to_text()));
+                return self.refuse_connect(namespace, "Invalid namespace");
+            }
+            PacketKind::Connect if bytes > CONNECT_BYTES_MAX => {
+                drop(namespaces);
+                return self
+                    .refuse_connect(namespace, &format!("auth has more than {CONNECT_BYTES_MAX} bytes"));
             }
             PacketKind::Connect => {
                 if !namespaces.contains_key(namespace) {
@@ -49,10 +55,11 @@ impl Engine {
                     let events = ClientEvents::default();
                     let is_first = self.lend_slot(&events);
                     namespaces.insert(namespace.clone(), Arc::clone(&events));
+                    let auth = self.backlog.count(packet.data, bytes);
                     actix_rt::spawn(connect::connect(
                         (Arc::clone(self), is_first),
                         packet.namespace,
-                        packet.data,
+                        auth,
                         events,
                     ));
                 }
@@ -66,6 +73,12 @@ impl Engine {
             // A client that has ended is about to be removed.
             let _ = client.send(self.backlog.count(event, bytes));
         }
+    }
+
+    fn refuse_connect(self: &Arc<Self>, namespace: &str, message: &str) {
+        let refusal =
+            Packet::new(PacketKind::ConnectError, namespace, None, Some(json!({ "message": message })));
+        self.send(EnginePacket::Text(refusal.to_text()));
     }
 
     /// Lets the client of a namespace use the place of the connection, unless another one does. One

@@ -123,7 +123,7 @@ impl TransportState {
 
     /// Switches to a WebSocket, with the packets that wait.
     pub(super) fn change_to(&mut self, link: &Arc<Link>) {
-        self.queue.drain(..).for_each(|packet| write(link, &packet));
+        std::mem::take(&mut self.queue).iter().for_each(|packet| write(link, packet));
         (self.queued_bytes, self.upgrading) = (0, false);
         self.transport = PacketTransport::WebSocket(Arc::clone(link));
     }
@@ -141,6 +141,10 @@ impl TransportState {
             packets.extend(queue.pop_front());
         }
         *queued_bytes = queued_bytes.saturating_sub(bytes);
+        if queue.is_empty() {
+            // An idle client does not keep the memory of a burst.
+            queue.shrink_to(PAYLOAD_PACKETS_MAX);
+        }
         if !packets.is_empty() {
             return Ok(Some(packets));
         }

@@ -152,7 +152,9 @@ impl NatsConnection {
         message: &impl Serialize,
     ) -> Option<T> {
         let bytes = serde_json::to_vec(message).ok().filter(|_| self.is_connected())?;
-        let answer = tokio::time::timeout(ANSWER_WAIT, self.client.request(subject, bytes.into())).await;
+        // With the client's shared inbox, each request that gets no answer would stay in its table.
+        let request = async_nats::Request::new().inbox(self.inbox()).payload(bytes.into());
+        let answer = tokio::time::timeout(ANSWER_WAIT, self.client.send_request(subject, request)).await;
         serde_json::from_slice(&answer.ok()?.ok()?.payload).ok()
     }
 

@@ -4,7 +4,7 @@
 use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::task::{Context, Poll, ready};
+use std::task::{Context, Poll, Waker, ready};
 
 use bytes::{Bytes, BytesMut};
 use http_body::{Body, Frame, SizeHint};
@@ -73,6 +73,22 @@ pub(crate) struct BodyWatch {
     pub(crate) starved: AtomicBool,
     /// Why it was not received completely.
     pub(crate) error: Mutex<Option<RequestBodyError>>,
+    /// Whether the response is over, so that the task must not wait for the client any more.
+    is_abandoned: AtomicBool,
+    /// Of the task, while it waits for the client.
+    waker: Mutex<Option<Waker>>,
+}
+
+/// Ends an upload when it is dropped. The task would otherwise keep the client's socket and the
+/// backend's stream for as long as the client sends nothing.
+#[derive(Debug)]
+pub(crate) struct UploadGuard(pub(crate) Arc<BodyWatch>);
+
+impl Drop for UploadGuard {
+    fn drop(&mut self) {
+        self.0.is_abandoned.store(true, Ordering::SeqCst);
+        self.0.waker.lock().take().into_iter().for_each(Waker::wake);
+    }
 }
 
 /// Bodies up to this size can be sent again to another backend.
@@ -177,6 +193,12 @@ impl Body for RequestBody {
         let frame = self.poll_source(cx);
         let Some(watch) = self.watch.clone() else { return frame };
         watch.starved.store(frame.is_pending(), Ordering::Relaxed);
+        if frame.is_pending() {
+            *watch.waker.lock() = Some(cx.waker().clone());
+            if watch.is_abandoned.load(Ordering::SeqCst) {
+                return Poll::Ready(Some(Err(RequestBodyError::Timeout)));
+            }
+        }
         let frame = ready!(frame);
         watch.progress.fetch_add(1, Ordering::Relaxed);
         Poll::Ready(frame.map(|frame| {

@@ -14,7 +14,7 @@ use http::{Request, StatusCode, Uri, Version};
 
 use super::headers::remove_hop_by_hop;
 use super::response::ResponseSource;
-use crate::body::{RequestBody, RequestBodyError};
+use crate::body::{RequestBody, RequestBodyError, UploadGuard};
 use crate::client::SharedClient;
 use crate::endpoint::{Permit, RequestOutcome};
 use crate::http1::{BadMessage, BodyLength, ResponseHead, write_request};
@@ -228,7 +228,9 @@ impl Attempt<'_> {
                 let (parts, body) = response.into_parts();
                 let length = length_of(&parts.headers, &body);
                 let head = ResponseHead { parts, length, keep_alive: true };
-                Ok(BackendReply::Response(head, ResponseSource::Http2 { body, _place: connection.stream }))
+                let source =
+                    ResponseSource::Http2 { body, _place: connection.stream, _upload: UploadGuard(watch) };
+                Ok(BackendReply::Response(head, source))
             }
             Err((failure, unsent)) => {
                 let failure = watch.error.lock().take().map_or(failure, UpstreamFailure::Client);

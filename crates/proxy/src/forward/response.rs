@@ -14,6 +14,7 @@ use tokio::time::{Instant, Sleep, sleep_until};
 
 use super::RequestRecord;
 use super::compress::Gzip;
+use crate::body::UploadGuard;
 use crate::client::OpenStream;
 use crate::http1::BodyLength;
 use crate::upstream::{Exchange, UpstreamFailure};
@@ -27,6 +28,7 @@ pub(super) enum ResponseSource {
         body: Incoming,
         /// Holds its place in the connection.
         _place: Arc<()>,
+        _upload: UploadGuard,
     },
 }
 

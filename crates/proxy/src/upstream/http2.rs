@@ -2,7 +2,7 @@
 
 use std::error::Error;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use hyper::client::conn::http2::{Builder, SendRequest};
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
@@ -17,6 +17,8 @@ pub(crate) struct Http2Connection {
     pub(crate) sender: SendRequest<RequestBody>,
     /// Each request holds a clone until its response is complete.
     pub(crate) stream: Arc<()>,
+    /// When the pool last knew of a request on it.
+    pub(super) last_used: Instant,
 }
 
 /// Requests that a connection carries at the same time. Common servers allow 100 or 128.
@@ -29,6 +31,10 @@ impl Http2Connection {
     pub(super) fn has_room(&self) -> bool {
         // One clone is that of the idle connections.
         Arc::strong_count(&self.stream) <= STREAMS_MAX
+    }
+
+    pub(super) fn is_in_use(&self) -> bool {
+        Arc::strong_count(&self.stream) > 1
     }
 }
 
@@ -62,5 +68,5 @@ pub(crate) async fn open_http2(transport: ProxyTransport) -> Result<Http2Connect
             tracing::debug!(%error, "an HTTP/2 connection to a backend has ended");
         }
     });
-    Ok(Http2Connection { sender, stream: Arc::default() })
+    Ok(Http2Connection { sender, stream: Arc::default(), last_used: Instant::now() })
 }

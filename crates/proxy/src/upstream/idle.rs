@@ -95,7 +95,9 @@ impl IdleConnections {
     pub(crate) fn http2(&self, worker: usize) -> Option<Http2Connection> {
         let mut shared = self.workers[worker].http2.lock();
         shared.retain(|connection| !connection.sender.is_closed());
-        shared.iter().find(|connection| connection.has_room()).cloned()
+        let connection = shared.iter_mut().find(|connection| connection.has_room())?;
+        connection.last_used = Instant::now();
+        Some(connection.clone())
     }
 
     pub(crate) fn put_http2(&self, worker: usize, connection: Http2Connection) {
@@ -109,10 +111,19 @@ impl IdleConnections {
 
     /// Closes connections that have been idle for too long, or that the backend has closed.
     pub(crate) fn close_old(&self) {
+        self.close_old_at(Instant::now());
+    }
+
+    fn close_old_at(&self, now: Instant) {
+        let is_recent = |time: Instant| now.saturating_duration_since(time) < IDLE_LIMIT;
         for worker in &self.workers {
-            let usable =
-                |it: &BackendConnection| it.idle_since.elapsed() < IDLE_LIMIT && it.transport.is_quiet();
-            worker.idle.lock().retain(usable);
+            worker.idle.lock().retain(|it| is_recent(it.idle_since) && it.transport.is_quiet());
+            worker.http2.lock().retain_mut(|it| {
+                if it.is_in_use() {
+                    it.last_used = now;
+                }
+                is_recent(it.last_used) && !it.sender.is_closed()
+            });
         }
     }
 
@@ -123,5 +134,30 @@ impl IdleConnections {
             worker.idle.lock().clear();
             worker.http2.lock().clear();
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use hyper::client::conn::http2::handshake;
+    use hyper_util::rt::{TokioExecutor, TokioIo};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn an_http2_connection_is_closed_once_it_has_carried_nothing_for_the_limit() {
+        let (ours, _backend) = tokio::io::duplex(4_096);
+        let (sender, _task) = handshake(TokioExecutor::new(), TokioIo::new(ours)).await.unwrap();
+        let (pool, start) = (IdleConnections::new(1), Instant::now());
+        pool.put_http2(0, Http2Connection { sender, stream: Arc::default(), last_used: start });
+        let kept_after = |time| {
+            pool.close_old_at(start + time);
+            pool.workers[0].http2.lock().len()
+        };
+        let request = pool.http2(0);
+        assert_eq!(kept_after(2 * IDLE_LIMIT), 1);
+        drop(request);
+        assert_eq!(kept_after(2 * IDLE_LIMIT + FRESH), 1);
+        assert_eq!(kept_after(3 * IDLE_LIMIT), 0);
     }
 }

@@ -2,6 +2,8 @@
 
 use std::io::{Read, Write};
 use std::process::Command;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use listener::TlsOptions;
 use proxy::{Backend as Record, ProxyConfig, ProxyOptions, Route, UpstreamTls};
@@ -191,5 +193,49 @@ fn a_client_that_does_not_read_stalls_no_other_on_a_shared_connection() {
     // Together far more than the buffers of the first client hold.
     for _ in 0..20 {
         assert_eq!(outer.get("/big/2000000").body().len(), 2_000_000);
+    }
+}
+
+#[test]
+fn an_upload_that_stalls_ends_with_its_response() {
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let record = Record { http2: true, ..Record::new(listener.local_addr().unwrap().to_string()) };
+    let is_reset = Arc::new(AtomicBool::new(false));
+    let of_backend = Arc::clone(&is_reset);
+    std::thread::spawn(move || {
+        listener.set_nonblocking(true).unwrap();
+        tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
+            let listener = tokio::net::TcpListener::from_std(listener).unwrap();
+            while let Ok((socket, _)) = listener.accept().await {
+                tokio::spawn(answer_before_reading(socket, Arc::clone(&of_backend)));
+            }
+        });
+    });
+    let outer = start(&[]);
+    let route = Route { backend_pool: vec!["early".into()], ..Route::default() };
+    outer.apply(ProxyConfig {
+        backends: [("early".to_owned(), record)].into(),
+        routes: [("all".to_owned(), route)].into(),
+    });
+    let (mut stalled, mut status) = (outer.connect(), [0; 12]);
+    stalled.write_all(b"POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 8\r\n\r\nhalf").unwrap();
+    stalled.read_exact(&mut status).unwrap();
+    assert_eq!(&status, b"HTTP/1.1 200");
+    eventually("the backend's stream is reset", || is_reset.load(Ordering::SeqCst));
+}
+
+/// Answers each request at once, and then reads its body.
+async fn answer_before_reading(socket: tokio::net::TcpStream, is_reset: Arc<AtomicBool>) {
+    let Ok(mut connection) = h2::server::handshake(socket).await else { return };
+    while let Some(Ok((request, mut respond))) = connection.accept().await {
+        respond.send_response(http::Response::new(()), true).unwrap();
+        let (mut body, is_reset) = (request.into_body(), Arc::clone(&is_reset));
+        tokio::spawn(async move {
+            while let Some(piece) = body.data().await {
+                if piece.is_err() {
+                    return is_reset.store(true, Ordering::SeqCst);
+                }
+            }
+        });
     }
 }

@@ -90,14 +90,14 @@ export class Worker {
   }
 
   /**
-   * Repeats an acknowledgement that the server cannot take at the moment: the work is done, and must not be done again.
+   * Repeats an outcome that the server cannot take at the moment: the work is done, and must not be done again.
    * @param {RunningJob} entry
-   * @param {object} ack
+   * @param {() => Promise<unknown>} send
    */
-  async acknowledge(entry, ack) {
+  async report(entry, send) {
     for (;;) {
       try {
-        return await this.ack(ack);
+        return await send();
       } catch (/** @type {any} */ error) {
         // The queue recognizes a repeat by its lease.
         if (!(error.retryable || error.code === INTERRUPTED) || this.client.state === 'disconnected') throw error;
@@ -156,14 +156,14 @@ export class Worker {
         },
       };
       const result = await handler(job.payload, work);
-      if (!entry.aborted) await this.acknowledge(entry, { ...lease, result: result ?? null, effects });
+      if (!entry.aborted) await this.report(entry, () => this.ack({ ...lease, result: result ?? null, effects }));
     } catch (/** @type {any} */ error) {
       if (entry.aborted || error?.code === 'LEASE_LOST') return;
       // The client disconnected, so the acknowledgement may or may not have arrived. The lease expires.
       if (error instanceof CancelledError && this.client.state === 'disconnected') return;
       const failure = { reason: String(error?.message ?? error), permanent: error?.permanent === true, delayMs: error?.retryAfterMs };
       // If this fails too, the lease expires.
-      await request('jobs:nack', failure).catch(() => {});
+      await this.report(entry, () => request('jobs:nack', failure)).catch(() => {});
     } finally {
       clearInterval(timer);
     }

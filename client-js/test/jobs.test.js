@@ -318,4 +318,10 @@ test('a job does not fail because a crash interrupts its log or its acknowledgem
   await new Worker(client, { [type]: (_, { log }) => log('a line').then(() => 7) }).ready;
   const job = await client.jobs.enqueue(type, null, { maxAttempts: 1 });
   assert.deepEqual([await job.result(), interrupted.size], [7, 0]);
+  // Nor does a hopeless one run again after its lease.
+  const hopeless = fresh();
+  interrupted.add('jobs:nack');
+  await new Worker(client, { [hopeless]: () => Promise.reject(Object.assign(new Error('never'), { permanent: true })) }).ready;
+  const { id } = await client.jobs.enqueue(hopeless);
+  await until('it has failed', async () => (await request('jobs:get', { id })).status === 'FAILED');
 });

@@ -7,7 +7,7 @@ use accounts::{Accounts, AuditEntry};
 use serde_json::{Map, Value as Json, json};
 use thiserror::Error;
 
-use super::accounts::audit;
+use super::accounts::{audit, audit_afterwards};
 use super::errors;
 use super::namespace::MethodNamespace;
 use crate::api::{
@@ -224,7 +224,7 @@ impl ConfigDeps {
         };
         if changes != planned {
             // Another change came between, or the file was saved again.
-            self.audit(ctx, &changes).await?;
+            audit_afterwards(self.accounts.as_ref(), ctx, config_entry(&changes)).await;
         }
         Ok(ConfigApplied { version: Some(version), changes })
     }

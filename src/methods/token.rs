@@ -1,9 +1,10 @@
 //! `token:*`: the signing keys of state tokens, for administrators.
 
-use super::accounts::audit;
+use super::accounts::audit_afterwards;
+use super::errors;
 use super::namespace::Register;
 use crate::api::{self, AnyParams, TokenKeys, TokenRotated};
-use accounts::{Accounts, AuditEntry, KeyRing};
+use accounts::{Accounts, AuditEntry, KeyRing, KeyRingError};
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError, MethodOptions, RegistryBuilder};
 
@@ -28,12 +29,15 @@ pub(super) fn add(to: &mut RegistryBuilder, ring: &KeyRing, accounts: Option<&Ac
             match keys.rotate().await {
                 Ok(key) => {
                     let entry = AuditEntry::done("token.rotate", format!("key:{}", key.kid));
-                    audit(accounts.as_ref(), &ctx, entry).await?;
+                    audit_afterwards(accounts.as_ref(), &ctx, entry).await;
                     Ok(TokenRotated { key })
                 }
                 Err(error) => {
                     tracing::error!(%error, "cannot rotate the signing key of tokens");
-                    Err(MethodError::from(ErrorCode::StoreUnavailable))
+                    Err(match error {
+                        KeyRingError::Store(error) => errors::store(&error),
+                        _ => ErrorCode::StoreUnavailable.into(),
+                    })
                 }
             }
         }

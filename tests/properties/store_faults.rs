@@ -577,3 +577,18 @@ fn files_of_others_stay() {
     block_on(store.snapshot()).unwrap();
     assert!(paths.iter().all(|path| disk.bytes(path).is_some()));
 }
+
+#[test]
+fn a_long_request_that_fills_the_disk_reports_which_of_its_writes_are_durable() {
+    let disk = MemoryDisk::new(7);
+    let store = open(&disk).unwrap();
+    disk.set_capacity(Some(disk.used() + (12 << 20)));
+    let write = |key: usize| Command::set(key.to_string().into_bytes(), Value::bytes(vec![b'x'; 500_000]));
+    // The first batch is written at 8 MiB.
+    let done = store.run_all_blocking((0..30).map(|key| StoreWork::One(write(key))).collect()).unwrap();
+    let is_written = Vec::from_iter(done.iter().map(|it| !matches!(it, WorkResult::Failed(_))));
+    assert!(is_written[0] && !is_written[29]);
+    drop(store);
+    let store = open(&disk.after_power_cut()).unwrap();
+    assert_eq!(Vec::from_iter((0..30).map(|key| get(&store, &key.to_string()).is_some())), is_written);
+}

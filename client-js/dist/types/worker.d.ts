@@ -30,11 +30,11 @@ export class Worker {
     }): Promise<void>;
     register(): Promise<void>;
     /**
-     * Repeats an acknowledgement that the server cannot take at the moment: the work is done, and must not be done again.
+     * Repeats an outcome that the server cannot take at the moment: the work is done, and must not be done again.
      * @param {RunningJob} entry
-     * @param {object} ack
+     * @param {() => Promise<unknown>} send
      */
-    acknowledge(entry: RunningJob, ack: object): Promise<any>;
+    report(entry: RunningJob, send: () => Promise<unknown>): Promise<unknown>;
     /** @param {any} job */
     run(job: any): void;
     /**

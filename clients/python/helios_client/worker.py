@@ -163,7 +163,7 @@ class Worker:
     async def _reject(self, lease: dict[str, Any], error: Exception) -> None:
         failure = {"reason": str(error) or type(error).__name__, "permanent": getattr(error, "permanent", False)}
         try:
-            await self._client.call("jobs:nack", lease | failure)
+            await self._insist("jobs:nack", lease | failure)
         except HeliosError as problem:
             # The lease expires.
             log.debug("%s", problem)

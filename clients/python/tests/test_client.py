@@ -161,6 +161,26 @@ class ClientTest(unittest.IsolatedAsyncioTestCase):
         await until("the job is done", done)
         self.assertFalse(interrupted)
 
+    async def test_an_interrupted_failure_is_reported_again(self) -> None:
+        client = await self.client()
+        call, interrupted = client.call, ["jobs:nack"]
+
+        def interrupt_once(method, *args, **options):
+            if method in interrupted:
+                interrupted.clear()
+                raise RequestError("REQUEST_INTERRUPTED", "for the moment")
+            return call(method, *args, **options)
+
+        client.call = interrupt_once
+        await Worker(client, {"broken": lambda payload, job: 1 / 0}).start()
+        job = await client.request("jobs:enqueue", {"type": "broken", "maxAttempts": 1})
+
+        async def failed() -> bool:
+            return (await client.request("jobs:get", {"id": job["id"]}))["status"] == "DLQ"
+
+        await until("the job has failed", failed)
+        self.assertFalse(interrupted)
+
     async def test_a_killed_server_loses_and_repeats_nothing(self) -> None:
         proxy = await Proxy().start(self.server.port)
         self.addCleanup(proxy.close)

@@ -30,6 +30,7 @@ impl From<StoreFailure> for AccountError {
     fn from(StoreFailure(error): StoreFailure) -> Self {
         match error {
             StoreError::DiskFull(_) => Self::DiskFull,
+            StoreError::OutcomeUnknown => Self::OutcomeUnknown,
             StoreError::Refused(refusal) => Self::Limit(refusal.to_string()),
             other => Self::Store(Box::new(other)),
         }

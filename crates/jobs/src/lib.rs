@@ -48,6 +48,7 @@ mod tick;
 mod transaction;
 mod waiting_lists;
 mod worker;
+mod worker_outcome;
 mod worker_registry;
 mod worker_session;
 

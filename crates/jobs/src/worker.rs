@@ -15,13 +15,14 @@ use serde_json::value::RawValue;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
+use super::JobQueue;
 use super::error::QueueError;
 use super::ids::{JobId, JobType, LeaseToken};
 use super::job::Job;
 use super::lease::Lease;
+use super::worker_outcome::{OutcomeReporter, wait_if_disk_full};
 use super::worker_registry::{WorkerMessage, WorkerRegistration};
-use super::{Ack, AckOutcome, JobQueue};
-use store::{Command, CommandError};
+use store::Command;
 use telemetry::in_request;
 
 /// How a worker in this process runs.
@@ -171,7 +172,12 @@ where
 {
     let WorkerOptions { worker, types, concurrency, grace } = options;
     let request = WorkerRegistration { worker, types, concurrency, ..WorkerRegistration::default() };
-    let mut session = queue.register_worker(request).await?;
+    let mut session = loop {
+        match queue.register_worker(request.clone()).await {
+            Err(error) if wait_if_disk_full(&error, &stop).await => {}
+            registered => break registered?,
+        }
+    };
     let mut running: HashMap<JobId, (LeaseToken, CancellationToken)> = HashMap::new();
     let mut tasks = JoinSet::new();
     loop {
@@ -235,30 +241,11 @@ async fn attempt(
         }
         ended = &mut handler => ended,
     };
-    let settled: Result<AckOutcome, QueueError> = match ended {
-        Ok(Ok(JobReply { result, effects })) => queue.ack(Ack { id, token, result, effects }).await,
-        Ok(Err(JobFailure { reason, permanent, delay_ms })) => {
-            queue.nack(id, token, Some(reason), permanent, delay_ms).await
-        }
-        Err(_) => {
-            tracing::error!(job = %id, "the handler of a job panicked");
-            queue.nack(id, token, Some("the handler panicked".to_owned()), false, None).await
-        }
-    };
-    match settled {
-        Ok(_) => {}
-        Err(error @ (QueueError::TooLarge { .. } | QueueError::Invalid { .. } | QueueError::Refused(_))) => {
-            // A retry would return the same result, so it only helps if the queue (`Declined`) or
-            // the store was full.
-            let permanent =
-                !matches!(error, QueueError::Refused(CommandError::Declined | CommandError::Quota { .. }));
-            let reported = queue.nack(id, token, Some(error.to_string()), permanent, None).await;
-            reported
-                .err()
-                .inspect(|error| tracing::error!(%error, job = %id, "a failed job could not be reported"));
-        }
-        Err(error) => tracing::warn!(%error, job = %id, "the outcome of a job could not be reported"),
-    }
+    let outcome = ended.unwrap_or_else(|_| {
+        tracing::error!(job = %id, "the handler of a job panicked");
+        Err(JobFailure::retry("the handler panicked"))
+    });
+    OutcomeReporter { queue, id, token, cancelled: &context.0.cancelled }.report(outcome).await;
     (id, token)
 }
 

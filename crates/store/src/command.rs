@@ -174,6 +174,29 @@ impl Condition {
 }
 
 impl Command {
+    /// Returns a copy, unless it contains a function, which runs only once.
+    pub fn try_clone(&self) -> Option<Self> {
+        Some(match self {
+            Self::Set { key, value, condition, expiry } => {
+                Self::Set { key: key.clone(), value: value.clone(), condition: *condition, expiry: *expiry }
+            }
+            Self::Delete { key, condition } => Self::Delete { key: key.clone(), condition: *condition },
+            Self::Expire { key, at } => Self::Expire { key: key.clone(), at: *at },
+            Self::Increment { key, by, json } => Self::Increment { key: key.clone(), by: *by, json: *json },
+            Self::Append { key, tail } => Self::Append { key: key.clone(), tail: tail.clone() },
+            Self::SetRange { key, offset, bytes } => {
+                Self::SetRange { key: key.clone(), offset: *offset, bytes: bytes.clone() }
+            }
+            Self::AppendToList { counter, prefix, value, keep, expiry } => {
+                let (counter, prefix, value) = (counter.clone(), prefix.clone(), value.clone());
+                Self::AppendToList { counter, prefix, value, keep: *keep, expiry: *expiry }
+            }
+            Self::Clear { keep } => Self::Clear { keep: Arc::clone(keep) },
+            Self::Emit { channel, data } => Self::Emit { channel: channel.clone(), data: data.clone() },
+            Self::Read(_) | Self::Transact(_) => return None,
+        })
+    }
+
     /// Returns the key that it affects.
     pub fn key(&self) -> Option<&Key> {
         match self {

@@ -133,7 +133,7 @@ impl StoreWriter {
     fn work(&mut self, work: Vec<StoreWork>, answer: ReplyTo) {
         let health = self.shared.health.get().check();
         let at = self.shared.clock.now_ms();
-        let mut done = Vec::with_capacity(work.len());
+        let (mut done, count, mut written) = (Vec::with_capacity(work.len()), work.len(), 0);
         for work in work {
             if let (Err(error), false) = (&health, work.is_read()) {
                 done.push(WorkResult::Failed(error.clone()));
@@ -146,12 +146,15 @@ impl StoreWriter {
                 log::encode(&committed, &mut self.buffer);
                 self.commits.push(committed);
             }
-            if self.buffer.len() >= BATCH_BYTES_MAX {
+            // A request that is partly written is finished here, so that its answer can say so.
+            if self.buffer.len() >= BATCH_BYTES_MAX || (written > 0 && done.len() == count) {
                 if let Err(error) = self.flush() {
                     self.refuse(&error);
-                    answer.answer(Err(error));
-                    return;
+                    done.truncate(written);
+                    done.resize_with(count, || WorkResult::Failed(error.clone()));
+                    return answer.answer(if written == 0 { Err(error) } else { Ok(done) });
                 }
+                written = done.len();
                 // Written requests succeed, whatever happens to later ones.
                 self.answer();
             }

@@ -84,6 +84,13 @@ pub(super) async fn audit(
     noted.map_err(|error| super::errors::store(&error))
 }
 
+/// Records a change that was made. A failure is only logged, or the caller would repeat the change.
+pub(super) async fn audit_afterwards(accounts: Option<&Accounts>, ctx: &Context, entry: AuditEntry) {
+    if let Err(error) = audit(accounts, ctx, entry).await {
+        tracing::error!(%error, method = ctx.method(), "a change was not recorded in the audit log");
+    }
+}
+
 /// Returns the account of the caller.
 fn account_of(ctx: &Context) -> Result<Account, MethodError> {
     ctx.principal().account().cloned().ok_or_else(|| ErrorCode::Unauthenticated.into())

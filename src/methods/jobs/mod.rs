@@ -92,7 +92,7 @@ pub(super) fn add(to: &mut RegistryBuilder, deps: &JobDeps) {
     let text = "Cancels a job that has not finished.";
     jobs.method(api::JOBS_CANCEL, CANCEL, about(text).idempotent().or_own(OWN), manage::cancel);
     let text = "Retries a failed or cancelled job.";
-    jobs.method(api::JOBS_RETRY, CANCEL, about(text).idempotent().or_own(OWN), manage::retry);
+    jobs.method(api::JOBS_RETRY, CANCEL, about(text).or_own(OWN), manage::retry);
     jobs.method(
         api::JOBS_REPLAY,
         ADMIN,
@@ -100,7 +100,7 @@ pub(super) fn add(to: &mut RegistryBuilder, deps: &JobDeps) {
         manage::replay,
     );
     let text = "Deletes all jobs of the dead-letter queue, or with another final status.";
-    jobs.method(api::JOBS_PURGE, ADMIN, about(text).idempotent(), manage::purge);
+    jobs.method(api::JOBS_PURGE, ADMIN, about(text), manage::purge);
     let text = "Pauses a job type: its jobs wait, and those that run go on.";
     jobs.method(api::JOBS_PAUSE, ADMIN, about(text).idempotent(), manage::pause);
     let text = "Creates a schedule, or replaces the one with the same name.";

@@ -109,7 +109,12 @@ impl Accounts {
         match accounts.write_built_in_roles().await {
             Ok(()) => {}
             // Existing users can continue; the roles are written at the next start.
-            Err(error @ (AccountError::DiskFull | AccountError::Store(_) | AccountError::Limit(_))) => {
+            Err(
+                error @ (AccountError::DiskFull
+                | AccountError::OutcomeUnknown
+                | AccountError::Store(_)
+                | AccountError::Limit(_)),
+            ) => {
                 tracing::error!(%error, "the built-in roles cannot be written");
             }
             Err(error) => return Err(OpenAccountsError::Roles(error)),

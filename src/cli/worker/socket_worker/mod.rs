@@ -12,11 +12,11 @@ use tokio::sync::mpsc;
 use tokio::task::AbortHandle;
 use tokio_util::sync::CancellationToken;
 
-use self::outcome::send_outcome;
+use self::outcome::{may_repeat, send_outcome};
 use super::handlers::{HandlerError, HandlerOutput, Handlers};
 use crate::api::{self, HeldLease, JobShape, JobsExtendParams, JobsWorkParams, MethodRequest};
 use crate::cli::login_file;
-use crate::cli::server::{RECONNECT_AFTER, ServerArgs, is_temporary, is_unauthorized};
+use crate::cli::server::{RECONNECT_AFTER, ServerArgs, is_unauthorized};
 use crate::cli::typed::{TypedCalls, read};
 use client::{Client, ClientError, Received};
 use jobs::{JobId, JobType, LeaseToken};
@@ -109,7 +109,7 @@ impl SocketWorker {
                 }
                 Err(error) => match error.downcast::<ClientError>() {
                     // A retry would fail too.
-                    Ok(ClientError::Failed(failure)) if !is_temporary(&failure.code) => {
+                    Ok(ClientError::Failed(failure)) if !may_repeat(&failure.code) => {
                         return Err(ClientError::Failed(failure)).context("the server rejects this worker");
                     }
                     Ok(error) => err!("the server cannot be reached: {error}"),
@@ -233,7 +233,7 @@ impl SocketWorker {
             // The lease has expired, or another worker holds it.
             Err(ClientError::Failed(failure)) if failure.code == LEASE_LOST => err!("{id}: {failure}"),
             // The connection stays: closing it would end all leases.
-            Err(ClientError::Failed(failure)) if is_temporary(&failure.code) => {
+            Err(ClientError::Failed(failure)) if may_repeat(&failure.code) => {
                 err!("{id}: {failure}");
                 self.report_later((lease, done), REPORT_AGAIN);
                 return Ok(());

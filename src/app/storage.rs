@@ -109,7 +109,10 @@ async fn open_accounts(
     if !config.auth.enabled {
         return Ok(None);
     }
-    let accounts = Accounts::open(store, ring, &config.auth).await?;
+    let mut options = config.auth.clone();
+    // An account would get past the hook, and could have the name of a user of the application.
+    options.registration &= !config.hooks.connect;
+    let accounts = Accounts::open(store, ring, &options).await?;
     tasks.spawn(accounts.audit().clone().run_maintenance());
     if let Err(error) = accounts.audit().record_config_change(config.audited()).await {
         tracing::error!(%error, "the configuration was not recorded in the audit log");

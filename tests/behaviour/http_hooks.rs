@@ -127,6 +127,9 @@ async fn the_application_decides_who_connects_and_subscribes() {
     });
     let anonymous = with(&server, "").post("/api/v1/rpc/demo:echo", json!({})).await;
     assert_eq!(anonymous.0, 401, "HTTP is no way around it: {anonymous:?}");
+    let account = json!({ "username": "ann", "password": "correct horse" });
+    let registered = with(&server, "").post("/api/v1/auth/register", account).await;
+    assert_eq!(registered.0, 403, "nor is an account with the name of a user: {registered:?}");
     let refused = Client::connect(server.ws_url(), &ClientOptions::default()).await;
     assert!(
         matches!(&refused, Err(ConnectError::Refused { status, .. }) if status.as_u16() == 403),

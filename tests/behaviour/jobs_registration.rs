@@ -39,3 +39,17 @@ async fn concurrent_registrations_count_against_the_limit_of_a_session() {
     let requests: Vec<_> = (0..20).map(work).collect();
     assert_eq!(pipelined(&server, &mut server.peer().await, &requests).await.len(), 16);
 }
+
+#[tokio::test]
+async fn the_workers_of_the_server_cannot_be_replaced_or_stopped() {
+    let server = helios::testing::TestServer::start();
+    let mut peer = server.peer().await;
+    let worker = json!({ "worker": "server:mail" });
+    let registration = json!({ "worker": "server:mail", "concurrency": 1 });
+    for (method, params) in
+        [("jobs:work", registration), ("jobs:lease", worker.clone()), ("jobs:rest", worker)]
+    {
+        let (_, details) = crate::jobs::refused(&mut peer, method, params).await;
+        assert!(details.to_string().contains("reserved"), "{method}: {details}");
+    }
+}

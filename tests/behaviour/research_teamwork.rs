@@ -192,3 +192,19 @@ async fn failures_are_found_by_their_words_and_their_circumstances() {
     let unrelated = similar(json!({ "hypothesis": "Copper conducts heat well" })).await;
     assert_eq!((&unrelated["failures"], &unrelated["risk"]), (&json!([]), &json!("low")));
 }
+
+#[tokio::test]
+async fn a_name_means_the_account_that_has_it_now() {
+    let server = server_with(|_| {});
+    let (ann, _, path) = team(&server, "viewer").await;
+    let mut root = peer_of(&server, &crate::accounts::admin(&server).await).await;
+    root.request("users:delete", &json!({ "user": "bob" })).await.unwrap();
+    let bob = with(&server, &text(&logged_in(&server, "bob").await["accessToken"]));
+    let member = json!({ "user_id": "bob", "role": "editor" });
+    assert_eq!(ann.post(&format!("{path}/collaborators"), member.clone()).await.0, 200);
+    assert_eq!(ann.delete(&format!("{path}/collaborators/bob")).await.0, 200);
+    assert_eq!(bob.get(&path).await.0, 404, "he is the one who was removed");
+    ann.post(&format!("{path}/collaborators"), member).await;
+    assert_eq!(ann.patch(&path, json!({ "owner_id": "bob" })).await.0, 200);
+    assert_eq!(bob.delete(&path).await.0, 200, "and the one who owns it");
+}

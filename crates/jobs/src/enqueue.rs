@@ -167,7 +167,8 @@ impl JobStep<'_> {
     /// Adds a job that has passed [`NewJob::check`], unless it is a duplicate.
     pub(super) fn enqueue(&mut self, new: NewJob) -> Result<Enqueued, QueueError> {
         if let Some(dedup) = &new.dedup
-            && let Some(there) = self.duplicate_of(&new, &dedup.id)
+            && let Some(there) =
+                self.dedup_holder(&new.kind, (new.created_by.as_deref(), new.owner.as_ref()), &dedup.id)
         {
             return match dedup.reject {
                 true => Err(QueueError::Duplicate(there.id)),
@@ -210,13 +211,11 @@ impl JobStep<'_> {
     /// now.
     pub(super) fn restore_dedup(&mut self, job: &Job) -> Result<(), QueueError> {
         let Some(dedup) = &job.dedup_id else { return Ok(()) };
-        let key = keys::dedup(&job.kind, job.created_by.as_deref(), dedup);
-        let of = self.view.value(key.as_bytes()).and_then(|id| std::str::from_utf8(id.as_bytes()).ok());
-        let of: Option<JobId> = of.and_then(|id| id.parse().ok());
-        match of {
-            Some(of) if of != job.id && read(self.view, of).is_some() => Err(QueueError::Duplicate(of)),
-            Some(of) if of == job.id => Ok(()),
-            _ => {
+        match self.dedup_holder(&job.kind, (job.created_by.as_deref(), job.owner.as_ref()), dedup) {
+            Some(holder) if holder.id == job.id => Ok(()),
+            Some(holder) => Err(QueueError::Duplicate(holder.id)),
+            None => {
+                let key = keys::dedup(&job.kind, job.created_by.as_deref(), dedup);
                 let until =
                     Expiry::At(self.now_ms.saturating_add(self.options.dedup_lifetime.as_ms().max(1)));
                 self.put(key, Value::bytes(job.id.to_string().into_bytes()), until);
@@ -225,11 +224,19 @@ impl JobStep<'_> {
         }
     }
 
-    /// The job of the same type and owner that holds this deduplication ID.
-    fn duplicate_of(&self, new: &NewJob, dedup: &str) -> Option<Job> {
-        let key = keys::dedup(&new.kind, new.created_by.as_deref(), dedup);
-        let id = self.view.value(key.as_bytes())?;
-        read(self.view, std::str::from_utf8(id.as_bytes()).ok()?.parse().ok()?)
+    /// The job of the same type and owner that holds this deduplication ID. Its key alone does not
+    /// prove that: a type may contain colons, and a name may belong to a new account by now.
+    fn dedup_holder(
+        &self,
+        kind: &JobType,
+        (name, owner): (Option<&str>, Option<&JobOwner>),
+        dedup: &str,
+    ) -> Option<Job> {
+        let id = self.view.value(keys::dedup(kind, name, dedup).as_bytes())?;
+        let job = read(self.view, std::str::from_utf8(id.as_bytes()).ok()?.parse().ok()?)?;
+        let is_other_account = name.is_some()
+            && job.owner.as_ref().zip(owner).is_some_and(|(one, other)| one.subject != other.subject);
+        (job.kind == *kind && !is_other_account).then_some(job)
     }
 
     fn build_job(&mut self, id: JobId, new: NewJob) -> Job {

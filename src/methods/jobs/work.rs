@@ -54,8 +54,17 @@ async fn lock_registrations(ctx: &Context) -> OwnedMutexGuard<()> {
     ctx.starling().extensions().with(|lock: &mut RegistrationLock| Arc::clone(&lock.0)).lock_owned().await
 }
 
+/// The workers of the server have no owner, so a caller without a name could stop or replace them.
+fn check_name(worker: &str) -> Result<(), MethodError> {
+    match worker.starts_with("server:") {
+        true => Err(MethodError::invalid(["/worker: names that begin with \"server:\" are reserved"])),
+        false => Ok(()),
+    }
+}
+
 async fn work(ctx: Context, deps: JobDeps, params: JobsWorkParams) -> Result<JobWorker, MethodError> {
     let JobsWorkParams { worker, types, concurrency, held, together } = params;
+    check_name(&worker)?;
     let page_ended = ctx.starling().page_ended();
     let _lock = lock_registrations(&ctx).await;
     let full = ctx
@@ -80,6 +89,7 @@ async fn work(ctx: Context, deps: JobDeps, params: JobsWorkParams) -> Result<Job
 }
 
 async fn rest(ctx: Context, deps: JobDeps, params: JobsRestParams) -> Result<JobsRunning, MethodError> {
+    check_name(&params.worker)?;
     let by = ctx.principal().name().map(str::to_owned);
     let _lock = lock_registrations(&ctx).await;
     if !params.finish {
@@ -103,6 +113,7 @@ async fn permission_lost(ctx: &Context) -> MethodError {
 
 async fn lease(ctx: Context, deps: JobDeps, params: JobsLeaseParams) -> Result<JobLeases, MethodError> {
     let JobsLeaseParams { worker, types, max, wait_ms } = params;
+    check_name(&worker)?;
     let by = ctx.principal().name().map(str::to_owned);
     let request = WorkerRegistration {
         worker,

@@ -13,7 +13,8 @@ use identity::is_grant;
 pub struct AccountOptions {
     /// Whether there are user accounts.
     pub enabled: bool,
-    /// Whether users may register themselves. Otherwise administrators create the accounts.
+    /// Whether users may register themselves. Otherwise administrators create the accounts, as
+    /// they always do with hooks.connect.
     pub registration: bool,
     /// The role of users who register themselves; "" means none.
     pub default_role: String,

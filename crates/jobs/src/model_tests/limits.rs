@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use serde_json::json;
 use serde_json::value::RawValue;
+use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
 use super::super::*;
@@ -96,4 +97,52 @@ async fn counters_that_are_too_high_are_corrected() {
     queue.recount_shares().await;
     let view = queue.store().view();
     assert_eq!(["ann", "bob", "cat"].map(|subject| shares::waiting_of(&view, subject)), [2, 1, 0]);
+}
+
+#[tokio::test]
+async fn a_worker_starts_and_reports_its_job_once_the_disk_has_room_again() {
+    let (disk, options) =
+        (MemoryDisk::new(1), StoreOptions { data_dir: "/store".into(), ..Default::default() });
+    let deps =
+        StoreDeps { disk: Arc::new(disk.clone()), clock: Clock::manual(1_000_000), ..StoreDeps::default() };
+    let queue =
+        JobQueue::new(&Store::open(&options, deps).unwrap(), &QueueOptions::default(), Random::seeded(1));
+    let id = queue.enqueue(job_of("ann")).await.unwrap().id;
+    disk.set_capacity(Some(disk.used()));
+    queue.enqueue(job_of("bob")).await.unwrap_err();
+    let (of_handler, has_run) = (disk.clone(), Arc::new(Notify::new()));
+    let ran = Arc::clone(&has_run);
+    let handler = move |_| {
+        of_handler.set_capacity(Some(of_handler.used()));
+        ran.notify_one();
+        async { Ok(JobReply { result: None, effects: vec![Command::set(*b"a", Value::json(*b"1"))] }) }
+    };
+    let options =
+        WorkerOptions { worker: "w".into(), types: Vec::new(), concurrency: 1, grace: Duration::ZERO };
+    let mut worker = Box::pin(run_worker(queue.clone(), options, CancellationToken::new(), handler));
+    assert!(tokio::time::timeout(Duration::from_millis(100), &mut worker).await.is_err());
+    tokio::spawn(worker);
+    tokio::spawn(queue.clone().run_maintenance());
+    disk.set_capacity(None);
+    tokio::time::timeout(Duration::from_secs(20), has_run.notified()).await.unwrap();
+    until(|| matches!(queue.store().health(), store::Health::Full(_))).await;
+    disk.set_capacity(None);
+    until(|| queue.store().view().value(b"a").is_some()).await;
+    assert_eq!(queue.job(id).unwrap().attempts, 1);
+}
+
+#[tokio::test]
+async fn a_deduplication_id_names_no_job_of_another_account_or_type() {
+    let queue = queue_in(ByteSize::mib(1));
+    let enqueue = async |(subject, name): (&str, &str), kind: &str, id: &str| {
+        let dedup = Some(Deduplication { id: id.into(), lifetime_ms: None, reject: false, release: false });
+        let new =
+            NewJob { kind: kind.parse().unwrap(), created_by: Some(name.into()), dedup, ..job_of(subject) };
+        queue.enqueue(new).await.unwrap().duplicate
+    };
+    assert!(!enqueue(("1", "ann"), "mail", "x").await);
+    assert!(enqueue(("1", "ann"), "mail", "x").await);
+    assert!(!enqueue(("2", "ann"), "mail", "x").await, "the name was registered again");
+    assert!(!enqueue(("2", "ann"), "mail", "3:ann:x").await);
+    assert!(!enqueue(("2", "ann"), "mail:3:ann", "x").await, "both have the same key");
 }

@@ -54,6 +54,12 @@ impl Projects {
         Ok((found.id.to_string(), found.username))
     }
 
+    /// The id of the account that has this name now, or else the text itself. A project keeps the
+    /// name of a deleted member, which somebody else may have registered since.
+    pub(super) fn id_if_account(&self, user: &str) -> String {
+        self.account(user).map_or_else(|_| user.to_owned(), |(id, _)| id)
+    }
+
     /// Removes a member, or withdraws an invitation. Everybody may remove themselves.
     ///
     /// # Errors
@@ -65,9 +71,9 @@ impl Projects {
         id: RecordId<Project>,
         user: &str,
     ) -> Result<Project, ResearchError> {
-        let is_self = actor.subject.as_deref() == Some(user) || actor.name.as_deref() == Some(user);
+        let user = self.id_if_account(user);
+        let is_self = actor.subject.as_ref() == Some(&user);
         let least = if is_self { ProjectRole::Viewer } else { ProjectRole::Admin };
-        let user = user.to_owned();
         self.edit(actor, id, ("project.member.remove", least), move |project| {
             let invited = project.invitations.len();
             project.invitations.retain(|it| it.user_id != user && it.name != user);

@@ -201,8 +201,9 @@ impl Projects {
         &self,
         actor: &Actor,
         id: RecordId<Project>,
-        edit: ProjectEdit,
+        mut edit: ProjectEdit,
     ) -> Result<Project, ResearchError> {
+        edit.owner_id = edit.owner_id.map(|user| self.id_if_account(&user));
         let least = match (&edit.owner_id, edit.visibility) {
             (Some(_), _) => ProjectRole::Owner,
             (None, Some(_)) => ProjectRole::Admin,

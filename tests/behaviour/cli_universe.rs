@@ -110,3 +110,17 @@ fn forks_are_merged_and_conflicts_reported_by_the_exit_code() {
     let wrong = helios(&server, &["create", "[1]"]);
     assert!(String::from_utf8_lossy(&wrong.stderr).contains("the state is not a JSON object"), "{wrong:?}");
 }
+
+#[tokio::test]
+async fn nothing_of_a_universe_is_written_into_a_git_directory() {
+    let server = TestServer::start();
+    let id = reported(&helios(&server, &["create", "{}"]));
+    let files = ["a.txt", ".git/config", "lib/.GIT/hooks/pre-commit"]
+        .map(|path| json!({ "path": path, "text": "x" }));
+    server.peer().await.request("universe:write", &json!({ "universe": id, "files": files })).await.unwrap();
+    let out = tempfile::tempdir().unwrap();
+    let written = helios(&server, &["materialize", &id, "--out", out.path().to_str().unwrap()]);
+    assert!(String::from_utf8_lossy(&written.stderr).contains(".git/config is left out"), "{written:?}");
+    let names = Vec::from_iter(std::fs::read_dir(out.path()).unwrap().map(|it| it.unwrap().file_name()));
+    assert_eq!(names, ["a.txt"]);
+}

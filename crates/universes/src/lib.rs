@@ -68,7 +68,7 @@ pub use draft::StateSizes;
 pub use error::{OpenUniversesError, UniverseError};
 pub use gc::{RetentionPolicy, SweepResult};
 pub use kv_fork::{MayWrite, ReviewWrites};
-pub use materialize::{FileFilter, MaterializeResult};
+pub use materialize::{FileFilter, MaterializeResult, is_protected_path};
 pub use metadata::UniverseMetadata;
 pub use metrics::UniverseMetrics;
 pub use operations::{

@@ -64,7 +64,7 @@ impl Universes {
         let mut written = Written { root, files: 0, bytes: 0 };
         for (key, entry) in tree.prefix(FILE) {
             let path = display_path(key);
-            if filter.matches(&path) {
+            if filter.matches(&path) && !is_protected_path(&path) {
                 written.file(&out, &path, entry.value.as_bytes())?;
             }
         }
@@ -106,11 +106,22 @@ impl Written<'_> {
     }
 }
 
-/// Joins a path to a root. Rejects paths that lead out of the root.
+/// Whether a path leads into `.git` or `.helios`, also on a file system that ignores case. Programs
+/// take commands and credentials from there, so the files of a universe are never written there.
+pub fn is_protected_path(path: &str) -> bool {
+    path.split('/').any(|part| part.eq_ignore_ascii_case(".git") || part.eq_ignore_ascii_case(".helios"))
+}
+
+/// Joins a path to a root. Rejects paths that lead out of the root, and protected ones.
 fn confined(root: &Path, path: &str) -> Result<PathBuf, UniverseError> {
     let normal = |part: Component<'_>| matches!(part, Component::Normal(_) | Component::CurDir);
     if path.contains(['\\', '\0']) || !Path::new(path).components().all(normal) {
         return Err(UniverseError::Materialize(format!("\"{path}\" leads outside the output directory")));
+    }
+    if is_protected_path(path) {
+        return Err(UniverseError::Materialize(format!(
+            "\"{path}\" is in .git or .helios, which are protected"
+        )));
     }
     Ok(root.join(path))
 }
@@ -214,7 +225,7 @@ mod tests {
 
     #[test]
     fn nothing_leads_out() {
-        for wrong in ["..", "a/../../b", "/etc", "a\\..\\b"] {
+        for wrong in ["..", "a/../../b", "/etc", "a\\..\\b", ".git/config", "a/.GIT", "./.helios/a"] {
             assert!(confined(Path::new("/top"), wrong).is_err(), "{wrong}");
         }
         assert_eq!(confined(Path::new("/top"), "a/b").unwrap(), Path::new("/top/a/b"));

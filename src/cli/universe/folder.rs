@@ -16,6 +16,7 @@ use crate::api::{
 use crate::cli::progress::count;
 use crate::cli::typed::TypedCalls;
 use client::Client;
+use universes::is_protected_path;
 
 /// The maximum size of names and encoded contents in one request, in bytes: a request must fit into
 /// one message.
@@ -102,7 +103,7 @@ fn regular_files(folder: &Path) -> anyhow::Result<Vec<(String, PathBuf)>> {
         for entry in entries {
             let entry = entry?;
             let (kind, path) = (entry.file_type()?, entry.path());
-            if matches!(entry.file_name().to_str(), Some(".git" | ".helios")) {
+            if entry.file_name().to_str().is_some_and(is_protected_path) {
                 continue;
             }
             if kind.is_dir() {
@@ -148,6 +149,10 @@ pub(super) async fn export_folder(
     let names = listed(peer, universe, at).await?;
     let (mut files, mut bytes) = (0, 0);
     for name in &names {
+        if is_protected_path(name) {
+            err!("{name} is left out: nothing is written into .git or .helios");
+            continue;
+        }
         let content = read(peer, universe, at, name).await?;
         write(out, name, &content)?;
         (files, bytes) = (files + 1, bytes + content.len());

@@ -145,8 +145,8 @@ where
         for (name, value) in fields.extra.iter().filter(|(name, _)| !named_above || *name != "user_id") {
             write!(line, " {name}={value}")?;
         }
-        // Clients choose some of the text, and colours mean that it is written to a terminal.
-        out.write_str(&if self.colour { escape_for_terminal(&line) } else { line })?;
+        // Clients choose some of the text: it must not command a terminal, or pass for an entry.
+        out.write_str(&escape_for_terminal(&line).replace('\n', "\n    "))?;
         for span in ctx.event_scope().into_iter().flatten() {
             if let Some(text) = span.extensions().get::<FormattedFields<N>>() {
                 write!(out, " {}{{{text}}}", span.name())?;
@@ -289,6 +289,12 @@ mod tests {
         assert_eq!(line["extra"]["address"], "127.0.0.1");
         assert!(line["timestamp"].as_str().unwrap().parse::<Timestamp>().is_ok());
         assert_eq!(text.matches('\n').count(), 1, "one line each");
+    }
+
+    #[test]
+    fn a_message_cannot_pass_for_another_entry_in_a_file() {
+        let text = capture(LogFormat::Text, || warn!("a\n12:00:00 INFO  forged\r\x1b[2K"));
+        assert!(text.ends_with("a\n    12:00:00 INFO  forged\\r\\u{1b}[2K\n"), "{text}");
     }
 
     #[test]

@@ -27,24 +27,24 @@ pub(super) struct HealthArgs {
     live: bool,
     /// The longest wait for an answer, in seconds.
     #[arg(long, value_name = "SECONDS", default_value_t = 3)]
-    timeout: u64,
+    timeout: u32,
     /// How long to wait until it does, in seconds.
     #[arg(long, value_name = "SECONDS", default_value_t = 0)]
-    wait: u64,
+    wait: u32,
 }
 
 /// Time between two questions.
 const INTERVAL: Duration = Duration::from_millis(200);
 
 pub(super) fn run(args: &HealthArgs) -> anyhow::Result<ExitCode> {
-    let end = Instant::now() + Duration::from_secs(args.wait);
+    let end = Instant::now() + Duration::from_secs(args.wait.into());
     let own =
         || Ok(own_url(&ServeArgs::with_file(args.config.clone()).sources(ServeProfile::Production).load()?));
     let (is_own, url) =
         (args.url.is_none(), args.url.as_deref().map_or_else(own, |url| anyhow::Ok(http_url(url)))?);
     let url = format!("{url}/{}", if args.live { "livez" } else { "ready" });
     loop {
-        match ask((&url, is_own), Duration::from_secs(args.timeout)) {
+        match ask((&url, is_own), Duration::from_secs(args.timeout.into())) {
             Err(_) if Instant::now() < end => std::thread::park_timeout(INTERVAL),
             answer => return answer.map(|()| ExitCode::SUCCESS),
         }

@@ -98,11 +98,14 @@ impl Default for GatewayOptions {
     }
 }
 
+/// The most threads that the HTTP server can have.
+const WORKERS_MAX: usize = 512;
+
 impl GatewayOptions {
     /// The number of threads that serve clients.
     pub fn worker_threads(&self) -> usize {
         match self.workers {
-            0 => std::thread::available_parallelism().map_or(1, usize::from),
+            0 => std::thread::available_parallelism().map_or(1, usize::from).min(WORKERS_MAX),
             workers => workers,
         }
     }
@@ -126,6 +129,9 @@ impl GatewayOptions {
                 "public_dir",
                 format!("there is no directory {}", absolute(&self.public_dir).display()),
             ));
+        }
+        if self.workers > WORKERS_MAX {
+            problems.push(("workers", format!("must be at most {WORKERS_MAX}")));
         }
         if self.http_connections_max < 16 {
             problems.push(("http_connections_max", "must be at least 16".to_owned()));

@@ -85,14 +85,16 @@ pub(super) async fn read(
     Ok(bytes)
 }
 
+const PREALLOCATED_BYTES_MAX: usize = 16 << 20;
+
 async fn collect(
     mut body: Payload,
     (declared, bytes_max): (usize, usize),
     held: &mut Option<MemoryReservation>,
 ) -> Result<Bytes, PayloadReadError> {
     // Allocated at once, because a buffer that grows exists twice for a moment; untouched pages
-    // take no memory.
-    let mut bytes = BytesMut::with_capacity(declared);
+    // take no memory. But the client declares the length, and a failed allocation aborts.
+    let mut bytes = BytesMut::with_capacity(declared.min(PREALLOCATED_BYTES_MAX));
     while let Some(chunk) = body.next().await {
         let chunk = chunk.map_err(PayloadReadError::Broken)?;
         if bytes.len() + chunk.len() > bytes_max {

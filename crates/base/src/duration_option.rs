@@ -50,6 +50,9 @@ impl fmt::Display for DurationOption {
     }
 }
 
+/// A longer duration is read as this one, a hundred years, so that a deadline does not overflow.
+const MS_MAX: u64 = 36_600 * 86_400_000;
+
 impl FromStr for DurationOption {
     type Err = String;
 
@@ -59,7 +62,7 @@ impl FromStr for DurationOption {
         let number: u64 = text[..digits].parse().map_err(|_| wrong())?;
         let unit = text[digits..].trim_start();
         let (_, ms) = UNITS.iter().find(|(name, _)| unit == *name).ok_or_else(wrong)?;
-        number.checked_mul(*ms).map(Self::millis).ok_or_else(wrong)
+        number.checked_mul(*ms).map(|total| Self::millis(total.min(MS_MAX))).ok_or_else(wrong)
     }
 }
 
@@ -101,6 +104,7 @@ mod tests {
             assert_eq!(text.parse::<DurationOption>().unwrap().to_string(), text);
         }
         assert_eq!("1500ms".parse(), Ok(DurationOption::millis(1_500)));
+        assert_eq!("18446744073709551615ms".parse::<DurationOption>().unwrap().to_string(), "36600d");
         assert_eq!("10 s".parse(), Ok(DurationOption::secs(10)));
     }
 

@@ -36,8 +36,8 @@ impl Random {
 
     /// Returns a random duration between zero and `limit`, both included, in whole milliseconds.
     pub fn up_to(&mut self, limit: Duration) -> Duration {
-        let limit_ms = u64::try_from(limit.as_millis()).unwrap_or(u64::MAX - 1);
-        Duration::from_millis(self.next_u64() % (limit_ms + 1))
+        let limit_ms = u64::try_from(limit.as_millis()).unwrap_or(u64::MAX);
+        Duration::from_millis(self.next_u64() % limit_ms.saturating_add(1))
     }
 }
 

@@ -33,6 +33,9 @@ impl fmt::Display for ByteSize {
     }
 }
 
+/// A larger size is read as this one, 1 PiB with 64 bits, so that its multiples do not overflow.
+const BYTES_MAX: usize = 1 << if usize::BITS < 64 { usize::BITS - 1 } else { 50 };
+
 impl FromStr for ByteSize {
     type Err = String;
 
@@ -43,7 +46,7 @@ impl FromStr for ByteSize {
         let unit = text[digits..].trim_start();
         let named = |(name, _): &&(&str, usize)| unit.eq_ignore_ascii_case(name);
         let bytes = if unit.is_empty() { 1 } else { UNITS.iter().find(named).ok_or_else(wrong)?.1 };
-        number.checked_mul(bytes).map(Self).ok_or_else(wrong)
+        number.checked_mul(bytes).map(|total| Self(total.min(BYTES_MAX))).ok_or_else(wrong)
     }
 }
 
@@ -80,6 +83,7 @@ mod tests {
             assert_eq!(text.parse::<ByteSize>().unwrap().to_string(), text);
         }
         assert_eq!("1048576".parse(), Ok(ByteSize::mib(1)));
+        assert_eq!("9999999GiB".parse(), Ok(ByteSize(BYTES_MAX)));
         assert_eq!("1 mib".parse(), Ok(ByteSize::mib(1)));
     }
 

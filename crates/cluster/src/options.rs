@@ -149,6 +149,8 @@ impl ClusterOptions {
                 problems.push((key, text));
             }
         };
+        let is_in_range = (1..=1_000_000).contains(&self.connections_max);
+        check("connections_max", is_in_range, "must be from 1 to 1000000".to_owned());
         check(
             "node",
             is_name(&self.node),

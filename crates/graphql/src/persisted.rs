@@ -32,7 +32,10 @@ struct QueryHash {
 
 impl PersistedQueries {
     pub(crate) fn new(count: usize) -> Self {
-        Self(Arc::new(Mutex::new(LruCache::new(NonZeroUsize::new(count).unwrap_or(NonZeroUsize::MIN)))))
+        // `new` would allocate for all entries at once.
+        let mut cache = LruCache::unbounded();
+        cache.resize(NonZeroUsize::new(count).unwrap_or(NonZeroUsize::MIN));
+        Self(Arc::new(Mutex::new(cache)))
     }
 
     /// Fills in the query of a request that has none, and keeps that of any other.

@@ -54,6 +54,7 @@ mod service_manager;
 mod sessions;
 mod status;
 mod terminal;
+mod terminal_guard;
 mod token;
 mod top;
 mod top_screen;

@@ -12,10 +12,14 @@ use ratatui::style::{Color, Style, Stylize};
 use ratatui::text::Line;
 use ratatui::widgets::{Block, Paragraph, Row, Sparkline, Table};
 
+use super::terminal_guard::restore_terminal_on_signal;
 use super::top::{MetricsReading, ServerActivity};
 
 /// Seconds of requests that are drawn.
 const HISTORY: usize = 240;
+
+/// Leaves the alternate screen, and shows the cursor.
+const LEAVE_SCREEN: &str = "\x1b[?1049l\x1b[?25h";
 
 /// The column that methods are sorted by.
 #[derive(Clone, Copy, Default)]
@@ -38,12 +42,13 @@ struct Screen {
 }
 
 /// Shows what `read` gives, until a key ends it. The terminal is as before afterwards, also after a
-/// panic.
+/// panic or a signal.
 pub(super) fn run(
     first: MetricsReading,
     read: impl Fn() -> anyhow::Result<MetricsReading>,
     interval: Duration,
 ) -> io::Result<()> {
+    restore_terminal_on_signal(LEAVE_SCREEN)?;
     let mut terminal = ratatui::try_init()?;
     let (mut screen, mut before) = (Screen::default(), first);
     let ended = loop {

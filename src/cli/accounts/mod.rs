@@ -18,9 +18,12 @@ use std::io::{IsTerminal, stdin};
 
 use anyhow::Context;
 
+use super::terminal_guard::restore_terminal_on_signal;
+
 /// Reads a password: typed without echo at a terminal, otherwise a line of standard input.
 fn password(prompt: &str) -> anyhow::Result<String> {
     if stdin().is_terminal() {
+        restore_terminal_on_signal("\n")?;
         return rpassword::prompt_password(format!("{prompt}: ")).context("cannot read the password");
     }
     let mut line = String::new();

@@ -53,7 +53,8 @@ impl HeliosBuilder {
             let mut signals = Signals::new().map_err(RunError::Signals)?;
             let server = self.start().await?;
             // The standard error of the program may be closed.
-            let _ = writeln!(io::stderr(), "Listening on {}  {}", server.http_url(), server.ws_url());
+            let line = format!("Listening on {}  {}\n", server.http_url(), server.ws_url());
+            let _ = io::stderr().write_all(line.as_bytes());
             serve_until_stopped(server, &mut signals).await
         })
     }

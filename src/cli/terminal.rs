@@ -29,15 +29,32 @@ pub(super) fn err(text: fmt::Arguments<'_>) {
 }
 
 fn print(mut to: impl Write, terminal: bool, text: fmt::Arguments<'_>) -> io::Result<()> {
-    match terminal {
-        true => writeln!(to, "{}", escape_for_terminal(&text.to_string())),
-        false => writeln!(to, "{text}"),
-    }
+    // In one write: standard error has no buffer, and a line of the log could come between two.
+    let line = format!("{text}\n");
+    to.write_all(if terminal { escape_for_terminal(&line) } else { line }.as_bytes())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_line_is_written_at_once() {
+        struct Writes(Vec<Vec<u8>>);
+        impl Write for Writes {
+            fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+                self.0.push(bytes.to_vec());
+                Ok(bytes.len())
+            }
+
+            fn flush(&mut self) -> io::Result<()> {
+                Ok(())
+            }
+        }
+        let (mut writes, address) = (Writes(Vec::new()), std::net::Ipv4Addr::LOCALHOST);
+        print(&mut writes, false, format_args!("http://{address}/")).unwrap();
+        assert_eq!(writes.0, [b"http://127.0.0.1/\n"]);
+    }
 
     #[test]
     fn nothing_from_outside_commands_a_terminal() {

@@ -16,11 +16,14 @@ const run = promisify(execFile);
 
 let server;
 let folder;
+/** What a test that fails leaves running. */
+const children = [];
 before(async () => {
   folder = mkdtempSync(join(tmpdir(), 'helios-readme-'));
   server = await startServer([], { HELIOS__ATLAS__LISTEN: '127.0.0.1:0' });
 });
 after(async () => {
+  children.forEach((child) => child.kill());
   await server.stop();
   rmSync(folder, { recursive: true, force: true });
 });
@@ -34,6 +37,7 @@ const shell = (line, env = {}) => run('sh', ['-c', line.replace('cargo run --rel
 /** Starts something that goes on until it is stopped, and returns its first lines up to one that fits. */
 async function begin(line, fits, within = '.') {
   const child = spawn('sh', ['-c', `exec ${line.replace('cargo run --release --', 'helios')}`], { cwd: join(folder, within), env: { ...process.env, PATH: `${dirname(binary)}:${process.env.PATH}`, HELIOS_URL: server.url } });
+  children.push(child);
   let told = '';
   await new Promise((resolve, reject) => {
     const read = (text) => fits.test((told += text)) && resolve();
@@ -76,10 +80,10 @@ const COMMANDS = {
     await stop();
   },
   async 'helios proxy --to 127.0.0.1:3000'(line) {
-    const site = createServer((_, response) => response.end('behind the proxy'));
+    const site = createServer((_, response) => response.end('behind the proxy')).unref();
     await new Promise((resolve) => site.listen(0, '127.0.0.1', resolve));
     const own = line.replace(':3000', `:${site.address().port}`);
-    const { told, stop } = await begin(`env HELIOS__GATEWAY__LISTEN=127.0.0.1:0 ${own} --listen 127.0.0.1:0 --data-dir proxy`, /Proxy\s+http\S+:\d+/);
+    const { told, stop } = await begin(`${own} --listen 127.0.0.1:0 --admin 127.0.0.1:0 --data-dir proxy`, /Proxy\s+http\S+:\d+/);
     assert.equal(await (await fetch(told.match(/Proxy\s+(http\S+)/)[1])).text(), 'behind the proxy');
     await stop();
     site.closeAllConnections();

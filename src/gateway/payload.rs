@@ -85,6 +85,7 @@ pub(super) async fn read(
     Ok(bytes)
 }
 
+/// The most memory that is allocated for a body before it arrives.
 const PREALLOCATED_BYTES_MAX: usize = 16 << 20;
 
 async fn collect(

@@ -114,7 +114,7 @@ impl SubscriberBacklog {
     }
 
     fn remove_superseded(&mut self, by: &Publication) {
-        // What is not kept must not replace what is.
+        // An ephemeral publication must not replace one that the history keeps.
         let is_older = |it: &Arc<Publication>| {
             it.kind == by.kind && it.topic == by.topic && it.about.ephemeral == by.about.ephemeral
         };

@@ -75,12 +75,12 @@ pub(crate) struct BodyWatch {
     pub(crate) error: Mutex<Option<RequestBodyError>>,
     /// Whether the response is over, so that the task must not wait for the client any more.
     is_abandoned: AtomicBool,
-    /// Of the task, while it waits for the client.
+    /// Wakes the task that sends the body, while it waits for the client.
     waker: Mutex<Option<Waker>>,
 }
 
-/// Ends an upload when it is dropped. The task would otherwise keep the client's socket and the
-/// backend's stream for as long as the client sends nothing.
+/// Aborts an upload when the guard is dropped. The task that sends the body would otherwise keep
+/// the client's socket and the backend's stream for as long as the client sends nothing.
 #[derive(Debug)]
 pub(crate) struct UploadGuard(pub(crate) Arc<BodyWatch>);
 

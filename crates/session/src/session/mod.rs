@@ -78,7 +78,7 @@ pub struct Session {
     me: Weak<Self>,
     state: Mutex<SessionState>,
     subscriptions: Subscriptions,
-    /// For a peer without positions. Others subscribe by their connection.
+    /// The memory of the backlogs of a peer without positions. For others, their link counts it.
     backlog_bytes: hub::BacklogBytes,
     extensions: Extensions,
     data: SessionData,

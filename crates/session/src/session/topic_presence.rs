@@ -60,7 +60,7 @@ impl Session {
                 live.mark_away();
             }
             drop(inner);
-            // Otherwise a connection has come or gone, and its mark may have been overwritten.
+            // If the peer has connected or disconnected meanwhile, its presence is set again.
             if is_away == self.is_disconnected() {
                 return;
             }

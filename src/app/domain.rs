@@ -62,6 +62,7 @@ impl ServerDomain {
         };
         let queue = config.jobs.enabled.then(|| JobQueue::new(store, &config.jobs, Random::from_system()));
         if let Some(queue) = &queue {
+            queue.grant_lease_grace().await;
             storage.tasks.spawn(queue.clone().run_maintenance());
             storage.tasks.spawn(methods::publish_job_events(queue.clone(), topics.clone()));
         }

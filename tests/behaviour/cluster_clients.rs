@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use helios::base::Clock;
 use helios::client::{Client, ClientOptions, Credential, Received, Resume};
 use helios::testing::MockStarling;
 use serde_json::{Value, json};
@@ -9,7 +10,7 @@ use serde_json::{Value, json};
 use crate::accounts::{PASSWORD, text};
 use crate::accounts_sockets::closed;
 use crate::cluster_nodes::Cluster;
-use crate::jobs::{ask, enqueue, held};
+use crate::jobs::{ask, enqueue, held, job, lease};
 use crate::wait::{found, until};
 
 /// A cluster whose nodes all serve, and a token of its administrator. A busy machine must not cause
@@ -180,6 +181,28 @@ async fn a_worker_without_a_token_keeps_its_lease_when_its_node_crashes_or_stops
         assert_eq!(again["lost"], json!([]), "after node {node}");
     }
     ask(&mut worker, "jobs:ack", held(&lease)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_lease_outlasts_a_time_without_a_leader_unless_its_job_has_timed_out() {
+    let (mut cluster, token) = start("");
+    let leader = cluster.leader();
+    let (follower, staying) = ((leader + 1) % 3, (leader + 2) % 3);
+    let mut worker = connect(&cluster, leader, &token).await;
+    enqueue(&mut worker, "mail", json!({ "maxAttempts": 1, "visibilityTimeout": 3 })).await;
+    enqueue(&mut worker, "mail", json!({ "maxAttempts": 1, "timeout": 3 })).await;
+    ask(&mut worker, "jobs:work", json!({ "worker": "w", "concurrency": 2 })).await;
+    let (brief, timed) = (lease(&mut worker).await, lease(&mut worker).await);
+    [leader, follower].into_iter().for_each(|node| cluster.kill(node));
+    until("their time is over", || Clock::default().now_ms() > timed["leaseUntil"].as_u64().unwrap()).await;
+    cluster.run(follower);
+    cluster.serves(staying);
+    let mut worker = connect(&cluster, staying, &token).await;
+    found("the timers have run", async || {
+        (job(&mut worker, &text(&timed["id"])).await["status"] == "DLQ").then_some(())
+    })
+    .await;
+    ask(&mut worker, "jobs:ack", held(&brief)).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

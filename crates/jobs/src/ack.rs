@@ -136,18 +136,23 @@ impl JobStep<'_> {
         token: LeaseToken,
         seconds: Option<u64>,
     ) -> Result<u64, QueueError> {
-        let mut job = self.job(id)?;
+        let job = self.job(id)?;
         if !job.is_held_by(token, self.now_ms) {
             return Err(QueueError::LeaseLost(id));
         }
         let until = self.now_ms + seconds.unwrap_or(job.visibility_timeout).clamp(1, VISIBILITY_MAX) * 1_000;
+        Ok(self.set_lease_end(job, until))
+    }
+
+    /// Moves the end of a lease, at most to the timeout of its job. Returns the new end.
+    pub(super) fn set_lease_end(&mut self, mut job: Job, until: u64) -> u64 {
         let until = until.min(job.deadline().unwrap_or(u64::MAX));
         self.unindex(&job);
         job.lease_until = Some(until);
         job.last_updated = self.now_ms;
-        self.put(keys::job(id), written(&job), Expiry::Never);
+        self.put(keys::job(job.id), written(&job), Expiry::Never);
         self.put_index_key(keys::timed(keys::LEASED, &job, until), Expiry::Never);
-        Ok(until)
+        until
     }
 
     /// Adds a line to the log of a running job.

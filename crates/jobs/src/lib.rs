@@ -11,8 +11,8 @@
 //! In reading order: `ids`, `job` and `keys` define the data. `step` is one transition of the state
 //! machine and pure; `enqueue`, `lease`, `ack`, `manage`, `tick` and `schedule` are its operations.
 //! `heads` and `waiting_lists` find the next job among many types; `shares` counts those of each
-//! owner, and `fairness` lets them take turns. `reads` has the queries.
-//! `worker_registry`, `worker_session`, `lease_holders` and `dispatcher` deliver leases to workers,
+//! owner, and `fairness` lets them take turns. `reads` has the queries. `worker_registry`,
+//! `worker_session`, `lease_holders`, `lease_grace` and `dispatcher` deliver leases to workers,
 //! `ack_and_lease` leases the next jobs together with an acknowledgement, `maintenance` runs the
 //! timers, `worker` runs handlers in this process, `progress` reports how far running jobs are.
 
@@ -29,6 +29,7 @@ mod ids;
 mod job;
 mod keys;
 mod lease;
+mod lease_grace;
 mod lease_holders;
 mod maintenance;
 mod manage;

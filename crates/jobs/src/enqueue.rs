@@ -225,18 +225,20 @@ impl JobStep<'_> {
     }
 
     /// The job of the same type and owner that holds this deduplication ID. Its key alone does not
-    /// prove that: a type may contain colons, and a name may belong to a new account by now.
+    /// prove that: a legacy key is ambiguous, and a name may belong to a new account by now.
     fn dedup_holder(
         &self,
         kind: &JobType,
         (name, owner): (Option<&str>, Option<&JobOwner>),
         dedup: &str,
     ) -> Option<Job> {
-        let id = self.view.value(keys::dedup(kind, name, dedup).as_bytes())?;
-        let job = read(self.view, std::str::from_utf8(id.as_bytes()).ok()?.parse().ok()?)?;
-        let is_other_account = name.is_some()
-            && job.owner.as_ref().zip(owner).is_some_and(|(one, other)| one.subject != other.subject);
-        (job.kind == *kind && !is_other_account).then_some(job)
+        keys::dedup_and_legacy(kind, name, dedup).find_map(|key| {
+            let id = self.view.value(key.as_bytes())?;
+            let job = read(self.view, std::str::from_utf8(id.as_bytes()).ok()?.parse().ok()?)?;
+            let is_other_account = name.is_some()
+                && job.owner.as_ref().zip(owner).is_some_and(|(one, other)| one.subject != other.subject);
+            (job.kind == *kind && !is_other_account).then_some(job)
+        })
     }
 
     fn build_job(&mut self, id: JobId, new: NewJob) -> Job {

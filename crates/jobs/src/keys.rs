@@ -3,7 +3,7 @@
 //! | key | value |
 //! |---|---|
 //! | `job:{id}` | the job, JSON; expires with its retention once it has finished |
-//! | `job:dedup:{type}:{length}:{owner}:{dedup id}` | the job ID; expires with its lifetime |
+//! | `job:dedup:{type}:{length}:{owner}:{dedup id}` | the job ID; expires with its lifetime. The type has `/` for `:` |
 //! | `queue:payload:{id}` | a long payload, so that changes of its job do not rewrite it |
 //! | `queue:ready:{type}/{priority}{order}{id}` | index: ready. 100 - priority in 3 digits, order in 20 |
 //! | `queue:delayed:{type}/{time}{id}` | index: ready at that time, in 20 digits as all times |
@@ -54,6 +54,21 @@ pub(super) fn payload(id: JobId) -> String {
 /// The key of a deduplication ID. It is scoped by job type and owner, so that callers do not
 /// collide.
 pub(super) fn dedup(kind: &JobType, owner: Option<&str>, id: &str) -> String {
+    // No type has a slash, and the first colon must end it.
+    dedup_of(&kind.as_str().replace(':', "/"), owner, id)
+}
+
+/// That key, and the one that versions up to 0.2.0 have written if it differs.
+pub(super) fn dedup_and_legacy(
+    kind: &JobType,
+    owner: Option<&str>,
+    id: &str,
+) -> impl Iterator<Item = String> + use<> {
+    let legacy = kind.as_str().contains(':').then(|| dedup_of(kind.as_str(), owner, id));
+    std::iter::once(dedup(kind, owner, id)).chain(legacy)
+}
+
+fn dedup_of(kind: &str, owner: Option<&str>, id: &str) -> String {
     let owner = owner.unwrap_or_default();
     // With the length, because the name of an owner may contain colons.
     format!("job:dedup:{kind}:{}:{owner}:{id}", owner.len())

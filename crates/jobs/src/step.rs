@@ -169,14 +169,12 @@ impl<'a> JobStep<'a> {
         job.completed_at = Some(self.now_ms);
         job.run_at = None;
         if let Some(dedup) = job.dedup_id.as_ref().filter(|_| job.dedup_release) {
-            let key = keys::dedup(&job.kind, job.created_by.as_deref(), dedup);
-            // Unless another job uses the ID by now.
-            let mine = self
-                .view
-                .value(key.as_bytes())
-                .is_some_and(|of| of.as_bytes() == job.id.to_string().as_bytes());
-            if mine {
-                self.remove(key);
+            let id = job.id.to_string();
+            for key in keys::dedup_and_legacy(&job.kind, job.created_by.as_deref(), dedup) {
+                // Unless another job uses the ID by now.
+                if self.view.value(key.as_bytes()).is_some_and(|of| of.as_bytes() == id.as_bytes()) {
+                    self.remove(key);
+                }
             }
         }
         self.save(job, kind, reason);

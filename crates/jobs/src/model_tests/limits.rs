@@ -144,5 +144,21 @@ async fn a_deduplication_id_names_no_job_of_another_account_or_type() {
     assert!(enqueue(("1", "ann"), "mail", "x").await);
     assert!(!enqueue(("2", "ann"), "mail", "x").await, "the name was registered again");
     assert!(!enqueue(("2", "ann"), "mail", "3:ann:x").await);
-    assert!(!enqueue(("2", "ann"), "mail:3:ann", "x").await, "both have the same key");
+    assert!(!enqueue(("2", "ann"), "mail:3:ann", "x").await, "the parts of both keys read the same");
+    assert!(enqueue(("2", "ann"), "mail", "3:ann:x").await, "that has not replaced its key");
+}
+
+#[tokio::test]
+async fn a_deduplication_key_of_an_earlier_version_counts_until_it_is_released() {
+    let queue = queue_in(ByteSize::mib(1));
+    let dedup = Some(Deduplication { id: "x".into(), lifetime_ms: None, reject: false, release: true });
+    let new = NewJob { kind: "mail:send".parse().unwrap(), dedup, ..job_of("1") };
+    let id = queue.enqueue(new.clone()).await.unwrap().id;
+    let legacy = Command::set(*b"job:dedup:mail:send:0::x", Value::bytes(id.to_string().into_bytes()));
+    for command in [Command::delete(*b"job:dedup:mail/send:0::x"), legacy] {
+        queue.store().run(command).await.unwrap().unwrap();
+    }
+    assert!(queue.enqueue(new.clone()).await.unwrap().duplicate);
+    queue.cancel(id, None).await.unwrap();
+    assert!(!queue.enqueue(new).await.unwrap().duplicate);
 }

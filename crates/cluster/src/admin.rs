@@ -69,7 +69,7 @@ impl RaftNode {
         let silent = |error| format!("the node at {address} does not answer: {error}");
         let found = match self.ask(address, NodeRequest::Describe).await.map_err(silent)? {
             NodeResponse::Description(found) => found,
-            other => return Err(format!("the node at {address} cannot be added: {other:?}")),
+            other => return Err(format!("the node at {address} cannot be added: {}", other.into_error())),
         };
         let known = found.member.name;
         if let Some(name) = name.filter(|name| *name != known) {

@@ -150,7 +150,7 @@ impl RaftNode {
                 NodeResponse::Done(value) => return Ok(value),
                 NodeResponse::Error { leader: Some(leader), .. } => address = Some(leader),
                 NodeResponse::Error { text, .. } => return Err(AdminError::Refused(text)),
-                other => return Err(AdminError::Refused(format!("an unexpected response: {other:?}"))),
+                other => return Err(AdminError::Refused(other.into_error().to_string())),
             }
         }
         Err(AdminError::Refused("the leader changes; try again".to_owned()))

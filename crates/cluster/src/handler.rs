@@ -8,32 +8,13 @@ use openraft::raft::{
     AppendEntriesRequest, AppendEntriesResponse, TransferLeaderRequest, VoteRequest as RaftVoteRequest,
     VoteResponse,
 };
-use openraft::type_config::alias::SnapshotOf;
-use store::{LogPosition, SnapshotFile, SnapshotMeta, SnapshotWriter, Vote, decode_entries};
-use tokio::sync::Mutex;
+use store::{LogPosition, Vote, decode_entries};
 
 use crate::admin::done;
 use crate::node::RaftNode;
-use crate::raft_types::{RaftTypes, log_id, position, raft_entry, raft_meta, raft_vote, vote};
-use crate::state_machine::blocking;
+use crate::raft_types::{RaftTypes, log_id, position, raft_entry, raft_vote, vote};
+use crate::validation::{check_entries, check_leader};
 use crate::wire::{Appended, NodeRequest, NodeResponse, VERSION, VoteRequest};
-
-/// The snapshot that is arriving.
-#[derive(Default, Debug)]
-pub(crate) struct ArrivingSnapshot {
-    writer: Mutex<Option<(SnapshotMeta, SnapshotWriter)>>,
-    /// The log position of the last snapshot whose failure was logged.
-    failed: parking_lot::Mutex<Option<LogPosition>>,
-}
-
-impl ArrivingSnapshot {
-    /// Logs a failure once for each snapshot: the leader tries again every second.
-    fn report(&self, at: LogPosition, error: &std::io::Error) {
-        if self.failed.lock().replace(at) != Some(at) {
-            tracing::error!(%error, "the snapshot of the leader cannot be received; the leader tries again");
-        }
-    }
-}
 
 /// Why a request cannot be executed.
 pub(crate) fn error(text: impl ToString) -> NodeResponse {
@@ -78,6 +59,9 @@ impl RaftNode {
             }
             NodeRequest::Snapshot { vote, meta, offset, length } => {
                 let at = meta.at;
+                if let Err(wrong) = check_leader(vote, self.id(), Some(at)) {
+                    return error(wrong);
+                }
                 let received = self.receive_snapshot(vote, *meta, (offset, length), &bytes).await;
                 received.inspect_err(|error| self.arriving.report(at, error)).unwrap_or_else(error)
             }
@@ -102,13 +86,17 @@ impl RaftNode {
         bytes: Bytes,
     ) -> NodeResponse {
         let entries = match decode_entries(bytes) {
-            Ok(entries) => entries.into_iter().map(raft_entry).collect(),
+            Ok(entries) => entries,
             Err(wrong) => return error(wrong),
         };
+        let last = check_entries(previous, &entries);
+        if let Err(wrong) = last.and_then(|last| check_leader(vote, self.id(), last)) {
+            return error(wrong);
+        }
         let request = AppendEntriesRequest::<RaftTypes> {
             vote: raft_vote(vote),
             prev_log_id: previous.map(log_id),
-            entries,
+            entries: entries.into_iter().map(raft_entry).collect(),
             leader_commit: commit.map(log_id),
         };
         let answer = self.raft.append_entries(request).await;
@@ -125,39 +113,6 @@ impl RaftNode {
                 NodeResponse::Appended(Appended::HigherVote(crate::raft_types::vote(&higher)))
             }
             Err(failed) => error(failed),
-        }
-    }
-
-    /// Takes a piece of a snapshot, and puts it in force after the last one.
-    async fn receive_snapshot(
-        &self,
-        vote: Vote,
-        meta: SnapshotMeta,
-        (offset, length): (u64, u64),
-        piece: &[u8],
-    ) -> std::io::Result<NodeResponse> {
-        let mut arriving = self.arriving.writer.lock().await;
-        let known = arriving.take().filter(|(known, _)| *known == meta);
-        let mut writer = match known {
-            Some((_, writer)) => writer,
-            None => self.replica.receive_snapshot(meta.clone(), length)?,
-        };
-        if offset == writer.received() {
-            writer.write(piece)?;
-        }
-        let received = writer.received();
-        if received < length {
-            *arriving = Some((meta, writer));
-            return Ok(NodeResponse::SnapshotReceived { offset: received });
-        }
-        let file = blocking(self.mode, move || writer.finish()).await?;
-        let snapshot = SnapshotOf::<RaftTypes, SnapshotFile> { meta: raft_meta(&meta), snapshot: file };
-        let installed = self.raft.install_full_snapshot(raft_vote(vote), snapshot).await;
-        match installed {
-            Ok(response) => {
-                Ok(NodeResponse::SnapshotInstalled { vote: crate::raft_types::vote(&response.vote) })
-            }
-            Err(failed) => Err(std::io::Error::other(failed.to_string())),
         }
     }
 }

@@ -5,10 +5,10 @@
 //! client is told are ours.
 //!
 //! Reading order: `options`, `raft_types`, `log_storage`, `state_machine` (what the consensus works
-//! on), `wire`, `append_stream`, `network`, `handler` (between nodes), `node`, `lease`, `proposer`,
-//! `members`, `admission`, `admin`, `transfer`, `maintenance`, `clock_skew`, `disk_stall`, `drift`,
-//! `statistics`; `tcp`, `server`, `relay`, `uplink`, `multiplex`, `departure`, `rpc`,
-//! `cluster_node` (sockets and threads).
+//! on), `wire`, `append_stream`, `network`, `handler`, `validation`, `snapshot_transfer` (between
+//! nodes), `node`, `lease`, `proposer`, `members`, `admission`, `admin`, `transfer`, `maintenance`,
+//! `clock_skew`, `disk_stall`, `drift`, `statistics`; `tcp`, `server`, `relay`, `uplink`,
+//! `multiplex`, `departure`, `rpc`, `cluster_node` (sockets and threads).
 
 mod admin;
 mod admin_request;
@@ -45,12 +45,14 @@ mod rpc;
 mod server;
 #[cfg(test)]
 mod simulation;
+mod snapshot_transfer;
 mod state_machine;
 mod statistics;
 mod tcp;
 mod tls;
 mod transfer;
 mod uplink;
+mod validation;
 mod wire;
 
 pub use admin_request::AdminRequest;

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::future::Future;
-use std::io::{self, Read};
+use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -26,15 +26,8 @@ use crate::append_stream::join_commits;
 use crate::lagging::LaggingFollowers;
 use crate::log_reversion::ConfirmedEntries;
 use crate::raft_types::{Member, RaftTypes, entry, log_id, position, raft_vote, vote};
-use crate::state_machine::blocking;
 use crate::statistics::{RequestKind, Statistics};
 use crate::wire::{Appended, NodeRequest, NodeResponse, VoteRequest};
-
-/// A snapshot is sent in pieces of this size.
-const PIECE_BYTES: usize = 1 << 20;
-
-/// How long the other node may take for a piece.
-const PIECE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long the other node may take to flush entries. Openraft suggests less than a heartbeat for
 /// any size, in which a large entry would never arrive.
@@ -154,46 +147,6 @@ impl<D: Dial> RaftPeer<D> {
             other => Err(unexpected(other)),
         }
     }
-
-    async fn send_snapshot(
-        &mut self,
-        from: &VoteOf<RaftTypes>,
-        file: SnapshotFile,
-    ) -> io::Result<VoteOf<RaftTypes>> {
-        let meta = Box::new(file.meta.clone());
-        let (length, mut reader) =
-            blocking(self.network.mode, move || Ok((file.length()?, file.open()?))).await?;
-        let (mut offset, mut piece) = (None, Vec::new());
-        let (lagging, mut transfer) = (Arc::clone(&self.network.lagging), None);
-        loop {
-            let begins = offset.unwrap_or(0);
-            let (vote, meta) = (vote(from), meta.clone());
-            let request = NodeRequest::Snapshot { vote, meta, offset: begins, length };
-            // After the last piece, the other node verifies and loads the snapshot: 10 MB in a
-            // second.
-            let limit = PIECE_TIMEOUT + Duration::from_millis(length / 10_000);
-            let call = self.link().call(request, std::mem::take(&mut piece));
-            match tokio::time::timeout(limit, call).await??.0 {
-                NodeResponse::SnapshotInstalled { vote } => return Ok(raft_vote(vote)),
-                NodeResponse::SnapshotReceived { offset: next } => {
-                    // Not before its first answer: the log is not kept for a node that is down.
-                    transfer.get_or_insert_with(|| lagging.begin_transfer());
-                    let skipped = if offset.replace(next).is_none() { next } else { 0 };
-                    (reader, piece) =
-                        blocking(self.network.mode, move || read_piece(reader, skipped)).await?;
-                }
-                other => return Err(io::Error::other(format!("{other:?}"))),
-            }
-        }
-    }
-}
-
-/// Reads the next piece of a snapshot, after `skipped` bytes.
-fn read_piece<R: Read>(mut reader: R, skipped: u64) -> io::Result<(R, Vec<u8>)> {
-    let mut piece = Vec::new();
-    io::copy(&mut reader.by_ref().take(skipped), &mut io::sink())?;
-    reader.by_ref().take(PIECE_BYTES as u64).read_to_end(&mut piece)?;
-    Ok((reader, piece))
 }
 
 fn unreachable(error: &io::Error) -> RPCError<RaftTypes> {
@@ -201,11 +154,7 @@ fn unreachable(error: &io::Error) -> RPCError<RaftTypes> {
 }
 
 fn unexpected(response: NodeResponse) -> RPCError<RaftTypes> {
-    let text = match response {
-        NodeResponse::Error { text, .. } => text,
-        other => format!("an unexpected response: {other:?}"),
-    };
-    unreachable(&io::Error::other(text))
+    unreachable(&response.into_error())
 }
 
 /// What becomes of the entries that are sent to a follower.
@@ -240,6 +189,9 @@ impl<D: Dial> RaftNetworkV2<RaftTypes> for RaftPeer<D> {
                 self.network.confirmed.confirm(self.target, term, last);
                 Ok(AppendEntriesResponse::Success)
             }
+            // Openraft would count entries that were never sent, or panic.
+            Appended::Upto(at) if at.map(|at| at.index) > last => Err(unexpected(response)),
+            Appended::Conflict if previous.is_none() => Err(unexpected(response)),
             Appended::Upto(at) => Ok(AppendEntriesResponse::PartialSuccess(at.map(log_id))),
             Appended::Conflict => {
                 self.network.confirmed.deny(
@@ -282,19 +234,19 @@ impl<D: Dial> RaftNetworkV2<RaftTypes> for RaftPeer<D> {
 
     async fn full_snapshot(
         &mut self,
-        vote: VoteOf<RaftTypes>,
+        from: VoteOf<RaftTypes>,
         snapshot: SnapshotOf<RaftTypes, SnapshotFile>,
         cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
         _option: RPCOption,
     ) -> Result<SnapshotResponse<RaftTypes>, StreamingError<RaftTypes>> {
-        let began = Instant::now();
+        let (began, network) = (Instant::now(), Arc::clone(&self.network));
         let sent = tokio::select! {
-            sent = self.send_snapshot(&vote, snapshot.snapshot) => sent,
+            sent = network.send_snapshot(self.link(), vote(&from), snapshot.snapshot) => sent,
             closed = cancel => return Err(closed.into()),
         };
         self.count(RequestKind::InstallSnapshot, began, sent.is_ok());
         match sent {
-            Ok(vote) => Ok(SnapshotResponse::new(vote)),
+            Ok(vote) => Ok(SnapshotResponse::new(raft_vote(vote))),
             Err(error) => Err(Unreachable::new(&error).into()),
         }
     }

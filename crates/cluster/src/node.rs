@@ -18,7 +18,6 @@ use tokio_util::sync::CancellationToken;
 
 use crate::drift::ConfigDrift;
 use crate::error::ClusterError;
-use crate::handler::ArrivingSnapshot;
 use crate::lagging::LaggingFollowers;
 use crate::log_reversion::ConfirmedEntries;
 use crate::log_storage::LogStorage;
@@ -28,6 +27,7 @@ use crate::network::{CurrentMembers, Dial, Network};
 use crate::options::{ClusterOptions, FollowerWrites, ReadConsistency};
 use crate::raft_types::{Member, RaftTypes};
 use crate::rpc::NodeCall;
+use crate::snapshot_transfer::ArrivingSnapshot;
 use crate::state_machine::StateMachine;
 use crate::statistics::{SnapshotKind, Statistics};
 use crate::transfer::Transfers;

@@ -59,8 +59,7 @@ impl NodeChannel {
         }
         match self.link.call(NodeRequest::Call, request).await? {
             (NodeResponse::Done(_), response) => Ok(response),
-            (NodeResponse::Error { text, .. }, _) => Err(io::Error::other(text)),
-            (other, _) => Err(io::Error::other(format!("an unexpected response: {other:?}"))),
+            (other, _) => Err(other.into_error()),
         }
     }
 }

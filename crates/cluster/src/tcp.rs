@@ -76,8 +76,7 @@ impl Dialer {
         };
         match exchange(&mut stream, &NodeRequest::Hello { version: VERSION, node }, &[]).await?.0 {
             NodeResponse::Hello { .. } => Ok(stream),
-            NodeResponse::Error { text, .. } => Err(io::Error::other(text)),
-            other => Err(io::Error::other(format!("an unexpected response: {other:?}"))),
+            other => Err(other.into_error()),
         }
     }
 }

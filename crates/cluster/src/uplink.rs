@@ -100,7 +100,7 @@ impl Relay {
         let mut stream = self.dial_leader(&self.dialer.for_clients()).await?;
         match exchange(&mut stream, &NodeRequest::Client { address: client, port }, &[]).await?.0 {
             NodeResponse::Done(_) => Ok((stream, None)),
-            other => Err(io::Error::other(format!("the leader refused the client: {other:?}"))),
+            other => Err(io::Error::other(format!("the leader refused the client: {}", other.into_error()))),
         }
     }
 

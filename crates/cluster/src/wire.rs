@@ -208,6 +208,16 @@ pub enum NodeResponse {
     },
 }
 
+impl NodeResponse {
+    /// The error of a caller that has expected another response.
+    pub(crate) fn into_error(self) -> io::Error {
+        match self {
+            Self::Error { text, .. } => io::Error::other(text),
+            other => io::Error::other(format!("an unexpected response: {other:?}")),
+        }
+    }
+}
+
 /// What became of entries that were sent.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

@@ -92,6 +92,6 @@ async fn reconnect(
     let mut connection = dial.await?;
     match exchange(&mut connection, &request, &[]).await?.0 {
         NodeResponse::Done(received) => Ok((connection, serde_json::from_value(received)?)),
-        other => Err(io::Error::other(format!("the leader did not resume the link: {other:?}"))),
+        other => Err(io::Error::other(format!("the leader did not resume the link: {}", other.into_error()))),
     }
 }

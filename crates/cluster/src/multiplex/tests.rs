@@ -11,7 +11,7 @@ use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
 use super::driver::SILENCE_MAX;
-use super::frame::LinkFrame;
+use super::frame::{FIRST_GROUP, LinkFrame};
 use super::multiplexer::OUTPUT_BYTES_MAX;
 use super::receiving::SLICE;
 use super::stream_state::WINDOW_BYTES;
@@ -253,5 +253,46 @@ async fn silence_and_invalid_frames_end_the_link() {
         other.write_all(&bytes).await.unwrap();
         let error = leader.task.await.unwrap().unwrap_err().to_string();
         assert!(error.contains(expected), "{error}");
+    }
+}
+
+/// A frame about one of few streams and groups, so that frames meet each other's state.
+fn any_frame(random: &mut Random) -> (u32, LinkFrame<'static>) {
+    let mut one_of = |values: &[u32]| values[random.next_u64() as usize % values.len()];
+    let ids = [0, 1, 2, FIRST_GROUP, u32::MAX];
+    let frames = [
+        LinkFrame::Open(CLIENT),
+        LinkFrame::Accept,
+        LinkFrame::Data(&[7; 16_384][..one_of(&[1, 100, 16_384]) as usize]),
+        LinkFrame::Repeat(one_of(&[0, 1, 16, u32::MAX])),
+        LinkFrame::Credit(one_of(&[0, 1, u32::MAX])),
+        LinkFrame::Finish,
+        LinkFrame::Close,
+        LinkFrame::Join(one_of(&ids)),
+        LinkFrame::Leave(one_of(&ids)),
+        LinkFrame::Congested,
+        LinkFrame::Drained,
+    ];
+    (one_of(&ids), frames[random.next_u64() as usize % frames.len()])
+}
+
+#[test]
+fn no_order_of_frames_reads_and_writes_causes_a_panic() {
+    let (metrics, waker) = (Metrics::new().group::<LinkMetrics>(), Waker::noop());
+    for seed in 0..500 {
+        println!("seed {seed}");
+        let (mut random, mut link) = (Random::seeded(seed), Multiplexer::new(Arc::clone(&metrics)));
+        for _ in 0..200 {
+            let (id, frame) = any_frame(&mut random);
+            // An error would end the link. Going on reaches more states.
+            let _ = link.receive(id, frame);
+            match random.next_u64() % 8 {
+                0 => drop(link.poll_read(id, &mut tokio::io::ReadBuf::new(&mut [0; 10_000]), waker)),
+                1 => drop(link.poll_write(id, &[7; 10_000], waker)),
+                2 => link.close(id),
+                3 => link.fan_out(),
+                _ => {}
+            }
+        }
     }
 }

@@ -4,6 +4,7 @@
 
 mod eligibility;
 mod history;
+mod invalid_requests;
 mod lagging;
 mod membership;
 mod trouble;

@@ -1,0 +1,117 @@
+//! Sends a snapshot to a follower in pieces, and receives it there (InstallSnapshot). A transfer
+//! that was interrupted goes on after the bytes that the follower has.
+
+use std::io::{self, Read};
+use std::time::Duration;
+
+use openraft::type_config::alias::SnapshotOf;
+use store::{LogPosition, SnapshotFile, SnapshotMeta, SnapshotWriter, Vote};
+use tokio::sync::Mutex;
+
+use crate::network::{Network, NodeLink};
+use crate::node::RaftNode;
+use crate::raft_types::{self, RaftTypes, raft_meta, raft_vote};
+use crate::state_machine::blocking;
+use crate::wire::{NodeRequest, NodeResponse};
+
+/// A snapshot is sent in pieces of this size.
+const PIECE_BYTES: usize = 1 << 20;
+
+/// How long the other node may take for a piece.
+const PIECE_TIMEOUT: Duration = Duration::from_secs(10);
+
+impl<D> Network<D> {
+    /// Sends a snapshot as the leader with this vote. Returns the vote of the other node.
+    pub(crate) async fn send_snapshot(
+        &self,
+        link: &mut impl NodeLink,
+        vote: Vote,
+        file: SnapshotFile,
+    ) -> io::Result<Vote> {
+        let meta = Box::new(file.meta.clone());
+        let (length, mut reader) = blocking(self.mode, move || Ok((file.length()?, file.open()?))).await?;
+        // After the last piece, the other node verifies and loads the snapshot: 10 MB in a second.
+        let limit = PIECE_TIMEOUT + Duration::from_millis(length / 10_000);
+        // The first request has no bytes, and asks where to begin.
+        let (mut offset, mut piece, mut transfer) = (0, Vec::new(), None);
+        loop {
+            let sent = offset + piece.len() as u64;
+            let request = NodeRequest::Snapshot { vote, meta: meta.clone(), offset, length };
+            offset = match tokio::time::timeout(limit, link.call(request, piece)).await??.0 {
+                NodeResponse::SnapshotInstalled { vote } => return Ok(vote),
+                NodeResponse::SnapshotReceived { offset } => offset,
+                other => return Err(other.into_error()),
+            };
+            if offset >= length || (transfer.is_some() && offset != sent) {
+                return Err(io::Error::other(format!(
+                    "the follower has {offset} bytes after {sent} were sent"
+                )));
+            }
+            // Not before its first answer: the log is not kept for a node that is down.
+            transfer.get_or_insert_with(|| self.lagging.begin_transfer());
+            (reader, piece) = blocking(self.mode, move || read_piece(reader, offset - sent)).await?;
+        }
+    }
+}
+
+/// Reads the next piece of a snapshot, after `skipped` bytes.
+fn read_piece<R: Read>(mut reader: R, skipped: u64) -> io::Result<(R, Vec<u8>)> {
+    let mut piece = Vec::new();
+    io::copy(&mut reader.by_ref().take(skipped), &mut io::sink())?;
+    reader.by_ref().take(PIECE_BYTES as u64).read_to_end(&mut piece)?;
+    Ok((reader, piece))
+}
+
+/// The snapshot that is arriving.
+#[derive(Default, Debug)]
+pub(crate) struct ArrivingSnapshot {
+    writer: Mutex<Option<(SnapshotMeta, SnapshotWriter)>>,
+    /// The log position of the last snapshot whose failure was logged.
+    failed: parking_lot::Mutex<Option<LogPosition>>,
+}
+
+impl ArrivingSnapshot {
+    /// Logs a failure once for each snapshot: the leader tries again every second.
+    pub(crate) fn report(&self, at: LogPosition, error: &io::Error) {
+        if self.failed.lock().replace(at) != Some(at) {
+            tracing::error!(%error, "the snapshot of the leader cannot be received; the leader tries again");
+        }
+    }
+}
+
+impl RaftNode {
+    /// Takes a piece of a snapshot, and puts it in force after the last one.
+    pub(crate) async fn receive_snapshot(
+        &self,
+        vote: Vote,
+        meta: SnapshotMeta,
+        (offset, length): (u64, u64),
+        piece: &[u8],
+    ) -> io::Result<NodeResponse> {
+        // A deposed leader is told at once, or its pieces would replace those of the current one.
+        let own = raft_types::vote(&self.server_metrics().vote);
+        if vote.term < own.term {
+            return Ok(NodeResponse::SnapshotInstalled { vote: own });
+        }
+        let mut arriving = self.arriving.writer.lock().await;
+        let known = arriving.take().filter(|(known, _)| *known == meta);
+        let mut writer = match known {
+            Some((_, writer)) => writer,
+            None => self.replica.receive_snapshot(meta.clone(), length)?,
+        };
+        if offset == writer.received() {
+            writer.write(piece)?;
+        }
+        let received = writer.received();
+        if received < length {
+            *arriving = Some((meta, writer));
+            return Ok(NodeResponse::SnapshotReceived { offset: received });
+        }
+        let file = blocking(self.mode, move || writer.finish()).await?;
+        let snapshot = SnapshotOf::<RaftTypes, SnapshotFile> { meta: raft_meta(&meta), snapshot: file };
+        match self.raft.install_full_snapshot(raft_vote(vote), snapshot).await {
+            Ok(response) => Ok(NodeResponse::SnapshotInstalled { vote: raft_types::vote(&response.vote) }),
+            Err(failed) => Err(io::Error::other(failed.to_string())),
+        }
+    }
+}

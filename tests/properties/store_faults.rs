@@ -183,7 +183,7 @@ fn after_a_failed_flush_writes_are_refused_until_the_next_start() {
     let store = open(&disk).unwrap();
     disk.fail_syncs(true);
     let refused = set(&store, "4", "four").unwrap_err();
-    assert!(matches!(refused, StoreError::Broken(_)), "{refused:?}");
+    assert!(matches!(refused, StoreError::OutcomeUnknown), "{refused:?}");
     assert_eq!((get(&store, "4"), get(&store, "3").as_deref()), (None, Some("3")), "reads go on");
     disk.fail_syncs(false);
     // The system may say yes now without having written: it is not asked again.

@@ -95,7 +95,7 @@ pub enum AccountError {
     /// The disk is full.
     #[error("the disk is full")]
     DiskFull,
-    /// The leader of the cluster has changed before the change was confirmed.
+    /// The disk has failed or the leader has changed before the change was confirmed.
     #[error("the outcome is unknown: the change may have been made")]
     OutcomeUnknown,
     /// The store failed to write the change.

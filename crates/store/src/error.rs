@@ -29,8 +29,8 @@ pub enum StoreError {
         /// Where the leader serves clients, if there is one.
         leader: Option<String>,
     },
-    /// The leader of the cluster changed, or lost the others, before the request was confirmed: it
-    /// may have been executed or not.
+    /// The disk failed, or the leader of the cluster changed or lost the others, before the request
+    /// was confirmed: it may have been executed or not.
     #[error("the outcome is unknown: the request may have been executed; read before trying it again")]
     OutcomeUnknown,
     /// The write exceeds a limit; nothing was done.

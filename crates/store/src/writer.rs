@@ -199,7 +199,11 @@ impl StoreWriter {
 
     /// Writes the records of the applied commits, and publishes the new version.
     pub(super) fn flush(&mut self) -> Result<(), StoreError> {
-        self.write().map_err(|error| self.fail(error))?;
+        self.write().map_err(|error| match self.fail(error) {
+            // These records may be there at the next start, unlike those of later requests.
+            StoreError::Broken(_) => StoreError::OutcomeUnknown,
+            error => error,
+        })?;
         if !self.commits.is_empty() {
             self.snapshots.count(self.commits.len());
             self.publish();

@@ -24,7 +24,7 @@ const FAILURES: [(&str, &str); 13] = [
     ("403", "Permission denied; a missing permission is named"),
     ("404", "Not found"),
     ("408", "The body did not arrive in time"),
-    ("409", "The request conflicts with the current state"),
+    ("409", "The request conflicts with the current state, or its outcome is unknown"),
     ("410", "The history does not go back that far"),
     ("413", "The body or a value is too long"),
     ("429", "Rate limit exceeded: Retry-After says when to retry"),

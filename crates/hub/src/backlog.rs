@@ -43,6 +43,8 @@ pub(super) struct SubscriberBacklog {
     /// The number of replayed publications at the front of the queue. The history bounds them, not
     /// the policy.
     replays: usize,
+    /// The memory of the others.
+    own_bytes: usize,
     listener: Arc<dyn Listener>,
 }
 
@@ -52,7 +54,8 @@ impl SubscriberBacklog {
             bytes.replayed.fetch_add(replays.iter().map(|it| it.weight()).sum(), Relaxed);
         }
         let (listener, queue) = (Arc::clone(listener), VecDeque::from(replays));
-        Box::new(Self { held: false, listed: false, missed: 0, replays: queue.len(), queue, listener })
+        let replays = queue.len();
+        Box::new(Self { held: false, listed: false, missed: 0, replays, own_bytes: 0, queue, listener })
     }
 
     pub(super) fn front(&self) -> Option<&Arc<Publication>> {
@@ -69,7 +72,10 @@ impl SubscriberBacklog {
 
     fn remove(&mut self, index: usize) -> Option<Arc<Publication>> {
         let (publication, is_replay) = (self.queue.remove(index)?, index < self.replays);
-        self.replays -= usize::from(is_replay);
+        match is_replay {
+            true => self.replays -= 1,
+            false => self.own_bytes -= publication.weight(),
+        }
         if let Some(bytes) = self.listener.backlog_bytes() {
             if is_replay { &bytes.replayed } else { &bytes.live }.fetch_sub(publication.weight(), Relaxed);
         }
@@ -80,37 +86,50 @@ impl SubscriberBacklog {
         self.listener.backlog_bytes().map_or(0, |bytes| bytes.live.load(Relaxed))
     }
 
-    /// Queues a publication. Returns `false` if others were dropped for it. The subscriber notices
-    /// that: its connection is closed, or it gets a gap notification.
+    /// Whether it has to drop publications for the memory of its listener. A short backlog gives
+    /// way later, or a long one of another topic would keep it empty.
+    fn exceeds_memory(&self, burst: usize) -> bool {
+        let bursts = if self.own_bytes > burst { BURSTS_MAX } else { BURSTS_MAX * 3 / 2 };
+        self.live_bytes() > burst.saturating_mul(bursts)
+    }
+
+    /// Queues a publication. Returns how many others were dropped for it. Unless it supersedes
+    /// them, the subscriber notices: its connection is closed, or it gets a gap notification.
     pub(super) fn push(
         &mut self,
         publication: &Arc<Publication>,
         rules: &NamespaceOptions,
         burst: usize,
-    ) -> bool {
-        let (before, bytes_max) = (self.queue.len(), burst.saturating_mul(BURSTS_MAX));
+    ) -> usize {
+        let before = self.queue.len();
         if rules.slow == SlowPolicy::Latest && !self.held {
             self.remove_superseded(publication);
         }
         // Waiting for a confirmation, or behind a replay, is not the subscriber's fault.
         let patient = self.held || rules.slow == SlowPolicy::Disconnect;
         let limit = if patient { rules.slow_queue.max(HELD_MAX) } else { rules.slow_queue };
-        while (self.queue.len() - self.replays >= limit || self.live_bytes() > bytes_max)
+        while (self.queue.len() - self.replays >= limit || self.exceeds_memory(burst))
             && self.remove(self.replays).is_some()
         {
             self.missed += 1;
         }
-        let whole = self.queue.len() == before;
+        let dropped = before - self.queue.len();
         // The latest publication of each subscription is kept, and a connection may have many.
-        let is_too_long = self.live_bytes() / 2 > bytes_max;
-        if is_too_long || (!whole && rules.slow == SlowPolicy::Disconnect && !self.held) {
+        let is_too_long = self.live_bytes() / 2 > burst.saturating_mul(BURSTS_MAX);
+        if is_too_long || (dropped > 0 && self.closes_on_overflow(rules)) {
             self.listener.close_slow();
         }
         if let Some(bytes) = self.listener.backlog_bytes() {
             bytes.live.fetch_add(publication.weight(), Relaxed);
         }
+        self.own_bytes += publication.weight();
         self.queue.push_back(Arc::clone(publication));
-        whole
+        dropped
+    }
+
+    /// Whether a dropped publication closes the connection at once.
+    pub(super) fn closes_on_overflow(&self, rules: &NamespaceOptions) -> bool {
+        rules.slow == SlowPolicy::Disconnect && !self.held
     }
 
     fn remove_superseded(&mut self, by: &Publication) {

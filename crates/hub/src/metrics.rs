@@ -64,3 +64,22 @@ impl TopicMetrics {
         self.history_bytes.set(0);
     }
 }
+
+/// Dropped publications by reason, so that the metric is looked up once for many.
+#[derive(Debug, Default)]
+pub(super) struct DropCounts(Vec<(&'static str, usize)>);
+
+impl DropCounts {
+    pub(super) fn add(&mut self, reason: &'static str, count: usize) {
+        match self.0.iter_mut().find(|(known, _)| *known == reason) {
+            Some((_, all)) => *all += count,
+            None => self.0.push((reason, count)),
+        }
+    }
+
+    pub(super) fn record(self, metrics: &TopicMetrics) {
+        for (reason, count) in self.0 {
+            metrics.drops.with_label_values(&[reason]).inc_by(count as u64);
+        }
+    }
+}

@@ -17,11 +17,12 @@ use slab::Slab;
 use tokio::sync::Notify;
 
 use super::fanout::Fanout;
+use super::metrics::DropCounts;
 use super::multicast::{SUBSCRIBERS_MIN, TopicGroups};
 use super::namespace::TopicNamespace;
 use super::publication::Publication;
 use super::round::{QueuedPublication, Round, SLICE};
-use super::subscriber::{Membership, OfferOutcome, Subscriber};
+use super::subscriber::{Membership, OfferOutcome, Subscriber, drop_reason};
 use super::topic::Topic;
 use super::{Hub, HubDeps, Inner};
 
@@ -247,13 +248,16 @@ impl Shard {
                 None => {
                     for (publication, progress) in publications.iter().zip(&mut *progress) {
                         match sub.offer(publication, rules, &self.deps) {
-                            OfferOutcome::Sent | OfferOutcome::Queued => {
-                                progress.delivered += 1;
-                                single += 1;
+                            OfferOutcome::Sent | OfferOutcome::Queued { dropped: 0 } => {}
+                            OfferOutcome::Queued { dropped } => lost.add(drop_reason(rules.slow), dropped),
+                            OfferOutcome::Dropped(reason) => {
+                                lost.add(reason, 1);
+                                continue;
                             }
-                            OfferOutcome::Dropped(reason) => lost.add(reason, 1),
-                            OfferOutcome::Unwanted => {}
+                            OfferOutcome::Unwanted => continue,
                         }
+                        progress.delivered += 1;
+                        single += 1;
                     }
                     track_backlog(lagging, sub, (topic, slot));
                 }
@@ -265,9 +269,7 @@ impl Shard {
         progress.iter_mut().for_each(|progress| progress.delivered += whole);
         let metrics = &self.deps.metrics;
         metrics.deliveries.inc_by((whole * publications.len() + single) as u64);
-        for (reason, count) in lost.0 {
-            metrics.drops.with_label_values(&[reason]).inc_by(count as u64);
-        }
+        lost.record(metrics);
         (offered, slots)
     }
 
@@ -287,19 +289,6 @@ impl Shard {
             stays
         });
         !lagging.is_empty()
-    }
-}
-
-/// Dropped publications, counted by reason.
-#[derive(Debug, Default)]
-struct DropCounts(Vec<(&'static str, usize)>);
-
-impl DropCounts {
-    fn add(&mut self, reason: &'static str, count: usize) {
-        match self.0.iter_mut().find(|(known, _)| *known == reason) {
-            Some((_, all)) => *all += count,
-            None => self.0.push((reason, count)),
-        }
     }
 }
 

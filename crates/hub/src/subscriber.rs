@@ -44,8 +44,8 @@ pub(super) enum Membership {
 pub(super) enum OfferOutcome {
     /// It was sent.
     Sent,
-    /// It was queued.
-    Queued,
+    /// It was queued, in the place of so many older ones.
+    Queued { dropped: usize },
     /// The subscriber does not want it.
     Unwanted,
     /// It was dropped, for this reason (a metric label).
@@ -92,9 +92,10 @@ impl Subscriber {
                 return self.send(publication, deps);
             }
         }
-        match self.ensure_backlog().push(publication, rules, deps.burst_bytes) {
-            true => OfferOutcome::Queued,
-            false => OfferOutcome::Dropped(reason(rules.slow)),
+        let backlog = self.ensure_backlog();
+        match backlog.push(publication, rules, deps.burst_bytes) {
+            1.. if backlog.closes_on_overflow(rules) => OfferOutcome::Dropped(drop_reason(rules.slow)),
+            dropped => OfferOutcome::Queued { dropped },
         }
     }
 
@@ -132,8 +133,11 @@ impl Subscriber {
                 self.send_gap(&mut backlog, deps);
             }
             let Some(next) = backlog.pop() else { return true };
-            if self.send(&next, deps) == OfferOutcome::Dropped("closed") {
-                return true;
+            if let OfferOutcome::Dropped(reason) = self.send(&next, deps) {
+                deps.metrics.drops.with_label_values(&[reason]).inc();
+                if reason == "closed" {
+                    return true;
+                }
             }
         }
         let done = backlog.front().is_none() && backlog.missed == 0;
@@ -176,7 +180,8 @@ fn offer_outcome(delivered: Result<(), DeliveryError>) -> OfferOutcome {
     }
 }
 
-fn reason(policy: SlowPolicy) -> &'static str {
+/// The metric label of the publications that a policy drops.
+pub(super) fn drop_reason(policy: SlowPolicy) -> &'static str {
     match policy {
         SlowPolicy::Disconnect => "slow_consumer",
         SlowPolicy::DropOldest => "drop_oldest",

@@ -143,6 +143,29 @@ async fn publications_are_held_back_while_the_application_keeps_failing() {
 }
 
 #[tokio::test]
+async fn failures_hold_back_all_that_wait_for_a_verdict_whatever_is_answered_in_between() {
+    let mut scene = Scene::start(false).await;
+    for topic in ('b'..='l').map(|it| format!("private:{it}")) {
+        let call = scene.ann.send_request("topic:subscribe", Some(&json!({ "topic": topic }))).await;
+        scene.question(Some("ann")).await.send(Ok(true)).unwrap();
+        scene.ann.answer(&call.unwrap()).await.unwrap();
+    }
+    scene.authenticate(&scene.token.clone()).await;
+    for turn in 0..9 {
+        let verdict = if turn % 2 == 0 { Err(ErrorCode::MethodBusy.into()) } else { Ok(true) };
+        scene.question(Some("ann")).await.send(verdict).unwrap();
+    }
+    let _unanswered = scene.question(Some("ann")).await;
+    for topic in ('a'..='l').map(|it| format!("private:{it}")) {
+        scene.server.hub().publish(PublishRequest::new(&topic, Payload::json(&1).unwrap())).await.unwrap();
+    }
+    ask(&mut scene.ann, "system:ping", json!({})).await;
+    let received = format!("{:?}", scene.ann.take_waiting());
+    let delivered = ('a'..='l').filter(|it| received.contains(&format!("private:{it}")));
+    assert_eq!(delivered.count(), 4, "only the admitted ones are delivered: {received}");
+}
+
+#[tokio::test]
 async fn a_new_owner_is_present_only_once_the_application_has_admitted_it() {
     for plain in [false, true] {
         let mut scene = Scene::start(plain).await;

@@ -13,10 +13,13 @@ use protocol::ErrorCode;
 use session::dispatch::MethodError;
 use session::{DrainPhase, Session, SubscriptionAuthorization};
 
-/// The limits of the exponential backoff after a rule has given no verdict. At the upper one, which
-/// the fifth failure in a row reaches, publications are held back.
+/// The limits of the exponential backoff after a rule has given no verdict.
 const BACKOFF_MIN: Duration = Duration::from_millis(500);
 const BACKOFF_MAX: Duration = Duration::from_secs(8);
+
+/// After so many questions without a verdict, all subscriptions in the queue are suspended. Answers
+/// in between do not count, because the client can cause them.
+const FAILURES_MAX: usize = 5;
 
 /// One task asks, however often the client changes its credentials, and in turn, so that the client
 /// cannot avoid any question.
@@ -24,6 +27,7 @@ const BACKOFF_MAX: Duration = Duration::from_secs(8);
 struct RecheckQueue {
     order: VecDeque<String>,
     waiting: HashSet<String>,
+    failures: usize,
     has_task: bool,
 }
 
@@ -88,8 +92,16 @@ async fn run(deps: TopicDeps, session: Arc<Session>) {
                 session.set_authorization(&topic, SubscriptionAuthorization::Granted);
             }
             RecheckOutcome::Allowed | RecheckOutcome::Ended => {}
-            RecheckOutcome::NoVerdict if backoff < BACKOFF_MAX => queue.push(topic),
-            RecheckOutcome::NoVerdict | RecheckOutcome::Outdated => {
+            RecheckOutcome::NoVerdict => {
+                queue.push(topic);
+                queue.failures += 1;
+                if queue.failures >= FAILURES_MAX {
+                    for topic in &queue.order {
+                        session.set_authorization(topic, SubscriptionAuthorization::Suspended);
+                    }
+                }
+            }
+            RecheckOutcome::Outdated => {
                 session.set_authorization(&topic, SubscriptionAuthorization::Suspended);
                 queue.push(topic);
             }

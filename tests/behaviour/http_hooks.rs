@@ -114,6 +114,7 @@ async fn the_application_decides_who_connects_and_subscribes() {
         }
         "connect" => (403, json!({})),
         "subscribe" if event["topic"] == "room:broken" => (502, json!({})),
+        "subscribe" if event["topic"] == "room:unknown" => (404, json!({})),
         "subscribe" => {
             (200, json!({ "data": event["topic"] == "room:open" && event["caller"]["name"] == "ann" }))
         }
@@ -121,6 +122,7 @@ async fn the_application_decides_who_connects_and_subscribes() {
     });
     let server = server(address, |config| {
         (config.hooks.connect, config.hooks.closed) = (true, true);
+        config.sessions.disconnection_ttl = DurationOption::millis(100);
         let rules =
             NamespaceOptions { subscribe: "method hooks:subscribe".parse().unwrap(), ..Default::default() };
         config.topics.namespaces.insert("room".into(), rules);
@@ -143,11 +145,16 @@ async fn the_application_decides_who_connects_and_subscribes() {
         matches!(&closed, Err(ClientError::Failed(failure)) if failure.code == "PERMISSION_DENIED"),
         "{closed:?}"
     );
-    let unanswered =
-        crate::jobs::refused(&mut ann, "topic:subscribe", json!({ "topic": "room:broken" })).await;
-    assert_eq!(unanswered.0, "METHOD_BUSY", "that is no refusal");
+    for (topic, code) in [("room:broken", "METHOD_BUSY"), ("room:unknown", "METHOD_ERROR")] {
+        assert_eq!(
+            crate::jobs::refused(&mut ann, "topic:subscribe", json!({ "topic": topic })).await.0,
+            code
+        );
+    }
+    ann.request("starling:state", &Value::Null).await.unwrap();
     drop(ann);
-    until("the end is reported", || seen.lock().iter().any(|(_, event)| event["event"] == "closed")).await;
+    until("the end is reported", || seen.lock().iter().any(|(_, event)| event["reason"] == "timed_out"))
+        .await;
 }
 
 #[tokio::test]

@@ -88,13 +88,7 @@ impl HookEndpoint {
                 .with("server.address", self.server.clone())
                 .with("helios.hook.event", event.to_owned())
         });
-        match response {
-            Ok((200..=299, text)) => read(event, &text),
-            Ok((401 | 403, _)) => Err(ErrorCode::PermissionDenied.into()),
-            Ok((status, _)) => Err(failed(event, &format!("it has answered with status {status}"))),
-            Err(HttpCallError::Cancelled) => Err(ErrorCode::ConnectionLost.into()),
-            Err(error) => Err(failed(event, &error.to_string())),
-        }
+        interpret(event, response)
     }
 
     /// The signature, and the position in the trace.
@@ -125,11 +119,29 @@ impl HookEndpoint {
     }
 }
 
+/// The data of a response, or the error for the client.
+fn interpret(event: &str, response: Result<(u16, Vec<u8>), HttpCallError>) -> Result<Json, MethodError> {
+    // A question about a topic has had no effect, and a missing answer is no refusal.
+    let is_retryable = matches!(event, "subscribe" | "publish");
+    let unanswered = if is_retryable { ErrorCode::MethodBusy } else { ErrorCode::MethodError };
+    match response {
+        Ok((200..=299, text)) => read(event, &text),
+        Ok((401 | 403, _)) => Err(ErrorCode::PermissionDenied.into()),
+        Ok((status, _)) => {
+            let code = if matches!(status, 408 | 429 | 500..) { unanswered } else { ErrorCode::MethodError };
+            Err(failed(code, event, &format!("it has answered with status {status}")))
+        }
+        Err(HttpCallError::Cancelled) => Err(ErrorCode::ConnectionLost.into()),
+        Err(error) => Err(failed(unanswered, event, &error.to_string())),
+    }
+}
+
 fn read(event: &str, text: &[u8]) -> Result<Json, MethodError> {
     if text.is_empty() {
         return Ok(json!({}));
     }
-    let answer: Answer = protocol::parse_json(text).map_err(|error| failed(event, &error.to_string()))?;
+    let answer: Answer = protocol::parse_json(text)
+        .map_err(|error| failed(ErrorCode::MethodError, event, &error.to_string()))?;
     match answer.error {
         None => Ok(answer.data),
         Some(AnswerError { code, message, details }) => {
@@ -140,10 +152,7 @@ fn read(event: &str, text: &[u8]) -> Result<Json, MethodError> {
 }
 
 /// Clients learn only that it has failed; the log says why.
-fn failed(event: &str, problem: &str) -> MethodError {
+fn failed(code: ErrorCode, event: &str, problem: &str) -> MethodError {
     tracing::error!(event, problem, "an HTTP hook has failed");
-    // A question about a topic has had no effect, and its failure is no refusal.
-    let is_retryable = matches!(event, "subscribe" | "publish");
-    let code = if is_retryable { ErrorCode::MethodBusy } else { ErrorCode::MethodError };
     MethodError::of(code, "The application did not answer")
 }

@@ -153,7 +153,7 @@ fn report_ends(hooks: &mut Hooks, endpoint: Arc<HookEndpoint>) {
     hooks.listeners.add(move |starling, event| {
         if let ServerEvent::Session(SessionEvent::Closed { reason }) = event {
             let (mine, caller) = (Arc::clone(&endpoint), describe(starling));
-            let about = json!({ "reason": format!("{reason:?}").to_lowercase() });
+            let about = json!({ "reason": reason.as_str() });
             actix_rt::spawn(async move {
                 if let Err(error) = mine.ask("closed", &caller, about, CancellationToken::new()).await {
                     tracing::warn!(%error, "the end of a session could not be reported");

@@ -166,28 +166,3 @@ async fn an_interrupted_command_leaves_no_decrypted_copy_of_a_backup() {
     assert!(!child.wait().unwrap().success());
     assert_eq!(names_in(temporary.path()), [""; 0]);
 }
-
-/// Runs a command on a terminal, and sends it a signal once it has switched off the echo. Returns
-/// what was written to the terminal, with its settings afterwards.
-#[cfg(target_os = "linux")]
-async fn interrupted_on_terminal(server: &TestServer, arguments: &str, signal: &str) -> String {
-    let program = env!("CARGO_BIN_EXE_helios");
-    let interrupt =
-        format!("until stty -a < /dev/tty | grep -qw -- -echo; do sleep 0.02; done; kill -{signal} $$");
-    let shell = format!("sh -c '({interrupt}) & exec {program} {arguments}'; stty -a");
-    let mut script = Command::new("script");
-    script.args(["-qc", &shell, "/dev/null"]).env("HELIOS_URL", server.http_url()).env("SHELL", "/bin/sh");
-    let child = std::cell::RefCell::new(script.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap());
-    until("it has ended", || child.borrow_mut().try_wait().unwrap().is_some()).await;
-    String::from_utf8_lossy(&child.into_inner().wait_with_output().unwrap().stdout).into_owned()
-}
-
-#[cfg(target_os = "linux")]
-#[tokio::test]
-async fn a_signal_leaves_the_terminal_as_it_was() {
-    let server = TestServer::start();
-    let prompt = interrupted_on_terminal(&server, "auth login ann", "INT").await;
-    assert!(prompt.contains(" echo ") && prompt.contains(" icanon "), "{prompt}");
-    let top = interrupted_on_terminal(&server, "top", "TERM").await;
-    assert!(top.contains(" echo ") && top.contains("\x1b[?1049l"), "{top}");
-}

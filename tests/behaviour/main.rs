@@ -26,6 +26,8 @@ mod cli;
 mod cli_accounts;
 mod cli_interrupted;
 mod cli_store;
+#[cfg(target_os = "linux")]
+mod cli_terminal;
 mod cli_universe;
 mod client_cases;
 mod client_heartbeat;

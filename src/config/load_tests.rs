@@ -231,6 +231,15 @@ fn values_that_do_not_fit_together_are_named() {
 }
 
 #[test]
+fn events_of_universes_cannot_be_durable() {
+    let mut config = Config::default();
+    let rules = hub::NamespaceOptions { durable: true, ..Default::default() };
+    config.topics.namespaces.insert("universe".to_owned(), rules);
+    let keys = Vec::from_iter(config.problems().into_iter().map(|(key, _)| key));
+    assert_eq!(keys, ["topics.namespaces.universe.durable"]);
+}
+
+#[test]
 fn port_and_cors_origin_are_understood() {
     let environment = variables(&[("PORT", "9000"), ("CORS_ORIGIN", "https://example.com")]);
     let config = ConfigSources { environment, ..ConfigSources::default() }.load().unwrap();

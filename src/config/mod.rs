@@ -215,17 +215,37 @@ impl Config {
         let limits = limits.map(|(key, text)| (format!("limits.{key}"), text));
         let jobs = self.jobs.problems().into_iter();
         let jobs = jobs.map(|(key, text)| (format!("jobs.{key}"), text));
-        let outbox = self.connections.outbox_bytes_max.0;
-        let tight = self.topics.namespaces.iter().filter(|(_, rules)| {
-            rules.slow != SlowPolicy::Disconnect && rules.slow_bytes.0 + rules.max_size.0 > outbox
-        });
-        let tight = tight.map(|(name, _)| {
-            let text = "and max_size together must fit into connections.outbox_bytes_max, beyond which a slow connection is closed";
-            (format!("topics.namespaces.{name}.slow_bytes"), text.to_owned())
-        });
         let rooms = rooms.into_iter().flat_map(named);
         let storage = named(("store", self.storage_problems()));
-        rooms.chain(topics).chain(limits).chain(jobs).chain(tight).chain(storage).collect()
+        rooms
+            .chain(topics)
+            .chain(limits)
+            .chain(jobs)
+            .chain(self.namespace_problems())
+            .chain(storage)
+            .collect()
+    }
+
+    /// Returns the options of namespaces that contradict other sections.
+    fn namespace_problems(&self) -> Vec<(String, String)> {
+        let (outbox, mut problems) = (self.connections.outbox_bytes_max.0, Vec::new());
+        for (name, rules) in &self.topics.namespaces {
+            let mut add =
+                |key, text: &str| problems.push((format!("topics.namespaces.{name}.{key}"), text.to_owned()));
+            if rules.slow != SlowPolicy::Disconnect && rules.slow_bytes.0 + rules.max_size.0 > outbox {
+                add(
+                    "slow_bytes",
+                    "and max_size together must fit into connections.outbox_bytes_max, beyond which a slow connection is closed",
+                );
+            }
+            if rules.durable && self.universes.enabled && matches!(&**name, "universe" | "universes") {
+                add(
+                    "durable",
+                    "must be false: a restart can lose events of universes, and a durable topic would report no gap",
+                );
+            }
+        }
+        problems
     }
 
     /// Returns the options of the store that contradict those of other sections.

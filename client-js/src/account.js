@@ -24,7 +24,7 @@ export class Account {
     this.key = `helios:account:${client.connection.url}`;
     /** @type {Login | null} */
     this.login_ = this.load();
-    /** @type {Promise<boolean> | null} */
+    /** @type {Promise<boolean> | null} @private */
     this.refreshing = null;
     /** @type {any} */
     this.timer = null;

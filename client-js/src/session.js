@@ -64,7 +64,7 @@ export class Session {
     this.failures = 0;
     /** The session id. @type {string | null} */
     this.id = this.saved?.session ?? null;
-    /** @type {Promise<void> | null} */
+    /** @type {Promise<void> | null} @internal */
     this.refreshing = null;
     /** @type {any} @private */
     this.ackTimer = null;

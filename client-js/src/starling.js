@@ -520,7 +520,7 @@ export class Starling {
     if (!isStale()) this.session?.handleHello(session, hello?.recovery);
     const next = () => {
       // Subscriptions of a resumed session are not requested again.
-      if (!isStale()) this.subscriptions?.connected(same && hello?.recovery ? (hello.recovery.topics ?? {}) : null);
+      if (!isStale()) this.subscriptions?.connected(same && hello?.recovery ? (hello.recovery.topics ?? {}) : null, hello?.recovery?.restarted);
       if (!isStale()) this.connection.ready();
       if (!isStale()) this.events.emit('connected', { session });
       if (!isStale()) this.session?.schedule();

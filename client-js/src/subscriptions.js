@@ -71,9 +71,12 @@ export class Subscriptions {
   /**
    * Resumes the subscriptions after a reconnect, or starts them again.
    * @param {Record<string, any> | null} result the server's report on each resumed topic; null for a new session
+   * @param {boolean} [restarted] whether another process has resumed the session
    */
-  connected(result) {
-    for (const subscription of this.topics.values()) subscription.connected(result?.[subscription.topic], !result);
+  connected(result, restarted = false) {
+    for (const subscription of this.topics.values()) subscription.connected(result?.[subscription.topic], !result, restarted);
+    // Only now, because a listener of one subscription may describe another.
+    for (const subscription of this.topics.values()) if (subscription.optionsChanged) subscription.subscribe();
     // The server did not receive the requests to unsubscribe from these.
     for (const topic of Object.keys(result ?? {})) if (!this.topics.has(topic)) this.unsubscribe(topic);
   }
@@ -172,6 +175,8 @@ export class Subscription {
     /** Distinguishes responses to the last request from earlier ones. */
     this.attempt = 0;
     this.failures = 0;
+    /** The server has not been sent the current options. @internal */
+    this.optionsChanged = false;
     /** The error that ended the subscription. @type {Error | null} */
     this.error = null;
     /** @type {(error: Error | null) => void} */
@@ -241,7 +246,8 @@ export class Subscription {
   describe(about) {
     this.options.about = about;
     // The server replaces the subscription, which goes on after the last publication.
-    if (this.parent.client.state === 'connected') this.subscribe();
+    this.optionsChanged = true;
+    if (this.parent.client.state === 'connected' && this.state !== 'unsubscribed') this.subscribe();
   }
 
   /** Unsubscribes. Resolves when the server has confirmed or refused it (event `error` of the client), or on disconnect. */
@@ -272,6 +278,7 @@ export class Subscription {
 
   /** Sends the subscribe request. */
   subscribe() {
+    this.optionsChanged = false;
     this.attempt += 1;
     const { attempt, seen } = this;
     const { account, options: { extensions } } = this.parent.client;
@@ -335,8 +342,11 @@ export class Subscription {
   /**
    * @param {any} result the server's report on the topic, if it was resumed
    * @param {boolean} isNewSession
+   * @param {boolean} restarted
    */
-  connected(result, isNewSession) {
+  connected(result, isNewSession, restarted) {
+    // The response to a pending request may be replayed, and the request then runs again: only a later one is reliable.
+    if (this.subscribing && restarted) return this.subscribe();
     if (this.subscribing && this.parent.client.options.extensions) {
       // A pending request is resent automatically, unless it was answered and the response is replayed.
       if (result?.recovered === false) this.gapReason = result.reason;

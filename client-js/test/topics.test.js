@@ -1,5 +1,8 @@
 // Topics: subscriptions that outlive connections.
 import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 
 import { RequestError, Starling } from '../src/node.js';
@@ -239,6 +242,52 @@ test('a gap is told, also after a restart of the server', async () => {
   await until('it holds', () => subscription.state === 'subscribed' && gaps.length > 0);
   assert.equal(gaps[0].reason, 'other_history');
   await next.stop();
+});
+
+test('a subscription whose response was lost before a restart gets each publication once', async (t) => {
+  const [topic, dir, seen] = ['ledger:a', mkdtempSync(join(tmpdir(), 'helios-js-')), []];
+  const rules = { SUBSCRIBE: 'everyone', PUBLISH: 'everyone', DURABLE: 'true' };
+  const env = Object.fromEntries(Object.entries(rules).map(([name, value]) => [`HELIOS__TOPICS__NAMESPACES__LEDGER__${name}`, value]));
+  let own = await startServer(['serve', '--data-dir', dir], env);
+  t.after(() => own.stop().then(() => rmSync(dir, { recursive: true })));
+  const { client, line } = await wired({}, own);
+  const { position: since } = await client.publish(topic, 0);
+  await client.publish(topic, 1);
+  line.lead(1);
+  // The response is cut after its first byte.
+  line.limits.down = 1;
+  const subscription = client.subscribe(topic, (data) => seen.push(data), { since });
+  await client.events.once('disconnected');
+  own.signal('SIGTERM');
+  await own.exited.then(own.stop);
+  own = await startServer(['serve', '--data-dir', dir], env);
+  // A slow line, so that the replay is over before the repeated request arrives.
+  const slow = await cable(own.port, { delay: () => 20 });
+  cables.push(slow);
+  line.lead(Number(new URL(slow.url).port));
+  await subscription.ready;
+  await client.publish(topic, 2);
+  await until('the last has come', () => seen.at(-1) === 2);
+  assert.deepEqual(seen, [1, 2]);
+});
+
+test('what a member says about itself while it is disconnected reaches the others', async () => {
+  const [topic, { client, line }] = [fresh(), await wired()];
+  const [seen, gaps] = [[], []];
+  const subscription = client.subscribe(topic, (data) => seen.push(data), { about: { typing: true }, onGap: (gap) => gaps.push(gap) });
+  await subscription.ready;
+  // More than the history has.
+  for (let number = 0; number < 150; number += 1) await client.publish(topic, number);
+  await until('all have come', () => seen.length === 150);
+  line.cut();
+  await client.events.once('disconnected');
+  for (const typing of [true, false]) subscription.describe({ typing });
+  assert.equal(client.queue.length, 0);
+  await until('it is shown', async () => (await subscription.members()).members[0].about.typing === false);
+  assert.deepEqual([seen.length, gaps], [150, []]);
+  await subscription.unsubscribe();
+  subscription.describe({ typing: true });
+  assert.equal(subscription.state, 'unsubscribed');
 });
 
 test('who is there is told and can be asked for', async () => {

@@ -10,8 +10,8 @@ export class Account {
     key: string;
     /** @type {Login | null} */
     login_: Login | null;
-    /** @type {Promise<boolean> | null} */
-    refreshing: Promise<boolean> | null;
+    /** @type {Promise<boolean> | null} @private */
+    private refreshing;
     /** @type {any} */
     timer: any;
     /** Replaced whenever the server authenticates the session; null after a temporary failure. @type {object | null} */

@@ -38,7 +38,7 @@ export class Session {
     failures: number;
     /** The session id. @type {string | null} */
     id: string | null;
-    /** @type {Promise<void> | null} */
+    /** @type {Promise<void> | null} @internal */
     refreshing: Promise<void> | null;
     /** @type {any} @private */
     private ackTimer;

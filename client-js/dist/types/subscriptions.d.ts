@@ -18,8 +18,9 @@ export class Subscriptions {
     /**
      * Resumes the subscriptions after a reconnect, or starts them again.
      * @param {Record<string, any> | null} result the server's report on each resumed topic; null for a new session
+     * @param {boolean} [restarted] whether another process has resumed the session
      */
-    connected(result: Record<string, any> | null): void;
+    connected(result: Record<string, any> | null, restarted?: boolean): void;
     closed(): void;
     /** Reports a gap to each subscription, because it is unknown what was missed. @internal */
     reportGaps(): void;
@@ -86,6 +87,8 @@ export class Subscription {
     /** Distinguishes responses to the last request from earlier ones. */
     attempt: number;
     failures: number;
+    /** The server has not been sent the current options. @internal */
+    optionsChanged: boolean;
     /** The error that ended the subscription. @type {Error | null} */
     error: Error | null;
     /** @type {(error: Error | null) => void} */
@@ -160,8 +163,9 @@ export class Subscription {
     /**
      * @param {any} result the server's report on the topic, if it was resumed
      * @param {boolean} isNewSession
+     * @param {boolean} restarted
      */
-    connected(result: any, isNewSession: boolean): void;
+    connected(result: any, isNewSession: boolean, restarted: boolean): void;
     closed(): void;
     /** Reports the current counts: members may have joined or left while the client was disconnected. @private */
     private reloadPresence;

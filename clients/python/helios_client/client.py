@@ -162,7 +162,12 @@ class Starling:
         return self._dialer.url
 
     async def __aenter__(self) -> Self:
-        await self.connect()
+        try:
+            await self.connect()
+        except BaseException:
+            # Nobody else can close it, and it would go on trying.
+            await self.close()
+            raise
         return self
 
     async def __aexit__(self, *_: object) -> None:
@@ -199,6 +204,8 @@ class Starling:
         self._subscriptions.stop(error)
         if self._opened and not self._opened.done():
             self._opened.set_exception(error)
+            # Its caller may have been cancelled.
+            self._opened.exception()
 
     async def _run(self) -> None:
         limit = self._backoff[0]
@@ -656,7 +663,8 @@ class Starling:
 
     def _begin(self, recovery: dict[str, Any] | None, same: bool, had_session: bool) -> None:
         """The session is as it must be: sends what has waited for it."""
-        self._subscriptions.connected((recovery or {}).get("topics") or {} if same else None)
+        report = recovery or {}
+        self._subscriptions.connected(report.get("topics") or {} if same else None, bool(report.get("restarted")))
         self.connected = True
         keep = [self._refresh_token(), self.account.keep()]
         self._connection_tasks = [asyncio.create_task(work) for work in keep]

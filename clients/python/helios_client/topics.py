@@ -51,6 +51,7 @@ class Subscription:
         self._current: Publication | None = None
         self._wake = asyncio.Event()
         self._subscribing = False
+        self._attempt = 0
         self._missed: str | None = None
         self._error: Exception | None = None
         self._ended = False
@@ -61,6 +62,9 @@ class Subscription:
         await asyncio.shield(self._ready)
 
     async def unsubscribe(self) -> None:
+        # The topic may have another subscription by now.
+        if self._ended:
+            return
         self.end(None)
         try:
             await self._client.call("topic:unsubscribe", {"topic": self.topic})
@@ -88,22 +92,27 @@ class Subscription:
 
     def begin(self) -> None:
         self._subscribing, self.confirmed, self._missed = True, False, None
-        self._client.spawn(self._subscribe())
+        self._attempt += 1
+        self._client.spawn(self._subscribe(self._attempt))
 
-    async def _subscribe(self) -> None:
+    async def _subscribe(self, attempt: int) -> None:
+        def is_current() -> bool:
+            return attempt == self._attempt and not self._ended
+
         query = {"topic": self.topic, "since": self.seen, "filter": self._filter}
         given = {name: value for name, value in query.items() if value is not None}
         delay = 0.5
-        while not self._ended:
+        while is_current():
             try:
-                await self._client.call("topic:subscribe", given, on_response=self.subscribed)
+                await self._client.call("topic:subscribe", given, on_response=lambda it: is_current() and self.subscribed(it))
                 return
             except ConnectionLost:
                 # The client does not run. It subscribes when it connects.
-                self._subscribing = False
+                if is_current():
+                    self._subscribing = False
                 return
             except HeliosError as error:
-                if error.code not in RETRYABLE:
+                if is_current() and error.code not in RETRYABLE:
                     self.end(error)
                     return
                 await asyncio.sleep(delay)
@@ -120,8 +129,11 @@ class Subscription:
         if reason:
             self.report_gap(reason)
 
-    def connected(self, result: Any, new_session: bool) -> None:
-        if self._subscribing:
+    def connected(self, result: Any, new_session: bool, restarted: bool) -> None:
+        if self._subscribing and restarted:
+            # Its response may be replayed, and the request then runs again: only a later one is reliable.
+            self.begin()
+        elif self._subscribing:
             # The pending request is sent again by itself.
             if result and result.get("recovered") is False:
                 self._missed = result["reason"]
@@ -175,10 +187,10 @@ class Subscriptions:
         """The positions from which a resumed session continues."""
         return {topic: one.seen for topic, one in self.by_topic.items() if one.confirmed and one.seen}
 
-    def connected(self, resumed: dict[str, Any] | None) -> None:
+    def connected(self, resumed: dict[str, Any] | None, restarted: bool) -> None:
         """``resumed`` has the server's report on each topic of a resumed session, and is None in a new one."""
         for topic, subscription in list(self.by_topic.items()):
-            subscription.connected((resumed or {}).get(topic), resumed is None)
+            subscription.connected((resumed or {}).get(topic), resumed is None, restarted)
         for topic in resumed or {}:
             if topic not in self.by_topic:
                 self._client.spawn(self._client.call("topic:unsubscribe", {"topic": topic}))

@@ -98,6 +98,15 @@ class ClientTest(unittest.IsolatedAsyncioTestCase):
         with self.assertRaises(RequestError):
             await bob.subscribe("closed:room").ready()
 
+    async def test_a_second_unsubscribe_leaves_a_newer_subscription_alone(self) -> None:
+        client = await self.client()
+        old = client.subscribe("demo:again")
+        await old.ready()
+        await old.unsubscribe()
+        await client.subscribe("demo:again").ready()
+        await old.unsubscribe()
+        self.assertEqual((await client.publish("demo:again", 1))["delivered"], 1)
+
     async def test_a_burst_of_publications_is_no_gap_for_a_fast_consumer(self) -> None:
         subscription = (await self.client()).subscribe("demo:burst")
         await subscription.ready()

@@ -78,6 +78,35 @@ class OutageTest(unittest.IsolatedAsyncioTestCase):
         proxy.target = server.port
         self.assertEqual(await client.request("demo:echo", 7), 7)
 
+    async def test_a_subscription_whose_response_was_lost_before_a_restart_gets_each_publication_once(self) -> None:
+        rules = {"SUBSCRIBE": "everyone", "PUBLISH": "everyone", "DURABLE": "true"}
+        server, proxy = await self.start("serve", **{f"HELIOS__TOPICS__NAMESPACES__LEDGER__{key}": it for key, it in rules.items()})
+        client, other = await self.client(proxy.url), await self.client(server.url)
+        since = (await other.publish("ledger:a", 0))["position"]
+        await other.publish("ledger:a", 1)
+        client._socket.transport.pause_reading()
+        subscription = client.subscribe("ledger:a", since=since)
+
+        async def has_begun() -> bool:
+            return (await other.publish("ledger:a", None, history=False))["delivered"] == 1
+
+        await until("the server has answered", has_begun)
+        await other.close()
+        proxy.target = NOBODY
+        client._socket.transport.abort()
+        server.process.terminate()
+        await server.process.wait()
+        proxy.target = (await server.start()).port
+        await subscription.ready()
+        await client.publish("ledger:a", 2)
+        self.assertEqual([(await anext(subscription)).data for _ in range(2)], [1, 2])
+
+    async def test_a_cancelled_connect_in_a_with_statement_stops_the_client(self) -> None:
+        client = Starling(f"ws://127.0.0.1:{NOBODY}/ws", **FAST)
+        with self.assertRaises(TimeoutError):
+            await asyncio.wait_for(client.__aenter__(), 0.05)
+        self.assertIsNone(client._runner)
+
     async def test_a_worker_stops_without_a_server_and_gives_its_job_back_later(self) -> None:
         server, proxy = await self.start()
         client, running = await self.client(proxy.url), []

@@ -108,7 +108,8 @@ export class Job {
   }
 
   /**
-   * Returns the result. Rejects with {@link JobError} if there is none.
+   * Returns the result. Rejects with {@link JobError} if there is none. Like a subscription, it waits while the client is
+   * disconnected, also after `disconnect()`.
    * @returns {Promise<any>}
    */
   result() {

@@ -5,8 +5,12 @@ import { Emitter } from './emitter.js';
  * A user, or a session without a user; `about` is what it says about itself.
  * @typedef {{ user?: string, session?: string, about?: any }} TopicMember
  *
+ * @typedef {import('./subscriptions.js').Presence} Presence
  * @typedef {{ change: TopicMember[], join: TopicMember, leave: TopicMember, error: Error }} MembersEvents
  */
+
+/** The pause before the members are loaded again at once, in ms: the interval of differences. */
+const RELOAD_PAUSE = 250;
 
 /** @param {TopicMember} member */
 const nameOf = ({ user, session }) => user ?? session ?? '';
@@ -23,9 +27,8 @@ export class Members {
     this.events = new Emitter();
     /** The number of the last difference that `members` includes; null until loaded. @type {number | null} */
     this.version = null;
-    this.loading = false;
-    /** A difference has arrived while the members were loaded. */
-    this.outdated = false;
+    /** The differences that have arrived while the members are loaded; null at other times. @type {Presence[] | null} */
+    this.waiting = null;
     /** Stops following the members. */
     this.end = subscription.on('presence', (difference) => this.handleDifference(difference));
     if (subscription.state === 'subscribed') void this.load();
@@ -50,16 +53,25 @@ export class Members {
 
   // Internal
 
-  /** @param {import('./subscriptions.js').Presence} difference */
-  handleDifference({ joined, left, truncated, version }) {
-    this.outdated = this.loading;
-    // Without names, or after a missed difference, all members are loaded again.
-    if (truncated || this.loading || this.version === null || version !== this.version + 1) return void this.load();
+  /** @param {Presence} difference */
+  handleDifference(difference) {
+    if (this.waiting) return void this.waiting.push(difference);
     const members = new Map(this.members);
+    if (this.apply(difference, members)) this.show(members);
+    else void this.load();
+  }
+
+  /**
+   * Applies the next difference. Returns false if it has no names, or one was missed.
+   * @param {Presence} difference
+   * @param {Map<string, TopicMember>} members
+   */
+  apply({ joined, left, truncated, version }, members) {
+    if (truncated || this.version === null || version !== this.version + 1) return false;
     for (const member of joined) members.set(nameOf(member), member);
     for (const member of left) members.delete(nameOf(member));
     this.version = version;
-    this.show(members);
+    return true;
   }
 
   /** @param {Map<string, TopicMember>} members */
@@ -72,24 +84,25 @@ export class Members {
   }
 
   async load() {
-    if (this.loading) return;
-    this.loading = true;
     try {
-      /** @type {Map<string, TopicMember>} */
-      let loaded;
-      do {
-        this.outdated = false;
-        const { members, version } = await this.subscription.members({ by: 'user' });
-        loaded = new Map(members.map(({ user, session, about }) => [user ?? session ?? '', { ...(user ? { user } : { session }), ...(about === undefined ? {} : { about }) }]));
-        this.version = version;
-      } while (this.outdated);
-      this.show(loaded);
+      while (!(await this.loadOnce())) await new Promise((resolve) => setTimeout(resolve, RELOAD_PAUSE));
     } catch (error) {
       // The next difference loads them.
-      this.version = null;
+      this.version = this.waiting = null;
       this.events.emit('error', /** @type {Error} */ (error));
-    } finally {
-      this.loading = false;
     }
+  }
+
+  /** Loads and shows the members, with the differences that arrive meanwhile. Returns whether all of those could be applied. */
+  async loadOnce() {
+    this.waiting = [];
+    const { members, version } = await this.subscription.members({ by: 'user' });
+    const loaded = new Map(members.map(({ user, session, about }) => [user ?? session ?? '', { ...(user ? { user } : { session }), ...(about === undefined ? {} : { about }) }]));
+    this.version = version;
+    // One without names may be the first of another server, whose versions begin anew.
+    const isCurrent = this.waiting.filter((it) => it.truncated || it.version > version).every((it) => this.apply(it, loaded));
+    if (isCurrent) this.waiting = null;
+    this.show(loaded);
+    return isCurrent;
   }
 }

@@ -170,6 +170,8 @@ class TopicStore extends Store {
   constructor(client, topic) {
     super(client, { publications: [], members: [], error: null });
     this.topic = topic;
+    /** The last history was outdated before its subscription began. */
+    this.wasOutdated = false;
   }
 
   /** @param {Starling} client */
@@ -189,9 +191,18 @@ class TopicStore extends Store {
       this.show({ ...this.value, publications, error: null });
       const add = (/** @type {any} */ _, /** @type {import('./subscriptions.js').Publication} */ publication) =>
         this.show({ ...this.value, publications: [...this.value.publications, publication].slice(-HISTORY) });
-      subscription = client.subscribe(topic, add, { since: history.position, presence: true, onGap: () => this.restart() });
-      subscription.ready.catch(fail);
-      new Members(subscription).on('change', (members) => this.show({ ...this.value, members }));
+      let isReady = false;
+      const { wasOutdated } = this;
+      this.wasOutdated = false;
+      const onGap = () => {
+        // A history that is shorter than a round trip would be outdated after each restart.
+        if (wasOutdated && !isReady) return this.show({ ...this.value, publications: [] });
+        this.wasOutdated = !isReady;
+        this.restart();
+      };
+      subscription = client.subscribe(topic, add, { since: history.position, presence: true, onGap });
+      subscription.ready.then(() => (isReady = true), fail);
+      new Members(subscription).on('change', (members) => ended || this.show({ ...this.value, members }));
     }).catch(fail);
     return () => {
       ended = true;
@@ -221,6 +232,8 @@ export class KeyStore extends Store {
   follow(client) {
     const watch = (this.watch = new KeyValue(client).watchKey(this.key));
     watch.on('change', () => this.showStored());
+    // A key that does not exist has no change, and an earlier watch may have shown a value.
+    watch.ready.then(() => this.value === undefined || watch.entries.has(this.key) || this.showStored(), () => {});
     watch.on('end', (error) => {
       if (error) this.failed = true;
     });
@@ -271,9 +284,11 @@ class JobStore extends Store {
     let ended = false;
     const show = (/** @type {Partial<JobState>} */ changes) => ended || this.show({ ...this.value, ...changes });
     const fail = (/** @type {Error} */ error) => {
-      this.failed = true;
+      // A job that has failed is followed to its end.
+      this.failed = error.name !== 'JobError';
       show({ error });
     };
+    if (this.value.error) show({ error: null });
     const off = [job.on('status', (status) => show({ status })), job.on('progress', (progress) => show({ progress }))];
     // Others may have followed the job before: then its events so far are gone.
     job.load().then(({ status, progress }) => show({ status, progress }), fail);

@@ -11,7 +11,7 @@ import { until as eventually, startServer } from './helper.js';
 
 let server;
 let client;
-const { wired } = clients(() => server);
+const { connected, wired } = clients(() => server);
 before(async () => {
   server = await startServer();
   client = new Starling(server.url);
@@ -40,6 +40,48 @@ test('a store has its value at once, follows it, and shares one subscription', a
   assert.ok(Math.abs(publications[0].at - Date.now()) < 60_000, 'live messages say when they were published');
   off();
   assert.equal(connectionStore(client).value, 'connected');
+});
+
+test('a topic without a history is followed although it changes during each round trip', async (t) => {
+  const rules = { SUBSCRIBE: 'everyone', PUBLISH: 'everyone', HISTORY_SIZE: '0' };
+  const own = await startServer(['serve'], Object.fromEntries(Object.entries(rules).map(([name, value]) => [`HELIOS__TOPICS__NAMESPACES__TICKS__${name}`, value])));
+  t.after(() => own.stop());
+  const reader = await connected({}, own.url);
+  const request = reader.request.bind(reader);
+  reader.request = async (method, ...rest) => {
+    const answer = await request(method, ...rest);
+    if (method === 'topic:history') await reader.publish('ticks:a', 'missed');
+    return answer;
+  };
+  const store = topicStore(reader, 'ticks:a');
+  t.after(store.subscribe(() => {}));
+  await eventually('it is subscribed', () => reader.subscription('ticks:a')?.state === 'subscribed');
+  await reader.publish('ticks:a', 'live');
+  await eventually('it is shown', () => store.value.publications[0]?.data === 'live');
+});
+
+test('a store that is followed anew forgets its error, and a value whose key is gone', async (t) => {
+  const { client: reader, line } = await wired();
+  const job = await client.jobs.enqueue('stores.waits', 7);
+  const request = reader.request.bind(reader);
+  reader.request = (method, ...rest) => (method === 'jobs:get' ? Promise.reject(new Error('no answer')) : request(method, ...rest));
+  const store = jobStore(reader, job.id);
+  t.after(store.subscribe(() => {}));
+  await eventually('it has failed', () => store.value.error && !reader.jobs.byId.size);
+  reader.request = request;
+  line.cut();
+  await eventually('it is loaded', () => store.value.status === 'PENDING');
+  assert.equal(store.value.error, null);
+
+  const key = keyStore(reader, 'deleted');
+  const off = key.subscribe(() => {});
+  await key.set(1);
+  await eventually('the watch has it', () => key.watch.entries.has('deleted'));
+  key.watch.end();
+  await client.request('kv:delete', { key: 'deleted' });
+  key.restart();
+  await eventually('it is gone', () => key.value === undefined);
+  off();
 });
 
 test('a key is set as a writable store, and comes back if it is refused', async () => {

@@ -368,6 +368,29 @@ test('the members of a topic are kept up to date, over cuts and lost sessions', 
   assert.throws(() => new Members(others[0].subscription(topic)), /needs the option presence/);
 });
 
+test('members that change during each load are shown, and loaded again only after a difference without names', async () => {
+  for (const truncated of [false, true]) {
+    const [topic, ann] = [fresh(), await connected()];
+    const subscription = ann.subscribe(topic, () => {}, { presence: true });
+    await subscription.ready;
+    const [load, shown] = [subscription.members.bind(subscription), []];
+    let loads = 0;
+    subscription.members = async (options) => {
+      const loaded = await load(options);
+      if ((loads += 1) > 3) return loaded;
+      const other = await connected();
+      const joined = new Promise((resolve) => subscription.on('presence', (it) => it.joined.some(({ session }) => session === other.session.id) && resolve()));
+      await Promise.all([other.subscribe(topic, () => {}).ready, joined]);
+      if (truncated) subscription.events.emit('presence', { joined: [], left: [], truncated, version: 0 });
+      return loaded;
+    };
+    new Members(subscription).on('change', (list) => shown.push(list.length));
+    const expected = truncated ? [2, 3, 4, 4] : [2];
+    await until('they are shown', () => shown.length >= expected.length);
+    assert.deepEqual([shown, loads], [expected, expected.length]);
+  }
+});
+
 test('a change of a subscription that has to be tried again loses no publication', async () => {
   const [topic, ann, bob, seen] = [fresh(), await connected(), await connected(), []];
   const subscription = bob.subscribe(topic, (data) => seen.push(data));

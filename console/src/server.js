@@ -88,19 +88,24 @@ export const following = (member) => ({ total }, answers) => {
  */
 export function usePages(method, params, member, next = ({ cursor }) => cursor && { cursor }, { every = 0 } = {}) {
   const [added, setAdded] = useState([]);
-  const first = useQuery(method, params, { every, paused: added.length > 0 });
-  const busy = useRef(false);
-  useLayoutEffect(() => setAdded([]), [first.data]);
+  const [busy, setBusy] = useState(false);
+  const first = useQuery(method, params, { every, paused: busy || added.length > 0 });
+  const shown = useRef();
+  useLayoutEffect(() => {
+    shown.current = first.data;
+    setAdded([]);
+  }, [first.data]);
   const answers = first.data ? [first.data, ...added] : [];
   const coming = answers.length ? next(answers.at(-1), answers) : null;
   const more = coming && (async () => {
-    if (busy.current) return;
-    busy.current = true;
+    if (busy) return;
+    setBusy(true);
     try {
       const answer = await query(method, { ...params, ...coming });
-      setAdded((before) => [...before, answer]);
+      // It does not continue a first page that was loaded meanwhile.
+      if (shown.current === first.data) setAdded((before) => [...before, answer]);
     } finally {
-      busy.current = false;
+      setBusy(false);
     }
   });
   const held = every > 0 && added.length > 0;

@@ -60,7 +60,8 @@ export class Job {
      */
     on<Name extends keyof JobEvents>(name: Name, listener: (event: JobEvents[Name]) => void): () => void;
     /**
-     * Returns the result. Rejects with {@link JobError} if there is none.
+     * Returns the result. Rejects with {@link JobError} if there is none. Like a subscription, it waits while the client is
+     * disconnected, also after `disconnect()`.
      * @returns {Promise<any>}
      */
     result(): Promise<any>;

@@ -9,9 +9,8 @@ export class Members {
     events: Emitter<MembersEvents>;
     /** The number of the last difference that `members` includes; null until loaded. @type {number | null} */
     version: number | null;
-    loading: boolean;
-    /** A difference has arrived while the members were loaded. */
-    outdated: boolean;
+    /** The differences that have arrived while the members are loaded; null at other times. @type {Presence[] | null} */
+    waiting: Presence[] | null;
     /** Stops following the members. */
     end: () => void;
     /** The members, sorted by name. @returns {TopicMember[]} */
@@ -25,11 +24,19 @@ export class Members {
      * @returns {() => void} removes the listener
      */
     on<Name extends keyof MembersEvents>(name: Name, listener: (event: MembersEvents[Name]) => void): () => void;
-    /** @param {import('./subscriptions.js').Presence} difference */
-    handleDifference({ joined, left, truncated, version }: import("./subscriptions.js").Presence): undefined;
+    /** @param {Presence} difference */
+    handleDifference(difference: Presence): undefined;
+    /**
+     * Applies the next difference. Returns false if it has no names, or one was missed.
+     * @param {Presence} difference
+     * @param {Map<string, TopicMember>} members
+     */
+    apply({ joined, left, truncated, version }: Presence, members: Map<string, TopicMember>): boolean;
     /** @param {Map<string, TopicMember>} members */
     show(members: Map<string, TopicMember>): void;
     load(): Promise<void>;
+    /** Loads and shows the members, with the differences that arrive meanwhile. Returns whether all of those could be applied. */
+    loadOnce(): Promise<boolean>;
 }
 /**
  * A user, or a session without a user; `about` is what it says about itself.
@@ -39,6 +46,10 @@ export type TopicMember = {
     session?: string;
     about?: any;
 };
+/**
+ * A user, or a session without a user; `about` is what it says about itself.
+ */
+export type Presence = import("./subscriptions.js").Presence;
 /**
  * A user, or a session without a user; `about` is what it says about itself.
  */

@@ -240,6 +240,7 @@ export class Connection {
     // A listener may call `connect()`, which starts a new attempt.
     const { attempt } = this;
     this.attempt = null;
+    this.former?.close();
     this.setState('disconnected');
     this.handlers.closed({ code, reason, error, retryInMs: null });
     attempt?.reject(error);

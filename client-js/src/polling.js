@@ -286,6 +286,8 @@ class PollingSocket extends Events {
     if (code !== 1000 || !this.limits.silence) return this.finish(code, reason);
     this.leaving = true;
     this.push('1');
+    // The requests must not keep a Node process alive if the server does not respond.
+    /** @type {any} */ (setTimeout(() => this.finish(code, reason), 3_000)).unref?.();
   }
 
   /**

@@ -484,7 +484,9 @@ export class Starling {
       connection.delays = connection.urls.map(() => delay);
       const { socket } = connection;
       if (advice?.move && this.session?.token && this.options.reconnect) {
-        setTimeout(() => connection.socket === socket && connection.move([this.codec.subprotocol, 'helios-starling.move', 'helios-starling.resume'], advice), delay);
+        const timer = setTimeout(() => connection.socket === socket && connection.move([this.codec.subprotocol, 'helios-starling.move', 'helios-starling.resume'], advice), delay);
+        // Do not keep a Node process alive.
+        /** @type {any} */ (timer).unref?.();
       }
       this.events.emit('draining', advice);
     }

@@ -54,6 +54,16 @@ test('the first socket that opens wins, and all others are closed', (t) => {
   assert.deepEqual([connection.state, connection.address], ['connected', 'ws://c/ws?token=1']);
 });
 
+test('a disconnect in the middle of a move closes both sockets', (t) => {
+  const { connection, old, sockets } = connected(t, ['a', 'b']);
+  connection.handlers.opened = () => {};
+  connection.move([], advice());
+  sockets[0].onopen();
+  assert.equal(old.closed, false);
+  connection.disconnect(1000, '');
+  assert.deepEqual([old.closed, sockets[0].closed], [true, true]);
+});
+
 test('a balancer that refuses is tried ten times at once, and then at intervals', (t) => {
   const { connection, sockets, pass } = connected(t, ['a']);
   connection.move([], advice());

@@ -94,6 +94,17 @@ test('a client polls where WebSockets are blocked', async (t) => {
     });
   }
 
+  await t.test('and gives up its requests soon after a disconnect, if the server is silent', async (t) => {
+    const { client, proxy } = await through(t, 'refuses');
+    const { socket } = client.connection;
+    proxy.held = new Promise(() => {});
+    client.disconnect();
+    await new Promise((resolve, reject) => {
+      socket.onclose = resolve;
+      setTimeout(reject, 15_000, new Error('it is still open')).unref();
+    });
+  });
+
   await t.test('and loses and doubles nothing when answers are lost', async (t) => {
     const { client, proxy } = await through(t, 'refuses');
     const topic = 'demo:lost';

@@ -16,7 +16,7 @@ services.everyone = true
 universes.everyone = true
 [topics.namespaces]
 ledger = { subscribe = "everyone", publish = "everyone", durable = true, history_size = 10000, history_age = "1h" }
-chat = { subscribe = "everyone", publish = "everyone", presence = true, join_leave = true, presence_grace = "3s", history_size = 100 }
+chat = { subscribe = "everyone", publish = "everyone", presence = true, join_leave = true, presence_grace = "3s", history_size = 1000 }
 `;
 
 const ROOMS = 4;
@@ -121,10 +121,11 @@ export class Load {
     await Promise.all(feeds.map((feed) => feed.subscription.ready));
   }
 
-  /** Nobody who has left is present again. */
+  /** Nobody who has left is present again, or leaves again. */
   watch(subscription) {
     const members = new Members(subscription);
     members.on('join', ({ session }) => this.left.has(session) && this.violations.push(`${session} had left, and is present again`));
+    subscription.on('presence', ({ left }) => left.forEach(({ session }) => this.left.has(session) && this.violations.push(`${session} has left twice`)));
     return members;
   }
 
@@ -168,7 +169,11 @@ export class Load {
   async publish(client, topic) {
     const last = await this.repeat(this.pauseMs, this.published.get(topic), (number) => client.publish(topic, number));
     const feeds = () => this.members.flatMap((member) => member.feeds).filter((feed) => feed.topic === topic);
-    return () => until(`all have the end of ${topic}`, () => feeds().every((feed) => feed.last === last || feed.warned), PATIENCE);
+    return async () => {
+      // One more, which must also reach those who were told of a gap.
+      await client.publish(topic, last + 1);
+      await until(`all have the end of ${topic}`, () => feeds().every((feed) => feed.last === last + 1), PATIENCE);
+    };
   }
 
   /** No call runs twice, and none that was answered is lost. */

@@ -68,6 +68,9 @@ const FAULTS = {
 
 const CHOSEN_FAULTS = process.env.HELIOS_FAULTS?.split(',') ?? Object.keys(FAULTS);
 
+/** Even the shortest run has these. */
+const FIRST_FAULTS = ['killed', 'paused', 'cut off'].filter((fault) => CHOSEN_FAULTS.includes(fault));
+
 /**
  * The faults of each round, as [how many nodes after the leader, fault, ms]. They depend on the seed alone, and the leader
  * has each before it has one again.
@@ -75,7 +78,7 @@ const CHOSEN_FAULTS = process.env.HELIOS_FAULTS?.split(',') ?? Object.keys(FAULT
 function* faultPlan(seed, count) {
   const random = chance(seed);
   const upTo = (limit) => Math.floor(random() * limit);
-  const deck = CHOSEN_FAULTS.filter((fault) => fault !== 'killed');
+  const deck = CHOSEN_FAULTS.filter((fault) => !FIRST_FAULTS.includes(fault));
   const deal = () => {
     if (!deck.length) deck.push(...CHOSEN_FAULTS);
     return deck.splice(upTo(deck.length), 1)[0];
@@ -85,7 +88,8 @@ function* faultPlan(seed, count) {
     const leastMs = round < 2 * CHOSEN_FAULTS.length ? Math.min(2_500, FAULT_MS_MAX) : 0;
     const followers = Array.from({ length: count - 1 }, (_, at) => at + 1);
     const ofFollower = () => [followers.splice(upTo(followers.length), 1)[0], CHOSEN_FAULTS[upTo(CHOSEN_FAULTS.length)], upTo(FAULT_MS_MAX)];
-    const first = round % 3 < 2 ? [0, round ? deal() : 'killed', leastMs + upTo(FAULT_MS_MAX - leastMs)] : ofFollower();
+    const isOfLeader = round < FIRST_FAULTS.length || round % 3 > 0;
+    const first = isOfLeader ? [0, FIRST_FAULTS[round] ?? deal(), leastMs + upTo(FAULT_MS_MAX - leastMs)] : ofFollower();
     yield count > 3 ? [first, ofFollower()] : [first];
   }
 }
@@ -122,7 +126,7 @@ for (const count of [3, 5]) {
     const machines = await startMachines(count);
     const load = await startLoad(SESSIONS, spread(machines));
     const end = performance.now() + SECONDS * 1_000;
-    while (performance.now() < end) {
+    for (let round = 0; round < FIRST_FAULTS.length || performance.now() < end; round += 1) {
       const leader = await machines.whole();
       const faults = plan.next().value.map(([after, fault, ms]) => [1 + ((leader - 1 + after) % count), fault, ms]);
       console.log(`# HELIOS_SEED=${SEED}, node ${leader} leads: ${faults.map(([node, fault, ms]) => `node ${node} is ${fault} for ${ms} ms`).join(', ')}`);
@@ -139,6 +143,45 @@ for (const count of [3, 5]) {
 
 /** Waits for a condition that takes a request to check, which may fail. */
 const poll = (what, check) => until(what, async () => (await check().catch(() => false)) || sleep(100), 60_000);
+
+test('a follower that is killed, paused or cut off costs no request and no publication', { skip }, async () => {
+  const machines = await startMachines(5);
+  const load = await startLoad(20, spread(machines));
+  const leader = await machines.whole();
+  // Its clients go on at the next one, and each fault outlasts a silent link.
+  for (const [before, fault] of ['killed', 'paused', 'cut off'].entries()) {
+    const { resumes } = load.counts;
+    await FAULTS[fault](machines, 1 + ((leader + before) % 5), fault === 'killed' ? 0 : 6_000);
+    await load.settled();
+    assert.ok(load.counts.resumes > resumes, `the node that was ${fault} had no clients`);
+  }
+  await load.finish();
+  console.log(`# ${JSON.stringify(load.counts)}`);
+  // The provider of the service may have been away.
+  assert.deepEqual([Object.keys(load.counts.failures).filter((code) => code !== 'METHOD_BUSY'), load.counts.gaps], [[], 0]);
+});
+
+test('a schedule fires once, whether its time comes without a leader or just before one dies', { skip }, async () => {
+  const machines = await startMachines(3);
+  const load = new Load(spread(machines));
+  cleanups.push(() => load.close());
+  const client = await load.connect();
+  const check = await load.schedule(client);
+  const setClocks = (minutes) => machines.hardware.forEach((hardware) => hardware.set({ aheadSeconds: 60 * minutes }));
+  const hasFired = (minutes) => poll('it has fired', async () => (await client.request('jobs:schedules', {})).schedules[0].nextAt > Date.now() + 60_000 * minutes);
+  const first = await machines.whole();
+  await machines.end(first, 'SIGKILL');
+  setClocks(1);
+  machines.powerOn(first);
+  await hasFired(1);
+  const second = await machines.whole();
+  setClocks(2);
+  await hasFired(2);
+  await machines.end(second, 'SIGKILL');
+  await hasFired(2);
+  await check();
+  assert.ok(load.counts.scheduled >= 2);
+});
 
 test('a leader whose disk is stalled hands over, and takes part again afterwards', { skip }, async () => {
   const machines = await startMachines(3);

@@ -104,8 +104,27 @@ async fn a_takeover_on_another_node_closes_the_old_socket_with_4011() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_revocation_is_felt_on_all_nodes_within_a_second() {
-    let (cluster, token) = start("");
+async fn what_the_old_socket_sends_through_a_paused_node_is_fenced_off_by_a_takeover() {
+    let (cluster, _) = start("");
+    let (paused, other) = ((cluster.leader() + 1) % 3, (cluster.leader() + 2) % 3);
+    let kept = |value: u64| json!({ "name": "kept", "value": value });
+    let mut old = Client::connect(&cluster.url(paused), &ClientOptions::default()).await.unwrap();
+    let token = text(&ask(&mut old, "starling:state", Value::Null).await["token"]);
+    cluster.signal(paused, "-STOP");
+    old.send_request("starling:set", Some(&kept(1))).await.unwrap();
+    let options = ClientOptions { resume: Some(Resume { token, ..Resume::default() }), ..Default::default() };
+    let mut new = Client::connect(&cluster.url(other), &options).await.unwrap();
+    ask(&mut new, "starling:set", kept(2)).await;
+    cluster.signal(paused, "-CONT");
+    assert_eq!(closed(&mut old).await, 4011);
+    // This crosses the link after the old request.
+    cluster.serves(paused);
+    assert_eq!(ask(&mut new, "starling:get", json!({ "name": "kept" })).await["value"], 2);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_revocation_is_felt_on_all_nodes_within_a_second_and_outlasts_the_leader() {
+    let (mut cluster, token) = start("");
     let mut admin = connect(&cluster, (cluster.leader() + 1) % 3, &token).await;
     let ann = json!({ "username": "ann", "password": PASSWORD });
     admin.request("users:create", &ann).await.unwrap();
@@ -125,6 +144,10 @@ async fn a_revocation_is_felt_on_all_nodes_within_a_second() {
     for node in 0..3 {
         assert_eq!(cluster.http(node, "GET /api/v1/auth/me", &token, &Value::Null).unwrap().0, 401);
     }
+    let (leader, follower) = (cluster.leader(), (cluster.leader() + 1) % 3);
+    cluster.kill(leader);
+    cluster.serves(follower);
+    assert_eq!(cluster.http(follower, "GET /api/v1/auth/me", &token, &Value::Null).unwrap().0, 401);
 }
 
 #[test]

@@ -65,18 +65,24 @@ async fn a_publication_crosses_the_link_once_for_all_subscribers_of_a_follower()
     cluster.serves(follower);
     let mut subscribers = subscribers(&cluster.url(follower), 40).await;
     let mut publisher = MockStarling::connect(&cluster.url(leader)).await;
-    let before = cluster.metric(follower, "helios_link_received_bytes_total");
+    let other = (leader + 2) % 3;
+    cluster.serves(other);
+    let mut bystander = MockStarling::connect(&cluster.url(other)).await;
+    let received = |node| cluster.metric(node, "helios_link_received_bytes_total");
+    let (before, before_other) = (received(follower), received(other));
     let data = json!("x".repeat(10_000));
     publisher.request("topic:publish", json!({ "topic": "news:today", "data": data })).await.unwrap();
     for subscriber in &mut subscribers {
         assert_eq!(subscriber.expect_publication("news:today").await, data);
     }
-    let crossed = cluster.metric(follower, "helios_link_received_bytes_total") - before;
+    let crossed = received(follower) - before;
     assert!((10_000..20_000).contains(&crossed), "{crossed} bytes");
+    bystander.request("system:ping", json!({})).await.unwrap();
+    assert!(received(other) - before_other < 5_000, "it has crossed a link without subscribers");
     assert!(cluster.metric(leader, "helios_link_deduplicated_bytes_total") >= 39 * 10_000);
     assert_eq!(cluster.metric(follower, "helios_links"), 1);
     assert!(cluster.metric(follower, "helios_link_clients") >= 40);
-    drop(subscribers);
+    drop((subscribers, bystander));
     for node in [follower, leader] {
         wait_for("the streams end", || (cluster.metric(node, "helios_link_clients") == 0).then_some(()));
     }
@@ -235,6 +241,24 @@ async fn no_publication_is_lost_and_no_client_disconnected_wherever_the_link_is_
 #[tokio::test(flavor = "multi_thread")]
 async fn no_publication_is_lost_or_doubled_if_the_link_cannot_be_resumed() {
     cut_links(false).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn each_request_runs_once_wherever_the_link_is_cut_on_its_way_to_the_leader() {
+    let mut cluster = Cluster::planned("serve", &format!("{LATE_ELECTIONS}\nkv.everyone = true"));
+    let cables = cluster.add_cables().await;
+    (0..3).for_each(|number| cluster.run(number));
+    let leader = cluster.leader();
+    let follower = (leader + 1) % 3;
+    cluster.serves(follower);
+    // It has no token, so only the link can send a request again.
+    let mut client = Client::connect(&cluster.url(follower), &ClientOptions::default()).await.unwrap();
+    for cut in 1..=30 {
+        cables[leader].cut_after_sent_to_server(3 * cut);
+        let answer = client.request("kv:increment", &json!({ "key": "count", "by": 1 })).await.unwrap();
+        assert_eq!(answer["value"], cut);
+    }
+    assert!(cluster.metric(follower, "helios_link_retransmitted_bytes_total") > 30);
 }
 
 #[tokio::test(flavor = "multi_thread")]

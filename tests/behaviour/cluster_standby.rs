@@ -90,6 +90,8 @@ async fn without_the_leader_and_its_standby_subscribers_learn_of_a_gap() {
     cluster.kill(standby);
     cluster.run(standby);
     assert_eq!(resume_on(&cluster, other, &mut ann).await["chat:a"]["reason"], "other_history");
+    publish(&cluster, other, "chat:a", [json!("next")]).await;
+    assert_eq!(ann.expect_publication("chat:a").await, "next");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -85,3 +85,17 @@ fn a_slow_follower_does_not_make_the_log_of_the_leader_grow_without_bound() {
         world.stop().await;
     });
 }
+
+#[test]
+fn a_follower_that_hears_heartbeats_but_gets_no_entries_is_not_ready() {
+    in_simulated_time(async {
+        let (world, _, machine) = writing(10, Duration::ZERO).await;
+        let follower = world.node(machine).unwrap();
+        assert_eq!(follower.status().problem(), None);
+        world.slow.lock().insert(machine, |_, bytes| Duration::from_secs(if bytes > 0 { 100 } else { 0 }));
+        until("it knows that it lags", || follower.status().problem() == Some("catching up")).await;
+        world.slow.lock().clear();
+        until("it is ready", || follower.status().problem().is_none()).await;
+        world.stop().await;
+    });
+}

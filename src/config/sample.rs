@@ -15,6 +15,7 @@ const HEAD: &str = "\
 # All options of Helios with their defaults. Generated from the doc comments of the options:
 # edit those, then run UPDATE=1 cargo test --test tidy.
 # Overridden by environment variables (HELIOS__SECTION__KEY), and these by command line flags.
+# A duration is at most 100 years, and a size 1 PiB: larger values count as these.
 # A secret can stand in a file of its own: password_file = \"/run/secrets/password\".
 # Those marked with \"live\" may change while the server runs: helios config apply.
 ";

@@ -15,7 +15,7 @@ pub enum ClientError {
     #[error("{0}")]
     Failed(CallFailure),
     /// The connection is closed; with the close code, if there was one.
-    #[error("the connection is closed ({0:?})")]
+    #[error("the connection is closed{}", .0.map(|code| format!(" with code {code}")).unwrap_or_default())]
     Closed(Option<u16>),
     /// No message arrived in time.
     #[error("no message arrived within {0:?}")]

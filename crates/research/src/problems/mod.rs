@@ -21,6 +21,7 @@ pub(crate) use tsp::Tsp;
 use crate::Domain;
 
 /// The type of a problem.
+// The names of the variants are part of the hashes that are stored with runs.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ProblemKind {

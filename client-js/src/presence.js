@@ -9,7 +9,7 @@ import { Emitter } from './emitter.js';
  * @typedef {{ change: TopicMember[], join: TopicMember, leave: TopicMember, error: Error }} MembersEvents
  */
 
-/** The pause before the members are loaded again at once, in ms: the interval of differences. */
+/** The pause between two consecutive loads of the members, in ms. The server sends differences at this interval. */
 const RELOAD_PAUSE = 250;
 
 /** @param {TopicMember} member */
@@ -99,7 +99,7 @@ export class Members {
     const { members, version } = await this.subscription.members({ by: 'user' });
     const loaded = new Map(members.map(({ user, session, about }) => [user ?? session ?? '', { ...(user ? { user } : { session }), ...(about === undefined ? {} : { about }) }]));
     this.version = version;
-    // One without names may be the first of another server, whose versions begin anew.
+    // A truncated difference may be the first of another server, whose versions begin anew.
     const isCurrent = this.waiting.filter((it) => it.truncated || it.version > version).every((it) => this.apply(it, loaded));
     if (isCurrent) this.waiting = null;
     this.show(loaded);

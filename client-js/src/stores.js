@@ -284,7 +284,7 @@ class JobStore extends Store {
     let ended = false;
     const show = (/** @type {Partial<JobState>} */ changes) => ended || this.show({ ...this.value, ...changes });
     const fail = (/** @type {Error} */ error) => {
-      // A job that has failed is followed to its end.
+      // A JobError is the outcome of the job, so the next connection need not try again.
       this.failed = error.name !== 'JobError';
       show({ error });
     };

@@ -37,7 +37,8 @@ pub(super) fn restore_terminal_on_signal(reset: &'static str) -> io::Result<()> 
     Ok(())
 }
 
-/// Ends the process as if the signal had no handler. Only then does a shell leave its loop.
+/// Ends the process by the default action of the signal. After a mere exit code, a shell would
+/// continue its loop.
 #[allow(clippy::disallowed_methods, reason = "the main thread waits for a key, and has no work to finish")]
 pub(super) fn die_of(signal: i32) -> ! {
     // The first process of a container cannot die of a signal.

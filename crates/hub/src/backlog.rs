@@ -43,7 +43,7 @@ pub(super) struct SubscriberBacklog {
     /// The number of replayed publications at the front of the queue. The history bounds them, not
     /// the policy.
     replays: usize,
-    /// The memory of the others.
+    /// The memory of the queued publications that are not replays.
     own_bytes: usize,
     listener: Arc<dyn Listener>,
 }
@@ -86,8 +86,8 @@ impl SubscriberBacklog {
         self.listener.backlog_bytes().map_or(0, |bytes| bytes.live.load(Relaxed))
     }
 
-    /// Whether it has to drop publications for the memory of its listener. A short backlog gives
-    /// way later, or a long one of another topic would keep it empty.
+    /// Whether the backlog must drop publications to bound the memory of its listener. A short
+    /// backlog has a higher limit, or a long one of another topic would keep it empty.
     fn exceeds_memory(&self, burst: usize) -> bool {
         let bursts = if self.own_bytes > burst { BURSTS_MAX } else { BURSTS_MAX * 3 / 2 };
         self.live_bytes() > burst.saturating_mul(bursts)

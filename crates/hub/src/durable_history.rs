@@ -60,7 +60,7 @@ pub enum NotPersisted {
     /// The store has no room for it.
     #[error("the store is full (store.data_bytes_max)")]
     Full,
-    /// The disk has failed or the leader has changed meanwhile. The next server may have it.
+    /// The disk has failed or the leader has changed during the write, which may have succeeded.
     #[error("it is unknown whether the publication was written")]
     OutcomeUnknown,
 }

@@ -44,7 +44,7 @@ pub(super) enum Membership {
 pub(super) enum OfferOutcome {
     /// It was sent.
     Sent,
-    /// It was queued, in the place of so many older ones.
+    /// It was queued, and `dropped` older publications were removed from the backlog for it.
     Queued { dropped: usize },
     /// The subscriber does not want it.
     Unwanted,

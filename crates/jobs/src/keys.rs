@@ -58,7 +58,7 @@ pub(super) fn dedup(kind: &JobType, owner: Option<&str>, id: &str) -> String {
     dedup_of(&kind.as_str().replace(':', "/"), owner, id)
 }
 
-/// That key, and the one that versions up to 0.2.0 have written if it differs.
+/// The key of a deduplication ID, and its key in versions up to 0.2.0 if that differs.
 pub(super) fn dedup_and_legacy(
     kind: &JobType,
     owner: Option<&str>,

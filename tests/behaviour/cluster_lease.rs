@@ -17,7 +17,7 @@ use crate::wait::{PATIENCE, until};
 const CLIENTS: usize = 20;
 
 /// Sends a request to a node that may be paused.
-fn send(address: &str, path: &str) -> TcpStream {
+pub(crate) fn send(address: &str, path: &str) -> TcpStream {
     let mut stream = TcpStream::connect(address).unwrap();
     stream.set_read_timeout(Some(PATIENCE)).unwrap();
     write!(stream, "GET {path} HTTP/1.1\r\nhost: {address}\r\nconnection: close\r\n\r\n").unwrap();
@@ -86,6 +86,30 @@ async fn the_end_of_a_session_is_reported_once_although_it_expires_on_a_paused_l
     let mut bob = MockStarling::connect(&cluster.url(leader)).await;
     bob.cut();
     until("a later session ends", || ends(bob.session()) == 1).await;
+    assert_eq!(ends(ann.session()), 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_end_of_a_session_is_reported_once_although_it_expires_on_a_leader_without_a_majority() {
+    let (address, seen) = application(|_| (200, json!({})));
+    let hooks = format!("hooks = {{ url = \"http://{address}\", closed = true }}");
+    let config =
+        format!("cluster.election_timeout = \"1s\"\nsessions.disconnection_ttl = \"200ms\"\n{hooks}");
+    let mut cluster = Cluster::start("serve", &config);
+    let leader = cluster.leader();
+    let followers = [(leader + 1) % 3, (leader + 2) % 3];
+    cluster.serves(leader);
+    let mut ann = MockStarling::connect(&cluster.url(leader)).await;
+    followers.into_iter().for_each(|node| cluster.kill(node));
+    ann.cut();
+    until("the lease is over", || cluster.log(leader).contains("does not lead any more")).await;
+    cluster.kill(leader);
+    followers.into_iter().for_each(|node| cluster.run(node));
+    cluster.serves(followers[0]);
+    let mut bob = MockStarling::connect(&cluster.url(followers[0])).await;
+    bob.cut();
+    let ends = |id: &str| seen.lock().iter().filter(|(_, event)| event["caller"]["session"] == id).count();
+    until("both sessions end", || ends(bob.session()) == 1 && ends(ann.session()) > 0).await;
     assert_eq!(ends(ann.session()), 1);
 }
 

@@ -598,6 +598,33 @@ async fn the_life_of_a_session_is_reported_once_for_each_event() {
 }
 
 #[tokio::test]
+async fn the_end_of_a_session_is_reported_when_no_restart_can_undo_it() {
+    let carts: Arc<Mutex<Vec<Option<u64>>>> = Arc::default();
+    let reported = Arc::clone(&carts);
+    let server = TestServer::start_with(
+        |config| config.sessions.disconnection_ttl = DurationOption::millis(100),
+        move |builder| {
+            builder.on_session(move |starling, event| {
+                reported
+                    .lock()
+                    .extend(matches!(event, SessionEvent::Closed { .. }).then(|| starling.get("cart")));
+            })
+        },
+    );
+    let mut ann = MockStarling::connect(server.ws_url()).await;
+    ann.request("starling:set", json!({ "name": "cart", "value": 7 })).await.unwrap();
+    let disk = crate::wait::slow_disk(&server).await;
+    ann.cut();
+    until("it has expired", || server.starlings().filter(|_| true).is_empty()).await;
+    drop(server.peer().await);
+    until("a session without a token has ended", || carts.lock().contains(&None)).await;
+    assert_eq!(*carts.lock(), [None]);
+    drop(disk);
+    until("the end is reported", || *carts.lock() == [None, Some(7)]).await;
+    assert_eq!(server.store().view().count(b"session:id:"), 0);
+}
+
+#[tokio::test]
 async fn sessions_beyond_the_limit_do_not_wait() {
     let server = TestServer::start_with(|config| config.sessions.disconnected_max = 2, |b| b);
     let mut peers = Vec::new();

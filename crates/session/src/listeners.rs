@@ -31,7 +31,8 @@ pub struct ServerListener(Arc<Callback>);
 
 /// All listeners, called in the order of registration, on the thread of the connection, or that of
 /// the one before it if the client was back at once: they must be short, or hand their work on.
-/// They may be added and removed at any time.
+/// The end of a persisted session is reported by the task that writes all sessions.
+/// Listeners may be added and removed at any time.
 #[derive(Default)]
 pub struct Listeners(ArcSwap<Vec<ServerListener>>);
 

@@ -53,7 +53,8 @@ pub enum SessionEvent {
         /// Its namespace.
         namespace: String,
     },
-    /// The session has ended. Emitted exactly once for each session.
+    /// The session has ended. Emitted once, when that is persisted or the disk has failed. A crash
+    /// or a fail-over during that write may omit it.
     Closed {
         /// The reason.
         reason: SessionEndReason,

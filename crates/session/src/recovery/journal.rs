@@ -13,12 +13,13 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 
+use super::events::SessionEndReason;
 use super::journal_progress::JournalProgress;
+use super::journal_queue::{Awaited, JournalQueue};
 use super::storage::{JournalEntry, SessionChange, SessionStorage, SessionStorageError};
 use crate::dispatch::Peer;
 use crate::session::Session;
 use base::StarlingId;
-use protocol::RequestId;
 
 /// The journal. Without a storage, nothing is written and no caller waits.
 #[derive(Clone, Debug, Default)]
@@ -35,32 +36,6 @@ pub(super) struct Inner {
     pub(super) urgent: Notify,
     pub(super) progress: JournalProgress,
     closed: AtomicBool,
-}
-
-#[derive(Debug, Default)]
-struct JournalQueue {
-    sessions: Vec<Arc<Session>>,
-    entries: Vec<JournalEntry>,
-    waiters: Vec<(Awaited, oneshot::Sender<Result<(), SessionStorageError>>)>,
-    /// The process ends, so the sessions report all that the next one needs.
-    is_final: bool,
-}
-
-/// The records whose refusal a caller is told of.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(crate) enum Awaited {
-    Request(StarlingId, RequestId),
-    /// All changes of the session's state, and its end.
-    Changes(StarlingId),
-    /// Only the session record, even if it says that changes are missing.
-    Existence(StarlingId),
-    All,
-}
-
-impl Awaited {
-    fn of(entry: &JournalEntry) -> Self {
-        entry.request().map_or(Self::Changes(entry.session), |id| Self::Request(entry.session, id))
-    }
 }
 
 /// The pause after a failed write.
@@ -117,6 +92,20 @@ impl SessionJournal {
         inner.progress.count_change();
         drop(queue);
         inner.has_work.notify_one();
+    }
+
+    /// Writes the end of a session, and then reports it (output commit). Until then, the next
+    /// process would go on with the session.
+    pub(crate) fn end(&self, session: Arc<Session>, reason: SessionEndReason) {
+        let Some(inner) = &self.0 else { return };
+        let mut queue = inner.queue.lock();
+        if !inner.closed.load(Ordering::SeqCst) {
+            queue.entries.push(session.end_entry());
+            queue.ended.push((session, reason));
+            inner.progress.count_change();
+            inner.has_work.notify_one();
+            inner.urgent.notify_one();
+        }
     }
 
     /// Writes a record with all earlier changes. Completes when they are durable.
@@ -202,13 +191,6 @@ impl SessionJournal {
     }
 }
 
-impl JournalQueue {
-    /// Adds a changed session. `false` if it waits already.
-    fn add(&mut self, session: Arc<Session>) -> bool {
-        session.mark_dirty().then(|| self.sessions.push(session)).is_some()
-    }
-}
-
 /// The running journal. However it ends, no caller is left waiting, and no session stays in its
 /// queue: that would be a reference cycle with the server.
 struct RunningJournal(Arc<Inner>);
@@ -232,7 +214,8 @@ impl Inner {
     /// error.
     async fn write_batch(&self) -> Result<(), SessionStorageError> {
         let last_change = self.progress.last_change();
-        let JournalQueue { sessions, entries, waiters, is_final } = std::mem::take(&mut *self.queue.lock());
+        let JournalQueue { sessions, entries, waiters, ended, is_final } =
+            std::mem::take(&mut *self.queue.lock());
         // The changes of sessions go first, because the other records may depend on them.
         let mut all: Vec<JournalEntry> =
             sessions.iter().flat_map(|session| session.collect(is_final)).collect();
@@ -243,6 +226,14 @@ impl Inner {
         all.retain(|entry| entry.is_end() || !over.contains(&entry.session));
         let written = self.store_or_mark_incomplete(&sessions, all).await;
         self.progress.set_written(last_change);
+        for (session, reason) in ended {
+            // A server by itself goes on in memory while its disk fails. A leader is replaced.
+            if written.is_ok() || session.shared.leadership.is_none() {
+                session.report_end(reason);
+            } else {
+                self.queue.lock().ended.push((session, reason));
+            }
+        }
         for (awaited, waiter) in waiters {
             // The caller may have stopped waiting.
             let _ = waiter.send(match &written {

@@ -5,6 +5,7 @@ mod checkpoint;
 mod events;
 mod journal;
 mod journal_progress;
+mod journal_queue;
 mod providers;
 mod refusal;
 mod storage;
@@ -20,8 +21,9 @@ use tokio::sync::oneshot;
 pub(super) use checkpoint::write_checkpoints;
 pub(super) use events::emit;
 pub use events::{SessionEndReason, SessionEvent};
-pub(super) use journal::{Awaited, SessionJournal};
+pub(super) use journal::SessionJournal;
 pub(super) use journal_progress::Urgency;
+pub(super) use journal_queue::Awaited;
 pub use providers::{InvalidNamespace, StateProvider, check_namespaces};
 pub use refusal::ResumeRefusal;
 pub use storage::{

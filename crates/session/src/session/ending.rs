@@ -20,12 +20,8 @@ impl Session {
     /// Revokes the tokens of the session, for the next process too.
     pub(super) fn revoke_tokens(&self) {
         if self.tokens.revoke() && self.is_persisted() {
-            self.persist_end();
+            self.shared.journal.append(self.end_entry());
         }
-    }
-
-    fn persist_end(&self) {
-        self.shared.journal.append(self.end_entry());
     }
 
     /// The record of the end of the session, with the revocation of its tokens.
@@ -59,13 +55,28 @@ impl Session {
         }
         self.pending.clear();
         self.unsubscribe_all();
-        if self.is_journaled() {
-            self.persist_end();
+        match reason {
+            SessionEndReason::Moved => {}
+            _ if self.is_end_unwritten() => {
+                // Listeners may read its values after the storage has deleted them.
+                self.load_data();
+                shared.journal.end(Arc::clone(self), reason);
+            }
+            _ => self.report_end(reason),
         }
-        if reason != SessionEndReason::Moved {
-            self.state.lock().events.push(SessionEvent::Closed { reason });
-            self.emit_events();
-        }
+    }
+
+    /// Whether the next process could still go on with the session. A revocation may have deleted
+    /// its record already.
+    fn is_end_unwritten(&self) -> bool {
+        let storage = self.shared.journal.storage().filter(|_| self.is_resumable());
+        storage.is_some_and(|storage| !(self.is_revoked() && storage.is_revoked(self.id)))
+    }
+
+    /// Emits [`SessionEvent::Closed`].
+    pub(crate) fn report_end(self: &Arc<Self>, reason: SessionEndReason) {
+        self.state.lock().events.push(SessionEvent::Closed { reason });
+        self.emit_events();
     }
 
     /// Whether a message that has waited in a queue may still run: not once the server has closed

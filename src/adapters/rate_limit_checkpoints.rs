@@ -1,8 +1,13 @@
 //! Saves the token buckets of rate limits to the store at an interval, so that they survive a
-//! restart. Only changed buckets are written, in a few commits, and never as part of a call.
+//! restart. Only changed buckets are written, in a few commits, and never as part of a call. On a
+//! cluster, a bucket is saved early once a tenth of it was taken.
+
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
 use base::DurationOption;
-use session::dispatch::{BucketState, RateLimitKey, RateLimiter};
+use session::dispatch::{BucketState, ChangedBucket, RateLimitKey, RateLimiter};
 use store::{AtomicCommit, Command, CommitOutcome, Condition, Expiry, Store, Value};
 
 /// The prefix of the keys. The policy and the client follow, separated by a colon.
@@ -13,6 +18,9 @@ const NAME_MAX: usize = 1_024;
 
 /// The maximum number of buckets per commit.
 const COMMIT_MAX: usize = 500;
+
+/// The least time between two early checkpoints.
+const EARLY_PAUSE: Duration = Duration::from_millis(50);
 
 /// Saves and restores token buckets. Clones share the same state.
 #[derive(Clone, Debug)]
@@ -43,27 +51,42 @@ impl RateLimitCheckpoints {
         loop {
             tokio::select! {
                 () = self.store.ended() => return,
-                () = tokio::time::sleep(self.interval.get()) => self.write().await,
+                () = self.save_overdue_until(Instant::now() + self.interval.get()) => self.write().await,
             }
         }
     }
 
     /// Saves the buckets that have changed since the last time.
     pub(crate) async fn write(&self) {
-        let now_ms = self.store.now_ms();
+        self.save(self.limits.changed()).await;
+    }
+
+    /// Waits for the next regular checkpoint. A cluster makes early ones meanwhile, until one
+    /// fails.
+    async fn save_overdue_until(&self, next: Instant) {
+        while self.store.is_replicated()
+            && Instant::now() < next
+            && let Ok(overdue) = timeout_at(next, self.limits.overdue()).await
+            && self.save(overdue).await
+        {
+            sleep(EARLY_PAUSE).await;
+        }
+        sleep_until(next).await;
+    }
+
+    /// Returns whether all buckets were saved.
+    async fn save(&self, buckets: Vec<ChangedBucket<'_>>) -> bool {
         // A client whose name is too long for a key starts with a full bucket after a restart.
         let fits = |(_, client, _): &(&str, RateLimitKey, _)| !matches!(client, RateLimitKey::Name(name) if name.len() > NAME_MAX);
         let command = |(policy, client, state): (&str, _, Option<BucketState>)| {
             let key = format!("{PREFIX}{policy}:{client}").into_bytes();
             let Some(state) = state else { return Command::delete(key) };
             // The key expires when the bucket would be full again: full buckets need no entry.
-            let missing = (state.capacity - state.tokens.min(state.capacity)) + 1;
-            let full_in_ms = (missing * 1_000).saturating_mul(state.rate_den).checked_div(state.rate_num);
-            let expiry = full_in_ms.map_or(Expiry::Never, |ms| Expiry::At(now_ms.saturating_add(ms)));
+            let expiry = self.limits.full_at_ms(policy, &state).map_or(Expiry::Never, Expiry::At);
             let value = Value::json(serde_json::to_vec(&state).unwrap_or_default());
             Command::Set { key: key.into(), value, condition: Condition::Always, expiry }
         };
-        let all: Vec<Command> = self.limits.changed().into_iter().filter(fits).map(command).collect();
+        let all: Vec<Command> = buckets.into_iter().filter(fits).map(command).collect();
         let mut rest = all.into_iter();
         while rest.len() > 0 {
             let commands = rest.by_ref().take(COMMIT_MAX).collect();
@@ -76,8 +99,9 @@ impl RateLimitCheckpoints {
             if let Some(problem) = problem {
                 tracing::warn!(problem, "cannot save the token buckets of rate limits");
                 self.limits.mark_all_changed();
-                return;
+                return false;
             }
         }
+        true
     }
 }

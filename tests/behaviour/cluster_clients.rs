@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::accounts::{PASSWORD, text};
 use crate::accounts_sockets::closed;
-use crate::cluster_nodes::Cluster;
+use crate::cluster_nodes::{Cluster, wait_for};
 use crate::jobs::{ask, enqueue, held, job, lease};
 use crate::wait::{found, until};
 
@@ -164,6 +164,35 @@ fn all_nodes_share_a_rate_limit() {
     cluster.stop(leader);
     cluster.serves((leader + 1) % 3);
     assert_eq!(echo(&cluster, leader + 1).unwrap().0, 429);
+}
+
+#[test]
+fn the_crash_of_a_leader_refunds_no_more_than_a_tenth_of_a_rate_limit() {
+    let policy = "limits.policies.echo = { methods = [\"demo:echo\"], capacity = 50, per = \"1h\" }";
+    let (mut cluster, token) =
+        start(&format!("demo.enabled = true\nlimits.checkpoint_interval = \"1h\"\n{policy}"));
+    let (leader, follower) = (cluster.leader(), (cluster.leader() + 1) % 3);
+    let allowed = |cluster: &Cluster, calls| {
+        let echo = |_| cluster.http(follower, "POST /api/v1/rpc/demo:echo", &token, &json!({})).unwrap().0;
+        (0..calls).map(echo).filter(|status| *status == 200).count()
+    };
+    assert_eq!(allowed(&cluster, 33), 33);
+    // Calls do not wait for their checkpoint.
+    let mut last = (0, Instant::now());
+    wait_for("nothing is written any more", || {
+        let health = cluster.http(leader, "GET /health", "", &Value::Null)?.1;
+        let revision = health["components"]["store"]["revision"].as_u64()?;
+        if revision != last.0 {
+            last = (revision, Instant::now());
+        }
+        (last.1.elapsed() > Duration::from_secs(1)).then_some(())
+    });
+    // This write comes after a checkpoint that a slow disk has delayed.
+    cluster.login(leader);
+    cluster.kill(leader);
+    cluster.serves(follower);
+    let total = 33 + allowed(&cluster, 30);
+    assert!((50..=55).contains(&total), "{total} calls were allowed");
 }
 
 #[tokio::test(flavor = "multi_thread")]

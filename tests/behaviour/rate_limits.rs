@@ -150,3 +150,17 @@ async fn a_login_that_is_refused_is_told_of_one_limit() {
     assert_eq!((refused.status, header("ratelimit-limit"), header("ratelimit-remaining")), (429, "2", "0"));
     assert_eq!(header("ratelimit-reset"), header("retry-after"));
 }
+
+#[tokio::test]
+async fn the_checkpoint_of_a_fixed_window_lasts_until_the_window_ends() {
+    let server = server_with(|config| {
+        let (per, usual) = (DurationOption::secs(3_600), policy("rest", LimitBy::Principal, 100));
+        config.limits.checkpoint_interval = DurationOption::millis(100);
+        limited(config, &[("api", PolicyOptions { window: true, refill: 100, per, ..usual })]);
+    });
+    let token = text(&logged_in(&server, "ann").await["accessToken"]);
+    let began_ms = server.store().now_ms();
+    with(&server, &token).get("/api/v1/kv").await;
+    let expiry = async || Some(server.store().view().prefix(b"rate:api:").next()?.1.expires_at);
+    assert!(crate::wait::found("the bucket is saved", expiry).await >= began_ms + 3_600_000);
+}

@@ -50,6 +50,11 @@ impl TokenBucket {
         Self { is_window: true, ..self }
     }
 
+    /// The most tokens that it holds.
+    pub fn capacity(&self) -> u64 {
+        self.capacity
+    }
+
     /// Restores a persisted level.
     pub fn restore(&mut self, level: BucketLevel) {
         self.level = level.tokens.min(self.capacity).saturating_mul(self.span_ms);

@@ -2,8 +2,9 @@
 //!
 //! Buckets live in memory. A checkpoint regularly persists those that have changed
 //! ([`RateLimiter::changed`]), never during a call, so a crash only forgets what was taken since
-//! the last checkpoint.
+//! the last checkpoint. Early checkpoints of busy buckets ([`RateLimiter::overdue`]) bound that.
 
+mod bucket;
 mod key;
 mod options;
 mod policy;
@@ -11,6 +12,8 @@ mod policy;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+
+use tokio::sync::Notify;
 
 pub use key::{InvalidRateLimitKey, RateLimitKey};
 pub use options::{LimitBy, LimitOptions, PolicyOptions};
@@ -57,6 +60,7 @@ pub struct RateLimiter(Arc<Inner>);
 struct Inner {
     enabled: AtomicBool,
     policies: Vec<Policy>,
+    has_overdue: Arc<Notify>,
     clock: Clock,
     metrics: Arc<ConnectionMetrics>,
 }
@@ -64,6 +68,9 @@ struct Inner {
 /// The policies that apply to a method, for each transport.
 #[derive(Clone, Debug, Default)]
 pub(super) struct MethodPolicies([Box<[u16]>; Transport::ALL.len()]);
+
+/// The policy, the client and the state of a bucket. A full bucket has no state.
+pub type ChangedBucket<'a> = (&'a str, RateLimitKey, Option<BucketState>);
 
 /// A rate limit was exceeded.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -104,9 +111,11 @@ impl From<RateLimitExceeded> for MethodError {
 impl RateLimiter {
     /// Creates the rate limiter from its options.
     pub fn new(options: &LimitOptions, clock: &Clock, metrics: &Metrics) -> Self {
-        let policies = options.policies.iter().map(|(name, it)| Policy::new(name, it)).collect();
+        let has_overdue = Arc::default();
+        let policies =
+            options.policies.iter().map(|(name, it)| Policy::new(name, it, &has_overdue)).collect();
         let (enabled, clock, metrics) = (options.enabled.into(), clock.clone(), metrics.group());
-        Self(Arc::new(Inner { enabled, policies, clock, metrics }))
+        Self(Arc::new(Inner { enabled, policies, has_overdue, clock, metrics }))
     }
 
     /// Applies whether there are limits at all, and the capacity, rate and cost of the policies
@@ -251,11 +260,23 @@ impl RateLimiter {
         self.policy(policy).map(|policy| policy.reset(client)).is_some()
     }
 
-    /// Returns buckets that have changed since the last call: policy, client and state, which is
-    /// `None` for a full bucket.
-    pub fn changed(&self) -> Vec<(&str, RateLimitKey, Option<BucketState>)> {
+    /// Returns the buckets that have changed since the last call, and evicts full ones.
+    pub fn changed(&self) -> Vec<ChangedBucket<'_>> {
         let now_ms = self.0.clock.now_ms();
-        let of = |policy: &Policy| policy.changed(now_ms);
+        self.buckets(|policy| policy.changed(now_ms))
+    }
+
+    /// Waits for buckets of which a tenth was taken since their last checkpoint, and returns them
+    /// as [`RateLimiter::changed`] does.
+    pub async fn overdue(&self) -> Vec<ChangedBucket<'_>> {
+        self.0.has_overdue.notified().await;
+        self.buckets(Policy::overdue)
+    }
+
+    fn buckets(
+        &self,
+        of: impl Fn(&Policy) -> Vec<(RateLimitKey, Option<BucketState>)>,
+    ) -> Vec<ChangedBucket<'_>> {
         let named = |policy| move |(client, state)| (Policy::name(policy), client, state);
         self.0.policies.iter().flat_map(|policy| of(policy).into_iter().map(named(policy))).collect()
     }
@@ -263,6 +284,13 @@ impl RateLimiter {
     /// Marks all buckets as changed again, because they could not be persisted.
     pub fn mark_all_changed(&self) {
         self.0.policies.iter().for_each(Policy::mark_all_changed);
+    }
+
+    /// Returns when a bucket is full, in milliseconds since the Unix epoch; `None` if it never is.
+    pub fn full_at_ms(&self, policy: &str, state: &BucketState) -> Option<u64> {
+        let (now_ms, policy) =
+            (self.0.clock.now_ms(), self.0.policies.iter().find(|it| it.name() == policy)?);
+        now_ms.checked_add(policy.restored(state, now_ms).full_in_ms(now_ms))
     }
 
     /// Restores a persisted bucket.

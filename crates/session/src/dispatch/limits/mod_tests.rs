@@ -119,3 +119,22 @@ fn mistakes_in_options_are_named() {
     let keys: Vec<_> = options.problems().into_iter().map(|(key, _)| key).collect();
     assert_eq!(keys, ["policies.api.face", "policies.api.per", "policies.api.cost", "policies.api.methods"]);
 }
+
+#[test]
+fn a_bucket_is_overdue_once_a_crash_would_refund_a_tenth_of_it() {
+    let clock = Clock::manual(0);
+    let limits = limits(&clock, &[("api", policy(LimitBy::Principal, 100, 1))]);
+    let overdue_after = |tokens| {
+        limits.allow("api", &RateLimitKey::Everybody, tokens).unwrap();
+        let overdue = futures_util::FutureExt::now_or_never(limits.overdue())?;
+        Some(overdue.first()?.2?.tokens)
+    };
+    for _ in 0..20 {
+        assert_eq!(overdue_after(1), None, "a bucket that stays nearly full");
+        clock.advance_ms(1_000);
+    }
+    assert_eq!([9, 1, 9, 81].map(overdue_after), [None, Some(90), None, Some(0)]);
+    assert!(limits.changed().is_empty());
+    clock.advance_ms(10_000);
+    assert_eq!(overdue_after(10), Some(0), "the saved bucket has been refilled too");
+}

@@ -14,7 +14,8 @@ use base::DurationOption;
 pub struct LimitOptions {
     /// Whether rate limits apply.
     pub enabled: bool,
-    /// How often changed buckets are persisted. A crash forgets what was taken since.
+    /// How often changed buckets are persisted. A crash forgets what was taken since. A cluster
+    /// also persists a bucket as soon as a tenth of it was taken.
     pub checkpoint_interval: DurationOption,
     /// The policies by name. A call takes tokens from every policy that applies to it.
     pub policies: BTreeMap<String, PolicyOptions>,

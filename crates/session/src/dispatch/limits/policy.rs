@@ -1,9 +1,13 @@
 //! One rate limit policy and its token buckets.
 
+use std::sync::Arc;
+
 use parking_lot::Mutex;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use tokio::sync::Notify;
 
+use super::bucket::ClientBucket;
 use super::key::RateLimitKey;
 use super::options::{LimitBy, PolicyOptions};
 use super::{RateLimitExceeded, Transport, pattern};
@@ -45,14 +49,7 @@ pub struct BucketState {
     pub rate_den: u64,
 }
 
-#[derive(Debug)]
-struct Bucket {
-    bucket: TokenBucket,
-    /// Whether the current state is not persisted yet.
-    changed: bool,
-}
-
-type Table = BoundedTable<RateLimitKey, Bucket>;
+type Table = BoundedTable<RateLimitKey, ClientBucket>;
 
 #[derive(Debug)]
 pub(super) struct Policy {
@@ -62,10 +59,13 @@ pub(super) struct Policy {
     except: Vec<TopicPattern>,
     options: Live<PolicyOptions>,
     shards: [Mutex<Table>; SHARDS],
+    /// The clients whose buckets are overdue for a checkpoint.
+    overdue: Mutex<Vec<RateLimitKey>>,
+    has_overdue: Arc<Notify>,
 }
 
 impl Policy {
-    pub(super) fn new(name: &str, options: &PolicyOptions) -> Self {
+    pub(super) fn new(name: &str, options: &PolicyOptions, has_overdue: &Arc<Notify>) -> Self {
         Self {
             name: name.into(),
             transport: Transport::ALL.into_iter().find(|transport| transport.as_str() == options.face),
@@ -73,6 +73,8 @@ impl Policy {
             except: options.except.iter().filter_map(|text| pattern(text)).collect(),
             options: Live::new(options.clone()),
             shards: std::array::from_fn(|_| Mutex::new(Table::new(BUCKETS_MAX))),
+            overdue: Mutex::default(),
+            has_overdue: Arc::clone(has_overdue),
         }
     }
 
@@ -140,14 +142,11 @@ impl Policy {
         now_ms: u64,
     ) -> Result<RateLimitStatus, RateLimitExceeded> {
         let limit = self.options.get().capacity;
-        self.with(client, now_ms, |bucket| {
-            bucket.take_many(tokens, now_ms).map_err(|wait_ms| self.exceeded(wait_ms))?;
-            Ok(RateLimitStatus {
-                limit,
-                remaining: bucket.tokens(now_ms),
-                reset_s: bucket.full_in_ms(now_ms).div_ceil(1_000),
-                window_s: self.window_s(),
-            })
+        self.take_and_read(client, tokens, now_ms, |bucket| RateLimitStatus {
+            limit,
+            remaining: bucket.tokens(now_ms),
+            reset_s: bucket.full_in_ms(now_ms).div_ceil(1_000),
+            window_s: self.window_s(),
         })
     }
 
@@ -158,8 +157,7 @@ impl Policy {
         tokens: u64,
         now_ms: u64,
     ) -> Result<(), RateLimitExceeded> {
-        let taken = self.with(client, now_ms, |bucket| bucket.take_many(tokens, now_ms));
-        taken.map_err(|wait_ms| self.exceeded(wait_ms))
+        self.take_and_read(client, tokens, now_ms, |_| ())
     }
 
     fn exceeded(&self, wait_ms: u64) -> RateLimitExceeded {
@@ -168,13 +166,28 @@ impl Policy {
         RateLimitExceeded { policy, limit, window_s: self.window_s(), retry_after_ms }
     }
 
-    /// Runs `work` on the bucket of a client; a new bucket is full.
-    fn with<T>(&self, client: &RateLimitKey, now_ms: u64, work: impl FnOnce(&mut TokenBucket) -> T) -> T {
+    /// Takes tokens from the bucket of a client, and then reads it. A new bucket is full.
+    fn take_and_read<T>(
+        &self,
+        client: &RateLimitKey,
+        tokens: u64,
+        now_ms: u64,
+        read: impl FnOnce(&mut TokenBucket) -> T,
+    ) -> Result<T, RateLimitExceeded> {
         let mut table = self.shard(client).lock();
-        let fresh = || Bucket { bucket: self.full(now_ms), changed: true };
+        let fresh = || ClientBucket::saved(self.full(now_ms));
         let entry = table.entry(client, fresh, |entry| entry.bucket.full_in_ms(now_ms) == 0);
         entry.changed = true;
-        work(&mut entry.bucket)
+        entry.bucket.take_many(tokens, now_ms).map_err(|wait_ms| self.exceeded(wait_ms))?;
+        if entry.count_taken(tokens) {
+            let mut overdue = self.overdue.lock();
+            // The others wait for the regular checkpoint.
+            if overdue.len() < BUCKETS_MAX {
+                overdue.push(client.clone());
+                self.has_overdue.notify_one();
+            }
+        }
+        Ok(read(&mut entry.bucket))
     }
 
     fn window_s(&self) -> u64 {
@@ -219,11 +232,15 @@ impl Policy {
     }
 
     pub(super) fn restore(&self, client: RateLimitKey, state: &BucketState, now_ms: u64) {
+        self.shard(&client).lock().insert(client, ClientBucket::saved(self.restored(state, now_ms)));
+    }
+
+    pub(super) fn restored(&self, state: &BucketState, now_ms: u64) -> TokenBucket {
         // A clock that was ahead must not stop the bucket from refilling.
         let at_ms = state.last_refill.min(now_ms);
         let mut bucket = self.full(at_ms);
         bucket.restore(BucketLevel { tokens: state.tokens, at_ms });
-        self.shard(&client).lock().insert(client, Bucket { bucket, changed: false });
+        bucket
     }
 
     pub(super) fn mark_all_changed(&self) {
@@ -232,13 +249,25 @@ impl Policy {
         }
     }
 
+    /// Returns the buckets that are overdue for a checkpoint, without visiting the others.
+    pub(super) fn overdue(&self) -> Vec<(RateLimitKey, Option<BucketState>)> {
+        let clients = std::mem::take(&mut *self.overdue.lock());
+        let state = |client| {
+            let mut table = self.shard(&client).lock();
+            let entry = table.get_mut(&client)?;
+            entry.mark_saved().then(|| (client, Some(self.written(entry.bucket.level()))))
+        };
+        clients.into_iter().filter_map(state).collect()
+    }
+
     /// Returns buckets that have changed since the last call, and evicts full ones.
     pub(super) fn changed(&self, now_ms: u64) -> Vec<(RateLimitKey, Option<BucketState>)> {
+        self.overdue.lock().clear();
         let mut found = Vec::new();
         for shard in &self.shards {
             shard.lock().retain(|client, entry| {
                 let full = entry.bucket.full_in_ms(now_ms) == 0;
-                if full || std::mem::take(&mut entry.changed) {
+                if full || entry.mark_saved() {
                     let state = (!full).then(|| self.written(entry.bucket.level()));
                     found.push((client.clone(), state));
                 }

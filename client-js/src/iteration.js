@@ -10,7 +10,7 @@ export class Iteration {
     this.queue = [];
     /** Dropped publications that are not reported yet. */
     this.dropped = 0;
-    /** An iterator is active. */
+    /** An iterator is active. @private */
     this.iterating = false;
     this.wake = () => {};
   }

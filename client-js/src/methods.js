@@ -46,7 +46,9 @@ export class Methods {
    * @returns {Promise<import('./message.js').Response>}
    */
   async call(request, send, signal, report) {
-    const { type, id, method, payload, peer, ...trace } = request;
+    const { type, id, method, payload, peer: caller, ...trace } = request;
+    // Only a request of another client is answered to a peer. The call of a service is one of the server.
+    const peer = /** @type {any} */ (caller)?.source && caller;
     const answer = (/** @type {{ data?: unknown, error?: import('./message.js').Failure }} */ result) =>
       /** @type {import('./message.js').Response} */ ({ type: 'response', id, ...result, peer });
     const handler = this.handlers.get(method);
@@ -60,7 +62,7 @@ export class Methods {
       const data = await handler(payload, {
         requestId: id,
         method,
-        caller: peer,
+        caller,
         ...trace,
         signal,
         notify: (topic, value) => notify(topic, value),

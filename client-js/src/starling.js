@@ -549,8 +549,7 @@ export class Starling {
       send(response);
     } catch (error) {
       report(error);
-      const failure = { code: 'INTERNAL_ERROR', message: 'The response cannot be sent' };
-      send({ type: 'response', id: request.id, error: failure, ...(request.peer ? { peer: request.peer } : {}) });
+      send({ ...response, data: undefined, error: { code: 'INTERNAL_ERROR', message: 'The response cannot be sent' } });
     }
   }
 }

@@ -162,13 +162,13 @@ export class Subscription {
     /** @type {Emitter<SubscriptionEvents>} */
     this.events = new Emitter();
     if (onGap) this.events.on('gap', onGap);
-    /** Publications that are not handled yet, the oldest first. @type {{ position: string | null, done: boolean }[]} */
+    /** Publications that are not handled yet, the oldest first. @type {{ position: string | null, done: boolean }[]} @private */
     this.unhandled = [];
-    /** The queue for async iteration. Without a handler, it is filled before the iteration starts. */
+    /** The queue for async iteration. Without a handler, it is filled before the iteration starts. @private */
     this.iteration = handler ? null : new Iteration(this);
     /** The server has confirmed the subscription in this session. */
     this.confirmed = false;
-    /** A subscribe request is pending. */
+    /** A subscribe request is pending. @internal */
     this.subscribing = false;
     /** Why publications were lost while the request was pending. @type {string | null} @private */
     this.gapReason = null;

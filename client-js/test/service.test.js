@@ -37,6 +37,20 @@ test('a call reaches the provider, and its progress and answer come back', async
   await assert.rejects(caller.request('greet:hello', { name: 'ann' }), failsWith('METHOD_NOT_FOUND'));
 });
 
+test('progress and an answer that come too late cause no error', async () => {
+  const [provider, caller, errors] = [await connected(), await connected(), []];
+  provider.events.on('error', ({ code }) => errors.push(code));
+  let finish;
+  const late = (_, { progress }) => new Promise((resolve) => (finish = () => resolve(progress(100))));
+  await serve(provider, 'late:answer', late, { timeoutMs: 300 }).ready;
+  await assert.rejects(caller.request('late:answer'), RequestError);
+  await until('the call has arrived', () => finish);
+  finish();
+  // The second one is sent after the answer.
+  for (const echo of [1, 2]) await provider.request('demo:echo', echo);
+  assert.deepEqual(errors, []);
+});
+
 test('calls are spread over providers, and wait when all are busy', async () => {
   const caller = await connected();
   const running = [0, 0];

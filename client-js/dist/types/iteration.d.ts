@@ -10,8 +10,8 @@ export class Iteration {
     }[];
     /** Dropped publications that are not reported yet. */
     dropped: number;
-    /** An iterator is active. */
-    iterating: boolean;
+    /** An iterator is active. @private */
+    private iterating;
     wake: () => void;
     /**
      * @param {import('./subscriptions.js').Publication} publication

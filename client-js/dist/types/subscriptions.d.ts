@@ -71,16 +71,13 @@ export class Subscription {
     seen: string | null;
     /** @type {Emitter<SubscriptionEvents>} */
     events: Emitter<SubscriptionEvents>;
-    /** Publications that are not handled yet, the oldest first. @type {{ position: string | null, done: boolean }[]} */
-    unhandled: {
-        position: string | null;
-        done: boolean;
-    }[];
-    /** The queue for async iteration. Without a handler, it is filled before the iteration starts. */
-    iteration: Iteration | null;
+    /** Publications that are not handled yet, the oldest first. @type {{ position: string | null, done: boolean }[]} @private */
+    private unhandled;
+    /** The queue for async iteration. Without a handler, it is filled before the iteration starts. @private */
+    private iteration;
     /** The server has confirmed the subscription in this session. */
     confirmed: boolean;
-    /** A subscribe request is pending. */
+    /** A subscribe request is pending. @internal */
     subscribing: boolean;
     /** Why publications were lost while the request was pending. @type {string | null} @private */
     private gapReason;
@@ -294,4 +291,3 @@ export type SubscriptionEvents = {
  */
 export type PublicationHandler = (data: any, publication: Publication) => unknown;
 import { Emitter } from './emitter.js';
-import { Iteration } from './iteration.js';

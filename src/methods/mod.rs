@@ -158,6 +158,11 @@ pub fn add_universes(
     universes::add(to, all, kv, topics, plugins);
 }
 
+/// Registers only the methods of `universe` that a read replica can answer.
+pub fn add_universe_reads(to: &mut RegistryBuilder, all: &Universes, kv: &KvOptions) {
+    universes::UniverseReader::new(all, kv).add(to);
+}
+
 /// Registers the namespace `research`. With `everyone`, callers need no permission.
 pub fn add_research(to: &mut RegistryBuilder, research: &Research, everyone: bool, topics: &TopicDeps) {
     research::add(to, research, everyone, topics);

@@ -11,7 +11,7 @@ use helios::store::{
 };
 use helios::universes::{
     CommitNote, CreateRequest, FileChange, MergeRequest, MergeStrategy, RetentionPolicy, StateRef,
-    UniverseError, UniverseId, UniverseOptions, Universes,
+    UniverseError, UniverseId, UniverseOptions, UniverseReplica, Universes,
 };
 use serde_json::{Map, Value, json};
 
@@ -224,23 +224,23 @@ impl World {
         gone.iter().for_each(|id| drop(self.models.remove(id)));
     }
 
-    fn check(&self) {
-        assert_eq!(self.universes.count(), self.models.len());
+    fn check(&self, universes: &Universes) {
+        assert_eq!(universes.count(), self.models.len());
         for (id, model) in &self.models {
-            let state = self.universes.state(*id, "").unwrap().unwrap();
+            let state = universes.state(*id, "").unwrap().unwrap();
             assert_eq!(state, Value::Object(model.state.clone()), "the state of {id}");
-            let files = self.universes.files(*id, None, ["", ""], 100).unwrap();
+            let files = universes.files(*id, None, ["", ""], 100).unwrap();
             let paths: Vec<_> = files.iter().map(|file| file.path.clone()).collect();
             assert_eq!(paths, model.files.keys().cloned().collect::<Vec<_>>(), "the files of {id}");
             for (path, content) in &model.files {
                 assert_eq!(
-                    self.universes.file(*id, None, path).unwrap().as_ref(),
+                    universes.file(*id, None, path).unwrap().as_ref(),
                     Some(content),
                     "{path} of {id}"
                 );
             }
-            self.universes.verify(*id).unwrap();
-            let head = &self.universes.get(*id).unwrap().head;
+            universes.verify(*id).unwrap();
+            let head = &universes.get(*id).unwrap().head;
             let text = Value::Object(model.state.clone()).to_string();
             assert_eq!(head.sizes.json_bytes, text.len() as u64);
         }
@@ -293,7 +293,7 @@ async fn universes_behave_as_deep_copies_do_through_restarts_and_sweeps() {
             for _ in 0..60 {
                 world.step().await;
             }
-            world.check();
+            world.check(&world.universes);
             if round % 2 == 0 {
                 world.universes.close().await;
                 world.store.close().await.unwrap();
@@ -302,10 +302,67 @@ async fn universes_behave_as_deep_copies_do_through_restarts_and_sweeps() {
                 drop((universes, store));
                 let (store, universes) = open(directory.path()).await;
                 world = World { random, models, kept, universes, store };
-                world.check();
+                world.check(&world.universes);
             }
         }
     }
+}
+
+/// A store that keeps objects in its keys, as that of a cluster does, with a writer and a replica.
+fn replicated(options: &UniverseOptions) -> (Store, Universes, UniverseReplica) {
+    let store =
+        Store::open(&StoreOptions { in_memory: true, ..StoreOptions::default() }, StoreDeps::default())
+            .unwrap();
+    let (universes, replica) =
+        (Universes::open(&store, options).unwrap(), UniverseReplica::new(&store, options));
+    (store, universes, replica)
+}
+
+#[tokio::test]
+async fn a_replica_has_what_its_writers_have_however_seldom_it_looks() {
+    for seed in seeds(6) {
+        println!("seed {seed}");
+        let options = UniverseOptions { resident_bytes_max: ByteSize::kib(4), ..UniverseOptions::default() };
+        let (store, universes, replica) = replicated(&options);
+        let (random, copy) = (Random::seeded(seed), replica.universes());
+        let mut world = World { random, universes, store, models: BTreeMap::new(), kept: Vec::new() };
+        for _ in 0..200 {
+            world.step().await;
+            match (world.below(12), world.any()) {
+                // A new leader, which numbers the journal from 1 again.
+                (0, _) => {
+                    world.universes.close().await;
+                    world.universes = Universes::open(&world.store, &options).unwrap();
+                }
+                (1, id @ Some(_)) => drop(world.universes.tag("v1".into(), id, None).await.unwrap()),
+                (2, _) => drop(world.universes.untag("v1".into()).await.unwrap()),
+                (3, _) => replica.evict(),
+                (4..8, Some(id)) => {
+                    replica.catch_up();
+                    world.check(copy);
+                    let history =
+                        |of: &Universes| (of.log(id, 100).unwrap(), of.tags(), of.children(id, 100));
+                    assert_eq!(history(copy), history(&world.universes));
+                }
+                _ => {}
+            }
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_replica_whose_state_was_swept_reads_the_next_one_and_takes_no_change() {
+    let (_store, universes, replica) = replicated(&UniverseOptions::default());
+    let id = one(&universes, json!({})).await;
+    for n in [1, 2] {
+        replica.catch_up();
+        assert!(replica.is_current());
+        set(&universes, id, json!({ "n": n })).await;
+        universes.sweep(RetentionPolicy::default()).await.unwrap();
+    }
+    assert!(!replica.is_current());
+    assert_eq!(replica.universes().state(id, "/n").unwrap(), Some(json!(2)));
+    assert!(matches!(replica.universes().delete(id).await, Err(UniverseError::Closed)));
 }
 
 #[tokio::test]

@@ -137,7 +137,7 @@ impl UniverseEngine {
         head.last_modified = self.now_ms;
         head.operations += 1;
         let committed = universe.resident.lock().committed.clone();
-        Ok(self.put(head, ResidentState { tree: Some(draft.tree), committed }, None))
+        Ok(self.put(head, ResidentState::new(draft.tree, committed), None))
     }
 
     pub(super) fn remove(&mut self, id: UniverseId) {
@@ -170,7 +170,7 @@ impl UniverseEngine {
         let base = self.base(universe.head.id).unwrap_or_default();
         head.commit = self.add_commit(commit, tree.clone(), base);
         let id = head.commit;
-        let resident = ResidentState { tree: Some(tree.clone()), committed: Some(tree) };
+        let resident = ResidentState::new(tree.clone(), Some(tree));
         Ok((self.put(head, resident, None), id))
     }
 

@@ -11,7 +11,7 @@
 
 use std::sync::Arc;
 
-use super::archive::{BY_ALIAS, BY_TREE, ObjectArchive};
+use super::archive::{BY_ALIAS, BY_TREE, ObjectArchive, ObjectOverlay};
 use super::commit::{Commit, alias};
 use super::table::UniverseTable;
 use super::universe::{ResidentState, Universe, UniverseHead, UniverseId};
@@ -19,9 +19,9 @@ use super::write_batch::WriteBatch;
 use store::{Command, Key, Value, View};
 use trie::ContentId;
 
-const HEAD: &str = "universe:head:";
-const TAG: &str = "universe:tag:";
-const LOG: &str = "universe:log:";
+pub(super) const HEAD: &str = "universe:head:";
+pub(super) const TAG: &str = "universe:tag:";
+pub(super) const LOG: &str = "universe:log:";
 
 /// The number of journal entries or universes that are deleted in one commit.
 pub(super) const DELETIONS_MAX: usize = 10_000;
@@ -90,17 +90,13 @@ pub(super) fn recover(view: &View, archive: &ObjectArchive) -> Recovered {
         archive.unreadable.lock().insert(key.into());
     };
     for (key, entry) in view.prefix(HEAD.as_bytes()) {
-        match serde_json::from_slice::<UniverseHead>(entry.value.as_bytes()) {
-            Ok(head) if *key == *head_key(head.id) => {
-                table.insert(Universe::new(head, ResidentState::default(), 0, view.now_ms()));
-            }
-            Ok(_) => unreadable(key, &"the record belongs to another universe"),
-            Err(error) => unreadable(key, &error),
+        match read_head(key, &entry.value) {
+            Ok(head) => table.insert(Universe::new(head, ResidentState::default(), 0, view.now_ms())),
+            Err(reason) => unreadable(key, &reason),
         }
     }
     for (key, entry) in view.prefix(TAG.as_bytes()) {
-        let text = std::str::from_utf8(entry.value.as_bytes()).ok();
-        match text.and_then(|text| text.parse::<ContentId>().ok()) {
+        match read_tag(&entry.value) {
             Some(commit) => table.set_tag(&String::from_utf8_lossy(&key[TAG.len()..]), Some(commit)),
             None => unreadable(key, &"the value is not a commit id"),
         }
@@ -112,7 +108,7 @@ pub(super) fn recover(view: &View, archive: &ObjectArchive) -> Recovered {
             continue;
         };
         last = number;
-        match read_entry(archive, number, entry.value.as_bytes()) {
+        match read_entry(&mut archive.overlay.write(), number, entry.value.as_bytes()) {
             Some(()) => drop(first.get_or_insert(number)),
             None => unreadable(key, &"the entry is truncated, or was written by a newer version"),
         }
@@ -120,18 +116,31 @@ pub(super) fn recover(view: &View, archive: &ObjectArchive) -> Recovered {
     Recovered { table, last, truncated: first.map_or(last, |first: u64| first - 1) }
 }
 
+/// Reads the record of a universe, or says why it is unreadable.
+pub(super) fn read_head(key: &[u8], value: &Value) -> Result<UniverseHead, String> {
+    match serde_json::from_slice::<UniverseHead>(value.as_bytes()) {
+        Ok(head) if *key == *head_key(head.id) => Ok(head),
+        Ok(_) => Err("the record belongs to another universe".to_owned()),
+        Err(error) => Err(error.to_string()),
+    }
+}
+
+/// Reads the commit of a tag.
+pub(super) fn read_tag(value: &Value) -> Option<ContentId> {
+    std::str::from_utf8(value.as_bytes()).ok()?.parse().ok()
+}
+
 /// The limit for entry numbers, so that there is always a next one.
 const NUMBER_MAX: u64 = 1 << 60;
 
-fn number_of(key: &[u8]) -> Option<u64> {
+pub(super) fn number_of(key: &[u8]) -> Option<u64> {
     let number = std::str::from_utf8(&key[LOG.len()..]).ok()?.parse().ok()?;
     (1..NUMBER_MAX).contains(&number).then_some(number)
 }
 
 /// Loads the objects of a journal entry into the overlay. Returns `None` if the entry is
 /// unreadable.
-fn read_entry(archive: &ObjectArchive, number: u64, entry: &[u8]) -> Option<()> {
-    let mut overlay = archive.overlay.write();
+pub(super) fn read_entry(overlay: &mut ObjectOverlay, number: u64, entry: &[u8]) -> Option<()> {
     let (&version, mut rest) = entry.split_first()?;
     if version != VERSION {
         return None;

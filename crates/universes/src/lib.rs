@@ -14,7 +14,7 @@
 //! and `commit` are pure; `universe`, `table`, `engine`, `operations` and `write_batch` build the
 //! next version; `journal`, `archive`, `checkpoint` and `gc` persist it; `queue` and `writer` are
 //! the writer thread; `kv_fork` forks the KV store; `backup` verifies backups; `reads`, `diff` and
-//! `materialize` read.
+//! `materialize` read; `replica` follows the writer of another node.
 
 mod ancestry;
 mod archive;
@@ -42,6 +42,7 @@ mod path;
 mod path_conflict;
 mod queue;
 mod reads;
+mod replica;
 mod resident;
 mod shared;
 mod state;
@@ -77,6 +78,7 @@ pub use operations::{
 pub use options::UniverseOptions;
 pub use path::PathError;
 pub use reads::{FileEntry, StateShape};
+pub use replica::UniverseReplica;
 pub use stats::UniverseStats;
 pub use strategy::{ConflictResolution, MergeConflict, MergeSide, MergeStrategy};
 pub use universe::{Universe, UniverseHead, UniverseId};

@@ -79,8 +79,22 @@ impl Universes {
         at: Option<&str>,
         pointer: &str,
     ) -> Result<Option<Json>, UniverseError> {
+        Ok(self.get_with_state(id, at, pointer)?.1)
+    }
+
+    /// As [`Universes::state_at`], with the version of the universe that was read.
+    ///
+    /// # Errors
+    /// If the universe or the commit does not exist, or its state cannot be read.
+    pub fn get_with_state(
+        &self,
+        id: UniverseId,
+        at: Option<&str>,
+        pointer: &str,
+    ) -> Result<(Arc<Universe>, Option<Json>), UniverseError> {
         check_pointer(pointer, usize::MAX)?;
-        Ok(json_at(&self.tree_at(id, at)?, pointer))
+        let (universe, tree) = self.tree_at(id, at)?;
+        Ok((universe, json_at(&tree, pointer)))
     }
 
     /// Lists the files of a universe or of an earlier state, sorted by path: at most `limit` whose
@@ -95,7 +109,7 @@ impl Universes {
         [prefix, after]: [&str; 2],
         limit: usize,
     ) -> Result<Vec<FileEntry>, UniverseError> {
-        let (tree, prefix) = (self.tree_at(id, at)?, [FILE, prefix.as_bytes()].concat());
+        let (tree, prefix) = (self.tree_at(id, at)?.1, [FILE, prefix.as_bytes()].concat());
         let start = if after.is_empty() { prefix.clone() } else { [FILE, after.as_bytes(), b"\0"].concat() };
         let fitting =
             tree.range_from(start.as_slice().max(&prefix)).take_while(|(key, _)| key.starts_with(&prefix));
@@ -117,7 +131,7 @@ impl Universes {
         path: &str,
     ) -> Result<Option<Vec<u8>>, UniverseError> {
         let key = file_key(path, usize::MAX)?;
-        Ok(self.tree_at(id, at)?.get(&key).map(|entry| entry.value.as_bytes().to_vec()))
+        Ok(self.tree_at(id, at)?.1.get(&key).map(|entry| entry.value.as_bytes().to_vec()))
     }
 
     /// Computes the id that the existing engine gives to the files of a universe.
@@ -186,14 +200,6 @@ impl Universes {
         table.tags().iter().map(|(name, id)| (name.clone(), *id)).collect()
     }
 
-    fn tree_at(&self, id: UniverseId, at: Option<&str>) -> Result<Tree<StoreEntry>, UniverseError> {
-        let tree = self.tree(id)?;
-        match at {
-            None => Ok(tree),
-            Some(at) => self.resolve_tree(at, &tree),
-        }
-    }
-
     /// Loads the state of a commit. Nodes that `near`, a similar state, has in memory are shared.
     pub(super) fn resolve_tree(
         &self,
@@ -206,6 +212,7 @@ impl Universes {
             Err(error) if error.is_missing() => {
                 // A sweep may be deleting it: when the sweep is over, the commit is missing too.
                 drop(archive.write_lock.lock());
+                self.shared().catch_up();
                 let is_there = archive.commit(id)?.is_some();
                 Err(if is_there { error } else { UniverseError::UnknownCommit(text.to_owned()) })
             }
@@ -215,16 +222,29 @@ impl Universes {
 
     /// Returns the state of a universe and reads it from disk if it is not in memory.
     pub(super) fn tree(&self, id: UniverseId) -> Result<Tree<StoreEntry>, UniverseError> {
+        Ok(self.tree_at(id, None)?.1)
+    }
+
+    /// Returns a universe with its state, or with that of a commit.
+    fn tree_at(
+        &self,
+        id: UniverseId,
+        at: Option<&str>,
+    ) -> Result<(Arc<Universe>, Tree<StoreEntry>), UniverseError> {
         let shared = self.shared();
         loop {
             let universe = self.get(id)?;
             let read = load_tree(&shared.archive, &shared.published(), &universe, shared.store.now_ms());
-            let is_old = || !self.get(id).is_ok_and(|now| now.head.root == universe.head.root);
-            match read {
+            let is_old = || {
+                shared.catch_up();
+                !self.get(id).is_ok_and(|now| now.head.root == universe.head.root)
+            };
+            match (read, at) {
                 // The universe was changed or deleted meanwhile, and its old state was swept:
                 // retry.
-                Err(error) if error.is_missing() && is_old() => {}
-                read => return read,
+                (Err(error), _) if error.is_missing() && is_old() => {}
+                (read, None) => return Ok((universe, read?)),
+                (read, Some(at)) => return Ok((universe, self.resolve_tree(at, &read?)?)),
             }
         }
     }

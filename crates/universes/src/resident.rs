@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use super::archive::ObjectArchive;
 use super::error::UniverseError;
 use super::table::UniverseTable;
-use super::universe::Universe;
+use super::universe::{ResidentState, Universe};
 use store::StoreEntry;
 use trie::Tree;
 
@@ -25,11 +25,13 @@ pub(super) fn load_tree(
     if let Some(tree) = resident() {
         return Ok(tree);
     }
-    // The parent is likely to have most nodes in memory.
-    let near = nearest(table, universe);
+    // An earlier state, or else the parent, is likely to have most nodes in memory.
+    let outdated = universe.resident.lock().outdated.clone();
+    let near = outdated.unwrap_or_else(|| nearest(table, universe));
     let (tree, bytes) = archive.load(universe.head.root, &near)?;
     universe.own_memory.fetch_add(bytes, Ordering::Relaxed);
-    universe.resident.lock().tree = Some(tree.clone());
+    let mut resident = universe.resident.lock();
+    (resident.tree, resident.outdated) = (Some(tree.clone()), None);
     Ok(tree)
 }
 
@@ -40,7 +42,8 @@ fn nearest(table: &UniverseTable, universe: &Universe) -> Tree<StoreEntry> {
     let mut parent = universe.head.parent;
     for _ in 0..ANCESTORS_MAX {
         let Some(above) = parent.and_then(|id| table.get(id)) else { break };
-        if let Some(tree) = above.resident.lock().tree.clone() {
+        let ResidentState { tree, outdated, .. } = above.resident.lock().clone();
+        if let Some(tree) = tree.or(outdated) {
             return tree;
         }
         parent = above.head.parent;

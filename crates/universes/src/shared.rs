@@ -12,6 +12,7 @@ use super::events::UniverseEvents;
 use super::kv_fork::KvForkBase;
 use super::options::UniverseOptions;
 use super::queue::OperationQueue;
+use super::replica::ReplicatedRecords;
 use super::table::UniverseTable;
 use super::universe::ResidentState;
 use store::Store;
@@ -26,6 +27,8 @@ pub(super) struct UniversesShared {
     pub(super) ended: CancellationToken,
     /// The application's keys at the last fork.
     pub(super) main: Mutex<Option<KvForkBase>>,
+    /// On a replica: the records that the published version is made of.
+    pub(super) replicated: Option<Mutex<ReplicatedRecords>>,
     published: ArcSwap<UniverseTable>,
 }
 
@@ -42,7 +45,7 @@ impl UniversesShared {
         let (queue, published) = (OperationQueue::default(), ArcSwap::from_pointee(table));
         let ended = CancellationToken::new();
         let main = Mutex::new(None);
-        Self { store, archive, options, queue, events, ended, main, published }
+        Self { store, archive, options, queue, events, ended, main, replicated: None, published }
     }
 
     /// Returns the last published version, which is persisted.

@@ -108,12 +108,28 @@ pub struct UniverseHead {
     pub keys_base: Option<ContentId>,
 }
 
+impl UniverseHead {
+    /// The most memory that its state counts for, so that replaced nodes do not add up. This is an
+    /// estimate, since other universes may share them.
+    pub(super) fn memory_max(&self) -> u64 {
+        2 * (self.sizes.bytes() + NODE_BYTES * self.sizes.entries) + HEAD_BYTES
+    }
+}
+
 /// The state of a universe while it is in memory.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ResidentState {
     pub(super) tree: Option<Tree<StoreEntry>>,
     /// The state of the last commit, if it is in memory.
     pub(super) committed: Option<Tree<StoreEntry>>,
+    /// On a replica: an earlier state, until `tree` is loaded.
+    pub(super) outdated: Option<Tree<StoreEntry>>,
+}
+
+impl ResidentState {
+    pub(super) fn new(tree: Tree<StoreEntry>, committed: Option<Tree<StoreEntry>>) -> Self {
+        Self { tree: Some(tree), committed, outdated: None }
+    }
 }
 
 /// A universe in one version of the table.

@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 use super::archive::{BY_ALIAS, BY_TREE};
 use super::commit::alias;
 use super::engine::{NewCommit, PendingChanges, UniverseEngine};
-use super::universe::{HEAD_BYTES, NODE_BYTES, Universe, UniverseHead, UniverseId};
+use super::universe::{NODE_BYTES, Universe, UniverseHead, UniverseId};
 use store::StoreEntry;
 use trie::{ContentId, Tree};
 
@@ -41,10 +41,7 @@ impl UniverseEngine {
             let resident = universe.resident.lock().clone();
             let head = UniverseHead { root, ..universe.head.clone() };
             let own_memory = universe.own_memory.load(Ordering::Relaxed);
-            // Replaced nodes no longer count. This is an estimate, since other universes may share
-            // them.
-            let most = 2 * (head.sizes.bytes() + NODE_BYTES * head.sizes.entries) + HEAD_BYTES;
-            let own_memory = (own_memory + batch.memory() - before).min(most);
+            let own_memory = (own_memory + batch.memory() - before).min(head.memory_max());
             let universe = Universe::new(head, resident, own_memory, self.now_ms);
             self.table.insert(Arc::clone(&universe));
             batch.heads.push(universe);

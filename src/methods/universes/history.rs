@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::super::errors;
 use super::super::page::PageFilter;
-use super::{UniverseDeps, id, shapes};
+use super::{UniverseDeps, UniverseReader, id, shapes};
 use crate::api::{
     PageParams, UniverseCommitParams, UniverseCommitted, UniverseDiffParams, UniverseGcParams, UniverseLog,
     UniverseLogParams, UniverseMaterializeParams, UniverseRestoreParams, UniverseRestored, UniverseTag,
@@ -50,7 +50,7 @@ pub(super) async fn commit(
 
 pub(super) async fn log(
     _: Context,
-    deps: UniverseDeps,
+    deps: UniverseReader,
     params: UniverseLogParams,
 ) -> Result<UniverseLog, MethodError> {
     let limit = params.limit.unwrap_or(LIMIT).clamp(1, LIMIT_MAX);
@@ -98,7 +98,7 @@ pub(super) async fn restore(
 
 pub(super) async fn diff(
     ctx: Context,
-    deps: UniverseDeps,
+    deps: UniverseReader,
     params: UniverseDiffParams,
 ) -> Result<Diff, MethodError> {
     let limit = params.limit.unwrap_or(LIMIT_MAX).min(LIMIT_MAX);
@@ -136,7 +136,7 @@ pub(super) async fn tag(
 
 pub(super) async fn tags(
     _: Context,
-    deps: UniverseDeps,
+    deps: UniverseReader,
     params: Option<UniverseTagsParams>,
 ) -> Result<UniverseTags, MethodError> {
     let UniverseTagsParams { name, commits, offset, limit } = params.unwrap_or_default();

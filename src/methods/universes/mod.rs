@@ -11,18 +11,21 @@ mod merge;
 mod merge_review;
 mod operate;
 mod params;
+mod reader;
 mod shapes;
 mod state;
 mod subscribe;
 
 use std::collections::{BTreeMap, HashMap};
+use std::ops::Deref;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
+pub(super) use self::reader::UniverseReader;
 use super::errors;
-use super::kv::{KeyAction, KeyRules};
+use super::kv::KeyAction;
 use super::namespace::{MethodNamespace, changes_session};
 use super::options::KvOptions;
 use super::topics::TopicDeps;
@@ -30,75 +33,33 @@ use crate::api;
 use base::ByteSize;
 use hub::{NamespaceOptions, TopicOptions};
 use plugins::Plugins;
-use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError, MethodOptions, RegistryBuilder};
-use universes::{Diff, MayWrite, MergeConflict, UniverseError, UniverseId, Universes};
+use universes::{MayWrite, MergeConflict, UniverseError, UniverseId, Universes};
 
 /// The dependencies and shared state of the universe methods.
 #[derive(Clone, Debug)]
 pub(super) struct UniverseDeps {
-    universes: Universes,
+    reader: UniverseReader,
     topics: TopicDeps,
-    kv: KvOptions,
-    kv_rules: Arc<KeyRules>,
     plugins: Plugins,
     counts: Arc<Mutex<HashMap<UniverseId, Counts>>>,
     benchmarks: benchmark::Benchmarks,
     /// Allows one analysis at a time: each reads a whole state from disk.
     analysis_slot: Arc<Semaphore>,
-    read_slots: Arc<Semaphore>,
 }
 
-/// The most states that are read from disk at the same time.
-const READS_MAX: usize = 8;
+impl Deref for UniverseDeps {
+    type Target = UniverseReader;
+
+    fn deref(&self) -> &UniverseReader {
+        &self.reader
+    }
+}
 
 /// How often each operation was done with a universe since the start of the server.
 type Counts = BTreeMap<String, u64>;
 
 impl UniverseDeps {
-    /// Checks that a caller has this permission on the KV keys of the application.
-    fn check_keys(&self, ctx: &Context, permission: &str) -> Result<(), MethodError> {
-        if !self.kv.enabled {
-            return Err(MethodError::invalid(["there are no keys for peers here: kv.enabled is false"]));
-        }
-        if self.kv.everyone || ctx.principal().has_permission(permission) {
-            return Ok(());
-        }
-        Err(MethodError::permission(permission))
-    }
-
-    /// Runs a function that reads history from disk on a blocking thread. Each holds a state in
-    /// memory, so only [`READS_MAX`] run at a time.
-    async fn read_blocking<T: Send + 'static>(
-        &self,
-        work: impl FnOnce() -> Result<T, UniverseError> + Send + 'static,
-    ) -> Result<T, MethodError> {
-        let slot = Arc::clone(&self.read_slots).acquire_owned().await;
-        let slot = slot.map_err(|_| MethodError::from(ErrorCode::ServerDraining))?;
-        let work = move || {
-            // Held until the work has ended, even if the caller is gone.
-            let _slot = slot;
-            work()
-        };
-        match actix_rt::task::spawn_blocking(work).await {
-            Ok(done) => done.map_err(|error| errors::universe(&error)),
-            Err(_) => Err(ErrorCode::InternalError.into()),
-        }
-    }
-
-    /// Removes the values from a diff that the caller may not read; the names of keys remain.
-    fn redact_diff(&self, ctx: &Context, mut diff: Diff) -> Diff {
-        diff.hide_keys(self.can_read_key(ctx));
-        diff
-    }
-
-    /// Returns a predicate that tells which KV keys of the application the caller may read.
-    fn can_read_key(&self, ctx: &Context) -> impl Fn(&str) -> bool {
-        let (any, principal, rules) =
-            (self.check_keys(ctx, "kv:get").is_ok(), ctx.principal(), Arc::clone(&self.kv_rules));
-        move |key: &str| any && rules.may(&principal, key.as_bytes(), KeyAction::Read)
-    }
-
     /// Returns a predicate that tells which KV keys of the application the caller may write.
     fn may_write_keys(&self, ctx: &Context) -> MayWrite {
         let any = self.check_keys(ctx, "kv:set").is_ok() && self.check_keys(ctx, "kv:delete").is_ok();
@@ -155,16 +116,14 @@ pub(super) fn add(
     plugins: &Plugins,
 ) {
     let deps = UniverseDeps {
-        universes: universes.clone(),
+        reader: UniverseReader::new(universes, kv),
         topics: topics.clone(),
-        kv: kv.clone(),
-        kv_rules: Arc::new(KeyRules::new(kv)),
         plugins: plugins.clone(),
         counts: Arc::default(),
         benchmarks: benchmark::Benchmarks::default(),
         analysis_slot: Arc::new(Semaphore::new(1)),
-        read_slots: Arc::new(Semaphore::new(READS_MAX)),
     };
+    deps.reader.add(to);
     // A subscriber that has lost the permission receives no further events.
     let everyone = universes.options().everyone;
     topics.guard(events::is_topic, move |principal| everyone || principal.has_permission(READ));
@@ -190,37 +149,20 @@ pub(super) fn add(
         create::delete,
     );
     open.method(
-        api::UNIVERSE_GET,
-        READ,
-        reads("Returns the metadata and the state of a universe."),
-        state::get,
-    );
-    open.method(api::UNIVERSE_LIST, READ, reads("Lists universes in order of creation."), state::list);
-    open.method(
         api::UNIVERSE_UPDATE,
         WRITE,
         writes("Changes the state with a JSON Merge Patch, or replaces it."),
         state::update,
     );
     open.method(api::UNIVERSE_WRITE, WRITE, writes("Writes and deletes files atomically."), state::write);
-    open.method(api::UNIVERSE_FILES, READ, reads("Lists the files of a universe."), state::files);
-    open.method(api::UNIVERSE_READ, READ, reads("Reads a file of a universe."), state::read);
     open.method(api::UNIVERSE_COMMIT, WRITE, writes("Commits the state of a universe."), history::commit);
-    open.method(api::UNIVERSE_LOG, READ, reads("Lists the latest commits of a universe."), history::log);
     open.method(
         api::UNIVERSE_RESTORE,
         WRITE,
         writes("Resets the state to that of an earlier commit."),
         history::restore,
     );
-    open.method(api::UNIVERSE_DIFF, READ, reads("Compares two states."), history::diff);
     open.method(api::UNIVERSE_TAG, WRITE, writes("Sets or deletes a tag on a commit."), history::tag);
-    open.method(
-        api::UNIVERSE_TAGS,
-        READ,
-        reads("Lists tags by name, with their commits, in pages."),
-        history::tags,
-    );
     open.method(api::UNIVERSE_MERGE, WRITE, writes("Merges the states of universes into one."), merge::merge);
     open.method(
         api::UNIVERSE_ANALYZE,

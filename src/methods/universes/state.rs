@@ -1,5 +1,6 @@
 //! `universe:get`, `list`, `update`, `write`, `files`, `read`.
 
+use std::sync::Arc;
 use std::time::Instant;
 
 use base64::Engine;
@@ -8,7 +9,7 @@ use serde_json::{Value as Json, json};
 
 use super::super::errors;
 use super::history::PAGE_BYTES_MAX;
-use super::{UniverseDeps, id, shapes};
+use super::{UniverseDeps, UniverseReader, id, shapes};
 use crate::api::{
     UniverseFilePart, UniverseFiles, UniverseFilesParams, UniverseGetParams, UniverseList,
     UniverseListParams, UniverseReadParams, UniverseState, UniverseUpdateParams, UniverseUpdated,
@@ -16,7 +17,7 @@ use crate::api::{
 };
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError};
-use universes::{FileChange, UniverseId, UpdateResult};
+use universes::{FileChange, Universe, UniverseId, UpdateResult};
 
 /// The default and the maximum number of universes or files in a page.
 const LIMIT: usize = 100;
@@ -28,41 +29,44 @@ const INLINE_BYTES_MAX: u64 = 64 * 1024;
 
 pub(super) async fn get(
     _: Context,
-    deps: UniverseDeps,
+    deps: UniverseReader,
     params: UniverseGetParams,
 ) -> Result<UniverseState, MethodError> {
     let id = id("universe", &params.universe)?;
-    let universe = deps.universes.get(id).map_err(|error| errors::universe(&error))?;
+    let (universe, state) = match params.without_state {
+        true => (deps.universes.get(id).map_err(|error| errors::universe(&error))?, None),
+        false => {
+            state(&deps, id, params.at, params.pointer).await.map(|(read, state)| (read, Some(state)))?
+        }
+    };
     let (children, _) = deps.universes.children(id, LIMIT_MAX);
     let metadata = shapes::metadata(&deps.universes, &universe);
-    let state = match params.without_state {
-        true => None,
-        false => Some(state(&deps, id, params.at, params.pointer).await?),
-    };
     Ok(UniverseState { id, metadata, children, state })
 }
 
-/// Reads the value at a JSON Pointer. Fails if there is none.
+/// Reads a universe and the value at a JSON Pointer. Fails if there is none.
 async fn state(
-    deps: &UniverseDeps,
+    deps: &UniverseReader,
     id: UniverseId,
     at: Option<String>,
     pointer: String,
-) -> Result<Json, MethodError> {
+) -> Result<(Arc<Universe>, Json), MethodError> {
     let small =
         deps.universes.get(id).is_ok_and(|universe| universe.head.sizes.json_bytes < INLINE_BYTES_MAX);
-    let found = if small && at.is_none() && deps.universes.is_resident(id) {
-        deps.universes.state(id, &pointer).map_err(|error| errors::universe(&error))?
+    let (universe, found) = if small && at.is_none() && deps.universes.is_resident(id) {
+        deps.universes.get_with_state(id, None, &pointer).map_err(|error| errors::universe(&error))?
     } else {
         let (universes, pointer) = (deps.universes.clone(), pointer.clone());
-        deps.read_blocking(move || universes.state_at(id, at.as_deref(), &pointer)).await?
+        deps.read_blocking(move || universes.get_with_state(id, at.as_deref(), &pointer)).await?
     };
-    found.ok_or_else(|| MethodError::invalid([format!("/pointer: there is no value at \"{pointer}\"")]))
+    found
+        .map(|value| (universe, value))
+        .ok_or_else(|| MethodError::invalid([format!("/pointer: there is no value at \"{pointer}\"")]))
 }
 
 pub(super) async fn list(
     _: Context,
-    deps: UniverseDeps,
+    deps: UniverseReader,
     params: UniverseListParams,
 ) -> Result<UniverseList, MethodError> {
     let from = params.cursor.as_deref().map_or(Ok(0), str::parse::<u64>);
@@ -143,7 +147,7 @@ pub(super) async fn write(
 
 pub(super) async fn files(
     _: Context,
-    deps: UniverseDeps,
+    deps: UniverseReader,
     params: UniverseFilesParams,
 ) -> Result<UniverseFiles, MethodError> {
     let id = id("universe", &params.universe)?;
@@ -161,7 +165,7 @@ const PIECE_BYTES: usize = 512 * 1024;
 
 pub(super) async fn read(
     _: Context,
-    deps: UniverseDeps,
+    deps: UniverseReader,
     params: UniverseReadParams,
 ) -> Result<UniverseFilePart, MethodError> {
     let (universes, id) = (deps.universes.clone(), id("universe", &params.universe)?);

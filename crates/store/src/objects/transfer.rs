@@ -29,13 +29,19 @@ impl Store {
         if self.keeps_files_in_keys() { self.objects_in_keys() } else { self.objects_in_file(cache_bytes) }
     }
 
+    /// Returns the objects that a cluster keeps in its keys, for reads on any node. Unlike
+    /// [`Store::objects`], it imports no file, and so writes nothing.
+    pub fn replicated_objects(&self) -> ObjectStore {
+        ObjectStore::of(&self.options().data_dir, Backend::Keys(ObjectKeys::new(self)))
+    }
+
     fn object_file(&self, cache_bytes: usize) -> Result<ObjectFile, ObjectStoreError> {
         ObjectFile::open(Arc::clone(&self.0.shared.disk), &self.options().data_dir, cache_bytes)
     }
 
     fn objects_in_keys(&self) -> Result<ObjectStore, ObjectStoreError> {
         let directory = &self.options().data_dir;
-        let objects = ObjectStore::of(directory, Backend::Keys(ObjectKeys::new(self)));
+        let objects = self.replicated_objects();
         let has_file =
             self.0.shared.disk.list(directory).is_ok_and(|all| all.contains(&directory.join(FILE)));
         if has_file && self.view().get(IMPORTED).is_none() {

@@ -216,8 +216,7 @@ impl UniverseEngine {
             operations: 0,
             keys_base: from.keys_base,
         };
-        let resident =
-            ResidentState { tree: Some(from.tree.clone()), committed: Some(from.committed.1.clone()) };
+        let resident = ResidentState::new(from.tree.clone(), Some(from.committed.1.clone()));
         self.put(head, resident, from.base.clone());
         id
     }

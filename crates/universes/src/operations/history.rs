@@ -97,7 +97,7 @@ impl UniverseEngine {
             operations: universe.head.operations + 1,
             ..universe.head.clone()
         };
-        self.put(head, ResidentState { tree: Some(tree.clone()), committed }, Some(tree));
+        self.put(head, ResidentState::new(tree.clone(), committed), Some(tree));
         Ok(found.1.tree)
     }
 

@@ -14,6 +14,7 @@ kv.everyone = true
 jobs.everyone = true
 services.everyone = true
 universes.everyone = true
+limits.policies.api.capacity = 0
 [topics.namespaces]
 ledger = { subscribe = "everyone", publish = "everyone", durable = true, history_size = 10000, history_age = "1h" }
 chat = { subscribe = "everyone", publish = "everyone", presence = true, join_leave = true, presence_grace = "3s", history_size = 1000 }
@@ -35,9 +36,9 @@ export class Load {
   /** What must not happen. */
   violations = [];
 
-  counts = { requests: 0, deliveries: 0, jobs: 0, gaps: 0, resumes: 0, moves: 0, failures: {}, longestAwayMs: 0, longestRequestMs: 0, longestPresenceMs: 0, longestSettlingMs: 0, withoutSocket: 0 };
+  counts = { requests: 0, deliveries: 0, jobs: 0, localReads: 0, gaps: 0, resumes: 0, moves: 0, failures: {}, longestAwayMs: 0, longestRequestMs: 0, longestPresenceMs: 0, longestSettlingMs: 0, withoutSocket: 0 };
 
-  /** The longest times of `counts` since the last call of `lap()`. */
+  /** The longest times of `counts`, and the gaps by their reason, since the last call of `lap()`. */
   recent = {};
 
   clients = [];
@@ -55,6 +56,9 @@ export class Load {
 
   /** For each topic, the numbers whose publication was answered. */
   published = new Map();
+
+  /** The universe, and the number of its last update that any client has seen. */
+  newest = null;
 
   /** What runs until the end, and returns the check of its results. */
   loops = [];
@@ -86,7 +90,7 @@ export class Load {
     for (const longest of [this.counts, this.recent]) longest[name] = Math.max(longest[name] ?? 0, Math.round(performance.now() - since));
   }
 
-  /** Returns the longest times since the last call. */
+  /** Returns `recent`, and begins it again. */
   lap() {
     const { recent } = this;
     this.recent = {};
@@ -134,6 +138,7 @@ export class Load {
     const feed = { topic, last: 0, warned: false };
     const onGap = (gap) => {
       [feed.warned, this.counts.gaps] = [true, this.counts.gaps + 1];
+      this.recent[gap.reason] = (this.recent[gap.reason] ?? 0) + 1;
       if (topic.startsWith('ledger')) this.violations.push(`a gap: ${JSON.stringify(gap)}`);
     };
     feed.subscription = client.subscribe(topic, (number) => {
@@ -249,11 +254,35 @@ export class Load {
   async update(client) {
     const answered = new Set();
     const universe = (await client.request('universe:create', {})).universes[0].id;
-    await this.repeat(200, answered, (number) => client.request('universe:update', { universe, updates: { [number]: true } }));
+    await this.repeat(200, answered, async (number) => {
+      await client.request('universe:update', { universe, updates: { [number]: true, last: number } });
+      this.sawUpdate(universe, number);
+    });
     return async () => {
       const { state } = await client.request('universe:get', { universe });
       assert.deepEqual([...answered].filter((number) => !state[number]), [], 'updates are lost');
     };
+  }
+
+  sawUpdate(universe, number) {
+    this.newest = { universe, number: Math.max(number, this.newest?.number ?? 0) };
+  }
+
+  /** A read port may fail, but never answers with less than any client has seen before (linearizability). */
+  async readLocally(address) {
+    await until('a universe is updated', () => this.newest, PATIENCE);
+    const read = async () => {
+      const { universe, number } = this.newest;
+      const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ universe, pointer: '/last' }), signal: AbortSignal.timeout(10_000) };
+      const answer = await fetch(`http://${address}/api/v1/rpc/universe:get`, request).then((response) => response.json()).catch(() => null);
+      if (!answer || answer.error?.code === 'STORE_UNAVAILABLE') return false;
+      if (answer.data?.state >= number) this.sawUpdate(universe, answer.data.state);
+      else this.violations.push(`after update ${number}, ${address} has answered ${JSON.stringify(answer)}`);
+      this.counts.localReads += 1;
+      return true;
+    };
+    while (this.running && !this.closed) await Promise.all([read(), sleep(200)]);
+    return () => until(`${address} answers`, read, PATIENCE);
   }
 
   work(client, name) {

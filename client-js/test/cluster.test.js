@@ -125,6 +125,7 @@ for (const count of [3, 5]) {
     const plan = faultPlan(SEED * 10 + count, count);
     const machines = await startMachines(count);
     const load = await startLoad(SESSIONS, spread(machines));
+    load.loops.push(...machines.numbers.map((node) => load.readLocally(machines.readAddress(node))));
     const end = performance.now() + SECONDS * 1_000;
     for (let round = 0; round < FIRST_FAULTS.length || performance.now() < end; round += 1) {
       const leader = await machines.whole();

@@ -52,6 +52,11 @@ export class Machines {
     return `${NET}.${node}:8080`;
   }
 
+  /** Host and port for follower reads. */
+  readAddress(node) {
+    return `${NET}.${node}:8090`;
+  }
+
   powerOn(node) {
     const file = (name) => join(this.home, name);
     const peers = this.numbers.map((other) => `node-${other}:${NET}.${other}:7001`).join();
@@ -61,6 +66,7 @@ export class Machines {
       ...process.env,
       ...this.hardware.get(node).env,
       HELIOS__TELEMETRY__LISTEN: `${NET}.${node}:9100`,
+      HELIOS__CLUSTER__READ_LISTEN: this.readAddress(node),
       HELIOS__CLUSTER__CLIENT_URL: this.named ? `ws://${this.address(node)}/ws` : '',
       HELIOS__CLUSTER__TLS__CA: file('ca.pem'),
       HELIOS__CLUSTER__TLS__CERT: file(`node-${node}.pem`),

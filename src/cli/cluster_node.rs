@@ -41,6 +41,9 @@ fn announce(server: &ClusterServer, name: &str) {
     if let Some(address) = server.atlas_address() {
         err!("  Store       redis://{address}");
     }
+    if let Some(address) = server.read_address() {
+        err!("  Read port   http://{address}/api/universes");
+    }
     if let Some(address) = server.metrics_address() {
         err!("  Metrics     http://{address}/metrics");
     }

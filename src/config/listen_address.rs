@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use toml::Value;
 
 /// The options that are an address and a port.
-pub(super) const OPTIONS: [&str; 7] = [
+pub(super) const OPTIONS: [&str; 8] = [
     "gateway.listen",
     "atlas.listen",
     "proxy.listen",
@@ -13,6 +13,7 @@ pub(super) const OPTIONS: [&str; 7] = [
     "telemetry.listen",
     "console.listen",
     "cluster.listen",
+    "cluster.read_listen",
 ];
 
 /// Completes `:port` with the address that was configured before, or with the loopback address.

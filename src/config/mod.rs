@@ -125,7 +125,7 @@ const SECRETS: [&str; 11] = [
 ];
 
 /// The names, addresses and files of one node of a cluster, as JSON pointers.
-const OF_ONE_NODE: [&str; 15] = [
+const OF_ONE_NODE: [&str; 16] = [
     "/atlas/listen",
     "/atlas/tls",
     "/cluster/advertise",
@@ -134,6 +134,7 @@ const OF_ONE_NODE: [&str; 15] = [
     "/cluster/listen",
     "/cluster/node",
     "/cluster/peers",
+    "/cluster/read_listen",
     "/cluster/tls/cert",
     "/cluster/tls/key",
     "/console/listen",

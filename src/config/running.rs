@@ -248,6 +248,11 @@ fn versions_in(store: &Store) -> Vec<ConfigVersion> {
 }
 
 impl Config {
+    /// The revision of the store at which the last version of the configuration was written.
+    pub(crate) fn last_stored_at(store: &Store) -> u64 {
+        store.view().prefix(VERSIONS.as_bytes()).last().map_or(0, |(_, entry)| entry.version)
+    }
+
     /// The configuration of a node that begins to lead: its own, with what was changed on the
     /// leaders before it since this node has read its file.
     pub(crate) fn as_changed_since(&self, read_ms: u64, store: &Store) -> Self {

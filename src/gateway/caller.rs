@@ -12,6 +12,7 @@ use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
 
 use super::http_peer::{HttpPeer, ProgressSender};
+use super::read_barrier::ONLY_READS;
 use super::state::GatewayState;
 use super::{authentication, observe};
 use crate::api::MethodRequest;
@@ -129,6 +130,10 @@ impl<'a> MethodCaller<'a> {
         let shared = &self.gateway.shared;
         let admitted = match shared.registry.get(method).filter(|method| !method.options().private) {
             Some(known) => known.admits(&self.principal),
+            None if self.gateway.read_barrier.is_some() => Err(MethodError::of(
+                ErrorCode::MethodNotFound,
+                format!("Method {method} not found: {ONLY_READS}"),
+            )),
             None => Err(MethodError::of(ErrorCode::MethodNotFound, format!("Method {method} not found"))),
         };
         admitted.inspect_err(|error| shared.metrics.observe_error(error.label()))

@@ -58,10 +58,14 @@ pub(super) fn store_health(store: &Store) -> Json {
     })
 }
 
-/// `GET /ready`: readiness check. Fails while the server drains or the store cannot write.
+/// `GET /ready`: readiness check. Fails while the server drains or the store cannot write, and on
+/// a read port while reads would fail.
 pub(super) async fn ready(gateway: Data<GatewayState>) -> impl Responder {
-    let problem = match gateway.shared.drain_phase() {
-        DrainPhase::Running => disk_problem(&gateway.store),
+    let problem = match (gateway.shared.drain_phase(), &gateway.read_barrier) {
+        (DrainPhase::Running, None) => disk_problem(&gateway.store),
+        (DrainPhase::Running, Some(barrier)) => {
+            (!barrier.is_open().await).then_some("behind or without a leader")
+        }
         _ => Some("draining"),
     };
     let mut answer = if problem.is_none() { HttpResponse::Ok() } else { HttpResponse::ServiceUnavailable() };

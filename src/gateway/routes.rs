@@ -10,8 +10,8 @@ use actix_web::{App, Error, HttpRequest, Route, guard};
 use super::problems::{method_not_allowed, not_found};
 use super::state::GatewayState;
 use super::{
-    compress, demo_api, graphql, health, http_connections, observe, pages, public, rest, same_origin,
-    socket_io,
+    compress, demo_api, graphql, health, http_connections, observe, pages, public, read_port, rest,
+    same_origin, socket_io,
 };
 
 /// The routes and the middleware of one worker.
@@ -28,8 +28,11 @@ pub(super) fn app(
 > {
     App::new()
         .app_data(Data::new(gateway.clone()))
-        .configure(|config| routes(config, gateway))
         .default_service(web::to(async |request: HttpRequest| not_found(&request)))
+        .configure(|config| match &gateway.read_barrier {
+            Some(barrier) => read_port::routes(config, barrier),
+            None => routes(config, gateway),
+        })
         .wrap(from_fn(compress::compress))
         .wrap(from_fn(same_origin::check))
         .wrap(from_fn(http_connections::shed_load))

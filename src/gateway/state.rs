@@ -10,6 +10,7 @@ use super::openapi_documents::OpenApiDocuments;
 use super::options::GatewayOptions;
 use super::origin_policy::OriginPolicy;
 use super::pages;
+use super::read_barrier::ReadBarrier;
 use ::graphql::GraphQlOptions;
 use ::socket_io::{SocketIo, SocketIoOptions};
 use base::{Cidr, Live};
@@ -48,6 +49,8 @@ pub struct GatewayState {
     pub(super) plugins: Option<Plugins>,
     /// The OpenAPI document, built for the first request.
     pub(super) openapi: Arc<OnceLock<OpenApiDocuments>>,
+    /// Only the gateway of a read replica has one.
+    pub(crate) read_barrier: Option<ReadBarrier>,
 }
 
 /// The options that may change while the server runs, and what follows from them. Clones share
@@ -119,6 +122,7 @@ impl GatewayState {
             universes_max,
             plugins: None,
             openapi,
+            read_barrier: None,
         }
     }
 

@@ -5,17 +5,18 @@ use std::io;
 use std::sync::Arc;
 
 use actix_codec::Framed;
-use actix_http::Request;
 use actix_http::h1::Codec;
+use actix_http::{Request, StatusCode};
 
 use super::follower::Follower;
 use super::handshake::{AcceptedHandshake, leave_http, negotiate};
-use super::handshake_rejection::refuse;
+use super::handshake_rejection::{HandshakeRejection, refuse};
 use super::http_connections::HttpStream;
+use super::read_barrier::ONLY_READS;
 use super::state::GatewayState;
 use super::{cluster_socket, graphql, observe, other_protocol, research_socket, socket_io};
 use ::socket_io::SUBPROTOCOL_EVENTS;
-use protocol::SUBPROTOCOL_MOVE;
+use protocol::{RequestId, SUBPROTOCOL_MOVE};
 use session::{Connection, SocketStream};
 
 /// Handles a request for an upgrade to a WebSocket.
@@ -24,7 +25,15 @@ pub(super) async fn upgrade<T: SocketStream>(
     request: Request,
     framed: Framed<HttpStream<T>, Codec>,
 ) -> Result<(), actix_http::Error> {
-    if let Err(error) = open(gateway, request, framed).await {
+    let _work = framed.io_ref().socket.begin();
+    let id = observe::request_id_from(request.head().headers());
+    let done = if gateway.read_barrier.is_some() {
+        let rejection = HandshakeRejection::new("path", StatusCode::NOT_FOUND, ONLY_READS);
+        refuse(&gateway, framed, (rejection, id)).await
+    } else {
+        open(gateway, request, framed, id).await
+    };
+    if let Err(error) = done {
         tracing::debug!(%error, "a WebSocket handshake failed");
     }
     Ok(())
@@ -34,9 +43,8 @@ async fn open<T: SocketStream>(
     gateway: GatewayState,
     request: Request,
     framed: Framed<HttpStream<T>, Codec>,
+    id: RequestId,
 ) -> io::Result<()> {
-    let _work = framed.io_ref().socket.begin();
-    let id = observe::request_id_from(request.head().headers());
     let (head, via) = (request.head(), framed.io_ref().via.clone());
     if socket_io::serves(&gateway, head) {
         return other_protocol::begin(&gateway, framed, id, socket_io::negotiate(&gateway, head).await).await;

@@ -259,20 +259,7 @@ impl Cluster {
         token: &str,
         body: &Value,
     ) -> Option<(u16, Value)> {
-        let (method, path) = request.split_once(' ').unwrap();
-        let uri = format!("http://{}{path}", self.members[number].web);
-        let request = ureq::http::Request::builder().method(method).uri(uri);
-        let request = match token {
-            "" => request,
-            token => request.header("authorization", format!("Bearer {token}")),
-        };
-        let (kind, body) = match body {
-            Value::Null => ("text/plain", String::new()),
-            body => ("application/json", body.to_string()),
-        };
-        let mut answer = agent().run(request.header("content-type", kind).body(body).unwrap()).ok()?;
-        let body = answer.body_mut().read_to_string().ok()?;
-        Some((answer.status().as_u16(), serde_json::from_str(&body).unwrap_or(Value::Null)))
+        http(&self.members[number].web, request, token, body)
     }
 
     /// Logs the administrator in, and returns a token.
@@ -300,6 +287,24 @@ impl Drop for Cluster {
             let _ = child.wait();
         }
     }
+}
+
+/// As [`Cluster::http`], to any address.
+pub(crate) fn http(address: &str, request: &str, token: &str, body: &Value) -> Option<(u16, Value)> {
+    let (method, path) = request.split_once(' ').unwrap();
+    let uri = format!("http://{address}{path}");
+    let request = ureq::http::Request::builder().method(method).uri(uri);
+    let request = match token {
+        "" => request,
+        token => request.header("authorization", format!("Bearer {token}")),
+    };
+    let (kind, body) = match body {
+        Value::Null => ("text/plain", String::new()),
+        body => ("application/json", body.to_string()),
+    };
+    let mut answer = agent().run(request.header("content-type", kind).body(body).unwrap()).ok()?;
+    let body = answer.body_mut().read_to_string().ok()?;
+    Some((answer.status().as_u16(), serde_json::from_str(&body).unwrap_or(Value::Null)))
 }
 
 /// One command on a connection of its own; the answer without its line breaks.

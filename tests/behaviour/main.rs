@@ -49,6 +49,7 @@ mod cluster_members;
 mod cluster_mistakes;
 mod cluster_nodes;
 mod cluster_port;
+mod cluster_reads;
 mod cluster_roles;
 mod cluster_serve;
 mod cluster_standby;

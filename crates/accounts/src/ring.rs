@@ -29,6 +29,8 @@ const TRIES: usize = 8;
 pub struct KeyRing {
     store: Store,
     keys: Arc<ArcSwap<TokenKeySet>>,
+    /// The version of the stored keys at the last [`KeyRing::catch_up`].
+    version: u64,
     options: TokenOptions,
     /// The keys of the configuration, in front of those of the store.
     shared: Arc<[TokenKey]>,
@@ -41,20 +43,10 @@ impl KeyRing {
     /// # Errors
     /// If the first key cannot be written.
     pub async fn open(store: &Store, options: &TokenOptions) -> Result<Self, KeyRingError> {
-        identity::install_signatures();
-        let (keys, _) = match read(&store.view()) {
-            Err(error @ KeyRingError::Damaged(_)) => {
-                set_aside(store, &error).await?;
-                Default::default()
-            }
-            read => read?,
-        };
-        let secrets = [&options.key, &options.previous_key].map(Secret::reveal);
-        let shared: Arc<[TokenKey]> =
-            secrets.into_iter().filter(|secret| !secret.is_empty()).map(TokenKey::shared).collect();
-        let keys = Arc::new(ArcSwap::from_pointee(keys.behind(&shared)));
-        let (options, clock) = (options.clone(), store.clock().clone());
-        let ring = Self { store: store.clone(), keys, options, shared, clock };
+        if let Err(error) = read(&store.view()) {
+            set_aside(store, &error).await?;
+        }
+        let ring = Self::read_only(store, options);
         if ring.keys.load().signing().is_none() {
             ring.rotate().await?;
         } else {
@@ -66,6 +58,26 @@ impl KeyRing {
             tracing::warn!(%error, "the stored signing key stays valid beside tokens.key until the next start");
         }
         Ok(ring)
+    }
+
+    /// Opens the key ring without writing, to verify tokens on any node of a cluster.
+    pub fn read_only(store: &Store, options: &TokenOptions) -> Self {
+        identity::install_signatures();
+        let (keys, version) = read(&store.view()).unwrap_or_default();
+        let secrets = [&options.key, &options.previous_key].map(Secret::reveal);
+        let shared: Arc<[TokenKey]> =
+            secrets.into_iter().filter(|secret| !secret.is_empty()).map(TokenKey::shared).collect();
+        let keys = Arc::new(ArcSwap::from_pointee(keys.behind(&shared)));
+        let (options, clock) = (options.clone(), store.clock().clone());
+        Self { store: store.clone(), keys, version, options, shared, clock }
+    }
+
+    /// Reads the stored keys again if they have changed, for all clones.
+    pub fn catch_up(&mut self) {
+        let version = self.store.view().get(KEY).map_or(0, |entry| entry.version);
+        if std::mem::replace(&mut self.version, version) != version {
+            self.reload();
+        }
     }
 
     /// Lets the stored signing key expire. Behind `tokens.key`, no rotation would ever end it.

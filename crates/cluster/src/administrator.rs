@@ -62,6 +62,11 @@ impl Administrator {
         self.node.status()
     }
 
+    /// Returns the number of nodes, including those that do not vote yet.
+    pub fn member_count(&self) -> usize {
+        self.node.server_metrics().membership_config.membership().nodes().count()
+    }
+
     /// Whether this node follows a leader to which it cannot forward web clients
     /// ([`Relay::keep_link`](crate::Relay::keep_link)).
     pub fn lacks_link(&self) -> bool {

@@ -8,7 +8,7 @@
 //! on), `wire`, `append_stream`, `network`, `handler`, `validation`, `snapshot_transfer` (between
 //! nodes), `node`, `lease`, `proposer`, `members`, `admission`, `admin`, `transfer`, `maintenance`,
 //! `clock_skew`, `disk_stall`, `drift`, `statistics`; `tcp`, `server`, `relay`, `uplink`,
-//! `multiplex`, `departure`, `rpc`, `cluster_node` (sockets and threads).
+//! `multiplex`, `departure`, `rpc`, `read_index`, `cluster_node` (sockets and threads).
 
 mod admin;
 mod admin_request;
@@ -39,6 +39,7 @@ mod options;
 mod pipe;
 mod proposer;
 mod raft_types;
+mod read_index;
 mod relay;
 pub mod reports;
 mod rpc;
@@ -64,6 +65,7 @@ pub use error::ClusterError;
 pub use lease::LeaderLease;
 pub use multiplex::{ForwardingNode, LinkGroup};
 pub use options::{ClusterOptions, ClusterTls, FollowerWrites, ReadConsistency};
+pub use read_index::ReadIndex;
 pub use relay::Relay;
 pub use rpc::{NodeCall, NodeChannel};
 pub use server::Forwarded;

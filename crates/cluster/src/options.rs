@@ -26,6 +26,9 @@ pub struct ClusterOptions {
     /// The URL by which clients know this node, such as `wss://node-1.example.com/ws`. Set it on
     /// all nodes, and one that stops tells its clients which others are up; "" keeps that private.
     pub client_url: String,
+    /// An address and port, such as "127.0.0.1:8090", where this node of `helios serve` answers
+    /// HTTP reads of universes from its own copy (a read replica); "" is none.
+    pub read_listen: String,
     /// All nodes that a new cluster begins with, as "name:host:port". It begins once all of them
     /// run. Later starts need no peers.
     pub peers: Vec<String>,
@@ -98,6 +101,7 @@ impl Default for ClusterOptions {
             listen: "127.0.0.1:7001".to_owned(),
             advertise: String::new(),
             client_url: String::new(),
+            read_listen: String::new(),
             peers: Vec::new(),
             join: Vec::new(),
             reads: ReadConsistency::Linearizable,
@@ -131,6 +135,11 @@ impl ClusterOptions {
         }
     }
 
+    /// The address of the read port, if this node has one.
+    pub fn read_address(&self) -> Option<SocketAddr> {
+        self.read_listen.parse().ok()
+    }
+
     /// The names and addresses of the nodes that a new cluster begins with.
     pub(crate) fn peers(&self) -> Vec<(String, String)> {
         self.peers.iter().filter_map(|peer| peer.split_once(':')).map(|(a, b)| (a.into(), b.into())).collect()
@@ -140,9 +149,16 @@ impl ClusterOptions {
     pub fn problems(&self) -> Vec<(&'static str, String)> {
         let mut problems = Vec::new();
         if !self.raft {
-            let (others, text) =
-                (&self.peers, "other nodes are named, but this one belongs to no cluster: add --raft");
-            return (!others.is_empty()).then(|| ("peers", text.to_owned())).into_iter().collect();
+            let unused = [
+                (
+                    "peers",
+                    !self.peers.is_empty(),
+                    "other nodes are named, but this one belongs to no cluster",
+                ),
+                ("read_listen", !self.read_listen.is_empty(), "only a node of a cluster has a read port"),
+            ];
+            let set = unused.into_iter().filter(|(_, is_set, _)| *is_set);
+            return set.map(|(key, _, text)| (key, format!("{text}: add --raft"))).collect();
         }
         let mut check = |key, fine: bool, text: String| {
             if !fine {
@@ -192,6 +208,11 @@ impl ClusterOptions {
             "client_url",
             self.client_url.is_empty() || is_public_socket_url(&self.client_url),
             "must be like wss://node-1.example.com/ws, without credentials or a query".to_owned(),
+        );
+        check(
+            "read_listen",
+            self.read_listen.is_empty() || self.read_address().is_some(),
+            format!("\"{}\" is not an address and a port", self.read_listen),
         );
         for address in &self.join {
             check("join", is_address(address), format!("\"{address}\" is not a host and a port"));

@@ -122,6 +122,8 @@ pub enum NodeRequest {
     Leaving(Departure),
     /// The bytes that follow are for the program on the node, and so are those of its response.
     Call,
+    /// Asks the leader for its commit index. Older versions close the connection.
+    ReadIndex,
 }
 
 /// A node that stops. It keeps the connections of its clients until they have moved.

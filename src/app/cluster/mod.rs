@@ -1,7 +1,7 @@
 //! A server on several nodes. One of them, the leader of the store, serves all clients; the others
 //! forward theirs to it. When it fails, another one takes over with everything that the store has,
 //! as after a restart: sessions, requests in progress, jobs, accounts, universes, durable topics.
-//! Volatile topics come from a standby.
+//! Volatile topics come from a standby. Each node can also read universes itself (`read_replica`).
 
 mod arriving;
 mod backup_turns;
@@ -9,6 +9,8 @@ mod client_ports;
 mod connection_limit;
 mod leading;
 mod port_relay;
+mod read_port;
+mod read_replica;
 mod serving;
 mod supervisor;
 
@@ -16,6 +18,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use ::cluster::{ClusterError, ClusterNode, FollowerWrites};
+use futures_util::future::OptionFuture;
 use thiserror::Error;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -23,13 +26,15 @@ use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::backup_turns::run_backup_turns;
 pub(crate) use self::port_relay::PortRelay;
+use self::read_port::ReadPort;
+use self::read_replica::ReadReplica;
 use self::supervisor::Supervisor;
 use super::builder::HeliosBuilder;
 use super::start::{ServerSockets, StartError};
 use crate::adapters::run_topic_standby;
 use crate::config::Config;
 use crate::gateway::{MetricsPort, StartingServer};
-use listener::ListenError;
+use listener::{ListenError, ListeningSocket};
 use store::{Store, StoreDeps};
 
 /// Makes the server anew whenever this node becomes the leader.
@@ -52,7 +57,7 @@ pub enum ClusterServerError {
     /// The node cannot start.
     #[error(transparent)]
     Cluster(#[from] ClusterError),
-    /// It leads, but the server cannot start.
+    /// The server of a leader, or the read replica, cannot start.
     #[error("the server cannot start on this node")]
     Start(#[from] StartError),
     /// It cannot go on.
@@ -65,6 +70,7 @@ pub enum ClusterServerError {
 pub struct ClusterServer {
     address: SocketAddr,
     atlas_address: Option<SocketAddr>,
+    read_address: Option<SocketAddr>,
     node_address: SocketAddr,
     store: Store,
     metrics_port: Option<MetricsPort>,
@@ -77,7 +83,8 @@ pub struct ClusterServer {
 impl ClusterServer {
     /// Joins the cluster that the configuration names, and serves clients: here while this node
     /// leads, otherwise through the leader. `make` builds the server whenever this node becomes the
-    /// leader. The reverse proxy does not run on a cluster.
+    /// leader, and once for the `identify` hook of a read port. The reverse proxy does not run on a
+    /// cluster.
     ///
     /// # Errors
     /// If an option is invalid, an address is in use, or files are damaged.
@@ -85,17 +92,11 @@ impl ClusterServer {
         config: Config,
         make: impl Fn() -> HeliosBuilder + Send + Sync + 'static,
     ) -> Result<Self, ClusterServerError> {
-        if config.proxy.enabled() {
-            let text =
-                "the reverse proxy does not run on a node of a cluster: start it as a server of its own";
-            return Err(ClusterServerError::Option { key: "proxy.listen", text });
-        }
-        if config.cluster.writes == FollowerWrites::Refuse {
-            let text = "\"refuse\" is for helios atlas: here, each node forwards its clients to the leader";
-            return Err(ClusterServerError::Option { key: "cluster.writes", text });
-        }
+        check_options(&config)?;
         let sockets = ServerSockets::bind(&config)?;
         let (address, atlas_address) = sockets.addresses()?;
+        let read_socket = ReadPort::bind(&config)?;
+        let read_address = read_socket.as_ref().map(ListeningSocket::address).transpose()?;
         let clients = config.atlas.address().map_or_else(String::new, |address| address.to_string());
         let deps = StoreDeps::default();
         let metrics_port = MetricsPort::bind(&config.telemetry)?;
@@ -118,10 +119,23 @@ impl ClusterServer {
         ));
         let (store, node_address, stop) = (node.store(), node.address(), CancellationToken::new());
         let (reload, reloads) = watch::channel("start");
-        let make = Arc::new(make);
-        let supervisor = Supervisor { node, sockets, config, make, reloads, stop: stop.clone() };
+        let make: Arc<MakeBuilder> = Arc::new(make);
+        let open =
+            |socket| ReadPort::open(socket, ReadReplica::new(&config, &node), Arc::clone(&make), &stop);
+        let read_port = OptionFuture::from(read_socket.map(open)).await.transpose()?;
+        let supervisor = Supervisor { node, sockets, read_port, config, make, reloads, stop: stop.clone() };
         let supervisor = Some(tokio::spawn(supervisor.run(forwarded)));
-        Ok(Self { address, atlas_address, node_address, store, metrics_port, reload, stop, supervisor })
+        Ok(Self {
+            address,
+            atlas_address,
+            read_address,
+            node_address,
+            store,
+            metrics_port,
+            reload,
+            stop,
+            supervisor,
+        })
     }
 
     /// The address for HTTP and WebSocket.
@@ -132,6 +146,11 @@ impl ClusterServer {
     /// The address of the store's TCP port, if it is enabled.
     pub fn atlas_address(&self) -> Option<SocketAddr> {
         self.atlas_address
+    }
+
+    /// The address of the read port (`cluster.read_listen`), if it is enabled.
+    pub fn read_address(&self) -> Option<SocketAddr> {
+        self.read_address
     }
 
     /// The address for other nodes.
@@ -171,6 +190,23 @@ impl ClusterServer {
         self.stop.cancel();
         self.ended().await
     }
+}
+
+/// Refuses options that do not work on a node.
+fn check_options(config: &Config) -> Result<(), ClusterServerError> {
+    if config.proxy.enabled() {
+        let text = "the reverse proxy does not run on a node of a cluster: start it as a server of its own";
+        return Err(ClusterServerError::Option { key: "proxy.listen", text });
+    }
+    if config.cluster.writes == FollowerWrites::Refuse {
+        let text = "\"refuse\" is for helios atlas: here, each node forwards its clients to the leader";
+        return Err(ClusterServerError::Option { key: "cluster.writes", text });
+    }
+    if config.cluster.read_address().is_some() && !config.universes.enabled {
+        let text = "the read port serves universes, but universes.enabled is false";
+        return Err(ClusterServerError::Option { key: "cluster.read_listen", text });
+    }
+    Ok(())
 }
 
 /// Makes a node compare the configuration with which it would lead.

@@ -16,6 +16,7 @@ use super::arriving::Arriving;
 use super::client_ports::{ClientPortListener, Clients};
 use super::connection_limit::ConnectionLimit;
 use super::leading::{HandoverCause, LOOK, Leading, Preparation};
+use super::read_port::ReadPort;
 use super::serving::{Serving, end_of, step_down};
 use super::{ClusterServerError, MakeBuilder, PortRelay};
 use crate::adapters::LeaderTenure;
@@ -32,6 +33,7 @@ const SLOW_END: Duration = Duration::from_secs(5);
 pub(super) struct Supervisor {
     pub(super) node: ClusterNode,
     pub(super) sockets: ServerSockets,
+    pub(super) read_port: Option<ReadPort>,
     pub(super) config: Config,
     pub(super) make: Arc<MakeBuilder>,
     /// Why the configuration is to be read again.
@@ -76,6 +78,9 @@ impl Supervisor {
             server.ended().await;
         }
         self.node.hand_over().await;
+        if let Some(port) = self.read_port {
+            port.close().await;
+        }
         self.node.close().await;
         ended
     }

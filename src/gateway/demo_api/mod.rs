@@ -18,6 +18,7 @@ use serde_json::{Map, Value, json};
 
 use self::answer::{ApiError, failure};
 use super::expect::BODY_BYTES_MAX;
+use super::read_barrier::ReadBarrier;
 use super::resource::{get_or_head, resource};
 use super::{payload, rate_limit};
 use protocol::ErrorCode;
@@ -54,6 +55,19 @@ pub(super) fn routes(config: &mut ServiceConfig) {
             )
             .service(at("/universes/{id}/operations", "POST", web::post().to(universes::operate)))
             .default_service(web::to(not_found)),
+    );
+}
+
+/// Adds the routes of a read replica.
+pub(super) fn read_routes(config: &mut ServiceConfig, barrier: ReadBarrier) {
+    let guard =
+        move |request, next| barrier.clone().guard(request, next, |error| ApiError::from(error).into());
+    config.service(
+        web::scope("/api")
+            .wrap(from_fn(guard))
+            .wrap(from_fn(limit))
+            .service(at("/universes", "GET", get_or_head().to(universes::list)))
+            .service(at("/universes/{id}", "GET", get_or_head().to(universes::get))),
     );
 }
 

@@ -48,6 +48,7 @@ pub(super) use self::limits::limit;
 pub(super) use self::request::{begin_long_poll, disconnected};
 pub(super) use self::rest_shape::RestShape;
 pub(super) use self::stream::QUIET;
+use super::read_barrier::{ONLY_READS, ReadBarrier};
 use super::resource::{get_or_head, resource};
 use super::state::GatewayState;
 
@@ -63,6 +64,20 @@ pub(super) fn routes(config: &mut ServiceConfig, gateway: &GatewayState) {
     config.service(scope(tables::API).configure(rpc::routes).configure(openapi::routes));
     config.service(scope(tables::ADMIN));
     openapi::page(config);
+}
+
+/// Adds the routes of a read replica.
+pub(super) fn read_routes(config: &mut ServiceConfig, barrier: ReadBarrier) {
+    let guard = move |request, next| {
+        barrier.clone().guard(request, next, |error| RestError::of(&error, false).into())
+    };
+    config.service(web::scope(tables::API).wrap(from_fn(guard)).wrap(from_fn(limit)).configure(rpc::routes));
+}
+
+/// Answers a request for which a read replica has no route.
+pub(super) async fn not_on_read_port(request: HttpRequest) -> HttpResponse {
+    let text = format!("there is no route at {}: {ONLY_READS}", request.path());
+    RestError::plain(404, "NOT_FOUND", text).response(&request)
 }
 
 /// A resource of this API with its routes.

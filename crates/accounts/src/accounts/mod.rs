@@ -92,20 +92,7 @@ impl Accounts {
         ring: &KeyRing,
         options: &AccountOptions,
     ) -> Result<Self, OpenAccountsError> {
-        let hasher = PasswordHasher::start(options.hash_threads, options.hash_queue, options.bcrypt_cost);
-        let inner = Inner {
-            store: store.clone(),
-            ring: ring.clone(),
-            hasher: hasher.map_err(OpenAccountsError::Threads)?,
-            throttle: LoginThrottle::new(options.attempts, options.attempt_interval.as_ms()),
-            audit: AuditLog::new(store, options.audit_max, options.audit_keep.as_ms()),
-            anonymous: Principal::anonymous_with(options.anonymous.clone().into()),
-            options: options.clone(),
-            setup: SetupCode::default(),
-            shared: Mutex::default(),
-            notified_revision: watch::Sender::new(u64::MAX),
-        };
-        let accounts = Self(Arc::new(inner), None);
+        let accounts = Self::read_only(store, ring, options)?;
         match accounts.write_built_in_roles().await {
             Ok(()) => {}
             // Existing users can continue; the roles are written at the next start.
@@ -123,6 +110,31 @@ impl Accounts {
             tracing::error!(%error, "cannot look for an administrator");
         }
         Ok(accounts)
+    }
+
+    /// Opens the accounts without writing, to authenticate callers on any node of a cluster.
+    ///
+    /// # Errors
+    /// If no thread can be started.
+    pub fn read_only(
+        store: &Store,
+        ring: &KeyRing,
+        options: &AccountOptions,
+    ) -> Result<Self, OpenAccountsError> {
+        let hasher = PasswordHasher::start(options.hash_threads, options.hash_queue, options.bcrypt_cost);
+        let inner = Inner {
+            store: store.clone(),
+            ring: ring.clone(),
+            hasher: hasher.map_err(OpenAccountsError::Threads)?,
+            throttle: LoginThrottle::new(options.attempts, options.attempt_interval.as_ms()),
+            audit: AuditLog::new(store, options.audit_max, options.audit_keep.as_ms()),
+            anonymous: Principal::anonymous_with(options.anonymous.clone().into()),
+            options: options.clone(),
+            setup: SetupCode::default(),
+            shared: Mutex::default(),
+            notified_revision: watch::Sender::new(u64::MAX),
+        };
+        Ok(Self(Arc::new(inner), None))
     }
 
     /// The options.

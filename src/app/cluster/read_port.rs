@@ -1,0 +1,74 @@
+//! The read port of a node (`cluster.read_listen`). It has threads of its own, and stays open
+//! whichever node leads.
+
+use std::io;
+use std::sync::Arc;
+
+use listener::{ListenError, ListeningSocket};
+use session::DrainPhase;
+use tokio::sync::oneshot;
+use tokio_util::sync::{CancellationToken, DropGuard};
+
+use super::MakeBuilder;
+use super::read_replica::ReadReplica;
+use crate::app::start::StartError;
+use crate::config::Config;
+use crate::gateway::{self, GatewayServer, GatewayState};
+
+/// The open port. It closes when this is dropped.
+pub(super) struct ReadPort {
+    open: DropGuard,
+    ended: oneshot::Receiver<()>,
+}
+
+impl ReadPort {
+    /// Listens on the address of the port, if it has one.
+    pub(super) fn bind(config: &Config) -> Result<Option<ListeningSocket>, ListenError> {
+        let bind = |address| ListeningSocket::bind(address, config.gateway.backlog, &config.gateway.tls);
+        config.cluster.read_address().map(bind).transpose()
+    }
+
+    /// Serves reads. The port begins to close when `stop` is cancelled.
+    pub(super) async fn open(
+        socket: ListeningSocket,
+        replica: ReadReplica,
+        make: Arc<MakeBuilder>,
+        stop: &CancellationToken,
+    ) -> Result<Self, StartError> {
+        let ((started, starting), (end, ended)) = (oneshot::channel(), oneshot::channel());
+        let stop = stop.child_token();
+        let open = stop.clone().drop_guard();
+        let run = move || {
+            actix_rt::System::new().block_on(async move {
+                let listen = |state| Ok((gateway::listen(&state, socket)?, state));
+                match replica.start(make().hooks).and_then(listen) {
+                    Ok((server, state)) => {
+                        drop(started.send(Ok(())));
+                        serve(server, &state, &stop).await;
+                    }
+                    Err(error) => drop(started.send(Err(error))),
+                }
+                drop(end);
+            });
+        };
+        std::thread::Builder::new().name("helios-reads".into()).spawn(run).map_err(ListenError::Start)?;
+        starting.await.map_err(|_| ListenError::Start(io::ErrorKind::BrokenPipe.into()))??;
+        Ok(Self { open, ended })
+    }
+
+    /// Completes when the reads that have begun are answered.
+    pub(super) async fn close(self) {
+        drop(self.open);
+        // The thread only drops its side.
+        let _ = self.ended.await;
+    }
+}
+
+async fn serve(listening: GatewayServer, gateway: &GatewayState, stop: &CancellationToken) {
+    actix_rt::spawn(listening.server);
+    stop.cancelled().await;
+    gateway.shared.drain(DrainPhase::Draining);
+    listening.handle.pause().await;
+    gateway.close_idle_connections().await;
+    listening.handle.stop(false).await;
+}

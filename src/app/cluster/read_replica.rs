@@ -1,0 +1,152 @@
+//! The read replica of a node: a small server beside that of the leader, which authenticates
+//! callers and reads universes from the store of this node. It writes nothing, and has no sessions.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use ::cluster::{Administrator, ClusterNode, ReadIndex, Relay};
+use accounts::{Accounts, KeyRing};
+use actix_rt::task::spawn_blocking;
+use base::Live;
+use hub::{Hub, HubDeps, TopicOptions};
+use parking_lot::Mutex;
+use session::dispatch::{RateLimiter, RegistryBuilder};
+use session::{Hooks, ServerState, SessionDeps, Starlings, write_message_frame};
+use store::Store;
+use telemetry::Metrics;
+use universes::UniverseReplica;
+
+use crate::app::start::StartError;
+use crate::config::Config;
+use crate::gateway::{GatewayOptions, GatewayState, LiveGateway, ReadBarrier};
+use crate::methods;
+
+/// How often memory is freed.
+const MAINTENANCE: Duration = Duration::from_secs(1);
+
+/// What a read replica keeps current.
+#[derive(Clone)]
+pub(super) struct ReadReplica {
+    config: Arc<Config>,
+    store: Store,
+    relay: Relay,
+    cluster: Administrator,
+    universes: UniverseReplica,
+    tokens: KeyRing,
+    limits: RateLimiter,
+    options: LiveGateway,
+    /// The revision of the configuration and the number of nodes that the last two were set for.
+    configured: Arc<Mutex<Option<(u64, usize)>>>,
+}
+
+impl ReadReplica {
+    pub(super) fn new(config: &Config, node: &ClusterNode) -> Self {
+        let store = node.store();
+        Self {
+            config: Arc::new(config.clone()),
+            relay: node.relay(),
+            cluster: node.administrator(),
+            universes: UniverseReplica::new(&store, &config.universes),
+            tokens: KeyRing::read_only(&store, &config.tokens),
+            limits: RateLimiter::new(&config.rate_limits(), store.clock(), store.metrics()),
+            options: LiveGateway::new(&config.gateway, &config.connections.origins),
+            configured: Arc::default(),
+            store,
+        }
+    }
+
+    /// Starts its tasks on this thread, and returns the state for its HTTP workers. `hooks` are
+    /// those of the application.
+    pub(super) fn start(self, hooks: Hooks) -> Result<GatewayState, StartError> {
+        let shared = Arc::new(self.server_state(hooks)?);
+        let (starlings, config) = (Starlings::start(&shared), &self.config);
+        let faces = (&config.socket_io, &config.graphql, &config.console);
+        let mut gateway =
+            GatewayState::new(shared, starlings, self.store.clone(), &self.options, false, None, faces);
+        let (barrier, rounds) = ReadBarrier::new();
+        gateway.read_barrier = Some(barrier);
+        actix_rt::spawn(self.clone().run_maintenance());
+        let (mut index, mut replica) = (ReadIndex::new(self.relay.clone()), self);
+        actix_rt::spawn(rounds.run(async move || replica.catch_up(&mut index).await));
+        Ok(gateway)
+    }
+
+    fn server_state(&self, mut hooks: Hooks) -> Result<ServerState, StartError> {
+        let Self { config, store, tokens, .. } = self;
+        let (clock, metrics) = (store.clock().clone(), Arc::clone(store.metrics()));
+        let mut registry =
+            RegistryBuilder::new(config.methods.clone(), Arc::clone(&metrics)).with_limits(&self.limits);
+        methods::add_universe_reads(&mut registry, self.universes.universes(), &config.kv);
+        // Only for `hooks.connect`, which keeps anonymous callers out.
+        let mut unserved = RegistryBuilder::new(config.methods.clone(), Arc::default());
+        methods::add_http_hooks(&mut unserved, &mut hooks, &config.hooks, &clock)?;
+        let accounts = config.auth.enabled.then(|| Accounts::read_only(store, tokens, &config.auth));
+        // The gauges of the node belong to the leader's server, whose drain would wait for reads.
+        let gauges = Metrics::new();
+        let hub = HubDeps {
+            clock: clock.clone(),
+            metrics: gauges.group(),
+            frame: write_message_frame,
+            burst_bytes: 0,
+            histories: None,
+            outlet: None,
+        };
+        let mut state = ServerState::new(SessionDeps {
+            registry: registry.finish()?,
+            hooks,
+            hub: Hub::new(&TopicOptions::default(), hub),
+            metrics,
+            clock,
+            options: Live::new(config.connections.clone()),
+            session_options: config.sessions.clone(),
+            tokens: Arc::new(tokens.clone()),
+            providers: Vec::new(),
+            storage: None,
+            accounts: accounts.transpose()?.map(|accounts| Arc::new(accounts) as _),
+            leadership: None,
+        });
+        (state.connection_metrics, state.session_metrics) = (gauges.group(), gauges.group());
+        Ok(state)
+    }
+
+    /// Returns whether it has every write that was answered before the call.
+    async fn catch_up(&mut self, index: &mut ReadIndex) -> bool {
+        if let Err(error) = index.catch_up().await {
+            tracing::debug!(%error, "the read replica cannot catch up");
+            return false;
+        }
+        self.tokens.catch_up();
+        self.reconfigure();
+        let universes = self.universes.clone();
+        universes.is_current() || spawn_blocking(move || universes.catch_up()).await.is_ok()
+    }
+
+    async fn run_maintenance(self) {
+        loop {
+            // Requests of an origin that is not allowed yet do not get as far as the barrier.
+            self.reconfigure();
+            let (universes, limits) = (self.universes.clone(), self.limits.clone());
+            let free_memory = move || {
+                universes.catch_up();
+                universes.evict();
+                // Evicts full buckets. The others are not persisted.
+                drop(limits.changed());
+            };
+            // A panic was logged.
+            drop(spawn_blocking(free_memory).await);
+            tokio::time::sleep(MAINTENANCE).await;
+        }
+    }
+
+    /// Applies the options with which this node would lead, and its share of the rate limits.
+    fn reconfigure(&self) {
+        let now @ (_, nodes) = (Config::last_stored_at(&self.store), self.cluster.member_count());
+        if self.configured.lock().replace(now) == Some(now) {
+            return;
+        }
+        let config = self.config.as_changed_since(self.cluster.started_ms(), &self.store);
+        self.limits.reconfigure(&config.rate_limits().divided_by(nodes as u64));
+        let listen = config.cluster.read_address().unwrap_or(config.gateway.listen);
+        self.options.set(&GatewayOptions { listen, ..config.gateway }, &config.connections.origins);
+    }
+}

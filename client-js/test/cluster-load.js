@@ -36,7 +36,7 @@ export class Load {
   /** What must not happen. */
   violations = [];
 
-  counts = { requests: 0, deliveries: 0, jobs: 0, localReads: 0, gaps: 0, resumes: 0, moves: 0, failures: {}, longestAwayMs: 0, longestRequestMs: 0, longestPresenceMs: 0, longestSettlingMs: 0, withoutSocket: 0 };
+  counts = { requests: 0, deliveries: 0, jobs: 0, localReads: 0, gaps: 0, resumes: 0, moves: 0, failures: {}, serviceFailures: {}, longestAwayMs: 0, longestRequestMs: 0, longestPresenceMs: 0, longestSettlingMs: 0, withoutSocket: 0 };
 
   /** The longest times of `counts`, and the gaps by their reason, since the last call of `lap()`. */
   recent = {};
@@ -151,7 +151,7 @@ export class Load {
   }
 
   /** Makes requests one after the other, with the numbers from 1. Returns the last one. */
-  async repeat(pauseMs, answered, request, tolerated = UNKNOWN) {
+  async repeat(pauseMs, answered, request, tolerated = UNKNOWN, failures = this.counts.failures) {
     let number = 0;
     while (this.running || !answered.has(number)) {
       number += 1;
@@ -163,7 +163,7 @@ export class Load {
         this.counts.requests += 1;
       } catch (error) {
         if (this.closed) break;
-        this.counts.failures[error.code] = (this.counts.failures[error.code] ?? 0) + 1;
+        failures[error.code] = (failures[error.code] ?? 0) + 1;
         if (!tolerated.includes(error.code)) this.violations.push(`a request has failed: ${error.code} ${error.message}`);
       }
       await sleep(pauseMs);
@@ -246,7 +246,7 @@ export class Load {
 
   async callService(calls, client) {
     const answered = new Set();
-    await this.repeat(100, answered, (number) => client.request('load:note', number), UNKNOWN_OF_SERVICE);
+    await this.repeat(100, answered, (number) => client.request('load:note', number), UNKNOWN_OF_SERVICE, this.counts.serviceFailures);
     return () => assert.deepEqual([...answered].filter((number) => !calls.has(number)), []);
   }
 

@@ -158,8 +158,9 @@ test('a follower that is killed, paused or cut off costs no request and no publi
   }
   await load.finish();
   console.log(`# ${JSON.stringify(load.counts)}`);
-  // The provider of the service may have been away.
-  assert.deepEqual([Object.keys(load.counts.failures).filter((code) => code !== 'METHOD_BUSY'), load.counts.gaps], [[], 0]);
+  assert.deepEqual([load.counts.failures, load.counts.gaps], [{}, 0]);
+  // The provider of the service may have been away for over 2 s, which interrupts the call that it has.
+  assert.deepEqual(Object.keys(load.counts.serviceFailures).filter((code) => !['METHOD_BUSY', 'REQUEST_INTERRUPTED'].includes(code)), []);
 });
 
 test('a schedule fires once, whether its time comes without a leader or just before one dies', { skip }, async () => {
@@ -198,7 +199,7 @@ test('a leader whose disk is stalled hands over, and takes part again afterwards
   await machines.whole();
   await load.finish();
   console.log(`# ${JSON.stringify(load.counts)}`);
-  assert.deepEqual([load.counts.failures, load.counts.gaps], [{}, 0]);
+  assert.deepEqual([load.counts.failures, load.counts.serviceFailures, load.counts.gaps], [{}, {}, 0]);
 });
 
 test('no client waits for the machine of a leader that is dead for good', { skip }, async () => {
@@ -338,8 +339,8 @@ test('a transfer of leadership and a rolling restart fail no request, lose no pu
   for (const client of plain) assert.deepEqual(await client.request('starling:get', { name: 'kept' }), { value: 7 });
   await load.finish();
   console.log(`# ${JSON.stringify(load.counts)}`);
-  const { failures, gaps, withoutSocket } = load.counts;
-  assert.deepEqual({ failures, gaps, withoutSocket }, { failures: {}, gaps: 0, withoutSocket: 0 });
+  const { failures, serviceFailures, gaps, withoutSocket } = load.counts;
+  assert.deepEqual({ failures, serviceFailures, gaps, withoutSocket }, { failures: {}, serviceFailures: {}, gaps: 0, withoutSocket: 0 });
 });
 
 /** A WebSocket class that records how many of its sockets are open, after each change. */

@@ -21,7 +21,7 @@ use crate::config::Config;
 use crate::gateway::{GatewayOptions, GatewayState, LiveGateway, ReadBarrier};
 use crate::methods;
 
-/// How often memory is freed.
+/// How often an idle replica frees memory and applies changed options.
 const MAINTENANCE: Duration = Duration::from_secs(1);
 
 /// What a read replica keeps current.
@@ -35,7 +35,7 @@ pub(super) struct ReadReplica {
     tokens: KeyRing,
     limits: RateLimiter,
     options: LiveGateway,
-    /// The revision of the configuration and the number of nodes that the last two were set for.
+    /// The revision of the configuration and the number of nodes behind `limits` and `options`.
     configured: Arc<Mutex<Option<(u64, usize)>>>,
 }
 
@@ -109,7 +109,7 @@ impl ReadReplica {
         Ok(state)
     }
 
-    /// Returns whether it has every write that was answered before the call.
+    /// Returns whether the replica has every write that was answered before the call.
     async fn catch_up(&mut self, index: &mut ReadIndex) -> bool {
         if let Err(error) = index.catch_up().await {
             tracing::debug!(%error, "the read replica cannot catch up");

@@ -13,8 +13,13 @@ use crate::wait::found;
 
 impl Cluster {
     fn wait_for_standby(&self, leader: usize) {
+        self.wait_for_standbys(leader, 1);
+    }
+
+    fn wait_for_standbys(&self, leader: usize, count: u64) {
         self.serves(leader);
-        wait_for("there is a standby", || (self.metric(leader, "helios_topic_standbys") == 1).then_some(()));
+        let has_them = || (self.metric(leader, "helios_topic_standbys") == count).then_some(());
+        wait_for(&format!("there are {count} standbys"), has_them);
     }
 }
 
@@ -35,6 +40,21 @@ async fn with_known_standby() -> (Cluster, [usize; 3]) {
     cluster.run(other);
     cluster.serves(other);
     (cluster, [leader, standby, other])
+}
+
+/// Five nodes: the leader, its two standbys, and the others.
+async fn with_two_known_standbys() -> (Cluster, [usize; 5]) {
+    let mut cluster = Cluster::planned("serve", &format!("cluster.election_timeout = \"1s\"{TOPICS}"));
+    (3..5).for_each(|_| cluster.add_member());
+    (0..5).for_each(|node| cluster.run(node));
+    let leader = cluster.leader();
+    let nodes = std::array::from_fn(|after| (leader + after) % 5);
+    nodes[3..].iter().for_each(|other| cluster.kill(*other));
+    publish(&cluster, leader, "chat:probe", [Value::Null]).await;
+    cluster.wait_for_standbys(leader, 2);
+    nodes[3..].iter().for_each(|other| cluster.run(*other));
+    nodes[3..].iter().for_each(|other| cluster.serves(*other));
+    (cluster, nodes)
 }
 
 async fn resume_on(cluster: &Cluster, node: usize, client: &mut MockStarling) -> Value {
@@ -92,6 +112,48 @@ async fn without_the_leader_and_its_standby_subscribers_learn_of_a_gap() {
     assert_eq!(resume_on(&cluster, other, &mut ann).await["chat:a"]["reason"], "other_history");
     publish(&cluster, other, "chat:a", [json!("next")]).await;
     assert_eq!(ann.expect_publication("chat:a").await, "next");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn five_nodes_have_no_gap_without_the_leader_and_either_standby() {
+    for (standby, signal) in [(1, "-KILL"), (2, "-STOP")] {
+        let (mut cluster, nodes @ [leader, .., other]) = with_two_known_standbys().await;
+        let mut ann = absent_subscriber(&cluster, leader, &["chat:a", "chat:quiet"]).await;
+        publish(&cluster, leader, "chat:a", [json!(1), json!(2)]).await;
+        cluster.kill(leader);
+        cluster.signal(nodes[standby], signal);
+        let topics = resume_on(&cluster, other, &mut ann).await;
+        assert_eq!([&topics["chat:a"]["replayed"], &topics["chat:quiet"]["replayed"]], [2, 0], "{topics}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn one_of_two_standbys_is_replaced_and_its_old_copy_is_not_used() {
+    let (mut cluster, [leader, hanging, staying, .., other]) = with_two_known_standbys().await;
+    let mut ann = absent_subscriber(&cluster, leader, &["chat:a"]).await;
+    publish(&cluster, leader, "chat:a", [json!(1)]).await;
+    cluster.signal(hanging, "-STOP");
+    publish(&cluster, leader, "chat:a", [json!(2), json!(3)]).await;
+    cluster.wait_for_standbys(leader, 2);
+    cluster.kill(leader);
+    cluster.kill(staying);
+    cluster.signal(hanging, "-CONT");
+    assert_eq!(resume_on(&cluster, other, &mut ann).await["chat:a"]["replayed"], 3);
+}
+
+#[test]
+fn the_number_of_standbys_follows_the_size_of_the_cluster() {
+    let mut cluster = start("");
+    let leader = cluster.leader();
+    cluster.wait_for_standbys(leader, 1);
+    let address = cluster.members[leader].address.clone();
+    for node in 3..5 {
+        cluster.add_member();
+        cluster.run_with(node, &["--join", &address]);
+    }
+    cluster.wait_for_standbys(leader, 2);
+    wait_for("a node is removed", || cluster.admin(leader, &["remove", "node-5"]));
+    cluster.wait_for_standbys(leader, 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]

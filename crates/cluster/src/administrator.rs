@@ -67,6 +67,11 @@ impl Administrator {
         self.node.server_metrics().membership_config.membership().nodes().count()
     }
 
+    /// The number of nodes that vote.
+    pub fn voter_count(&self) -> usize {
+        self.node.server_metrics().membership_config.membership().voter_ids().count()
+    }
+
     /// Whether this node follows a leader to which it cannot forward web clients
     /// ([`Relay::keep_link`](crate::Relay::keep_link)).
     pub fn lacks_link(&self) -> bool {

@@ -66,7 +66,7 @@ pub use publish::{PreparedPublication, PublishReceipt, StartedPublication};
 pub use publish_error::PublishError;
 pub use publish_request::{PublishRequest, Sender};
 pub use queries::{HistoryEntry, TopicListEntry, TopicSummary, TopicTotals};
-pub use replication::{ReplicationSource, TopicChanges, TopicReplica};
+pub use replication::{ReplicationSource, STANDBYS_MAX, TopicChanges, TopicReplica};
 pub use subscribe::{PositionLost, StartedSubscription, SubscribeError, SubscribeRequest};
 pub use subscription::Subscription;
 
@@ -131,7 +131,7 @@ struct Inner {
     /// publication id.
     pending_publishes: Mutex<HashMap<u64, oneshot::Sender<usize>>>,
     last_publish_id: AtomicU64,
-    changes: ChangeQueue,
+    changes: [ChangeQueue; STANDBYS_MAX],
     closed: AtomicBool,
 }
 
@@ -152,7 +152,7 @@ impl Hub {
             history_bytes: AtomicU64::new(0),
             pending_publishes: Mutex::default(),
             last_publish_id: AtomicU64::new(0),
-            changes: ChangeQueue::default(),
+            changes: Default::default(),
             closed: AtomicBool::new(false),
             options: options.clone(),
             deps,

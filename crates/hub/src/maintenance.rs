@@ -11,6 +11,7 @@ use tokio::time::Instant;
 use super::Hub;
 use super::presence::PresenceChanged;
 use super::publication::PublicationKind;
+use super::replication::ChangeQueue;
 use super::topic::{Topic, TopicState};
 use base::{DurationOption, StarlingId, TimerWheel};
 use protocol::Payload;
@@ -100,7 +101,7 @@ impl Hub {
         self.0.tasks_changed.notify_one();
         self.0.in_flight.close();
         self.0.persisted_in_flight.close();
-        self.0.changes.close();
+        self.0.changes.iter().for_each(ChangeQueue::close);
         self.0.shards.read().iter().for_each(|shard| shard.close());
         self.0.pending_publishes.lock().clear();
     }

@@ -23,7 +23,7 @@ pub struct TopicMetrics {
     pub recoveries: IntCounterVec,
     /// Approximate size of all histories, in bytes.
     pub history_bytes: IntGauge,
-    /// 1 on the leader of a cluster while a standby has its volatile topics.
+    /// On the leader of a cluster, the standbys that have its volatile topics.
     pub standbys: IntGauge,
     /// Time from a publication until it is queued for every subscriber (fan-out).
     pub fanout_duration: Histogram,

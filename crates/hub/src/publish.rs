@@ -64,7 +64,7 @@ const DELIVERED_WAIT: Duration = Duration::from_secs(10);
 
 impl Hub {
     /// Publishes a message. Returns once it is queued for every subscriber and, with a durable
-    /// history, is on disk; on a cluster, once the standby has it.
+    /// history, is on disk; on a cluster, once each standby has it.
     ///
     /// # Errors
     /// If the topic is not available, the data is too long, or the history cannot be written.
@@ -95,7 +95,7 @@ impl Hub {
         prepared: PreparedPublication,
     ) -> Result<PublishReceipt, PublishError> {
         let started = self.start_prepared(prepared).await?;
-        if started.goes_to_standby && !self.0.changes.replicated().await {
+        if started.goes_to_standby && !self.replicated().await {
             return Err(PublishError::NotReplicated);
         }
         Ok(started.delivered().await)

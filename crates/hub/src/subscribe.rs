@@ -140,9 +140,7 @@ impl Hub {
         request: SubscribeRequest<'_>,
     ) -> StartedSubscription {
         // The subscriber gets a position, also if nothing is ever published.
-        if state.replication.is_new() {
-            self.mark_changed(topic, state);
-        }
+        self.mark_observed(topic, state);
         let replayed = request.listener.backlog_bytes().map_or(0, BacklogBytes::replayed);
         let replay = request.since.map(|since| match topic.pattern {
             Some(_) => Err(PositionLost::Pattern),

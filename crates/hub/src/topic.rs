@@ -9,7 +9,7 @@ use super::history::HistoryBuffer;
 use super::namespace::TopicNamespace;
 use super::position::Position;
 use super::presence::Presence;
-use super::replication::ReplicationCursor;
+use super::replication::{ReplicationCursor, STANDBYS_MAX};
 use super::shard::Shard;
 use protocol::TopicPattern;
 
@@ -35,7 +35,7 @@ pub(super) struct TopicState {
     /// The shards with subscribers of this topic, and how many each has.
     pub(super) shards: Vec<(Arc<Shard>, usize)>,
     pub(super) presence: Option<Box<Presence>>,
-    pub(super) replication: ReplicationCursor,
+    pub(super) replication: [ReplicationCursor; STANDBYS_MAX],
     /// Whether the history was loaded: from the store, or on a mirror from the owner.
     pub(super) loaded: bool,
     /// The topic was evicted from the table: callers that hold it must look it up again.

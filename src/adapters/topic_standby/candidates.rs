@@ -1,10 +1,12 @@
-//! The choice of the standby. Each publisher waits for it, so it is the follower with the lowest
+//! The choice of standbys. Each publisher waits for them, so they are the followers with the lowest
 //! latency.
 
 use std::time::Duration;
 
 use cluster::Administrator;
 use cluster::reports::ClusterPeer;
+use hub::STANDBYS_MAX;
+use parking_lot::Mutex;
 use tokio::time::sleep;
 
 /// The feature level from which on each new leader deletes the key `topic:standby`.
@@ -14,19 +16,74 @@ const LEVEL: u32 = 2;
 const SILENCE_MAX_MS: u64 = 1_000;
 
 /// A standby is replaced if its latency exceeds that of another follower by this factor and margin.
-/// During a replacement there is no standby, so small differences must not cause one.
+/// During a replacement a copy is missing, so small differences must not cause one.
 const SLOWER_FACTOR: f64 = 4.0;
 const SLOWER_MARGIN_MS: f64 = 20.0;
 
-/// A follower that can be the standby.
-pub(super) struct Candidate {
-    pub(super) peer: ClusterPeer,
+/// The followers of one leader, from which its slots choose.
+#[derive(Debug)]
+pub(super) struct StandbyCandidates {
+    pub(super) cluster: Administrator,
+    /// The term of Raft in which this node leads.
+    pub(super) term: u64,
+    /// The nodes that a slot has. A node keeps only one copy.
+    claimed: Mutex<Vec<u64>>,
+}
+
+impl StandbyCandidates {
+    pub(super) fn new(cluster: &Administrator) -> Self {
+        Self { cluster: cluster.clone(), term: cluster.status().node.term, claimed: Mutex::default() }
+    }
+
+    /// How many standbys outlast the loss of any minority that includes the leader; at least one,
+    /// for a handover.
+    pub(super) fn wanted(&self) -> usize {
+        (self.cluster.voter_count().saturating_sub(1) / 2).clamp(1, STANDBYS_MAX)
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        candidates(&self.cluster).is_empty()
+    }
+
+    /// Returns the fastest node that is free and was not `tried`. It is not free until it is
+    /// released.
+    pub(super) fn claim(&self, tried: &[u64]) -> Option<ClusterPeer> {
+        let mut peers = candidates(&self.cluster).into_iter().map(|it| it.peer);
+        let mut claimed = self.claimed.lock();
+        let peer = peers.find(|peer| !claimed.contains(&peer.id) && !tried.contains(&peer.id))?;
+        claimed.push(peer.id);
+        Some(peer)
+    }
+
+    pub(super) fn release(&self, node: u64) {
+        self.claimed.lock().retain(|other| *other != node);
+    }
+
+    /// Compares a standby with the free nodes at an interval, until one is much faster. Returns the
+    /// name of that node.
+    pub(super) async fn much_faster(&self, standby: u64, interval: Duration) -> String {
+        loop {
+            sleep(interval).await;
+            let all = candidates(&self.cluster);
+            let free = all.iter().find(|it| !self.claimed.lock().contains(&it.peer.id));
+            if let Some((fastest, own)) = free.zip(all.iter().find(|it| it.peer.id == standby))
+                && own.latency_ms > SLOWER_FACTOR * fastest.latency_ms + SLOWER_MARGIN_MS
+            {
+                return fastest.peer.name.clone();
+            }
+        }
+    }
+}
+
+/// A follower that can be a standby.
+struct Candidate {
+    peer: ClusterPeer,
     /// The median latency of its last answers to Raft requests.
     latency_ms: f64,
 }
 
 /// All candidates, the fastest first.
-pub(super) fn candidates(cluster: &Administrator) -> Vec<Candidate> {
+fn candidates(cluster: &Administrator) -> Vec<Candidate> {
     let (status, latency) = (cluster.status(), cluster.latency());
     let answers = |peer: &ClusterPeer| peer.contact_ms.is_some_and(|ms| ms < SILENCE_MAX_MS);
     let is_fit = |peer: &ClusterPeer| status.level >= LEVEL && peer.id != status.node.id && answers(peer);
@@ -37,18 +94,4 @@ pub(super) fn candidates(cluster: &Administrator) -> Vec<Candidate> {
     let mut all = Vec::from_iter(status.peers.iter().filter(|peer| is_fit(peer)).cloned().map(measured));
     all.sort_by(|one, other| one.latency_ms.total_cmp(&other.latency_ms));
     all
-}
-
-/// Compares the standby with the other candidates at an interval, until one is much faster. Returns
-/// the name of that node.
-pub(super) async fn much_faster(cluster: &Administrator, standby: u64, interval: Duration) -> String {
-    loop {
-        sleep(interval).await;
-        let all = candidates(cluster);
-        if let Some((fastest, own)) = all.first().zip(all.iter().find(|it| it.peer.id == standby))
-            && own.latency_ms > SLOWER_FACTOR * fastest.latency_ms + SLOWER_MARGIN_MS
-        {
-            return fastest.peer.name.clone();
-        }
-    }
 }

@@ -1,19 +1,22 @@
-//! Primary-backup replication of volatile topics: one follower, the standby, has a copy in its
-//! memory, and the next leader continues from that.
+//! Primary-backup replication of volatile topics: some followers, the standbys, have a copy in
+//! their memory, and the next leader continues from any of them. There are as many as nodes may
+//! fail: one of three nodes, two of five.
 //!
-//! The key `topic:standby` names the copy. As long as it does, the copy has every publication whose
-//! publisher was answered. So a leader must delete the key before it answers without the standby,
-//! which one that was deposed cannot.
+//! `leader` has a `slot` for each standby, and fills it with one of the `candidates`. `in_sync`
+//! says which copies are complete, `takeover` fetches one, and `follower` keeps it.
 
 mod candidates;
 mod follower;
+mod in_sync;
 mod leader;
+mod slot;
+mod takeover;
 
 use std::io;
 use std::time::Duration;
 
 use bytes::Bytes;
-use cluster::NodeChannel;
+use cluster::{Administrator, NodeChannel};
 use hub::TopicChanges;
 use serde::{Deserialize, Serialize};
 
@@ -26,7 +29,10 @@ const BATCH_BYTES: usize = 256 << 10;
 /// How long the standby may take to answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// What a leader asks of the standby. Each attempt at a copy has a random id.
+/// Time between attempts to find a standby, or to give one up.
+const RETRY: Duration = Duration::from_millis(50);
+
+/// What a leader asks of a standby. Each attempt at a copy has a random id.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum StandbyRequest {
@@ -42,4 +48,8 @@ impl StandbyRequest {
     async fn send(&self, standby: &mut NodeChannel) -> io::Result<Bytes> {
         standby.call(serde_json::to_vec(self)?, ANSWER_TIMEOUT).await
     }
+}
+
+fn channel(cluster: &Administrator, node: u64) -> io::Result<NodeChannel> {
+    cluster.channel(node).ok_or_else(|| io::Error::other("the standby has left the cluster"))
 }

@@ -67,9 +67,7 @@ impl Hub {
             }
             self.load(&topic, &mut state);
             self.postpone_eviction(&topic, &mut state);
-            if state.replication.is_new() {
-                self.mark_changed(&topic, &mut state);
-            }
+            self.mark_observed(&topic, &mut state);
             return Ok(tail(&topic, &state, query.since, bytes));
         }
     }

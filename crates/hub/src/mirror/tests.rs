@@ -90,7 +90,7 @@ struct World {
 
 fn owner(history: usize, network: &Arc<Network>, mut copy: TopicReplica) -> (Hub, ReplicationSource) {
     let hub = hub(history, Some(Arc::clone(network) as _));
-    let source = hub.replicate(&["chat".to_owned()]);
+    let [source, ..] = hub.replicate(&["chat".to_owned()]);
     source.restore(copy.take_page(usize::MAX));
     source.start();
     (hub, source)

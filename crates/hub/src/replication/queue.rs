@@ -1,4 +1,4 @@
-//! The topics that the standby has yet to get, and the publishers that wait for that.
+//! The topics that one standby has yet to get, and the publishers that wait for that.
 //!
 //! A topic is queued once however often it changes, and its publications stay in its history. So a
 //! slow standby costs no memory for publications, and gets larger batches.
@@ -22,7 +22,7 @@ pub(crate) struct ReplicationCursor {
 
 impl ReplicationCursor {
     /// Whether the topic was never queued.
-    pub(crate) fn is_new(&self) -> bool {
+    pub(super) fn is_new(&self) -> bool {
         self.entry == 0
     }
 }
@@ -104,10 +104,15 @@ impl ChangeQueue {
         self.progress.send_modify(|progress| progress.closed = true);
     }
 
-    /// Waits until the standby has all changes before this call, or is given up. `false` if the hub
-    /// is closed before that.
-    pub(crate) async fn replicated(&self) -> bool {
-        let (entry, mut progress) = (self.queued.lock().last(), self.progress.subscribe());
+    /// The number of the newest entry.
+    pub(super) fn last_entry(&self) -> u64 {
+        self.queued.lock().last()
+    }
+
+    /// Waits until the standby has an entry, or is given up. `false` if the hub is closed before
+    /// that.
+    pub(super) async fn replicated(&self, entry: u64) -> bool {
+        let mut progress = self.progress.subscribe();
         let is_done = |now: &StandbyProgress| !now.synchronous || now.acknowledged >= entry;
         progress.wait_for(|now| is_done(now) || now.closed).await.is_ok_and(|now| is_done(&now))
     }

@@ -62,14 +62,14 @@ impl TopicRecord {
         RECORD_BYTES + self.name.len() + self.publications.iter().map(|line| line.get().len()).sum::<usize>()
     }
 
-    /// Describes what has changed since the last record of a topic.
-    pub(super) fn take(topic: &Topic) -> Self {
+    /// Describes what has changed since the last record of a topic in a replication slot.
+    pub(super) fn take(topic: &Topic, slot: usize) -> Self {
         let (name, mut state) = (topic.name.to_string(), topic.state.lock());
         if state.gone {
             return Self { name, ..Self::default() };
         }
         let (offset, kept) = (state.history.offset(), state.history.recoverable_within(HISTORY_BYTES_MAX));
-        let sent = std::mem::replace(&mut state.replication.sent, offset);
+        let sent = std::mem::replace(&mut state.replication[slot].sent, offset);
         let newest_first = state.history.entries().rev().take(kept);
         let unsent: Vec<_> = newest_first.take_while(|it| it.position.offset > sent).cloned().collect();
         drop(state);

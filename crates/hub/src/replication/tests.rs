@@ -17,11 +17,11 @@ use telemetry::Metrics;
 
 const HISTORY: usize = 4;
 
-/// A hub that replicates `chat` and not `other`, with its standby.
+/// A hub that replicates `chat` and not `other`, with its standbys.
 struct Primary {
     hub: Hub,
-    source: ReplicationSource,
-    standby: TopicReplica,
+    sources: [ReplicationSource; STANDBYS_MAX],
+    standbys: [TopicReplica; STANDBYS_MAX],
 }
 
 fn over_the_wire(changes: &TopicChanges) -> TopicChanges {
@@ -41,25 +41,29 @@ impl Primary {
         let (clock, metrics, frame) = (Clock::manual(1), Metrics::new().group(), |_, _: &_, _: &mut _| {});
         let deps = HubDeps { clock, metrics, frame, burst_bytes: 1, histories: None, outlet: None };
         let hub = Hub::new(&options, deps);
-        let source = hub.replicate(&["chat".to_owned()]);
+        let sources = hub.replicate(&["chat".to_owned()]);
         let pages = std::iter::repeat_with(|| over_the_wire(&copy.take_page(1)));
-        pages.take_while(|page| page.count() > 0).for_each(|page| source.restore(page));
-        let mut primary = Self { hub, source, standby: TopicReplica::default() };
-        primary.change_standby();
+        pages.take_while(|page| page.count() > 0).for_each(|page| sources[0].restore(page));
+        let mut primary = Self { hub, sources, standbys: Default::default() };
+        (0..STANDBYS_MAX).for_each(|slot| primary.change_standby(slot));
         primary
     }
 
-    fn change_standby(&mut self) {
-        self.source.stop();
-        self.standby = TopicReplica::default();
-        self.source.start();
-        self.source.make_synchronous();
-        self.replicate();
+    fn fail_over(mut self, slot: usize) -> Self {
+        Self::after(std::mem::take(&mut self.standbys[slot]))
     }
 
-    fn replicate(&mut self) {
-        self.standby.apply(over_the_wire(&self.source.take_changes(usize::MAX)));
-        self.source.acknowledge();
+    fn change_standby(&mut self, slot: usize) {
+        self.sources[slot].stop();
+        self.standbys[slot] = TopicReplica::default();
+        self.sources[slot].start();
+        self.sources[slot].make_synchronous();
+        self.replicate(slot);
+    }
+
+    fn replicate(&mut self, slot: usize) {
+        self.standbys[slot].apply(over_the_wire(&self.sources[slot].take_changes(usize::MAX)));
+        self.sources[slot].acknowledge();
     }
 
     fn publish(&self, request: PublishRequest) -> Position {
@@ -81,8 +85,8 @@ fn the_next_hub_has_tags_and_senders_but_no_other_namespaces() {
     let (tags, from) =
         ([("kind".into(), "news".into())].into(), Some(Sender { user: Some("ann".into()), session: None }));
     primary.publish(PublishRequest { tags, from: from.clone(), ..request("chat:a", 1) });
-    primary.replicate();
-    let next = Primary::after(primary.standby);
+    primary.replicate(0);
+    let next = primary.fail_over(0);
     assert_eq!(next.replay("other:a", other), Err(PositionLost::OtherHistory));
     let entry = next.hub.history("chat:a", None, 1).unwrap().1.unwrap().remove(0);
     assert_eq!((entry.from, entry.tags.unwrap().len()), (from, 1));
@@ -95,13 +99,13 @@ fn the_standby_drops_what_has_expired_and_what_was_evicted() {
         primary.publish(request(name, 1));
         primary.hub.topic(name).unwrap()
     });
-    primary.replicate();
+    primary.replicate(0);
     primary.hub.0.deps.clock.advance_ms(3_600_000);
     topics.iter().for_each(|topic| primary.hub.expire(&mut topic.state.lock(), topic));
-    primary.replicate();
+    primary.replicate(0);
     primary.hub.forget(&topics[0], 1);
-    primary.replicate();
-    let page = primary.standby.take_page(usize::MAX);
+    primary.replicate(0);
+    let page = primary.standbys[0].take_page(usize::MAX);
     let left: Vec<_> = page.topics.iter().map(|it| (it.name.as_str(), it.publications.len())).collect();
     assert_eq!(left, [("chat:expired", 0)]);
 }
@@ -112,8 +116,8 @@ fn small_topics_are_taken_over_first() {
     for topic in ["chat:a", "chat:a", "chat:b", "chat:c", "chat:c"] {
         primary.publish(request(topic, 1));
     }
-    primary.replicate();
-    assert_eq!(primary.standby.take_page(1).topics[0].name, "chat:b");
+    primary.replicate(0);
+    assert_eq!(primary.standbys[0].take_page(1).topics[0].name, "chat:b");
 }
 
 fn poll<T>(future: Pin<&mut impl Future<Output = T>>) -> Poll<T> {
@@ -122,7 +126,8 @@ fn poll<T>(future: Pin<&mut impl Future<Output = T>>) -> Poll<T> {
 
 #[tokio::test]
 async fn a_publisher_is_answered_when_the_standby_has_its_publication_or_is_given_up() {
-    let Primary { hub, source, .. } = Primary::after(TopicReplica::default());
+    let Primary { hub, sources: [source, unused], .. } = Primary::after(TopicReplica::default());
+    unused.stop();
     let publish = || hub.publish(request("chat:a", 1));
     let (mut first, mut second) = (pin!(publish()), pin!(publish()));
     assert!(poll(first.as_mut()).is_pending());
@@ -138,6 +143,21 @@ async fn a_publisher_is_answered_when_the_standby_has_its_publication_or_is_give
 }
 
 #[tokio::test]
+async fn a_publisher_waits_for_each_standby_but_not_for_later_publications() {
+    for [one, other] in [[0, 1], [1, 0]] {
+        let mut primary = Primary::after(TopicReplica::default());
+        let hub = primary.hub.clone();
+        let mut publishing = pin!(hub.publish(request("chat:a", 1)));
+        assert!(poll(publishing.as_mut()).is_pending());
+        primary.replicate(one);
+        assert!(poll(publishing.as_mut()).is_pending());
+        primary.replicate(other);
+        primary.publish(request("chat:a", 2));
+        assert!(matches!(poll(publishing), Poll::Ready(Ok(_))));
+    }
+}
+
+#[tokio::test]
 async fn a_publisher_learns_that_the_hub_was_closed_before_the_standby_had_its_publication() {
     let Primary { hub, .. } = Primary::after(TopicReplica::default());
     let mut publishing = pin!(hub.publish(request("chat:a", 1)));
@@ -149,17 +169,17 @@ async fn a_publisher_learns_that_the_hub_was_closed_before_the_standby_had_its_p
 #[derive(Clone, Debug)]
 enum Step {
     Publish(&'static str),
-    Replicate,
-    ChangeStandby,
-    FailOver,
+    Replicate(usize),
+    ChangeStandby(usize),
+    FailOver(usize),
 }
 
 fn step() -> impl Strategy<Value = Step> {
     prop_oneof![
         6 => prop::sample::select(&["chat:a", "chat:b"][..]).prop_map(Step::Publish),
-        3 => Just(Step::Replicate),
-        1 => Just(Step::ChangeStandby),
-        2 => Just(Step::FailOver),
+        3 => (0..STANDBYS_MAX).prop_map(Step::Replicate),
+        1 => (0..STANDBYS_MAX).prop_map(Step::ChangeStandby),
+        2 => (0..STANDBYS_MAX).prop_map(Step::FailOver),
     ]
 }
 
@@ -169,21 +189,26 @@ proptest! {
         steps in prop::collection::vec(step(), 0..60),
     ) {
         let mut primary = Primary::after(TopicReplica::default());
-        let (mut published, mut replicated, mut lost) = (Vec::new(), 0, Vec::new());
+        let (mut published, mut replicated, mut lost) = (Vec::new(), [0; STANDBYS_MAX], Vec::new());
         for (number, step) in steps.into_iter().enumerate() {
             match step {
                 Step::Publish(topic) => {
                     published.push((topic, (primary.publish(request(topic, number)), number)));
-                    continue;
                 }
-                Step::Replicate => primary.replicate(),
-                Step::ChangeStandby => primary.change_standby(),
-                Step::FailOver => {
-                    lost.extend(published.drain(replicated..));
-                    primary = Primary::after(primary.standby);
+                Step::Replicate(slot) => {
+                    primary.replicate(slot);
+                    replicated[slot] = published.len();
+                }
+                Step::ChangeStandby(slot) => {
+                    primary.change_standby(slot);
+                    replicated[slot] = published.len();
+                }
+                Step::FailOver(slot) => {
+                    lost.extend(published.drain(replicated[slot]..));
+                    primary = primary.fail_over(slot);
+                    replicated.fill(published.len());
                 }
             }
-            replicated = published.len();
         }
         for (topic, (position, _)) in lost {
             prop_assert_eq!(primary.replay(topic, position), Err(PositionLost::OtherHistory));

@@ -49,7 +49,7 @@
 //! | module of this package | purpose |
 //! |---|---|
 //! | `api` | the table of the built-in methods, with the types of their parameters and answers |
-//! | `adapters` | what sessions, topics and rate limits keep in the store; on a cluster, the leader lease and the standbys of topics |
+//! | `adapters` | what sessions, topics and rate limits keep in the store; on a cluster, the leader lease, shared rate limits and the standbys of topics |
 //! | [`methods`] | the built-in methods |
 //! | [`gateway`] | HTTP routes, pages, the WebSocket upgrade |
 //! | [`config`] | all options, and where their values come from |

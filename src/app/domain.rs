@@ -6,7 +6,7 @@ use super::proxy;
 use super::remote_topics::RemoteTopics;
 use super::start::StartError;
 use super::storage::Storage;
-use crate::adapters::{RateLimitCheckpoints, StoreHistories, TopicReplicator};
+use crate::adapters::{RateLimitCheckpoints, StoreHistories, TopicReplicator, serve_rate_limits};
 use crate::config::Config;
 use crate::methods::{self, JobAuditTrail, ProxyRecords, TopicDeps};
 use ::proxy::ProxySockets;
@@ -46,6 +46,8 @@ impl ServerDomain {
         sockets: Option<ProxySockets>,
     ) -> Result<Self, StartError> {
         let store = &storage.store;
+        // First, because read replicas wait for them.
+        let (limits, limit_checkpoints) = open_limits(config, storage);
         let remote_topics = RemoteTopics::connect(&config.topics, &storage.metrics).await?;
         let (hub, topic_replicator) = open_hub(config, storage, &remote_topics).await?;
         let topics = TopicDeps::new(&hub);
@@ -69,9 +71,6 @@ impl ServerDomain {
         let job_audit = JobAuditTrail::new(storage.accounts.as_ref());
         storage.tasks.spawn(job_audit.clone().run_maintenance(store.clone()));
         let research = open_research(config, storage, (queue.as_ref(), universes.as_ref()), &topics)?;
-        let limits = RateLimiter::new(&config.rate_limits(), &storage.clock, &storage.metrics);
-        let limit_checkpoints = RateLimitCheckpoints::open(store, &limits, config.limits.checkpoint_interval);
-        storage.tasks.spawn(limit_checkpoints.clone().run());
         let proxy = proxy::start(sockets, config, storage).await?;
         Ok(Self {
             hub,
@@ -183,6 +182,17 @@ fn replicated_namespaces(config: &Config, storage: &Storage, topics: &TopicOptio
     let of_nats = |name: &String| topics.nats.import.contains(name) || topics.nats.mirror.contains(name);
     let names = topics.namespaces.keys().filter(|name| !of_nats(name) && !of_redis(name));
     names.filter(|name| !of_server.namespaces.contains_key(*name)).cloned().collect()
+}
+
+/// Restores the rate limits. On a cluster, the read replicas share them.
+fn open_limits(config: &Config, storage: &Storage) -> (RateLimiter, RateLimitCheckpoints) {
+    let limits = RateLimiter::new(&config.rate_limits(), &storage.clock, &storage.metrics);
+    let checkpoints = RateLimitCheckpoints::open(&storage.store, &limits, config.limits.checkpoint_interval);
+    storage.tasks.spawn(checkpoints.clone().run());
+    if let Some(cluster) = &storage.administrator {
+        storage.tasks.spawn(serve_rate_limits(limits.clone(), cluster.leader_calls()));
+    }
+    (limits, checkpoints)
 }
 
 /// On a cluster: continues the volatile topics of the previous leader, and replicates them.

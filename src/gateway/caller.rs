@@ -162,7 +162,7 @@ impl<'a> MethodCaller<'a> {
             progress,
             ended,
         });
-        let result = self.dispatch(Starling::new(Arc::clone(&peer) as Arc<dyn Peer>), method, payload).await;
+        let result = self.dispatch(&peer, method, payload).await;
         let left = *peer.left.lock();
         CallOutcome { result, left }
     }
@@ -184,9 +184,26 @@ impl<'a> MethodCaller<'a> {
         }
     }
 
+    /// Admits a call. The rate limits of a read replica are those of the leader.
+    async fn admit(&self, peer: &Arc<HttpPeer>, method: &str) -> Result<Call, MethodError> {
+        let (shared, starling) = (&self.gateway.shared, Starling::new(Arc::clone(peer) as Arc<dyn Peer>));
+        let admitted = match &self.gateway.read_barrier {
+            _ if !self.limited => Call::admit_private(&starling, self.id, method),
+            None => Call::admit(&starling, self.id, method),
+            Some(barrier) => {
+                let charge = shared.registry.limits().charge_of_call(method, &starling);
+                let left = barrier.take_tokens(charge).await.and_then(|taken| Ok(taken?));
+                *peer.left.lock() = left.inspect_err(|error| shared.metrics.observe_error(error.label()))?;
+                // A replica has no private methods.
+                Call::admit_private(&starling, self.id, method)
+            }
+        };
+        admitted.map_err(|CallRejected(error)| error)
+    }
+
     async fn dispatch(
         &self,
-        starling: Starling,
+        peer: &Arc<HttpPeer>,
         method: &str,
         payload: Json,
     ) -> Result<Option<Payload>, MethodError> {
@@ -194,9 +211,7 @@ impl<'a> MethodCaller<'a> {
         // null stands for no payload, as over a WebSocket. Only the text is kept during the call.
         let payload = Some(payload).filter(|payload| !payload.is_null()).map(|parsed| Payload::json(&parsed));
         let payload = payload.transpose().map_err(|error| MethodError::invalid([error]))?;
-        let admit = if self.limited { Call::admit } else { Call::admit_private };
-        let admitted = admit(&starling, self.id, method);
-        let call = admitted.map_err(|CallRejected(error)| error)?;
+        let call = self.admit(peer, method).await?;
         // Graceful shutdown waits for requests in flight.
         let _counted = shared.connection_metrics.in_flight.track();
         let (answer, answered) = oneshot::channel::<MethodResult>();

@@ -8,7 +8,7 @@ use actix_web::web::Data;
 
 use super::observe;
 use super::state::GatewayState;
-use session::dispatch::{RateLimitExceeded, RateLimitStatus, Transport};
+use session::dispatch::{MethodError, RateLimitExceeded, RateLimitStatus, Transport};
 
 /// Whether a path is a login, by its own route or by method name: these have a rate limit of their
 /// own.
@@ -20,15 +20,23 @@ fn is_login(path: &str) -> bool {
 /// Takes a token for the address of a request. Returns what is left, if a limit applies.
 ///
 /// # Errors
-/// The response to a request over the limit, with the body that `refusal` gives it.
-pub(super) fn admit(
+/// The response to a request over the limit, with the body that `refusal` gives it. On a read
+/// replica also that of `failure`, if the leader does not answer.
+pub(super) async fn admit(
     request: &ServiceRequest,
     transport: Transport,
     refusal: impl FnOnce(RateLimitExceeded) -> HttpResponse,
+    failure: impl FnOnce(MethodError) -> HttpResponse,
 ) -> Result<Option<RateLimitStatus>, Box<HttpResponse>> {
     let Some(gateway) = request.app_data::<Data<GatewayState>>() else { return Ok(None) };
     let (address, entering) = (observe::address_of(request), is_login(request.match_info().as_str()));
-    gateway.shared.registry.limits().address(transport, address, entering).map_err(|exceeded| {
+    let limits = gateway.shared.registry.limits();
+    let mut taken = limits.address(transport, address, entering);
+    // The buckets of a replica only keep a flood away from the leader.
+    if let (Ok(_), Some(barrier)) = (&taken, &gateway.read_barrier) {
+        taken = barrier.take_tokens(limits.charge_of_address(transport, address)).await.map_err(failure)?;
+    }
+    taken.map_err(|exceeded| {
         let status = exceeded.status();
         let mut response = refusal(exceeded);
         response.headers_mut().insert(RETRY_AFTER, status.reset_s.into());

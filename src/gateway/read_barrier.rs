@@ -1,53 +1,41 @@
 //! The read barrier of a read replica: a request waits until this node has every write that was
-//! answered before it. All requests that wait share one question to the leader.
+//! answered before it, and until the leader has taken its tokens from the rate limits.
 
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use actix_web::Error;
 use actix_web::body::BoxBody;
 use actix_web::dev::{ServiceRequest, ServiceResponse};
 use actix_web::middleware::Next;
-use tokio::sync::{mpsc, oneshot, watch};
-use tokio::time::{sleep, timeout};
+use parking_lot::Mutex;
 
-use protocol::ErrorCode;
-use session::dispatch::MethodError;
+use super::leader_rounds::LeaderRounds;
+use session::dispatch::{MethodError, RateLimitCharge, RateLimitResult};
 
 /// What the read port says to any other request.
 pub(super) const ONLY_READS: &str =
     "this port (cluster.read_listen) only reads universes over HTTP; use gateway.listen for the rest";
 
-/// How long a request waits: long enough for a fail-over.
-const WAIT_MAX: Duration = Duration::from_secs(5);
-
-/// The pause after a round that has failed.
-const RETRY: Duration = Duration::from_millis(25);
-
 /// For how long a round answers readiness checks, which have no rate limit.
 const READY: Duration = Duration::from_millis(100);
 
-/// The requests that can join the next round. Others wait for a later one.
-const JOINING_MAX: usize = 4_096;
-
-/// The side of requests. Clones share it.
+/// What requests wait for. Clones share it.
 #[derive(Clone, Debug)]
 pub(crate) struct ReadBarrier {
-    requests: mpsc::Sender<oneshot::Sender<()>>,
-    last_success: watch::Receiver<Option<Instant>>,
-}
-
-/// The side that lets them pass.
-#[derive(Debug)]
-pub(crate) struct ReadRounds {
-    requests: mpsc::Receiver<oneshot::Sender<()>>,
-    last_success: watch::Sender<Option<Instant>>,
+    catch_up: LeaderRounds<(), ()>,
+    limits: LeaderRounds<RateLimitCharge, RateLimitResult>,
+    /// When the last readiness check has passed.
+    ready_at: Arc<Mutex<Option<Instant>>>,
 }
 
 impl ReadBarrier {
-    pub(crate) fn new() -> (Self, ReadRounds) {
-        let ((requests, arriving), (succeeded, last_success)) =
-            (mpsc::channel(JOINING_MAX), watch::channel(None));
-        (Self { requests, last_success }, ReadRounds { requests: arriving, last_success: succeeded })
+    /// After a round of `catch_up`, the node is current.
+    pub(crate) fn new(
+        catch_up: LeaderRounds<(), ()>,
+        limits: LeaderRounds<RateLimitCharge, RateLimitResult>,
+    ) -> Self {
+        Self { catch_up, limits, ready_at: Arc::default() }
     }
 
     /// The middleware. It comes before authentication, so that a new token is known and a revoked
@@ -58,7 +46,7 @@ impl ReadBarrier {
         next: Next<BoxBody>,
         refusal: fn(MethodError) -> Error,
     ) -> Result<ServiceResponse<BoxBody>, Error> {
-        match self.pass().await {
+        match self.catch_up.ask(()).await {
             Ok(()) => next.call(request).await,
             Err(error) => Ok(request.error_response(refusal(error))),
         }
@@ -66,38 +54,16 @@ impl ReadBarrier {
 
     /// Whether requests can pass.
     pub(super) async fn is_open(&self) -> bool {
-        let last_success = *self.last_success.borrow();
-        last_success.is_some_and(|at| at.elapsed() < READY) || self.pass().await.is_ok()
+        let was_ready = self.ready_at.lock().is_some_and(|at| at.elapsed() < READY);
+        was_ready
+            || self.catch_up.ask(()).await.map(|()| *self.ready_at.lock() = Some(Instant::now())).is_ok()
     }
 
-    /// Waits for a round that begins after this call, and succeeds.
-    async fn pass(&self) -> Result<(), MethodError> {
-        let (release, released) = oneshot::channel();
-        let passed = async {
-            self.requests.send(release).await.ok()?;
-            released.await.ok()
-        };
-        timeout(WAIT_MAX, passed).await.ok().flatten().ok_or_else(|| {
-            let text = "This node is behind the leader, or cannot reach one; try another node";
-            MethodError::of(ErrorCode::StoreUnavailable, text)
-        })
-    }
-}
-
-impl ReadRounds {
-    /// Runs rounds while requests wait. `catch_up` returns whether the node is current.
-    pub(crate) async fn run(mut self, mut catch_up: impl AsyncFnMut() -> bool) {
-        let mut waiting = Vec::new();
-        while !waiting.is_empty() || self.requests.recv_many(&mut waiting, 1).await > 0 {
-            waiting.extend(std::iter::from_fn(|| self.requests.try_recv().ok()));
-            if catch_up().await {
-                self.last_success.send_replace(Some(Instant::now()));
-                // A request may have given up.
-                waiting.drain(..).for_each(|release| _ = release.send(()));
-            } else {
-                sleep(RETRY).await;
-                waiting.retain(|release| !release.is_closed());
-            }
-        }
+    /// Takes tokens from the buckets of the leader.
+    ///
+    /// # Errors
+    /// If no leader answers.
+    pub(super) async fn take_tokens(&self, charge: RateLimitCharge) -> Result<RateLimitResult, MethodError> {
+        if charge.is_free() { Ok(Ok(None)) } else { self.limits.ask(charge).await }
     }
 }

@@ -125,15 +125,48 @@ async fn the_read_port_admits_whom_the_leader_would_and_serves_nothing_else() {
 }
 
 #[test]
-fn the_read_ports_share_a_rate_limit_and_heed_the_connect_hook() {
-    let policy = "limits.policies.get = { methods = [\"universe:get\"], capacity = 30, per = \"1h\" }";
-    let hooks = "hooks = { url = \"http://127.0.0.1:1\", connect = true }";
-    let all = Replicas::start(&format!("universes.everyone = true\n{policy}\n{hooks}"));
-    for node in 0..3 {
-        assert_eq!(all.get(node, ""), Err(401));
-        let answers = Vec::from_iter((0..11).map(|_| all.get(node, &all.admin)));
-        assert_eq!(answers, [&[Ok(0); 10][..], &[Err(429)]].concat());
-    }
+fn the_read_ports_heed_the_connect_hook() {
+    let all = Replicas::start(
+        "universes.everyone = true\nhooks = { url = \"http://127.0.0.1:1\", connect = true }",
+    );
+    (0..3).for_each(|node| assert_eq!([all.get(node, ""), all.get(node, &all.admin)], [Err(401), Ok(0)]));
+}
+
+#[test]
+fn all_ports_of_all_nodes_share_one_rate_limit() {
+    let all = Replicas::start(
+        "universes.everyone = true\n[limits.policies]\napi.capacity = 0\n\
+         user = { methods = [\"universe:list\"], face = \"rest\", capacity = 30, per = \"1h\" }\n\
+         page = { by = \"address\", face = \"demo\", capacity = 20, per = \"1h\" }",
+    );
+    let ports = Vec::from_iter(all.ports.iter().chain(all.cluster.members.iter().map(|it| &it.web)));
+    let allowed = |ports: &[&String], request: &str, token: &str| {
+        let status = |port: &str| http(port, request, token, &json!({})).unwrap().0;
+        let statuses = thread::scope(|scope| {
+            let burst = ports.iter().cycle().take(60).map(|port| scope.spawn(|| status(port)));
+            Vec::from_iter(Vec::from_iter(burst).into_iter().map(|it| it.join().unwrap()))
+        });
+        assert!(statuses.iter().all(|status| [200, 429].contains(status)), "{statuses:?}");
+        statuses.into_iter().filter(|status| *status == 200).count()
+    };
+    let (list, follower) = ("POST /api/v1/rpc/universe:list", ports[all.follower(1)]);
+    assert_eq!(allowed(&ports, list, &all.admin), 30);
+    assert_eq!(allowed(&[follower], list, ""), 30, "another caller has all of its own on one node");
+    assert_eq!(allowed(&ports, &format!("GET /api/universes/{}", text(&all.universe)), ""), 20);
+    let refused = agent().post(format!("http://{follower}/api/v1/rpc/universe:list")).send_empty().unwrap();
+    assert_eq!(["ratelimit-limit", "ratelimit-remaining"].map(|name| &refused.headers()[name]), ["30", "0"]);
+    assert!(refused.headers().contains_key("retry-after"));
+}
+
+#[test]
+fn the_rate_limit_of_a_read_port_goes_on_under_the_next_leader() {
+    let mut all =
+        Replicas::start("limits.policies.get = { methods = [\"universe:get\"], capacity = 3, per = \"1h\" }");
+    let [one, other] = [1, 2].map(|number| all.follower(number));
+    assert_eq!([all.get(one, &all.admin), all.get(other, &all.admin)], [Ok(0); 2]);
+    all.cluster.stop(all.leader);
+    all.cluster.serves(one);
+    assert_eq!([all.get(one, &all.admin), all.get(other, &all.admin)], [Ok(0), Err(429)]);
 }
 
 #[test]

@@ -62,11 +62,6 @@ impl Administrator {
         self.node.status()
     }
 
-    /// Returns the number of nodes, including those that do not vote yet.
-    pub fn member_count(&self) -> usize {
-        self.node.server_metrics().membership_config.membership().nodes().count()
-    }
-
     /// The number of nodes that vote.
     pub fn voter_count(&self) -> usize {
         self.node.server_metrics().membership_config.membership().voter_ids().count()

@@ -156,7 +156,7 @@ impl ClusterNode {
 
     /// Returns the calls that arrive through [`Administrator::channel`]. Call it once.
     pub fn calls(&self) -> mpsc::Receiver<NodeCall> {
-        self.node.subscribe_to_calls()
+        self.node.program.subscribe()
     }
 
     /// Stops the node at once: later requests fail, and the outcome of those in progress is

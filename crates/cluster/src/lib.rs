@@ -8,7 +8,8 @@
 //! on), `wire`, `append_stream`, `network`, `handler`, `validation`, `snapshot_transfer` (between
 //! nodes), `node`, `lease`, `proposer`, `members`, `admission`, `admin`, `transfer`, `maintenance`,
 //! `clock_skew`, `disk_stall`, `drift`, `statistics`; `tcp`, `server`, `relay`, `uplink`,
-//! `multiplex`, `departure`, `rpc`, `read_index`, `cluster_node` (sockets and threads).
+//! `multiplex`, `departure`, `rpc`, `leader_channel`, `read_index`, `cluster_node` (sockets and
+//! threads).
 
 mod admin;
 mod admin_request;
@@ -26,6 +27,7 @@ mod eligibility;
 mod error;
 mod handler;
 mod lagging;
+mod leader_channel;
 mod lease;
 mod log_compaction;
 mod log_reversion;
@@ -62,6 +64,7 @@ pub use certificates::{CertificateError, issue_certificates};
 pub use cluster_node::ClusterNode;
 pub use drift::OptionDigests;
 pub use error::ClusterError;
+pub use leader_channel::LeaderChannel;
 pub use lease::LeaderLease;
 pub use multiplex::{ForwardingNode, LinkGroup};
 pub use options::{ClusterOptions, ClusterTls, FollowerWrites, ReadConsistency};

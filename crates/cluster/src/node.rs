@@ -12,7 +12,7 @@ use openraft::raft::ReadPolicy;
 use openraft::{Config, Raft, SnapshotPolicy};
 use parking_lot::Mutex;
 use store::{FlushMode, Replica, ReplicaStart, ReplicatedLog, Store, StoreError};
-use tokio::sync::{broadcast, mpsc};
+use tokio::sync::broadcast;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
@@ -26,7 +26,7 @@ use crate::members::{AskAnyone, ask_anyone};
 use crate::network::{CurrentMembers, Dial, Network};
 use crate::options::{ClusterOptions, FollowerWrites, ReadConsistency};
 use crate::raft_types::{Member, RaftTypes};
-use crate::rpc::NodeCall;
+use crate::rpc::CallQueue;
 use crate::snapshot_transfer::ArrivingSnapshot;
 use crate::state_machine::StateMachine;
 use crate::statistics::{SnapshotKind, Statistics};
@@ -66,7 +66,9 @@ pub(crate) struct RaftNode {
     pub(crate) transfers: Transfers,
     pub(crate) drift: ConfigDrift,
     /// Takes the calls to the program on this node.
-    pub(crate) program: OnceLock<mpsc::Sender<NodeCall>>,
+    pub(crate) program: CallQueue,
+    /// The same for the program that runs while this node leads.
+    pub(crate) leader_program: CallQueue,
     /// Whether a task is about to append a blank entry.
     pub(crate) resuming: AtomicBool,
     /// Addresses of nodes whose cluster this one was told to join.
@@ -155,7 +157,8 @@ impl RaftNode {
             ending_term: Mutex::default(),
             transfers: Transfers::default(),
             drift: ConfigDrift::default(),
-            program: OnceLock::new(),
+            program: CallQueue::default(),
+            leader_program: CallQueue::default(),
             resuming,
             invited: Mutex::default(),
             ask: ask_anyone(&dial),

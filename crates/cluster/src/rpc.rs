@@ -7,9 +7,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 
 use crate::administrator::Administrator;
+use crate::handler;
 use crate::network::{Dial, NodeLink, transmission_time};
 use crate::node::RaftNode;
 use crate::tcp::TcpLink;
@@ -38,6 +40,12 @@ impl Administrator {
         let link = self.dialer.dial(Some(to), &members.membership().get_node(&to)?.address);
         Some(NodeChannel { own: Arc::clone(&self.node), to, link })
     }
+
+    /// Returns the calls that arrive through a [`LeaderChannel`](crate::LeaderChannel). The
+    /// receiver of an earlier time as leader gets no more.
+    pub fn leader_calls(&self) -> mpsc::Receiver<NodeCall> {
+        self.node.leader_program.subscribe()
+    }
 }
 
 impl NodeChannel {
@@ -52,7 +60,7 @@ impl NodeChannel {
 
     async fn exchange(&mut self, request: Vec<u8>) -> io::Result<Bytes> {
         if self.to == self.own.id() {
-            return self.own.call_program(request.into()).await.map(Bytes::from).map_err(io::Error::other);
+            return self.own.program.call(request.into()).await.map(Bytes::from).map_err(io::Error::other);
         }
         if self.own.server_metrics().membership_config.membership().get_node(&self.to).is_none() {
             return Err(io::Error::other("the node has left the cluster"));
@@ -71,17 +79,37 @@ impl Debug for NodeChannel {
 }
 
 impl RaftNode {
-    /// Only the first receiver gets the calls.
-    pub(crate) fn subscribe_to_calls(&self) -> mpsc::Receiver<NodeCall> {
+    /// Executes a request, or passes it to its program. Returns the response and its bytes.
+    pub(crate) async fn answer(&self, request: NodeRequest, bytes: Bytes) -> (NodeResponse, Vec<u8>) {
+        let program = match request {
+            NodeRequest::Call => &self.program,
+            NodeRequest::CallLeader => &self.leader_program,
+            request => return (self.handle(request, bytes).await, Vec::new()),
+        };
+        match program.call(bytes).await {
+            Ok(response) => (NodeResponse::Done(true.into()), response),
+            Err(text) => (handler::error(text), Vec::new()),
+        }
+    }
+}
+
+/// The calls on their way to a program.
+#[derive(Default)]
+pub(crate) struct CallQueue(Mutex<Option<mpsc::Sender<NodeCall>>>);
+
+impl CallQueue {
+    /// Only the last receiver gets the calls.
+    pub(crate) fn subscribe(&self) -> mpsc::Receiver<NodeCall> {
         let (sender, calls) = mpsc::channel(1);
-        self.program.get_or_init(|| sender);
+        *self.0.lock() = Some(sender);
         calls
     }
 
-    pub(crate) async fn call_program(&self, request: Bytes) -> Result<Vec<u8>, String> {
+    async fn call(&self, request: Bytes) -> Result<Vec<u8>, String> {
         const NOBODY: &str = "the program on this node takes no calls";
         let (reply, response) = oneshot::channel();
-        self.program.get().ok_or(NOBODY)?.send(NodeCall { request, reply }).await.map_err(|_| NOBODY)?;
+        let program = self.0.lock().clone().ok_or(NOBODY)?;
+        program.send(NodeCall { request, reply }).await.map_err(|_| NOBODY)?;
         response.await.map_err(|_| NOBODY)?
     }
 }

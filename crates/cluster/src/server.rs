@@ -130,15 +130,8 @@ impl NodeServer {
         // A connection that says nothing must not keep its place.
         let mut next = tokio::time::timeout(FIRST_REQUEST, wire::receive(&mut stream)).await??;
         while let Some((request, bytes)) = next {
-            let mut body = Vec::new();
-            let response = match request {
-                NodeRequest::Call => match self.node.call_program(bytes).await {
-                    Ok(response) => {
-                        body = response;
-                        NodeResponse::Done(true.into())
-                    }
-                    Err(text) => handler::error(text),
-                },
+            let refusal = |text: &str| (handler::error(text), Vec::new());
+            let (response, body) = match request {
                 NodeRequest::Client { address: client, port } => match self.forward.reserve().await {
                     Ok(place) if self.node.takes_clients() => {
                         wire::send(&mut stream, &NodeResponse::Done(true.into()), &[]).await?;
@@ -147,7 +140,7 @@ impl NodeServer {
                         return Ok(());
                     }
                     // The other node keeps the client until there is a leader.
-                    _ => handler::error("this node does not serve clients now"),
+                    _ => refusal("this node does not serve clients now"),
                 },
                 NodeRequest::Link { via, groups } => {
                     return self.serve_link(stream.into_inner(), via, groups).await;
@@ -157,9 +150,9 @@ impl NodeServer {
                     return Ok(());
                 }
                 NodeRequest::Join { member, .. } if !proves(&member.name) => {
-                    handler::error(format!("the certificate is not that of {}", member.name))
+                    refusal(&format!("the certificate is not that of {}", member.name))
                 }
-                request => self.node.handle(request, bytes).await,
+                request => self.node.answer(request, bytes).await,
             };
             wire::send(&mut stream, &response, &body).await?;
             next = wire::receive(&mut stream).await?;

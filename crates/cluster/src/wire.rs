@@ -124,6 +124,9 @@ pub enum NodeRequest {
     Call,
     /// Asks the leader for its commit index. Older versions close the connection.
     ReadIndex,
+    /// Like `Call`, for the program that runs while the node leads. Older versions close the
+    /// connection.
+    CallLeader,
 }
 
 /// A node that stops. It keeps the connections of its clients until they have moved.

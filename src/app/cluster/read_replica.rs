@@ -1,10 +1,11 @@
 //! The read replica of a node: a small server beside that of the leader, which authenticates
 //! callers and reads universes from the store of this node. It writes nothing, and has no sessions.
 
+use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ::cluster::{Administrator, ClusterNode, ReadIndex, Relay};
+use ::cluster::{Administrator, ClusterNode, LeaderChannel, ReadIndex, Relay};
 use accounts::{Accounts, KeyRing};
 use actix_rt::task::spawn_blocking;
 use base::Live;
@@ -16,9 +17,10 @@ use store::Store;
 use telemetry::Metrics;
 use universes::UniverseReplica;
 
+use crate::adapters::take_on_leader;
 use crate::app::start::StartError;
 use crate::config::Config;
-use crate::gateway::{GatewayOptions, GatewayState, LiveGateway, ReadBarrier};
+use crate::gateway::{GatewayOptions, GatewayState, LeaderRounds, LiveGateway, ReadBarrier};
 use crate::methods;
 
 /// How often an idle replica frees memory and applies changed options.
@@ -35,8 +37,8 @@ pub(super) struct ReadReplica {
     tokens: KeyRing,
     limits: RateLimiter,
     options: LiveGateway,
-    /// The revision of the configuration and the number of nodes behind `limits` and `options`.
-    configured: Arc<Mutex<Option<(u64, usize)>>>,
+    /// The revision of the configuration behind `limits` and `options`.
+    configured: Arc<Mutex<Option<u64>>>,
 }
 
 impl ReadReplica {
@@ -63,12 +65,18 @@ impl ReadReplica {
         let faces = (&config.socket_io, &config.graphql, &config.console);
         let mut gateway =
             GatewayState::new(shared, starlings, self.store.clone(), &self.options, false, None, faces);
-        let (barrier, rounds) = ReadBarrier::new();
-        gateway.read_barrier = Some(barrier);
-        actix_rt::spawn(self.clone().run_maintenance());
-        let (mut index, mut replica) = (ReadIndex::new(self.relay.clone()), self);
-        actix_rt::spawn(rounds.run(async move || replica.catch_up(&mut index).await));
+        gateway.read_barrier = Some(self.clone().start_barrier());
+        actix_rt::spawn(self.run_maintenance());
         Ok(gateway)
+    }
+
+    fn start_barrier(mut self) -> ReadBarrier {
+        let (mut index, mut leader) =
+            (ReadIndex::new(self.relay.clone()), LeaderChannel::new(self.relay.clone()));
+        ReadBarrier::new(
+            LeaderRounds::start(async move |reads| self.catch_up(&mut index).await.map(|()| reads.to_vec())),
+            LeaderRounds::start(async move |charges| take_on_leader(&mut leader, charges).await),
+        )
     }
 
     fn server_state(&self, mut hooks: Hooks) -> Result<ServerState, StartError> {
@@ -109,16 +117,16 @@ impl ReadReplica {
         Ok(state)
     }
 
-    /// Returns whether the replica has every write that was answered before the call.
-    async fn catch_up(&mut self, index: &mut ReadIndex) -> bool {
-        if let Err(error) = index.catch_up().await {
-            tracing::debug!(%error, "the read replica cannot catch up");
-            return false;
-        }
+    /// Waits until the replica has every write that was answered before the call.
+    async fn catch_up(&mut self, index: &mut ReadIndex) -> io::Result<()> {
+        index.catch_up().await?;
         self.tokens.catch_up();
         self.reconfigure();
-        let universes = self.universes.clone();
-        universes.is_current() || spawn_blocking(move || universes.catch_up()).await.is_ok()
+        if !self.universes.is_current() {
+            let universes = self.universes.clone();
+            spawn_blocking(move || universes.catch_up()).await?;
+        }
+        Ok(())
     }
 
     async fn run_maintenance(self) {
@@ -138,14 +146,14 @@ impl ReadReplica {
         }
     }
 
-    /// Applies the options with which this node would lead, and its share of the rate limits.
+    /// Applies the options with which this node would lead.
     fn reconfigure(&self) {
-        let now @ (_, nodes) = (Config::last_stored_at(&self.store), self.cluster.member_count());
+        let now = Config::last_stored_at(&self.store);
         if self.configured.lock().replace(now) == Some(now) {
             return;
         }
         let config = self.config.as_changed_since(self.cluster.started_ms(), &self.store);
-        self.limits.reconfigure(&config.rate_limits().divided_by(nodes as u64));
+        self.limits.reconfigure(&config.rate_limits());
         let listen = config.cluster.read_address().unwrap_or(config.gateway.listen);
         self.options.set(&GatewayOptions { listen, ..config.gateway }, &config.connections.origins);
     }

@@ -86,7 +86,8 @@ async fn limit<B: MessageBody + 'static>(
         let error = MethodError::from(exceeded);
         failure(429, error.code(), error.message(), &more)
     };
-    let left = match rate_limit::admit(&request, Transport::Demo, refusal) {
+    let unavailable = |error| HttpResponse::from_error(ApiError::from(error));
+    let left = match rate_limit::admit(&request, Transport::Demo, refusal, unavailable).await {
         Ok(left) => left,
         Err(refusal) => return Ok(request.into_response(*refusal)),
     };

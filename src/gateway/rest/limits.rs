@@ -14,9 +14,9 @@ pub(in crate::gateway) async fn limit<B: MessageBody + 'static>(
     request: ServiceRequest,
     next: Next<B>,
 ) -> Result<ServiceResponse<BoxBody>, Error> {
-    let refusal =
-        |exceeded: RateLimitExceeded| RestError::of(&exceeded.into(), false).response(request.request());
-    let by_address = match rate_limit::admit(&request, Transport::Rest, refusal) {
+    let failure = |error| RestError::of(&error, false).response(request.request());
+    let refusal = |exceeded: RateLimitExceeded| failure(exceeded.into());
+    let by_address = match rate_limit::admit(&request, Transport::Rest, refusal, failure).await {
         Ok(left) => left,
         Err(refusal) => return Ok(request.into_response(*refusal)),
     };

@@ -38,8 +38,8 @@ pub use error::MethodError;
 pub use extensions::Extensions;
 pub use handler::{AlreadyAnswered, NoParams, Responder};
 pub use limits::{
-    BucketState, ChangedBucket, InvalidRateLimitKey, LimitBy, LimitOptions, PolicyOptions, RateLimitExceeded,
-    RateLimitKey, RateLimitStatus, RateLimiter, Transport,
+    BucketState, ChangedBucket, InvalidRateLimitKey, LimitBy, LimitOptions, PolicyOptions, RateLimitCharge,
+    RateLimitExceeded, RateLimitKey, RateLimitResult, RateLimitStatus, RateLimiter, Transport,
 };
 pub use method::{Method, MethodDescription};
 pub use method_options::{MethodOptions, Validator};

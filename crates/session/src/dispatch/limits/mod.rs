@@ -5,6 +5,7 @@
 //! the last checkpoint. Early checkpoints of busy buckets ([`RateLimiter::overdue`]) bound that.
 
 mod bucket;
+mod charge;
 mod key;
 mod options;
 mod policy;
@@ -13,8 +14,10 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use serde::{Deserialize, Serialize};
 use tokio::sync::Notify;
 
+pub use charge::RateLimitCharge;
 pub use key::{InvalidRateLimitKey, RateLimitKey};
 pub use options::{LimitBy, LimitOptions, PolicyOptions};
 pub use policy::{BucketState, RateLimitStatus};
@@ -72,8 +75,11 @@ pub(super) struct MethodPolicies([Box<[u16]>; Transport::ALL.len()]);
 /// The policy, the client and the state of a bucket. A full bucket has no state.
 pub type ChangedBucket<'a> = (&'a str, RateLimitKey, Option<BucketState>);
 
+/// The state of the bucket with the fewest tokens, if a limit applies, or the limit that refuses.
+pub type RateLimitResult = Result<Option<RateLimitStatus>, RateLimitExceeded>;
+
 /// A rate limit was exceeded.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct RateLimitExceeded {
     /// The name of the policy.
     pub policy: String,
@@ -140,9 +146,7 @@ impl RateLimiter {
     pub(super) fn rules(&self, method: &str) -> MethodPolicies {
         MethodPolicies(Transport::ALL.map(|transport| {
             let all = self.0.policies.iter().enumerate();
-            let fits = |policy: &Policy| {
-                policy.is_enabled() && policy.covers(transport, method) && !policy.is_before(transport)
-            };
+            let fits = |policy: &Policy| policy.is_enabled() && policy.limits_call(transport, method);
             all.filter(|(_, policy)| fits(policy)).filter_map(|(at, _)| u16::try_from(at).ok()).collect()
         }))
     }
@@ -161,11 +165,7 @@ impl RateLimiter {
         if rules.is_empty() || !self.0.enabled.load(Ordering::Relaxed) {
             return Ok(());
         }
-        let client = |policy: &Policy| match policy.by() {
-            LimitBy::Principal => RateLimitKey::of(principal, caller.address()),
-            LimitBy::Address => RateLimitKey::at(caller.address()),
-            LimitBy::Everybody => RateLimitKey::Everybody,
-        };
+        let client = |policy: &Policy| policy.client(caller, principal);
         let mut policies = rules.iter().filter_map(|at| self.0.policies.get(usize::from(*at)));
         // Fast path: most calls have one policy, and socket callers do not get rate limit headers.
         if let (Transport::Socket, [_], Some(policy)) =
@@ -192,12 +192,7 @@ impl RateLimiter {
     ///
     /// # Errors
     /// If a bucket has too few tokens.
-    pub fn address(
-        &self,
-        transport: Transport,
-        address: Option<IpAddr>,
-        entering: bool,
-    ) -> Result<Option<RateLimitStatus>, RateLimitExceeded> {
+    pub fn address(&self, transport: Transport, address: Option<IpAddr>, entering: bool) -> RateLimitResult {
         let policies = self.active().filter(|policy| policy.is_before(transport));
         let client = if entering { RateLimitKey::entering(address) } else { RateLimitKey::at(address) };
         self.take_all(&policies.map(|policy| (policy, client.clone())).collect::<Vec<_>>())
@@ -205,10 +200,7 @@ impl RateLimiter {
 
     /// Takes tokens from all buckets or from none. Returns the state of the one with the fewest
     /// left.
-    fn take_all(
-        &self,
-        wanted: &[(&Policy, RateLimitKey)],
-    ) -> Result<Option<RateLimitStatus>, RateLimitExceeded> {
+    fn take_all(&self, wanted: &[(&Policy, RateLimitKey)]) -> RateLimitResult {
         let now_ms = self.0.clock.now_ms();
         let mut least: Option<RateLimitStatus> = None;
         for (at, (policy, client)) in wanted.iter().enumerate() {
@@ -240,12 +232,7 @@ impl RateLimiter {
     ///
     /// # Errors
     /// If the bucket has too few tokens. A policy that does not exist allows everything.
-    pub fn allow(
-        &self,
-        policy: &str,
-        client: &RateLimitKey,
-        tokens: u64,
-    ) -> Result<Option<RateLimitStatus>, RateLimitExceeded> {
+    pub fn allow(&self, policy: &str, client: &RateLimitKey, tokens: u64) -> RateLimitResult {
         let now_ms = self.0.clock.now_ms();
         self.policy(policy).map(|policy| policy.take(client, tokens, now_ms)).transpose()
     }

@@ -123,21 +123,6 @@ impl PolicyOptions {
 }
 
 impl LimitOptions {
-    /// The share of one of so many nodes, each with buckets of its own. It always allows a call.
-    #[must_use]
-    pub fn divided_by(mut self, nodes: u64) -> Self {
-        let nodes = nodes.max(1);
-        for policy in self.policies.values_mut().filter(|policy| policy.capacity > 0) {
-            policy.capacity = policy.capacity.div_ceil(nodes).max(policy.cost);
-            if policy.window {
-                policy.refill = policy.refill.div_ceil(nodes);
-            } else {
-                policy.per = DurationOption::millis(policy.per.as_ms().saturating_mul(nodes));
-            }
-        }
-        self
-    }
-
     /// Validates the options. Returns each problem with its key.
     pub fn problems(&self) -> Vec<(String, String)> {
         let mut problems = Vec::new();

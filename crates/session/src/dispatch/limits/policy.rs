@@ -11,7 +11,9 @@ use super::bucket::ClientBucket;
 use super::key::RateLimitKey;
 use super::options::{LimitBy, PolicyOptions};
 use super::{RateLimitExceeded, Transport, pattern};
+use crate::dispatch::Starling;
 use base::{BoundedTable, BucketLevel, Live, TokenBucket};
+use identity::Principal;
 use protocol::TopicPattern;
 
 /// Shards of the buckets, so that calls on several threads rarely contend for a lock.
@@ -21,7 +23,7 @@ const SHARDS: usize = 16;
 const BUCKETS_MAX: usize = 65_536;
 
 /// The state of a rate limit, as HTTP headers report it.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct RateLimitStatus {
     /// The capacity of the bucket.
     pub limit: u64,
@@ -96,7 +98,16 @@ impl Policy {
         self.options.get().capacity > 0
     }
 
-    pub(super) fn by(&self) -> LimitBy {
+    /// Whose bucket a call uses.
+    pub(super) fn client(&self, caller: &Starling, principal: &Principal) -> RateLimitKey {
+        match self.by() {
+            LimitBy::Principal => RateLimitKey::of(principal, caller.address()),
+            LimitBy::Address => RateLimitKey::at(caller.address()),
+            LimitBy::Everybody => RateLimitKey::Everybody,
+        }
+    }
+
+    fn by(&self) -> LimitBy {
         self.options.get().by
     }
 
@@ -104,10 +115,13 @@ impl Policy {
         self.options.get().cost
     }
 
-    /// Whether the policy applies to calls of this method over this transport.
-    pub(super) fn covers(&self, transport: Transport, method: &str) -> bool {
+    /// Whether the policy applies after authentication to this method over this transport.
+    pub(super) fn limits_call(&self, transport: Transport, method: &str) -> bool {
         let named = |patterns: &[TopicPattern]| patterns.iter().any(|it| it.matches(method));
-        self.is_for(transport) && (self.methods.is_empty() || named(&self.methods)) && !named(&self.except)
+        self.is_for(transport)
+            && !self.is_before(transport)
+            && (self.methods.is_empty() || named(&self.methods))
+            && !named(&self.except)
     }
 
     /// Whether the policy applies before authentication: on HTTP, if it limits addresses regardless

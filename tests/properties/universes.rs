@@ -366,6 +366,28 @@ async fn a_replica_whose_state_was_swept_reads_the_next_one_and_takes_no_change(
 }
 
 #[tokio::test]
+async fn a_read_follows_a_head_or_a_tag_whose_old_commit_was_swept() {
+    let (_store, universes, replica) = replicated(&UniverseOptions::default());
+    let (id, quiet) = (one(&universes, json!({})).await, one(&universes, json!({})).await);
+    let move_on = async |n: u64| {
+        replica.catch_up();
+        set(&universes, id, json!({ "n": n })).await;
+        let commit = universes.commit(id, CommitNote::default()).await.unwrap().commit;
+        universes.tag("latest".into(), Some(id), None).await.unwrap();
+        universes.sweep(RetentionPolicy { commits: Some(1), younger_than_ms: 0 }).await.unwrap();
+        commit
+    };
+    let copy = replica.universes();
+    move_on(0).await;
+    assert_eq!(move_on(1).await, copy.log(id, 10).unwrap()[0].0);
+    assert_eq!(move_on(2).await, copy.log_from("latest", 10).unwrap()[0].0);
+    move_on(3).await;
+    assert_eq!(copy.state_at(quiet, Some("latest"), "/n").unwrap(), Some(json!(3)));
+    move_on(4).await;
+    copy.verify(id).unwrap();
+}
+
+#[tokio::test]
 async fn what_a_sweep_keeps_can_be_restored_and_what_it_takes_is_reported() {
     let directory = tempfile::tempdir().unwrap();
     let (_store, universes) = open(directory.path()).await;

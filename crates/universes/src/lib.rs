@@ -13,8 +13,8 @@
 //! In reading order: `path`, `draft`, `state`, `strategy`, `path_conflict`, `merge`, `legacy_id`
 //! and `commit` are pure; `universe`, `table`, `engine`, `operations` and `write_batch` build the
 //! next version; `journal`, `archive`, `checkpoint` and `gc` persist it; `queue` and `writer` are
-//! the writer thread; `kv_fork` forks the KV store; `backup` verifies backups; `reads`, `diff` and
-//! `materialize` read; `replica` follows the writer of another node.
+//! the writer thread; `kv_fork` forks the KV store; `backup` verifies backups; `reads`,
+//! `history_reads`, `diff` and `materialize` read; `replica` follows the writer of another node.
 
 mod ancestry;
 mod archive;
@@ -27,6 +27,7 @@ mod engine;
 mod error;
 mod events;
 mod gc;
+mod history_reads;
 mod journal;
 mod kv_fork;
 mod legacy_id;

@@ -10,7 +10,6 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 use super::Universes;
-use super::commit::Commit;
 use super::error::UniverseError;
 use super::legacy_id::legacy_id;
 use super::path::{FILE, JSON, check_pointer, display_path, file_key};
@@ -142,84 +141,6 @@ impl Universes {
         Ok(legacy_id(&self.tree(id)?))
     }
 
-    /// Returns at most `limit` commits of a universe, the latest first. At a merge, the history of
-    /// the target is followed (first parent).
-    ///
-    /// # Errors
-    /// If the universe does not exist, the history cannot be read, or its last commit is missing.
-    pub fn log(&self, id: UniverseId, limit: usize) -> Result<Vec<(ContentId, Commit)>, UniverseError> {
-        self.history(self.get(id)?.head.commit, limit)
-    }
-
-    /// Returns a commit and its ancestors by first parent, at most `limit` commits.
-    ///
-    /// # Errors
-    /// If the history cannot be read.
-    pub fn history(&self, last: ContentId, limit: usize) -> Result<Vec<(ContentId, Commit)>, UniverseError> {
-        let (mut found, mut next) = (Vec::new(), Some(last));
-        while let Some(id) = next.filter(|_| found.len() < limit) {
-            let commit = match self.shared().archive.commit_in_history(id) {
-                Ok(Some(commit)) => commit,
-                Ok(None) => break,
-                Err(error) if found.is_empty() => return Err(error),
-                Err(error) => {
-                    tracing::error!(%error, "a commit is missing in the history of a universe");
-                    break;
-                }
-            };
-            next = commit.parents.first().copied();
-            found.push((id, commit));
-        }
-        Ok(found)
-    }
-
-    /// Returns the first commit of the next page of a history; `None` at its end, also where a
-    /// sweep has cut it off. A commit that is missing for another reason is returned, so that
-    /// reading it fails.
-    pub fn next_page_start(&self, page: &[(ContentId, Commit)]) -> Option<ContentId> {
-        let next = *page.last()?.1.parents.first()?;
-        (!matches!(self.shared().archive.commit_in_history(next), Ok(None))).then_some(next)
-    }
-
-    /// Resolves a snapshot, commit, alias or tag to its commit.
-    ///
-    /// # Errors
-    /// If it does not exist, or the history cannot be read.
-    pub fn resolve_commit(&self, text: &str) -> Result<(ContentId, Commit), UniverseError> {
-        let unknown = || UniverseError::UnknownCommit(text.to_owned());
-        let tag = self.shared().published().tags().get(text).copied();
-        match tag {
-            Some(id) => Ok((id, self.shared().archive.commit(id)?.ok_or_else(unknown)?)),
-            None => self.shared().archive.resolve_commit(text)?.ok_or_else(unknown),
-        }
-    }
-
-    /// Returns all tags with their commits, sorted by name.
-    pub fn tags(&self) -> Vec<(String, ContentId)> {
-        let table = self.shared().published();
-        table.tags().iter().map(|(name, id)| (name.clone(), *id)).collect()
-    }
-
-    /// Loads the state of a commit. Nodes that `near`, a similar state, has in memory are shared.
-    pub(super) fn resolve_tree(
-        &self,
-        text: &str,
-        near: &Tree<StoreEntry>,
-    ) -> Result<Tree<StoreEntry>, UniverseError> {
-        let (id, commit) = self.resolve_commit(text)?;
-        let archive = &self.shared().archive;
-        match archive.load(commit.tree, near) {
-            Err(error) if error.is_missing() => {
-                // A sweep may be deleting it: when the sweep is over, the commit is missing too.
-                drop(archive.write_lock.lock());
-                self.shared().catch_up();
-                let is_there = archive.commit(id)?.is_some();
-                Err(if is_there { error } else { UniverseError::UnknownCommit(text.to_owned()) })
-            }
-            loaded => Ok(loaded?.0),
-        }
-    }
-
     /// Returns the state of a universe and reads it from disk if it is not in memory.
     pub(super) fn tree(&self, id: UniverseId) -> Result<Tree<StoreEntry>, UniverseError> {
         Ok(self.tree_at(id, None)?.1)
@@ -259,8 +180,11 @@ impl Universes {
     /// # Errors
     /// If a node is missing or damaged.
     pub fn verify(&self, id: UniverseId) -> Result<(), UniverseError> {
-        let universe = self.get(id)?;
-        let (tree, _) = self.shared().archive.load(universe.head.root, &Tree::new())?;
+        let root = || self.get(id).ok().map(|universe| universe.head.root);
+        let (universe, (tree, _)) = self.follow_reference(root, |_| {
+            let universe = self.get(id)?;
+            self.shared().archive.load(universe.head.root, &Tree::new()).map(|loaded| (universe, loaded))
+        })?;
         if tree.len() as u64 == universe.head.sizes.entries {
             return Ok(());
         }

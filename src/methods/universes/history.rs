@@ -62,7 +62,7 @@ pub(super) async fn log(
     let (commits, mut next) = deps
         .read_blocking(move || {
             let commits = match (from, universe) {
-                (Some(from), _) => universes.history(universes.resolve_commit(&from)?.0, limit)?,
+                (Some(from), _) => universes.log_from(&from, limit)?,
                 (None, Some(universe)) => universes.log(universe, limit)?,
                 (None, None) => Vec::new(),
             };

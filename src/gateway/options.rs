@@ -41,7 +41,8 @@ pub struct GatewayOptions {
     /// does not exist there is answered with its index.html.
     pub public_dir: PathBuf,
     /// Maximum bytes of requests and responses in memory. One address may use half of them, a
-    /// trusted proxy all. Further requests are refused with 503.
+    /// trusted proxy all. Further requests are refused with 503. At twice as much, a connection
+    /// with another large response to a POST, or a large event, is closed.
     pub http_memory_max: ByteSize,
     /// CORS: origins whose pages may read HTTP responses and send requests that change something.
     /// "same-origin" allows pages of the server itself, "*" allows all; otherwise a comma-separated

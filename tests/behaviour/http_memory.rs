@@ -3,10 +3,13 @@
 
 use std::io::Read;
 use std::net::TcpStream;
+use std::sync::Arc;
 
 use helios::base::ByteSize;
+use helios::dispatch::{Context, MethodError};
 use helios::testing::TestServer;
 use serde_json::json;
+use tokio::sync::Barrier;
 
 use crate::http_crowd::crowd;
 use crate::rest::call;
@@ -52,4 +55,55 @@ async fn answers_that_nobody_reads_take_a_share() {
         head
     };
     assert!(deaf.iter().map(status).any(|head| head == *b"HTTP/1.1 503"));
+}
+
+/// A server whose method `large:get` answers with 10 MiB once so many calls wait. An address may
+/// hold 16 MiB.
+fn with_large_answers(together: usize) -> TestServer {
+    let barrier = Arc::new(Barrier::new(together));
+    let large = move |_: Context, (): ()| {
+        let barrier = Arc::clone(&barrier);
+        async move {
+            barrier.wait().await;
+            Ok::<_, MethodError>("x".repeat(10 << 20))
+        }
+    };
+    let configure = |config: &mut helios::config::Config| config.gateway.http_memory_max = ByteSize::mib(32);
+    TestServer::start_with(configure, move |builder| builder.method("large:get", large.clone()))
+}
+
+fn ask_for_much(server: &TestServer, count: usize, accept: &str) -> Vec<TcpStream> {
+    let head = format!("POST /api/v1/rpc/large:get HTTP/1.1\r\nhost: localhost\r\naccept: {accept}\r\n\r\n");
+    crowd(server, count, &head, false)
+}
+
+/// Whether a large answer begins to arrive after its status. The rest stays unread.
+fn begins(mut stream: &TcpStream) -> bool {
+    stream.set_read_timeout(Some(PATIENCE)).unwrap();
+    let mut status = [0; 12];
+    stream.read_exact(&mut status).unwrap();
+    assert_eq!(&status, b"HTTP/1.1 200");
+    stream.read_exact(&mut [0; 4_096]).is_ok()
+}
+
+#[tokio::test]
+async fn unread_answers_to_posts_and_events_keep_further_requests_out() {
+    for accept in ["application/json", "text/event-stream"] {
+        let server = with_large_answers(1);
+        let echo = async || call(&server, "POST", "/api/v1/rpc/demo:echo", "", None, &[]).await.status;
+        let deaf = ask_for_much(&server, 2, accept);
+        assert!(deaf.iter().all(begins), "{accept}");
+        assert_eq!(echo().await, 503, "{accept}");
+        drop(deaf);
+        found("the memory is free again", async || (echo().await == 200).then_some(())).await;
+    }
+}
+
+#[test]
+fn requests_that_were_admitted_together_are_disconnected_at_twice_the_share() {
+    for accept in ["application/json", "text/event-stream"] {
+        let server = with_large_answers(6);
+        let deaf = ask_for_much(&server, 6, accept);
+        assert_eq!(deaf.iter().filter(|stream| begins(stream)).count(), 4, "{accept}");
+    }
 }

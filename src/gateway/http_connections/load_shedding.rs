@@ -10,7 +10,8 @@ use actix_web::middleware::Next;
 use actix_web::{Error, HttpResponse};
 use serde_json::json;
 
-use super::memory::{MeteredBody, REQUEST_BYTES};
+use super::memory::REQUEST_BYTES;
+use super::metered_body::MeteredBody;
 use super::{HttpConnection, MemoryReservation};
 use crate::gateway::event_source::replace_unavailable;
 
@@ -31,25 +32,26 @@ pub(in super::super) async fn shed_load<B: MessageBody + 'static>(
         reserved = !socket.promote().await;
     }
     let mut held = socket.as_ref().map(MemoryReservation::new);
-    // A request that may have changed something gets its response, however little memory there is.
-    // The exception is our polling client: it polls by POST, and resumes after a refusal.
+    // A request that may have changed something must not look as if it had not run. The exception
+    // is our polling client: it polls by POST, and resumes after a refusal.
     let may_be_refused = request.method().is_safe() || request.path() == "/ws";
     let mut has_room = |bytes| always || held.as_mut().is_none_or(|held| held.grow(bytes));
     let mut response = match (reserved && !always) || !has_room(REQUEST_BYTES) {
         true => request.into_response(too_many()),
         false => next.call(request).await?.map_into_boxed_body(),
     };
-    if let BodySize::Sized(bytes) = response.response().body().size()
-        && !has_room(bytes as usize)
-        && may_be_refused
-    {
+    let fits = match response.response().body().size() {
+        BodySize::Sized(bytes) => Some(has_room(bytes as usize)),
+        BodySize::None | BodySize::Stream => None,
+    };
+    if fits == Some(false) && may_be_refused {
         response = response.into_response(too_many());
     }
     response = replace_unavailable(response);
     if reserved {
         response.response_mut().head_mut().set_connection_type(ConnectionType::Close);
     }
-    Ok(response.map_body(|_, body| MeteredBody::new(body, held)))
+    Ok(response.map_body(|_, body| MeteredBody::new(body, held, fits == Some(true))))
 }
 
 fn too_many() -> HttpResponse {

@@ -9,6 +9,7 @@
 mod connection;
 mod load_shedding;
 mod memory;
+mod metered_body;
 mod stream;
 mod turn_away;
 mod waiting_queues;
@@ -71,6 +72,8 @@ struct Table {
     sockets: Slab<Arc<HttpConnection>>,
     by_address: HashMap<IpAddr, Counts>,
     all: Counts,
+    /// Bytes of responses beyond the memory limits. `all` does not include them.
+    overdraft_bytes: usize,
     /// When the last search found no idle connection. It is not repeated at once, because each
     /// search visits all.
     idle_checked_ms: u64,

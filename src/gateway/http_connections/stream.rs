@@ -70,9 +70,6 @@ impl<T: AsyncRead + AsyncWrite + Unpin> HttpStream<T> {
                 if direction != Direction::None {
                     self.socket.active_ms.store(self.socket.sockets.now_ms(), Ordering::Relaxed);
                 }
-                if direction == Direction::Out {
-                    self.socket.write_blocked_ms.store(0, Ordering::Relaxed);
-                }
             }
             Poll::Pending => {
                 let mut waker = self.socket.waker.lock();
@@ -89,6 +86,7 @@ impl<T: AsyncRead + AsyncWrite + Unpin> HttpStream<T> {
         polled
     }
 
+    /// Notes since when a write or a flush waits for the client, or that none does.
     fn written<R>(&self, polled: Poll<io::Result<R>>) -> Poll<io::Result<R>> {
         if polled.is_pending() {
             let now_ms = self.socket.sockets.now_ms();
@@ -98,6 +96,8 @@ impl<T: AsyncRead + AsyncWrite + Unpin> HttpStream<T> {
                 Ordering::Relaxed,
                 Ordering::Relaxed,
             );
+        } else {
+            self.socket.write_blocked_ms.store(0, Ordering::Relaxed);
         }
         polled
     }
@@ -171,5 +171,30 @@ impl<T: AsyncRead + AsyncWrite + Unpin> AsyncWrite for HttpStream<T> {
 
     fn is_write_vectored(&self) -> bool {
         self.io.as_ref().is_some_and(AsyncWrite::is_write_vectored)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt;
+    use tokio::io::{AsyncReadExt, AsyncWriteExt, BufWriter, duplex};
+
+    use super::super::HttpConnections;
+    use super::*;
+    use crate::gateway::GatewayOptions;
+    use base::Live;
+
+    #[tokio::test]
+    async fn a_connection_is_no_longer_blocked_once_its_flush_completes() {
+        let connections = HttpConnections::new(&Live::new(GatewayOptions::default()));
+        let socket = connections.try_admit([127, 0, 0, 1].into()).unwrap();
+        let (server, mut client) = duplex(1);
+        // Like TLS, it takes more than the socket does.
+        let mut stream = HttpStream::new(BufWriter::new(server), Arc::clone(&socket));
+        stream.write_all(b"ab").await.unwrap();
+        assert!(stream.flush().now_or_never().is_none() && !socket.is_quiet(u64::MAX));
+        client.read_u8().await.unwrap();
+        stream.flush().await.unwrap();
+        assert!(socket.is_quiet(u64::MAX));
     }
 }

@@ -120,16 +120,24 @@ export class Load {
     const client = await this.connect();
     const room = this.members.length % ROOMS;
     const feeds = [this.follow(client, `ledger:r${room}`), this.follow(client, `chat:r${room}`, { presence: !this.rooms[room] })];
-    this.rooms[room] ??= this.watch(feeds[1].subscription);
+    this.rooms[room] ??= this.watch(client, feeds[1].subscription);
     this.members.push({ client, room, feeds, session: client.session.id });
     await Promise.all(feeds.map((feed) => feed.subscription.ready));
   }
 
   /** Nobody who has left is present again, or leaves again. */
-  watch(subscription) {
+  watch(client, subscription) {
     const members = new Members(subscription);
     members.on('join', ({ session }) => this.left.has(session) && this.violations.push(`${session} had left, and is present again`));
-    subscription.on('presence', ({ left }) => left.forEach(({ session }) => this.left.has(session) && this.violations.push(`${session} has left twice`)));
+    // A list of members lacks a session at once, and the same leader reports that with its next difference.
+    const reported = new Set();
+    client.events.on('recovered', ({ restarted }) => restarted && this.left.forEach((session) => reported.add(session)));
+    subscription.on('presence', ({ left }) => {
+      for (const { session } of left) {
+        if (this.left.has(session) && reported.has(session)) this.violations.push(`${session} has left twice`);
+        if (this.vanished.includes(session)) reported.add(session);
+      }
+    });
     return members;
   }
 

@@ -8,6 +8,10 @@ use super::universe::UniverseId;
 use store::StoreEntry;
 use trie::{ContentId, Tree};
 
+/// How often a read is repeated. In a damaged universe that is busy, each attempt fails and finds
+/// that the head has moved.
+const RETRIES_MAX: usize = 3;
+
 impl Universes {
     /// Returns at most `limit` commits of a universe, the latest first. At a merge, the history of
     /// the target is followed (first parent).
@@ -120,7 +124,7 @@ impl Universes {
         reference: impl Fn() -> Option<ContentId>,
         read: impl Fn(Option<ContentId>) -> Result<T, UniverseError>,
     ) -> Result<T, UniverseError> {
-        loop {
+        for _ in 0..RETRIES_MAX {
             let target = reference();
             let has_moved = || {
                 self.shared().catch_up();
@@ -131,5 +135,6 @@ impl Universes {
                 result => return result,
             }
         }
+        read(reference())
     }
 }

@@ -46,7 +46,7 @@ impl ServerDomain {
         sockets: Option<ProxySockets>,
     ) -> Result<Self, StartError> {
         let store = &storage.store;
-        // First, because read replicas wait for them.
+        // The rate limits come first, because read replicas wait for them.
         let (limits, limit_checkpoints) = open_limits(config, storage);
         let remote_topics = RemoteTopics::connect(&config.topics, &storage.metrics).await?;
         let (hub, topic_replicator) = open_hub(config, storage, &remote_topics).await?;

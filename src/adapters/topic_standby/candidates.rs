@@ -35,8 +35,8 @@ impl StandbyCandidates {
         Self { cluster: cluster.clone(), term: cluster.status().node.term, claimed: Mutex::default() }
     }
 
-    /// How many standbys outlast the loss of any minority that includes the leader; at least one,
-    /// for a handover.
+    /// The number of standbys: as many as nodes may fail, up to [`STANDBYS_MAX`]. A handover needs
+    /// at least one.
     pub(super) fn wanted(&self) -> usize {
         (self.cluster.voter_count().saturating_sub(1) / 2).clamp(1, STANDBYS_MAX)
     }

@@ -1,6 +1,6 @@
 //! Primary-backup replication of volatile topics: some followers, the standbys, have a copy in
-//! their memory, and the next leader continues from any of them. There are as many as nodes may
-//! fail: one of three nodes, two of five.
+//! their memory, and the next leader continues from any of them. A cluster has one standby, and
+//! two from five nodes on.
 //!
 //! `leader` has a `slot` for each standby, and fills it with one of the `candidates`. `in_sync`
 //! says which copies are complete, `takeover` fetches one, and `follower` keeps it.

@@ -16,7 +16,7 @@ pub(in super::super) struct MeteredBody {
     request: Option<MemoryReservation>,
     /// Whether `request` includes the whole body. Otherwise each large chunk has a reservation.
     is_reserved: bool,
-    /// That of the last chunk. The HTTP server asks for the next one when it has written this.
+    /// The reservation of the last chunk, which is written when the HTTP server asks for more.
     chunk: Option<MemoryReservation>,
     is_cut_off: bool,
 }

@@ -10,19 +10,23 @@ pub(super) type ErrorFormat = fn(&HttpRequest, u16, &str, String) -> HttpRespons
 /// A resource with its routes. Answers OPTIONS, and refuses other methods than those `allowed`.
 pub(super) fn resource(
     path: &str,
-    allowed: &'static str,
+    allowed: &str,
     verbs: impl IntoIterator<Item = Route>,
     error: ErrorFormat,
 ) -> Resource {
-    let preflight = move || async move { HttpResponse::NoContent().insert_header((ALLOW, allowed)).finish() };
-    let refused = move |request: HttpRequest| async move {
-        let text = format!("{} is not allowed at {}: use {allowed}", request.method(), request.path());
-        let mut answer = error(&request, 405, "METHOD_NOT_ALLOWED", text);
-        answer.headers_mut().insert(ALLOW, HeaderValue::from_static(allowed));
-        answer
+    let allow = HeaderValue::from_str(allowed).expect("the names of methods are ASCII");
+    let allowed = allowed.to_owned();
+    let others = move |request: HttpRequest| {
+        let mut answer = if request.method() == Method::OPTIONS {
+            HttpResponse::NoContent().finish()
+        } else {
+            let text = format!("{} is not allowed at {}: use {allowed}", request.method(), request.path());
+            error(&request, 405, "METHOD_NOT_ALLOWED", text)
+        };
+        answer.headers_mut().insert(ALLOW, allow.clone());
+        std::future::ready(answer)
     };
-    let resource = verbs.into_iter().fold(web::resource(path.to_owned()), Resource::route);
-    resource.route(web::method(Method::OPTIONS).to(preflight)).default_service(web::to(refused))
+    verbs.into_iter().fold(web::resource(path.to_owned()), Resource::route).default_service(web::to(others))
 }
 
 /// A route for GET and HEAD.

@@ -6,8 +6,8 @@ use helios::app::{ClusterServer, Helios, HeliosBuilder};
 use helios::base::DurationOption;
 use helios::config::Config;
 use helios::dispatch::{Context, MethodError, Starling};
-use helios::hub::NamespaceOptions;
-use helios::testing::MockStarling;
+use helios::hub::{NamespaceOptions, TopicMetrics};
+use helios::testing::{MockStarling, TestServer};
 use serde_json::json;
 use tempfile::TempDir;
 
@@ -130,4 +130,15 @@ async fn a_leader_that_loses_its_majority_frees_its_server() {
     drop(client.peer().send_request("kv:increment", Some(&increment)).await);
     drop(client.peer().notify("game:move", &json!(1)).await);
     until("no server is left", || Arc::strong_count(&servers) == 1).await;
+}
+
+/// Each leader runs a server of its own. The store and the hub hold the metrics, and so does
+/// everything that holds one of them.
+#[tokio::test]
+async fn nothing_of_a_server_outlives_it() {
+    let server = TestServer::start();
+    let metrics = Arc::downgrade(&server.metrics().group::<TopicMetrics>());
+    MockStarling::connect(server.ws_url()).await.subscribe("demo:news").await;
+    drop(server);
+    until("its last part is freed", || metrics.strong_count() == 0).await;
 }

@@ -217,8 +217,7 @@ impl MethodRoute {
 pub(super) fn add(config: &mut ServiceConfig, routes: &'static [MethodRoute]) {
     for group in routes.chunk_by(|one, next| one.path == next.path) {
         let allowed = group.iter().map(|route| route.verb.to_uppercase()).collect::<Vec<_>>().join(", ");
-        // The table lives as long as the program, and so do its few texts.
-        config.service(at(group[0].path, allowed.leak(), group.iter().map(handler)));
+        config.service(at(group[0].path, &allowed, group.iter().map(handler)));
     }
 }
 

@@ -81,7 +81,7 @@ pub(super) async fn not_on_read_port(request: HttpRequest) -> HttpResponse {
 }
 
 /// A resource of this API with its routes.
-fn at(path: &str, allowed: &'static str, verbs: impl IntoIterator<Item = Route>) -> Resource {
+fn at(path: &str, allowed: &str, verbs: impl IntoIterator<Item = Route>) -> Resource {
     resource(path, allowed, verbs, |request, status, code, text| {
         RestError::plain(status, code, text).response(request)
     })

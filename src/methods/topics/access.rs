@@ -156,8 +156,7 @@ fn evaluate_access(
 ///
 /// # Errors
 /// If it may not.
-pub(super) fn check_stats(principal: &Principal, deps: &TopicDeps) -> Result<(), MethodError> {
-    let access = &deps.hub.options().stats;
+pub(super) fn check_stats(principal: &Principal, access: &Access) -> Result<(), MethodError> {
     match evaluate_rule(access, principal, "", || "topic:stats".to_owned()) {
         Verdict::Allowed => Ok(()),
         Verdict::Missing(permission) => Err(MethodError::permission(&permission)),

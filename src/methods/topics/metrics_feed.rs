@@ -26,7 +26,7 @@ pub(super) async fn subscribe(
     deps: TopicDeps,
     _: Option<IgnoredParams>,
 ) -> Result<ServerMetrics, MethodError> {
-    access::check_stats(&ctx.principal(), &deps)?;
+    access::check_stats(&ctx.principal(), &deps.hub.options().stats)?;
     let session = session_of(&ctx)?;
     let subscribed = session.ensure_subscribed(TOPIC);
     let subscribed = subscribed.map_err(|error| errors::unsubscribed(&error))?;

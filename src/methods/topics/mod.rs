@@ -71,7 +71,8 @@ impl TopicDeps {
         IdentityHook::new(move |session: &Arc<Session>, before: &Principal| recheck(&deps, session, before))
     }
 
-    /// Registers who may be subscribed to topics that have their own subscribe method.
+    /// Registers who may be subscribed to topics that have their own subscribe method. `may` must
+    /// not own a clone of `self`: that reference cycle would keep the hub for ever.
     pub(super) fn guard(
         &self,
         covers: fn(&str) -> bool,
@@ -108,7 +109,7 @@ pub(super) fn add(to: &mut RegistryBuilder, deps: &TopicDeps) {
     topics.method(api::METRICS_SUBSCRIBE, "", changes_session(text), metrics_feed::subscribe);
     let text = "Ends the subscription to the metrics of the server.";
     topics.method(api::METRICS_UNSUBSCRIBE, "", changes_session(text), metrics_feed::unsubscribe);
-    let stats = deps.clone();
+    let stats = deps.hub.options().stats.clone();
     deps.guard(
         |topic| topic == metrics_feed::TOPIC,
         move |principal| access::check_stats(principal, &stats).is_ok(),

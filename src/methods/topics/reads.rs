@@ -111,7 +111,7 @@ pub(super) async fn stats(
     params: Option<TopicStatsParams>,
 ) -> Result<TopicStats, MethodError> {
     let Some(topic) = params.unwrap_or_default().topic else {
-        access::check_stats(&ctx.principal(), &deps)?;
+        access::check_stats(&ctx.principal(), &deps.hub.options().stats)?;
         return Ok(TopicStats::All(deps.hub.totals()));
     };
     check_seen(&ctx, &deps, &topic).await?;

@@ -3,8 +3,7 @@
 
 use std::io::{self, Write};
 use std::net::TcpListener as StdListener;
-use std::sync::Arc;
-use std::thread::JoinHandle;
+use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
 use serde_json::json;
@@ -12,6 +11,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpListener;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
 
 use super::empty_event_stream;
 use listener::{ListenError, PendingConnections, TlsOptions};
@@ -27,11 +27,12 @@ const LOG_INTERVAL: Duration = Duration::from_secs(5);
 /// How many times as often somebody at a terminal sees it.
 const STEPS: u32 = 25;
 
-/// Answers requests until it is dropped.
+/// Accepts connections until it is dropped. Those that it has by then are still answered.
 #[derive(Debug)]
 pub struct StartingServer {
     stop: CancellationToken,
-    thread: Option<JoinHandle<()>>,
+    /// Disconnects when the thread has let go of the sockets.
+    closing: mpsc::Receiver<()>,
 }
 
 impl StartingServer {
@@ -61,12 +62,14 @@ impl StartingServer {
         listeners: Vec<(StdListener, Option<TlsAcceptor>)>,
         metrics: Arc<AtlasMetrics>,
     ) -> io::Result<Self> {
-        let stop = CancellationToken::new();
+        let (stop, (closed, closing)) = (CancellationToken::new(), mpsc::channel());
         let (stopped, is_silent) = (stop.clone(), listeners.is_empty());
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let work = move || {
             runtime.block_on(async {
-                let serving = listeners.into_iter().map(|(listener, tls)| serve(listener, &metrics, tls));
+                let answering = TaskTracker::new();
+                let serving =
+                    listeners.into_iter().map(|(listener, tls)| serve(listener, &metrics, tls, &answering));
                 let serving = futures_util::future::join_all(serving);
                 tokio::select! {
                     // Without listeners, this is done at once.
@@ -74,20 +77,20 @@ impl StartingServer {
                     () = log_progress(&metrics) => {}
                     () = stopped.cancelled() => {}
                 }
+                drop(closed);
+                answering.close();
+                answering.wait().await;
             });
         };
-        let thread = std::thread::Builder::new().name("starting".into()).spawn(work)?;
-        Ok(Self { stop, thread: Some(thread) })
+        std::thread::Builder::new().name("starting".into()).spawn(work)?;
+        Ok(Self { stop, closing })
     }
 }
 
 impl Drop for StartingServer {
     fn drop(&mut self) {
         self.stop.cancel();
-        if let Some(thread) = self.thread.take() {
-            // It has nothing to say if it panicked.
-            let _ = thread.join();
-        }
+        let _ = self.closing.recv();
     }
 }
 
@@ -125,7 +128,12 @@ fn percent(metrics: &AtlasMetrics) -> i64 {
     (read * 100 / total.max(1)).min(99)
 }
 
-async fn serve(listener: StdListener, metrics: &Arc<AtlasMetrics>, tls: Option<TlsAcceptor>) {
+async fn serve(
+    listener: StdListener,
+    metrics: &Arc<AtlasMetrics>,
+    tls: Option<TlsAcceptor>,
+    answering: &TaskTracker,
+) {
     let Ok(listener) = TcpListener::from_std(listener) else { return std::future::pending().await };
     let clients = PendingConnections::new(CLIENTS_MAX);
     loop {
@@ -141,7 +149,7 @@ async fn serve(listener: StdListener, metrics: &Arc<AtlasMetrics>, tls: Option<T
                 None => answer(client, &metrics).await,
             }
         };
-        tokio::spawn(clients.run(address.ip(), PATIENCE, answered));
+        answering.spawn(clients.run(address.ip(), PATIENCE, answered));
     }
 }
 
@@ -199,7 +207,15 @@ mod tests {
             write!(page, "GET {path} HTTP/1.1\r\nAccept: text/event-stream\r\n\r\n").unwrap();
             assert!(io::read_to_string(page).unwrap().starts_with(&format!("HTTP/1.1 {status} ")));
         }
+        let [mut slow, mut quick] =
+            [(); 2].map(|()| std::net::TcpStream::connect(listener.local_addr().unwrap()).unwrap());
+        let is_answered = |client: &mut std::net::TcpStream| {
+            client.write_all(b"GET /ready HTTP/1.1\r\n\r\n").unwrap();
+            io::read_to_string(client).unwrap().starts_with("HTTP/1.1 503 ")
+        };
+        assert!(is_answered(&mut quick));
         drop(starting);
+        assert!(is_answered(&mut slow), "it was accepted first");
         let _next = std::net::TcpStream::connect(listener.local_addr().unwrap()).unwrap();
         while listener.accept().is_err() {}
     }

@@ -87,6 +87,16 @@ pub(super) async fn wait_for_connections(gateway: &GatewayState) {
     wait_until(limit, || gateway.starlings.count() == 0 && unwritten.get() <= 0).await;
 }
 
+/// Waits until the application was told of the sessions that have ended (`hooks.closed`), up to the
+/// drain timeout or until the end `is_urgent`.
+pub(super) async fn finish_reports(gateway: &GatewayState, is_urgent: impl Fn() -> bool) {
+    let reports = &gateway.shared.hooks.listener_tasks;
+    wait_until(gateway.options.get().drain_timeout.get(), || reports.is_empty() || is_urgent()).await;
+    if !reports.is_empty() {
+        warn!(sessions = reports.len(), "the server ends before all ends of sessions were reported");
+    }
+}
+
 /// Waits until a condition holds, or `limit` is over.
 pub(super) async fn wait_until(limit: Duration, mut holds: impl FnMut() -> bool) {
     let started = Instant::now();

@@ -18,6 +18,7 @@ use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 
 use crate::accounts::{logged_in, peer_of, server_of, text};
+use crate::cluster_nodes::Cluster;
 use crate::rest::with;
 use crate::wait::until;
 
@@ -267,4 +268,44 @@ async fn calls_that_wait_for_the_endpoint_are_not_sent_after_a_logout() {
         refusals.extend(ann.answer(&call).await.err().map(|error| error.to_string()));
     }
     assert!(matches!(&*refusals, [only] if only.contains("UNAUTHENTICATED")), "{refusals:?}");
+}
+
+/// More sessions than events are posted at a time.
+const CROWD: usize = 150;
+
+fn slow_application() -> (SocketAddr, Seen) {
+    application(|_| {
+        std::thread::park_timeout(Duration::from_secs(1));
+        (200, json!({}))
+    })
+}
+
+/// Stops a server whose clients have no tokens, and go when they are told to.
+async fn stop_with_crowd(url: &str, stop: impl FnOnce()) {
+    for _ in 0..CROWD {
+        let mut peer = Client::connect(url, &ClientOptions::default()).await.unwrap();
+        peer.receive().await.unwrap();
+        tokio::spawn(async move { while peer.receive().await.is_ok() {} });
+    }
+    stop();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_server_that_stops_reports_the_end_of_each_session() {
+    let (address, seen) = slow_application();
+    let mut server = server(address, |config| config.hooks.closed = true);
+    let url = server.ws_url().to_owned();
+    stop_with_crowd(&url, || assert!(server.drain().recv().is_ok())).await;
+    assert_eq!(seen.lock().len(), CROWD);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_leader_that_hands_over_reports_the_end_of_each_session() {
+    let (address, seen) = slow_application();
+    let hooks = format!("hooks = {{ url = \"http://{address}\", closed = true }}");
+    let mut cluster = Cluster::start("serve", &format!("cluster.election_timeout = \"2s\"\n{hooks}"));
+    let leader = cluster.leader();
+    cluster.serves(leader);
+    stop_with_crowd(&cluster.url(leader), || cluster.stop(leader)).await;
+    assert_eq!(seen.lock().len(), CROWD);
 }

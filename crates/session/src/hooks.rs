@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use serde_json::{Map, Value};
+use tokio_util::task::TaskTracker;
 
 use super::listeners::Listeners;
 use super::session::Session;
@@ -72,6 +73,8 @@ pub struct ConnectRequest {
 pub struct Hooks {
     /// Called for the events of sessions, and for frames outside the protocol.
     pub listeners: Listeners,
+    /// Work that listeners have handed on. A server that stops waits for it.
+    pub listener_tasks: TaskTracker,
     /// Adds claims of the application to state tokens. Everybody who has a token can read them.
     pub token_claims: Option<ClaimsHook>,
     /// Chooses the receiver of messages with a `peer` field.

@@ -155,7 +155,7 @@ async fn work(mut server: RunningServer, listener: TcpListener, mut asked: mpsc:
                         _ = asked.recv() => return server.abandon().await,
                     };
                     let _ = done.send(());
-                    return server.stop_when_moved(moving, asked.recv()).await;
+                    return server.stop_when_moved(moving, asked.recv(), cause == HandoverCause::Stop).await;
                 }
                 Some(Command::Abandon) | None => return server.abandon().await,
             },

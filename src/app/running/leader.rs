@@ -1,12 +1,14 @@
 //! The server on the leader of a cluster: it also serves the clients of other nodes, and hands all
 //! of them over when it stops or transfers leadership.
 
+use std::convert::Infallible;
 use std::io;
 use std::net::{Shutdown, TcpListener};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use futures_util::future::join;
+use futures_util::FutureExt;
+use futures_util::future::{join, pending};
 use socket2::SockRef;
 use tokio::io::AsyncWriteExt;
 use tokio::sync::broadcast;
@@ -14,7 +16,9 @@ use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
 use super::RunningServer;
-use crate::app::shutdown::{finish_requests, reconnect_window, wait_for_connections, wait_until};
+use crate::app::shutdown::{
+    finish_reports, finish_requests, reconnect_window, wait_for_connections, wait_until,
+};
 use crate::gateway::ForwardedConnections;
 use ::cluster::{ClientPort, Departure, Forwarded};
 use protocol::CloseCode;
@@ -158,8 +162,13 @@ impl RunningServer {
     }
 
     /// Stops after [`RunningServer::hand_over`], once the clients have moved or `no_leader`
-    /// completes.
-    pub(in crate::app) async fn stop_when_moved(self, mut moving: MovingClients, no_leader: impl Future) {
+    /// completes. Unless the node stops too, its next server waits for this one then.
+    pub(in crate::app) async fn stop_when_moved(
+        self,
+        mut moving: MovingClients,
+        no_leader: impl Future,
+        node_stops: bool,
+    ) {
         let abandoned = CancellationToken::new();
         let moved = async {
             tokio::select! {
@@ -170,13 +179,19 @@ impl RunningServer {
             wait_for_connections(&self.gateway).await;
         };
         let time_is_up = async {
-            no_leader.await;
-            abandoned.cancel();
+            abandoned.cancelled().await;
             tokio::time::sleep(LAST_WRITES).await;
         };
+        let closed = async {
+            tokio::select! {
+                _ = join(moved, self.gateway.close_idle_connections()) => {}
+                () = time_is_up => {}
+            }
+        };
+        let is_urgent = || abandoned.is_cancelled() && !node_stops;
         tokio::select! {
-            _ = async { tokio::join!(moved, self.gateway.close_idle_connections()) } => {}
-            () = time_is_up => {}
+            _ = join(closed, finish_reports(&self.gateway, is_urgent)) => {}
+            never = no_leader.map(|_| abandoned.cancel()).then(|()| pending::<Infallible>()) => match never {},
         }
         self.handle.stop(false).await;
         if let Ok(Err(error)) = self.server.await {

@@ -256,7 +256,10 @@ impl RunningServer {
             // Not the graceful stop of the HTTP server: it looks only once a second, and on a
             // cluster all clients wait.
             self.handle.pause().await;
-            self.gateway.close_idle_connections().await;
+            tokio::join!(
+                self.gateway.close_idle_connections(),
+                shutdown::finish_reports(&self.gateway, || false)
+            );
             self.handle.stop(false).await;
             if let Ok(Err(error)) = self.server.await {
                 tracing::error!(%error, "the server ended with an error");

@@ -150,11 +150,12 @@ async fn connect(endpoint: &HookEndpoint, request: ConnectRequest) -> Result<Opt
 
 /// Tells the endpoint about each session that has ended.
 fn report_ends(hooks: &mut Hooks, endpoint: Arc<HookEndpoint>) {
+    let tasks = hooks.listener_tasks.clone();
     hooks.listeners.add(move |starling, event| {
         if let ServerEvent::Session(SessionEvent::Closed { reason }) = event {
             let (mine, caller) = (Arc::clone(&endpoint), describe(starling));
             let about = json!({ "reason": reason.as_str() });
-            actix_rt::spawn(async move {
+            tasks.spawn_local(async move {
                 if let Err(error) = mine.ask("closed", &caller, about, CancellationToken::new()).await {
                     tracing::warn!(%error, "the end of a session could not be reported");
                 }

@@ -1,5 +1,6 @@
 //! A program of its own that runs the whole server on the nodes of a cluster.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use helios::app::{ClusterServer, Helios, HeliosBuilder};
@@ -7,7 +8,9 @@ use helios::base::DurationOption;
 use helios::config::Config;
 use helios::dispatch::{Context, MethodError, Starling};
 use helios::hub::{NamespaceOptions, TopicMetrics};
+use helios::session::SessionEvent;
 use helios::testing::{MockStarling, TestServer};
+use parking_lot::Mutex;
 use serde_json::json;
 use tempfile::TempDir;
 
@@ -41,7 +44,13 @@ async fn start_nodes(home: &TempDir, servers: &Arc<()>) -> Vec<ClusterServer> {
 }
 
 fn game(witness: Option<Arc<()>>) -> HeliosBuilder {
-    Helios::builder().method("game:start", move |ctx: Context, team: String| {
+    let roster = Mutex::new(HashMap::new());
+    let keep_roster = move |starling: &Starling, event: &SessionEvent| match event {
+        SessionEvent::New => drop(roster.lock().insert(starling.id(), starling.clone())),
+        SessionEvent::Closed { .. } | SessionEvent::Unloaded => drop(roster.lock().remove(&starling.id())),
+        _ => {}
+    };
+    Helios::builder().on_session(keep_roster).method("game:start", move |ctx: Context, team: String| {
         let _held = &witness;
         let in_team = |starling: &Starling| starling.get::<String>("team").as_ref() == Some(&team);
         std::future::ready(ctx.broadcast("game:begins", &team, in_team).map_err(MethodError::from))

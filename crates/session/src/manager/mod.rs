@@ -23,7 +23,7 @@ pub(super) use table::SessionTable;
 use self::messages::Admit;
 use self::slots::ConnectionSlots;
 use super::account_sessions;
-use super::recovery::{SessionEndReason, SessionEvent, emit, write_checkpoints};
+use super::recovery::{LastEvent, SessionEndReason, SessionEvent, emit, write_checkpoints};
 use super::session::Session;
 use super::shared::{DrainPhase, ServerState};
 use crate::dispatch::{Peer, SendError, Starling};
@@ -219,16 +219,17 @@ impl Starlings {
         }
     }
 
-    /// Persists the state of all sessions for the next process. Without storage, ends them.
+    /// Persists the state of all sessions for the next process. Ends those without a token, and
+    /// without storage all.
     pub async fn persist_or_end_all(&self) {
         let sessions = self.take_sessions();
         let journal = &self.shared.journal;
-        if journal.is_persisted() {
-            if let Err(error) = journal.write_final(sessions).await {
-                tracing::error!(%error, "not all sessions were persisted with their last changes");
-            }
-        } else {
-            sessions.iter().for_each(|session| session.end(SessionEndReason::Stopped));
+        let (kept, others): (Vec<_>, Vec<_>) =
+            sessions.into_iter().partition(|session| session.is_persisted());
+        others.iter().for_each(|session| session.end(SessionEndReason::Stopped));
+        let _unloaded = Vec::from_iter(kept.iter().cloned().map(LastEvent::of));
+        if let Err(error) = journal.write_final(kept).await {
+            tracing::error!(%error, "not all sessions were persisted with their last changes");
         }
         journal.close();
     }

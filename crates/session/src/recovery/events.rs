@@ -1,11 +1,14 @@
 //! Session events, reported to logs, metrics and the event listener of the embedding program.
 
+use std::sync::Arc;
+
 use serde_json::{Map, Value};
 use tracing::{debug, warn};
 
 use super::refusal::ResumeRefusal;
 use crate::dispatch::Starling;
 use crate::listeners::ServerEvent;
+use crate::session::Session;
 use crate::shared::ServerState;
 
 /// An event in the life of a session. The names are those of the existing server.
@@ -15,6 +18,9 @@ pub enum SessionEvent {
     New,
     /// The session of an earlier process is about to be resumed: register its states now.
     Loaded,
+    /// This server ends without having closed the session, which the next one may load. Drop its
+    /// [`Starling`] handles: each keeps this server in memory.
+    Unloaded,
     /// A connection was attached, the first or a later one.
     Connected,
     /// The connection was closed, and the session waits for a resume.
@@ -72,9 +78,10 @@ pub enum SessionEndReason {
     Closed,
     /// Too many disconnected sessions wait for a resume.
     Crowded,
-    /// The server stops, and sessions are not persisted.
+    /// The server stops, and the session is not persisted.
     Stopped,
-    /// It continues at another node of the cluster. This is not an end, so no event reports it.
+    /// It continues at another node of the cluster. This is not an end: see
+    /// [`SessionEvent::Unloaded`].
     Moved,
 }
 
@@ -98,6 +105,7 @@ impl SessionEvent {
         match self {
             Self::New => "starling:new",
             Self::Loaded => "starling:loaded",
+            Self::Unloaded => "starling:unloaded",
             Self::Connected => "starling:connected",
             Self::Disconnected { .. } => "starling:disconnected",
             Self::Recovered { .. } => "starling:recovered",
@@ -107,6 +115,34 @@ impl SessionEvent {
             Self::StateFailed { .. } => "state:failed",
             Self::Closed { .. } => "starling:closed",
         }
+    }
+}
+
+/// The last event of a session whose record is being written. It is a drop guard, because a leader
+/// that loses its majority abandons that write at any point.
+///
+/// Emits [`SessionEvent::Unloaded`] when it is dropped, which must not be under a lock.
+#[derive(Debug)]
+pub(crate) struct LastEvent {
+    pub(super) session: Arc<Session>,
+    closed: Option<SessionEndReason>,
+}
+
+impl LastEvent {
+    pub(crate) fn of(session: Arc<Session>) -> Self {
+        Self { session, closed: None }
+    }
+
+    /// Emits [`SessionEvent::Closed`] instead.
+    pub(super) fn closed(mut self, reason: SessionEndReason) {
+        self.closed = Some(reason);
+    }
+}
+
+impl Drop for LastEvent {
+    fn drop(&mut self) {
+        self.session
+            .report(self.closed.map_or(SessionEvent::Unloaded, |reason| SessionEvent::Closed { reason }));
     }
 }
 

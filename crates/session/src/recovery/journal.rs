@@ -13,7 +13,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 
-use super::events::SessionEndReason;
+use super::events::{LastEvent, SessionEndReason};
 use super::journal_progress::JournalProgress;
 use super::journal_queue::{Awaited, JournalQueue};
 use super::storage::{JournalEntry, SessionChange, SessionStorage, SessionStorageError};
@@ -96,12 +96,12 @@ impl SessionJournal {
 
     /// Writes the end of a session, and then reports it (output commit). Until then, the next
     /// process would go on with the session.
-    pub(crate) fn end(&self, session: Arc<Session>, reason: SessionEndReason) {
+    pub(crate) fn end(&self, last: LastEvent, reason: SessionEndReason) {
         let Some(inner) = &self.0 else { return };
         let mut queue = inner.queue.lock();
         if !inner.closed.load(Ordering::SeqCst) {
-            queue.entries.push(session.end_entry());
-            queue.ended.push((session, reason));
+            queue.entries.push(last.session.end_entry());
+            queue.ended.push((last, reason));
             inner.progress.count_change();
             inner.has_work.notify_one();
             inner.urgent.notify_one();
@@ -226,12 +226,12 @@ impl Inner {
         all.retain(|entry| entry.is_end() || !over.contains(&entry.session));
         let written = self.store_or_mark_incomplete(&sessions, all).await;
         self.progress.set_written(last_change);
-        for (session, reason) in ended {
+        for (last, reason) in ended {
             // A server by itself goes on in memory while its disk fails. A leader is replaced.
-            if written.is_ok() || session.shared.leadership.is_none() {
-                session.report_end(reason);
+            if written.is_ok() || last.session.shared.leadership.is_none() {
+                last.closed(reason);
             } else {
-                self.queue.lock().ended.push((session, reason));
+                self.queue.lock().ended.push((last, reason));
             }
         }
         for (awaited, waiter) in waiters {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use tokio::sync::oneshot;
 
-use super::events::SessionEndReason;
+use super::events::{LastEvent, SessionEndReason};
 use super::storage::{JournalEntry, SessionStorageError};
 use crate::session::Session;
 use base::StarlingId;
@@ -16,7 +16,7 @@ pub(super) struct JournalQueue {
     pub(super) entries: Vec<JournalEntry>,
     pub(super) waiters: Vec<(Awaited, oneshot::Sender<Result<(), SessionStorageError>>)>,
     /// Sessions whose end is reported once it is written.
-    pub(super) ended: Vec<(Arc<Session>, SessionEndReason)>,
+    pub(super) ended: Vec<(LastEvent, SessionEndReason)>,
     /// The process ends, so the sessions report all that the next one needs.
     pub(super) is_final: bool,
 }

@@ -19,7 +19,7 @@ use serde_json::{Map, Value};
 use tokio::sync::oneshot;
 
 pub(super) use checkpoint::write_checkpoints;
-pub(super) use events::emit;
+pub(super) use events::{LastEvent, emit};
 pub use events::{SessionEndReason, SessionEvent};
 pub(super) use journal::SessionJournal;
 pub(super) use journal_progress::Urgency;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::Session;
 use super::state_machine::{LifecycleEvent, ResumeTokens};
 use crate::dispatch::Peer;
-use crate::recovery::{JournalEntry, SessionChange, SessionEndReason, SessionEvent};
+use crate::recovery::{JournalEntry, LastEvent, SessionChange, SessionEndReason, SessionEvent};
 use protocol::CloseCode;
 
 impl Session {
@@ -56,13 +56,13 @@ impl Session {
         self.pending.clear();
         self.unsubscribe_all();
         match reason {
-            SessionEndReason::Moved => {}
+            SessionEndReason::Moved => self.report(SessionEvent::Unloaded),
             _ if self.is_end_unwritten() => {
                 // Listeners may read its values after the storage has deleted them.
                 self.load_data();
-                shared.journal.end(Arc::clone(self), reason);
+                shared.journal.end(LastEvent::of(Arc::clone(self)), reason);
             }
-            _ => self.report_end(reason),
+            _ => self.report(SessionEvent::Closed { reason }),
         }
     }
 
@@ -73,9 +73,9 @@ impl Session {
         storage.is_some_and(|storage| !(self.is_revoked() && storage.is_revoked(self.id)))
     }
 
-    /// Emits [`SessionEvent::Closed`].
-    pub(crate) fn report_end(self: &Arc<Self>, reason: SessionEndReason) {
-        self.state.lock().events.push(SessionEvent::Closed { reason });
+    /// Emits an event after those that wait.
+    pub(crate) fn report(self: &Arc<Self>, event: SessionEvent) {
+        self.state.lock().events.push(event);
         self.emit_events();
     }
 

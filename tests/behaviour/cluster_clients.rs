@@ -284,12 +284,15 @@ async fn a_node_that_leads_again_has_the_current_custom_metrics() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_former_leader_reports_no_jobs_and_no_universes() {
+async fn a_former_leader_reports_no_jobs_universes_or_custom_gauges() {
     let (cluster, token) = start("");
     let first = cluster.leader();
     let mut peer = connect(&cluster, first, &token).await;
     enqueue(&mut peer, "mail", json!({})).await;
     ask(&mut peer, "universe:create", json!({})).await;
+    ask(&mut peer, "metrics:define", json!({ "name": "carts", "type": "gauge", "help": "Carts" })).await;
+    ask(&mut peer, "metrics:record", json!({ "name": "carts", "value": 500 })).await;
+    assert_eq!(cluster.metric(first, "carts"), 500);
     drop(peer);
     let gauges = ["worker_jobs_ready", "worker_job_queue_depth{status=\"PENDING\"}", "helios_universes"];
     let reports = |node, value| gauges.iter().all(|name| cluster.metric(node, name) == value);
@@ -297,4 +300,5 @@ async fn a_former_leader_reports_no_jobs_and_no_universes() {
     cluster.admin(first, &["transfer"]).unwrap();
     let next = cluster.leader();
     until("only the next one does", || reports(first, 0) && reports(next, 1)).await;
+    until("the custom gauge is gone", || cluster.metric(first, "carts") == 0).await;
 }

@@ -113,6 +113,14 @@ impl CustomMetrics {
         chosen.for_each(|(_, metric)| metric.reset());
         Ok(())
     }
+
+    /// Forgets the values of gauges, which the next leader of a cluster records from now on.
+    pub fn server_ended(&self) {
+        for gauge in self.list().iter().filter(|metric| metric.kind == CustomMetricKind::Gauge) {
+            // It may have been removed meanwhile.
+            drop(self.reset(Some(&gauge.name)));
+        }
+    }
 }
 
 impl MetricValues {

@@ -80,6 +80,7 @@ impl Leading {
             metrics.group::<TopicMetrics>().server_ended();
             metrics.group::<JobMetrics>().server_ended();
             metrics.group::<UniverseMetrics>().server_ended();
+            metrics.custom().server_ended();
             drop(end);
         };
         let thread = std::thread::Builder::new().name("helios-leader".into()).spawn(run);

@@ -2,7 +2,8 @@
 
 use std::path::Path;
 
-use helios::base::DurationOption;
+use helios::app::HeliosBuilder;
+use helios::base::{Clock, DurationOption};
 use helios::client::{Client, ClientOptions, Received};
 use helios::dispatch::{Context, MethodError};
 use helios::hub::NamespaceOptions;
@@ -20,13 +21,15 @@ fn server(grace: DurationOption) -> TestServer {
             let rules = NamespaceOptions { presence: false, join_leave: false, ..NamespaceOptions::open() };
             config.topics.namespaces.insert("dark".into(), rules);
         },
-        |builder| {
-            builder.identify(|handshake| match handshake.query("user") {
-                Some(user) => Principal::named(user, []),
-                None => Principal::anonymous(),
-            })
-        },
+        named_by_query,
     )
+}
+
+fn named_by_query(builder: HeliosBuilder) -> HeliosBuilder {
+    builder.identify(|handshake| match handshake.query("user") {
+        Some(user) => Principal::named(user, []),
+        None => Principal::anonymous(),
+    })
 }
 
 fn url(server: &TestServer, user: &str) -> String {
@@ -230,7 +233,7 @@ fn server_on(directory: &Path, grace: DurationOption) -> TestServer {
                 NamespaceOptions { presence_grace: grace, durable: true, ..NamespaceOptions::open() },
             );
         },
-        |builder| builder,
+        named_by_query,
     )
 }
 
@@ -301,4 +304,21 @@ async fn members_say_something_about_themselves() {
     while difference(&mut ann).await.1 != ["bob"] {}
     let long = bob.request("topic:subscribe", say(json!("x".repeat(2_000)))).await.unwrap_err();
     assert!(long.to_string().contains("payload"), "{long}");
+}
+
+#[tokio::test]
+async fn a_user_with_two_sessions_has_the_same_description_after_a_restart() {
+    let directory = tempfile::tempdir().unwrap();
+    let before = server_on(directory.path(), DurationOption::secs(60));
+    let url = url(&before, "ann");
+    let mut tabs = [MockStarling::connect(&url).await, MockStarling::connect(&url).await];
+    for (tab, about) in [(1, "online"), (0, "busy")] {
+        tabs[tab].request("topic:subscribe", json!({ "topic": "room:a", "about": about })).await.unwrap();
+        let said_ms = Clock::default().now_ms();
+        until("it is later", || Clock::default().now_ms() > said_ms).await;
+    }
+    drop((tabs, before));
+    let after = server_on(directory.path(), DurationOption::secs(60));
+    let members = here(&mut after.peer().await, "user").await["members"].take();
+    assert_eq!(members, json!([{ "user": "ann", "sessions": 2, "about": "busy" }]));
 }

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use foldhash::fast::RandomState;
 use serde_json::{Value, json};
 
+use super::member_description::{MemberDescription, shown};
 use base::StarlingId;
 
 /// The members of a topic.
@@ -33,7 +34,7 @@ pub(super) struct Presence {
 #[derive(Debug)]
 pub(super) struct PresentSession {
     pub(super) user: Option<Arc<str>>,
-    pub(super) about: Option<Arc<Value>>,
+    pub(super) about: Option<Arc<MemberDescription>>,
     pub(super) since_ms: u64,
     /// The number of the current absence, while the session is disconnected.
     pub(super) away: Option<u32>,
@@ -42,8 +43,8 @@ pub(super) struct PresentSession {
 #[derive(Debug, Default)]
 pub(super) struct PresentUser {
     pub(super) sessions: Vec<StarlingId>,
-    /// What its last session has said about it.
-    pub(super) about: Option<Arc<Value>>,
+    /// The latest description among its sessions.
+    pub(super) about: Option<Arc<MemberDescription>>,
 }
 
 /// A member: a user, or a session without a user.
@@ -66,10 +67,10 @@ enum Change {
 }
 
 /// Whether the membership has changed.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum PresenceChanged {
-    Yes,
     No,
+    Yes,
 }
 
 /// The most changes that a diff names; beyond it, a diff only has the counts, and clients query the
@@ -85,7 +86,7 @@ impl Presence {
         &mut self,
         session: StarlingId,
         user: Option<&str>,
-        about: Option<&Arc<Value>>,
+        about: Option<&Arc<MemberDescription>>,
         now_ms: u64,
     ) -> PresenceChanged {
         if let Some(entry) = self.sessions.get_mut(&session)
@@ -111,8 +112,8 @@ impl Presence {
                         entry.about = about.cloned();
                         self.record_join(MemberIdentity::User(user), about.is_some())
                     }
-                    (_, Some(_)) if entry.about.as_ref() != about => {
-                        self.describe(MemberIdentity::User(user), about)
+                    (_, Some(own)) if own.supersedes(entry.about.as_deref(), now_ms) => {
+                        self.describe_user(user, about.cloned()).max(left)
                     }
                     _ => left,
                 }
@@ -125,23 +126,37 @@ impl Presence {
     }
 
     /// Changes what a member says about itself.
-    pub(super) fn set_about(&mut self, session: StarlingId, about: Option<&Arc<Value>>) -> PresenceChanged {
+    pub(super) fn set_about(
+        &mut self,
+        session: StarlingId,
+        about: Option<&Arc<MemberDescription>>,
+    ) -> PresenceChanged {
         let Some(entry) = self.sessions.get_mut(&session).filter(|entry| entry.about.as_ref() != about)
         else {
             return PresenceChanged::No;
         };
-        entry.about = about.cloned();
-        let who = entry.user.clone().map_or(MemberIdentity::Session(session), MemberIdentity::User);
-        self.describe(who, about)
+        let before = std::mem::replace(&mut entry.about, about.cloned());
+        match entry.user.clone() {
+            Some(user) => self.describe_user(user, about.cloned()),
+            None if shown(&before) == shown(&entry.about) => PresenceChanged::No,
+            None => self.record_description(MemberIdentity::Session(session)),
+        }
+    }
+
+    /// Shows a description for a user, or without one the latest among its sessions.
+    fn describe_user(&mut self, user: Arc<str>, about: Option<Arc<MemberDescription>>) -> PresenceChanged {
+        let Some(entry) = self.users.get_mut(&user) else { return PresenceChanged::No };
+        let all = entry.sessions.iter().filter_map(|session| self.sessions.get(session)?.about.as_ref());
+        let about = about.or_else(|| all.max_by_key(|it| it.described_ms).cloned());
+        let before = std::mem::replace(&mut entry.about, about);
+        match shown(&before) == shown(&entry.about) {
+            true => PresenceChanged::No,
+            false => self.record_description(MemberIdentity::User(user)),
+        }
     }
 
     /// A member says something else about itself: it is reported as joined again.
-    fn describe(&mut self, who: MemberIdentity, about: Option<&Arc<Value>>) -> PresenceChanged {
-        if let MemberIdentity::User(user) = &who
-            && let Some(entry) = self.users.get_mut(user)
-        {
-            entry.about = about.cloned();
-        }
+    fn record_description(&mut self, who: MemberIdentity) -> PresenceChanged {
         // For the others, a member that has just come is still one that comes.
         self.changes.entry(who).or_insert(Change::Described);
         PresenceChanged::Yes
@@ -174,13 +189,9 @@ impl Presence {
         };
         let Some(entry) = self.users.get_mut(&user) else { return PresenceChanged::No };
         entry.sessions.retain(|other| *other != session);
-        if let Some(other) = entry.sessions.last() {
-            if about.is_none() || entry.about != about {
-                return PresenceChanged::No;
-            }
-            // What another session says counts now.
-            let about = self.sessions.get(other).and_then(|other| other.about.clone());
-            return self.describe(MemberIdentity::User(user), about.as_ref());
+        if !entry.sessions.is_empty() {
+            let was_shown = about.is_some() && entry.about == about;
+            return if was_shown { self.describe_user(user, None) } else { PresenceChanged::No };
         }
         let described = entry.about.is_some();
         self.users.remove(&user);
@@ -258,7 +269,7 @@ impl Presence {
             }
         };
         if let Some(about) = about {
-            fields["about"] = Value::clone(about);
+            fields["about"] = Value::clone(&about.about);
         }
         fields
     }

@@ -7,6 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use super::member_description::shown;
 use super::presence::Presence;
 use base::StarlingId;
 
@@ -84,7 +85,7 @@ impl Presence {
         let (mut seen, mut bytes) = (std::collections::HashSet::new(), 0);
         for (session, entry) in rest.by_ref().take(limit) {
             last = Some(*session);
-            bytes += entry.about.as_ref().map_or(0, |about| about.to_string().len());
+            bytes += shown(&entry.about).map_or(0, |about| about.to_string().len());
             match (by, &entry.user) {
                 (PresenceGrouping::User, Some(user)) => {
                     if seen.insert(Arc::clone(user)) {
@@ -92,7 +93,7 @@ impl Presence {
                     }
                 }
                 (PresenceGrouping::User, None) => {
-                    let about = entry.about.clone();
+                    let about = shown(&entry.about).cloned();
                     members.push(PresenceMember { session: Some(session.to_string()), about, ..EMPTY })
                 }
                 (PresenceGrouping::Session, user) => members.push(PresenceMember {
@@ -100,7 +101,7 @@ impl Presence {
                     user: user.as_deref().map(str::to_owned),
                     since: Some(entry.since_ms),
                     away: Some(entry.away.is_some()),
-                    about: entry.about.clone(),
+                    about: shown(&entry.about).cloned(),
                     sessions: None,
                 }),
             }
@@ -116,7 +117,7 @@ impl Presence {
     fn user(&self, user: &Arc<str>) -> PresenceMember {
         let entry = self.users.get(user);
         let (sessions, about) =
-            (entry.map(|it| it.sessions.len() as u32), entry.and_then(|it| it.about.clone()));
+            (entry.map(|it| it.sessions.len() as u32), entry.and_then(|it| shown(&it.about).cloned()));
         PresenceMember { user: Some(user.to_string()), sessions, about, ..EMPTY }
     }
 }

@@ -15,6 +15,50 @@ fn reported(presence: &mut Presence) -> (usize, usize) {
     (count("joined"), count("left"))
 }
 
+fn said(about: &str, described_ms: u64) -> Option<Arc<MemberDescription>> {
+    Some(Arc::new(MemberDescription { about: json!(about).into(), described_ms }))
+}
+
+fn about_ann(presence: &Presence) -> Option<&str> {
+    shown(&presence.users["ann"].about)?.as_str()
+}
+
+#[test]
+fn a_user_has_the_latest_description_in_whatever_order_its_sessions_are_restored() {
+    let (ids, all) = (ids(4), [said("busy", 3), said("online", 2), None, said("new", 1)]);
+    for first in 0..4 {
+        let mut presence = Presence::default();
+        for at in (first..4).chain(0..first) {
+            presence.join(ids[at], Some("ann"), all[at].as_ref(), 10);
+        }
+        for (leaving, before) in [(0, "busy"), (1, "online"), (3, "new")] {
+            assert_eq!(about_ann(&presence), Some(before));
+            presence.leave(ids[leaving]);
+        }
+        assert_eq!(about_ann(&presence), None);
+    }
+}
+
+#[test]
+fn a_new_description_counts_after_the_clock_was_set_back() {
+    let (mut presence, ids) = (Presence::default(), ids(2));
+    presence.join(ids[0], Some("ann"), said("online", 1_000).as_ref(), 1_000);
+    presence.join(ids[1], Some("ann"), said("busy", 5).as_ref(), 5);
+    assert_eq!(about_ann(&presence), Some("busy"));
+}
+
+#[test]
+fn the_same_description_is_not_reported_again() {
+    let (mut presence, ids) = (Presence::default(), ids(3));
+    presence.join(ids[0], Some("ann"), said("online", 1).as_ref(), 1);
+    presence.join(ids[2], None, said("online", 1).as_ref(), 1);
+    assert_eq!(reported(&mut presence), (2, 0));
+    presence.join(ids[1], Some("ann"), said("online", 2).as_ref(), 2);
+    presence.leave(ids[1]);
+    presence.set_about(ids[2], said("online", 3).as_ref());
+    assert_eq!(reported(&mut presence), (0, 0));
+}
+
 #[test]
 fn a_user_joins_with_the_first_session_and_leaves_with_the_last() {
     let (mut presence, ids) = (Presence::default(), ids(3));

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use serde_json::Value;
 use thiserror::Error;
 
 use super::Hub;
 use super::backlog::BacklogBytes;
 use super::filter::Filter;
 use super::listener::Listener;
+use super::member_description::MemberDescription;
 use super::position::Position;
 use super::presence::Presence;
 use super::shard::Shard;
@@ -39,7 +39,7 @@ pub struct SubscribeRequest<'a> {
     /// Whether to send presence diffs.
     pub presence: bool,
     /// What the session says about itself to other members.
-    pub about: Option<Arc<Value>>,
+    pub about: Option<Arc<MemberDescription>>,
 }
 
 /// A new subscription. It sends nothing before [`Subscription::release`].
@@ -282,7 +282,7 @@ impl Hub {
         topic: &str,
         session: StarlingId,
         user: Option<&str>,
-        about: Option<&Arc<Value>>,
+        about: Option<&Arc<MemberDescription>>,
         away_ms: u64,
     ) {
         let present = self.namespace(topic).is_some_and(|namespace| namespace.options().presence);

@@ -3,10 +3,9 @@
 use std::fmt;
 use std::sync::Arc;
 
-use serde_json::Value;
-
 use super::Hub;
 use super::filter::Filter;
+use super::member_description::MemberDescription;
 use super::position::Position;
 use super::presence::PresenceChanged;
 use super::shard::Shard;
@@ -21,7 +20,7 @@ pub struct Subscription {
     pub(super) slot: usize,
     pub(super) session: Option<StarlingId>,
     /// What the session says about itself to other members.
-    pub(super) about: Option<Arc<Value>>,
+    pub(super) about: Option<Arc<MemberDescription>>,
 }
 
 impl Subscription {
@@ -46,7 +45,7 @@ impl Subscription {
     }
 
     /// Changes the options in place, so publications that are on their way still arrive.
-    pub fn change(&mut self, filter: Filter, presence: bool, about: Option<Arc<Value>>) {
+    pub fn change(&mut self, filter: Filter, presence: bool, about: Option<Arc<MemberDescription>>) {
         let mut state = self.topic.state.lock();
         if let Some((here, session)) = state.presence.as_mut().zip(self.session) {
             let changed = here.set_about(session, about.as_ref());

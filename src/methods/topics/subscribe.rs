@@ -15,7 +15,7 @@ use crate::api::{
     TopicUnsubscribeParams, TopicUnsubscribed,
 };
 use crate::methods::sessions::save_session;
-use hub::{Filter, Position, PositionLost, PresenceGrouping};
+use hub::{Filter, MemberDescription, Position, PositionLost, PresenceGrouping};
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError};
 use session::{Session, SessionSubscribeError, SubscribeOptions};
@@ -64,7 +64,8 @@ pub(super) async fn subscribe(
     if params.about.as_ref().is_some_and(|about| !has_levels(about, ABOUT_LEVELS_MAX)) {
         return Err(MethodError::invalid([format!("/about: has more than {ABOUT_LEVELS_MAX} levels")]));
     }
-    let about = params.about.map(Arc::new);
+    let described_ms = ctx.starling().server().clock.now_ms();
+    let about = params.about.map(|about| Arc::new(MemberDescription { about: about.into(), described_ms }));
     let options = SubscribeOptions { filter: filter.unwrap_or_default(), presence: params.presence, about };
     let registered = LatestRequest::register(&ctx, &names);
     let asked_as = ctx.starling().principal();

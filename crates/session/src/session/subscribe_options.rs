@@ -8,7 +8,8 @@ use thiserror::Error;
 
 use crate::dispatch::{BoxFuture, MethodError, PublishResult};
 use hub::{
-    Access, Filter, Hub, Position, PositionLost, PublishError, PublishRequest, SubscribeError, Subscription,
+    Access, Filter, Hub, MemberDescription, Position, PositionLost, PublishError, PublishRequest,
+    SubscribeError, Subscription,
 };
 use protocol::{ErrorCode, Payload};
 
@@ -23,15 +24,15 @@ pub struct SubscribeOptions {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub presence: bool,
     /// What the peer says about itself to other members.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub about: Option<Arc<Value>>,
+    #[serde(flatten)]
+    pub about: Option<Arc<MemberDescription>>,
 }
 
 impl SubscribeOptions {
     /// About how many bytes of memory the filter and `about` take.
     pub fn bytes(&self) -> usize {
         let about =
-            self.about.as_ref().map_or(0, |about| protocol::parsed_size(about.to_string().as_bytes()));
+            self.about.as_ref().map_or(0, |it| protocol::parsed_size(it.about.to_string().as_bytes()));
         self.filter.bytes() + about
     }
 }
@@ -176,4 +177,21 @@ pub(crate) fn publish(
             }
         }
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_description_is_stored_as_by_older_versions_and_with_its_time() {
+        let again =
+            |text| json!(serde_json::from_str::<StoredSubscription>(text).unwrap().options).to_string();
+        assert_eq!(again(r#"{"position":"p"}"#), "{}");
+        assert_eq!(again(r#"{"position":"p","about":[1.5]}"#), r#"{"about":[1.5],"described_ms":0}"#);
+        assert_eq!(
+            again(r#"{"position":"p","about":1,"described_ms":7}"#),
+            r#"{"about":1,"described_ms":7}"#
+        );
+    }
 }

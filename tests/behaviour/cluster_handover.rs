@@ -80,7 +80,7 @@ async fn of_a_long_history_the_newest_publications_are_handed_over() {
     assert!(late.expect_publication("chat:a").await == data(90));
 }
 
-fn message(mut members: Value) -> String {
+pub(crate) fn message(mut members: Value) -> String {
     (members["protocol"], members["version"], members["timestamp"]) =
         ("helios-starling".into(), "1.0.0".into(), 1.into());
     members.to_string()

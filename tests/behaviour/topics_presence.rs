@@ -8,9 +8,10 @@ use helios::client::{Client, ClientOptions, Received};
 use helios::dispatch::{Context, MethodError};
 use helios::hub::NamespaceOptions;
 use helios::identity::Principal;
-use helios::testing::{MockStarling, TestServer};
+use helios::testing::{MockStarling, MockWebSocket, TestServer};
 use serde_json::{Value, json};
 
+use crate::cluster_handover::{message, receive};
 use crate::wait::until;
 
 fn server(grace: DurationOption) -> TestServer {
@@ -106,6 +107,21 @@ async fn a_reload_is_no_leave() {
     enter(&mut cat, "room:a").await;
     let (joined, left, _) = difference(&mut ann).await;
     assert_eq!((joined, left.len()), (vec!["cat".to_owned()], 0), "bob has not come anew, and has not left");
+}
+
+#[tokio::test]
+async fn a_reload_is_no_leave_while_the_old_connection_looks_open() {
+    let server = server(DurationOption::secs(20));
+    let mut bob = MockStarling::connect(&url(&server, "bob")).await;
+    bob.subscribe("room:a").await;
+    let protocols = "helios-starling.v1, helios-starling.resume";
+    let mut page = MockWebSocket::connect_with(&url(&server, "bob"), protocols).await;
+    let data = json!({ "token": bob.token(), "topics": {}, "only": true });
+    let resume = json!({ "topic": "starling:resume", "data": data });
+    page.send_text(message(json!({ "type": "notification", "notification": resume }))).await;
+    receive(&mut page).await;
+    let member = here(&mut server.peer().await, "session").await["members"][0].clone();
+    assert_eq!([&member["session"], &member["away"]], [&json!(bob.session()), &json!(true)]);
 }
 
 #[tokio::test]

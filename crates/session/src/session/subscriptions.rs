@@ -230,7 +230,8 @@ impl Session {
                 if self.is_journaled() {
                     inner.changed.insert(topic);
                 }
-                entry.live.into_iter().for_each(Subscription::leave);
+                // A reloaded page subscribes again within the grace period.
+                entry.live.iter().for_each(Subscription::mark_away);
             }
         }
         for (topic, entry) in inner.all.iter_mut() {

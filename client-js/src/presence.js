@@ -12,6 +12,12 @@ import { Emitter } from './emitter.js';
 /** The pause between two consecutive loads of the members, in ms. The server sends differences at this interval. */
 const RELOAD_PAUSE = 250;
 
+/** The end of the backoff after loads that have failed, in ms. */
+const RETRY_MAX_MS = 10_000;
+
+/** Stands for differences that were lost. */
+const MISSED = /** @type {Presence} */ ({ truncated: true });
+
 /** @param {TopicMember} member */
 const nameOf = ({ user, session }) => user ?? session ?? '';
 
@@ -29,8 +35,17 @@ export class Members {
     this.version = null;
     /** The differences that have arrived while the members are loaded; null at other times. @type {Presence[] | null} */
     this.waiting = null;
+    this.ended = false;
+    const listeners = [
+      subscription.on('presence', (difference) => this.handleDifference(difference)),
+      // A slow consumer loses differences like publications.
+      subscription.on('gap', ({ reason }) => reason === 'slow' && this.handleDifference(MISSED)),
+    ];
     /** Stops following the members. */
-    this.end = subscription.on('presence', (difference) => this.handleDifference(difference));
+    this.end = () => {
+      this.ended = true;
+      for (const remove of listeners) remove();
+    };
     if (subscription.state === 'subscribed') void this.load();
   }
 
@@ -41,7 +56,7 @@ export class Members {
 
   /**
    * Calls a listener with the list after each `change`, with each member that has come (`join`) or gone (`leave`), or with
-   * the `error` if the members cannot be loaded.
+   * the `error` if the members cannot be loaded; one that is `retryable` is tried again.
    * @template {keyof MembersEvents} Name
    * @param {Name} name
    * @param {(event: MembersEvents[Name]) => void} listener
@@ -84,13 +99,20 @@ export class Members {
   }
 
   async load() {
-    try {
-      while (!(await this.loadOnce())) await new Promise((resolve) => setTimeout(resolve, RELOAD_PAUSE));
-    } catch (error) {
-      // The next difference loads them.
-      this.version = this.waiting = null;
-      this.events.emit('error', /** @type {Error} */ (error));
+    for (let pause = RELOAD_PAUSE; !this.ended && this.subscription.state === 'subscribed'; ) {
+      try {
+        if (await this.loadOnce()) return;
+        pause = RELOAD_PAUSE;
+      } catch (/** @type {any} */ error) {
+        this.events.emit('error', error);
+        if (!error.retryable) break;
+        pause = Math.min(2 * pause, RETRY_MAX_MS);
+      }
+      // It does not keep a Node process alive.
+      await new Promise((resolve) => /** @type {any} */ (setTimeout(resolve, pause)).unref?.());
     }
+    // The next difference loads them, and each resume brings one.
+    this.version = this.waiting = null;
   }
 
   /** Loads and shows the members, with the differences that arrive meanwhile. Returns whether all of those could be applied. */

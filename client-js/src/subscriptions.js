@@ -354,19 +354,12 @@ export class Subscription {
     }
     if (isNewSession || !result || !this.confirmed) return this.subscribe();
     this.subscribed(result);
-    if (this.options.presence) this.reloadPresence();
+    // An older server has the counts only in its response to a subscribe.
+    if (this.options.presence && result.presence === undefined && this.state === 'subscribed') this.subscribe();
   }
 
   closed() {
     if (this.state === 'subscribed') this.setState('subscribing');
-  }
-
-  /** Reports the current counts: members may have joined or left while the client was disconnected. @private */
-  async reloadPresence() {
-    const page = await this.parent.request('topic:presence', { topic: this.topic, limit: 0 }).catch(() => null);
-    if (!page) return;
-    const { members, ...counts } = page;
-    this.events.emit('presence', { joined: [], left: [], truncated: true, ...counts });
   }
 
   /**

@@ -38,7 +38,7 @@ export class TabTopics {
     try {
       const subscription = this.subscription(topic, presence, about);
       await subscription.ready;
-      const counts = presence && !topic.includes('*') ? await this.client.request('topic:presence', { topic, limit: 0 }, { idempotent: true }).catch(() => null) : null;
+      const counts = presence && !topic.includes('*') ? await this.client.request('topic:presence', { topic, limit: 0 }, { idempotent: true }).catch(unlessRetryable) : null;
       const position = subscription.seen;
       const answer = !since || since === position ? { topic, position, ...(since ? { recovered: true, replayed: 0 } : {}) } : await this.replay(topic, since, interest);
       return { ...answer, ...(counts && { presence: { ...counts, members: undefined } }) };
@@ -186,4 +186,10 @@ export class TabTopics {
     this.interests.delete(topic);
     void this.client.subscription(topic)?.unsubscribe();
   }
+}
+
+/** A topic may have no presence. After a temporary error, the tab subscribes again. @param {any} error */
+function unlessRetryable(error) {
+  if (error.retryable) throw error;
+  return null;
 }

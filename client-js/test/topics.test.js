@@ -368,6 +368,41 @@ test('the members of a topic are kept up to date, over cuts and lost sessions', 
   assert.throws(() => new Members(others[0].subscription(topic)), /needs the option presence/);
 });
 
+test('members are right after a resume although requests for them are refused at first', async () => {
+  const [topic, bob, { client, line }] = [fresh(), await connected(), await wired()];
+  await bob.subscribe(topic, () => {}).ready;
+  const members = await settledMembers(client, topic);
+  const [request, methods] = [client.request.bind(client), []];
+  client.request = (method, ...rest) => (method.startsWith('topic:') && methods.push(method) < 3 ? Promise.reject(new RequestError('METHOD_BUSY', 'for the moment')) : request(method, ...rest));
+  await leaveUnheard(bob, members);
+  line.cut();
+  await until('bob has left', () => members.list.length === 1);
+  assert.deepEqual(methods, Array(3).fill('topic:presence'));
+});
+
+test('members are loaded again when a slow consumer has lost differences', async () => {
+  const [topic, ann, bob] = [fresh(), await connected(), await connected()];
+  await bob.subscribe(topic, () => {}).ready;
+  const members = await settledMembers(ann, topic);
+  await leaveUnheard(bob, members);
+  members.subscription.handleEvent('topic:gap', { topic, reason: 'slow', missed: 1 });
+  await until('bob has left', () => members.list.length === 1);
+});
+
+/** The members of a topic, once they are loaded and the client has heard of its own join. */
+async function settledMembers(client, topic) {
+  const members = new Members(client.subscribe(topic, () => {}, { presence: true }));
+  await new Promise((resolve) => members.subscription.on('presence', ({ joined }) => joined.some(({ session }) => session === client.session.id) && resolve()));
+  await until('they are loaded', () => members.list.length && !members.waiting);
+  return members;
+}
+
+/** A client leaves the topic, and the difference is lost. */
+async function leaveUnheard(client, { subscription }) {
+  await Promise.all([new Promise((resolve) => (subscription.handleEvent = resolve)), client.subscription(subscription.topic).unsubscribe()]);
+  delete subscription.handleEvent;
+}
+
 test('members that change during each load are shown, and loaded again only after a difference without names', async () => {
   for (const truncated of [false, true]) {
     const [topic, ann] = [fresh(), await connected()];

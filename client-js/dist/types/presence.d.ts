@@ -11,13 +11,14 @@ export class Members {
     version: number | null;
     /** The differences that have arrived while the members are loaded; null at other times. @type {Presence[] | null} */
     waiting: Presence[] | null;
+    ended: boolean;
     /** Stops following the members. */
     end: () => void;
     /** The members, sorted by name. @returns {TopicMember[]} */
     get list(): TopicMember[];
     /**
      * Calls a listener with the list after each `change`, with each member that has come (`join`) or gone (`leave`), or with
-     * the `error` if the members cannot be loaded.
+     * the `error` if the members cannot be loaded; one that is `retryable` is tried again.
      * @template {keyof MembersEvents} Name
      * @param {Name} name
      * @param {(event: MembersEvents[Name]) => void} listener

@@ -164,8 +164,6 @@ export class Subscription {
      */
     connected(result: any, isNewSession: boolean, restarted: boolean): void;
     closed(): void;
-    /** Reports the current counts: members may have joined or left while the client was disconnected. @private */
-    private reloadPresence;
     /**
      * @param {string} reason
      * @param {number | null} missed

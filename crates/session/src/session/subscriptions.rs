@@ -15,7 +15,8 @@ use super::Session;
 use super::publication_listener::NullListener;
 use super::small_map::SmallMap;
 use super::subscribe_options::{
-    SessionSubscribeError, SessionSubscription, SubscribeOptions, SubscribeResult, boxed, describe_replay,
+    SessionSubscribeError, SessionSubscription, SubscribeOptions, SubscribeResult, SubscriptionAuthorization,
+    boxed, describe_replay,
 };
 use crate::dispatch::Peer;
 use crate::link::Link;
@@ -255,7 +256,11 @@ impl Session {
             entry.position = subscribed.position;
             (entry.live, entry.greeted) = (Some(subscribed.subscription), false);
             entry.leave_if_absent();
-            results.insert(topic.to_string(), describe_replay(subscribed.position, replay));
+            let mut result = describe_replay(subscribed.position, replay);
+            if options.presence && entry.authorization != SubscriptionAuthorization::Suspended {
+                result["presence"] = self.presence_counts(topic);
+            }
+            results.insert(topic.to_string(), result);
         }
         results
     }

@@ -1,11 +1,21 @@
 //! The presence of a session in the topics of its subscriptions.
 
+use serde_json::{Value, json};
+
 use super::Session;
 use super::subscribe_options::{SessionSubscription, SubscriptionAuthorization};
 use crate::dispatch::Peer;
-use hub::Subscription;
+use hub::{PresenceGrouping, PresencePage, Subscription};
 
 impl Session {
+    /// The counts of a topic for a peer that resumes, as in the response to a subscribe.
+    pub(super) fn presence_counts(&self, topic: &str) -> Value {
+        let page = self.shared.hub.presence(topic, PresenceGrouping::Session, None, 0).ok().flatten();
+        page.map_or(Value::Null, |PresencePage { sessions, users, anonymous, version, .. }| {
+            json!({ "sessions": sessions, "users": users, "anonymous": anonymous, "version": version })
+        })
+    }
+
     /// Pauses all subscriptions of a disconnected peer. A peer with positions needs none meanwhile.
     pub(super) fn pause_subscriptions(&self) {
         let extensions = self.dialect().extensions;

@@ -95,9 +95,9 @@ pub(super) struct ServerSockets {
 
 impl ServerSockets {
     pub(super) fn bind(config: &Config) -> Result<Self, ListenError> {
-        let web = |address| ListeningSocket::bind(address, config.gateway.backlog, &config.gateway.tls);
-        let (gateway, atlas) = (web(config.gateway.listen)?, config.atlas.bind()?);
-        Ok(Self { gateway, atlas, console: config.console.address().map(web).transpose()? })
+        let console = |address| ListeningSocket::bind(address, config.gateway.backlog, &config.gateway.tls);
+        let (gateway, atlas) = (config.gateway.bind(config.gateway.listen)?, config.atlas.bind()?);
+        Ok(Self { gateway, atlas, console: config.console.address().map(console).transpose()? })
     }
 
     pub(super) fn try_clone(&self) -> Result<Self, ListenError> {
@@ -166,7 +166,7 @@ async fn start_on(
 
     let (cluster, leadership) =
         cluster.map(|(store, _, administrator, leadership)| ((store, administrator), leadership)).unzip();
-    let storage = Storage::open(&config, clock, cluster, &listener.tcp, plugins).await?;
+    let storage = Storage::open(&config, clock, cluster, &listener, plugins).await?;
     let domain = ServerDomain::open(&config, &storage, proxy).await?;
     let live = LiveOptions::new(&config, &domain.limits, &storage.store);
     // The log has begun with the configuration of this process; a leader before may have had

@@ -1,6 +1,5 @@
 //! The first stage of a start: the store, the keys of tokens and the accounts in it.
 
-use std::net::TcpListener;
 use std::sync::Arc;
 
 use tracing::info;
@@ -15,6 +14,7 @@ use base::Clock;
 use hub::TopicMetrics;
 use identity::AccountError;
 use jobs::JobMetrics;
+use listener::ListeningSocket;
 use plugins::{Plugin, Plugins};
 use session::SessionMetrics;
 use store::{Store, StoreDeps};
@@ -48,7 +48,7 @@ impl Storage {
         config: &Config,
         clock: Clock,
         cluster: Option<(Store, Administrator)>,
-        listener: &TcpListener,
+        listener: &ListeningSocket,
         plugins: Vec<Arc<dyn Plugin>>,
     ) -> Result<Self, StartError> {
         let (store, administrator, metrics_port) = match cluster {
@@ -56,7 +56,7 @@ impl Storage {
             None => {
                 let deps = StoreDeps { clock, ..StoreDeps::default() };
                 let metrics_port = MetricsPort::bind(&config.telemetry)?;
-                let gateway = Some((listener, &config.gateway.tls));
+                let gateway = Some(listener);
                 let starting = StartingServer::start(deps.metrics.group(), gateway, metrics_port.as_ref())?;
                 let store = Store::open(&config.store, deps)?;
                 drop(starting);

@@ -20,7 +20,7 @@ use super::http_connections::{HttpConnections, HttpStream, turn_away};
 use super::routes::app;
 use super::state::GatewayState;
 use super::{expect, upgrade};
-use listener::{ListenError, ListeningSocket, PendingConnections};
+use listener::{ListenError, ListeningSocket, PendingConnections, ProxyProtocol};
 use store::deliver_replies;
 
 /// A listening HTTP server.
@@ -63,12 +63,12 @@ macro_rules! service {
 async fn admit<T: AsyncRead + AsyncWrite + Unpin>(
     gateway: GatewayState,
     io: T,
-    peer: Option<SocketAddr>,
+    peer: SocketAddr,
     via: Option<cluster::ForwardingNode>,
 ) -> Result<(HttpStream<T>, Protocol, Option<SocketAddr>), DispatchError> {
     let patience = gateway.shared.options.get().handshake_timeout.get();
-    match gateway.http.admit(peer.map(|peer| peer.ip()), via.is_some(), patience).await {
-        Ok(socket) => Ok((HttpStream::new(io, socket).forwarded_by(via), Protocol::Http1, peer)),
+    match gateway.http.admit(peer.ip(), via.is_some(), patience).await {
+        Ok(socket) => Ok((HttpStream::new(io, socket).forwarded_by(via), Protocol::Http1, Some(peer))),
         Err(error) => {
             turn_away(io).await;
             Err(DispatchError::Io(error))
@@ -79,21 +79,27 @@ async fn admit<T: AsyncRead + AsyncWrite + Unpin>(
 /// Admits a connection after its TLS handshake.
 async fn admit_with_tls(
     gateway: GatewayState,
-    tcp: TcpStream,
+    (tcp, peer): (TcpStream, SocketAddr),
     (acceptor, handshakes): (TlsAcceptor, PendingConnections),
 ) -> Result<(HttpStream<TlsStream<TcpStream>>, Protocol, Option<SocketAddr>), DispatchError> {
-    let (peer, limit) = (tcp.peer_addr()?, gateway.shared.options.get().handshake_timeout.get());
-    let io = handshakes.handshake(tcp, limit, |tcp| acceptor.accept(tcp)).await?;
-    admit(gateway, io, Some(peer), None).await
+    let limit = gateway.shared.options.get().handshake_timeout.get();
+    let io = handshakes.handshake(tcp, peer.ip(), limit, |tcp| acceptor.accept(tcp)).await?;
+    admit(gateway, io, peer, None).await
 }
 
-/// Takes a new connection, unless the store needs the remaining file descriptors.
-async fn accepted(tcp: TcpStream) -> Result<TcpStream, DispatchError> {
+/// Takes a new connection, unless the store needs the remaining file descriptors. Returns it with
+/// the address of its client.
+async fn accepted(
+    mut tcp: TcpStream,
+    balancers: ProxyProtocol,
+) -> Result<(TcpStream, SocketAddr), DispatchError> {
     if !listener::leaves_descriptors(&tcp) {
         return Err(DispatchError::Io(io::Error::other("too many connections")));
     }
     let _ = tcp.set_nodelay(true);
-    Ok(tcp)
+    let peer = tcp.peer_addr()?;
+    let client = balancers.client_address(&mut tcp, peer).await?;
+    Ok((tcp, client))
 }
 
 /// Starts the worker threads on a bound socket.
@@ -106,7 +112,9 @@ pub fn listen(gateway: &GatewayState, socket: ListeningSocket) -> Result<Gateway
     let workers = options.worker_threads();
     // They are accepted in addition to the connections of HTTP.
     let handshakes = PendingConnections::for_handshakes(usize::MAX);
-    let accepted_max = HttpConnections::accepted_max(&options) + tls.as_ref().map_or(0, |_| handshakes.max());
+    let pending_max = socket.proxy_protocol.pending_max() + tls.as_ref().map_or(0, |_| handshakes.max());
+    let accepted_max = HttpConnections::accepted_max(&options) + pending_max;
+    let accepted = move |tcp| accepted(tcp, socket.proxy_protocol.clone());
     let builder = Server::build().disable_signals().workers(workers);
     let builder = builder.max_concurrent_connections(accepted_max.div_ceil(workers));
     let gateway = gateway.clone();
@@ -116,16 +124,13 @@ pub fn listen(gateway: &GatewayState, socket: ListeningSocket) -> Result<Gateway
         builder.listen("https", listener, move || {
             let (placed, tls) = (gateway.clone(), (acceptor.clone(), handshakes.clone()));
             let placed = fn_service(move |io| admit_with_tls(placed.clone(), io, tls.clone()));
-            fn_service(accepted).and_then(placed).and_then(service!(gateway))
+            fn_service(accepted.clone()).and_then(placed).and_then(service!(gateway))
         })
     } else {
         builder.listen("http", listener, move || {
             let placed = gateway.clone();
-            let placed = fn_service(move |io: TcpStream| {
-                let peer = io.peer_addr().ok();
-                admit(placed.clone(), io, peer, None)
-            });
-            fn_service(accepted).and_then(placed).and_then(service!(gateway))
+            let placed = fn_service(move |(io, peer): (TcpStream, _)| admit(placed.clone(), io, peer, None));
+            fn_service(accepted.clone()).and_then(placed).and_then(service!(gateway))
         })
     };
     let server = builder.map_err(ListenError::Start)?.run();
@@ -142,9 +147,8 @@ pub(super) async fn serve_connections(
     mut arriving: mpsc::UnboundedReceiver<ForwardedConnection>,
 ) {
     let placed = gateway.clone();
-    let connections = fn_service(move |(io, client, via): ForwardedConnection| {
-        admit(placed.clone(), io, Some(client), via)
-    });
+    let connections =
+        fn_service(move |(io, client, via): ForwardedConnection| admit(placed.clone(), io, client, via));
     let Ok(service) = connections.and_then(service!(gateway)).new_service(()).await else { return };
     while let Some(connection) = arriving.recv().await {
         let serving = service.call(connection);

@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use base::{AllowedOrigins, ByteSize, Cidr, DurationOption, SAME_ORIGIN};
-use listener::TlsOptions;
+use listener::{ListenError, ListeningSocket, ProxyProtocol, TlsOptions};
 
 /// The HTTP server and the WebSocket handshake.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
@@ -57,6 +57,10 @@ pub struct GatewayOptions {
     /// client's address is taken from `Forwarded` or `X-Forwarded-For`, read from the right. It is
     /// used for limits, logs and the audit log.
     pub trusted_proxies: Vec<String>,
+    /// TCP load balancers that name each client by the PROXY protocol (version 1 or 2), as
+    /// addresses or blocks. Their connections to this port and to cluster.read_listen are refused
+    /// without its header; others connect as usual.
+    pub proxy_protocol: Vec<String>,
     /// Access log: write a line for every HTTP request, at level info, with method, path without
     /// query, status, duration, request id, address and user.
     pub access_log: bool,
@@ -89,6 +93,7 @@ impl Default for GatewayOptions {
             cors_origin: SAME_ORIGIN.into(),
             hosts: Vec::new(),
             trusted_proxies: Vec::new(),
+            proxy_protocol: Vec::new(),
             access_log: false,
             api_requests_max: 1_000,
             api_window: DurationOption::secs(900),
@@ -116,9 +121,16 @@ impl GatewayOptions {
         !self.public_dir.as_os_str().is_empty()
     }
 
-    /// The trusted proxies. Invalid entries were rejected when the options were validated.
+    /// The trusted proxies.
     pub(super) fn proxies(&self) -> Vec<Cidr> {
-        self.trusted_proxies.iter().filter_map(|block| block.parse().ok()).collect()
+        parse_blocks(&self.trusted_proxies)
+    }
+
+    /// Binds a port with the backlog, the TLS and the balancers of these options.
+    pub(crate) fn bind(&self, address: SocketAddr) -> Result<ListeningSocket, ListenError> {
+        let mut socket = ListeningSocket::bind(address, self.backlog, &self.tls)?;
+        socket.proxy_protocol = ProxyProtocol::new(parse_blocks(&self.proxy_protocol));
+        Ok(socket)
     }
 
     /// Validates the options. Returns each problem with the key of its option.
@@ -144,8 +156,10 @@ impl GatewayOptions {
         problems.extend(
             AllowedOrigins::parse(self.cors_origin.split(',')).err().map(|text| ("cors_origin", text)),
         );
-        for block in &self.trusted_proxies {
-            problems.extend(block.parse::<Cidr>().err().map(|text| ("trusted_proxies", text)));
+        for (key, blocks) in
+            [("trusted_proxies", &self.trusted_proxies), ("proxy_protocol", &self.proxy_protocol)]
+        {
+            problems.extend(blocks.iter().filter_map(|block| Some((key, block.parse::<Cidr>().err()?))));
         }
         let fits =
             |host: &str| host == "*" || (!host.is_empty() && !host.contains(['/', ',', ' ', ':', '*']));
@@ -155,6 +169,11 @@ impl GatewayOptions {
         }
         problems
     }
+}
+
+/// Invalid entries were rejected when the options were validated.
+fn parse_blocks(blocks: &[String]) -> Vec<Cidr> {
+    blocks.iter().filter_map(|block| block.parse().ok()).collect()
 }
 
 /// The whole path, so that an error says where something was looked for.

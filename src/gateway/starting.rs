@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::empty_event_stream;
-use listener::{ListenError, PendingConnections, TlsOptions};
+use listener::{ListenError, ListeningSocket, PendingConnections, ProxyProtocol};
 use store::AtlasMetrics;
 
 /// Clients at the same time, and how long each may take.
@@ -35,41 +35,40 @@ pub struct StartingServer {
     closing: mpsc::Receiver<()>,
 }
 
+/// A socket, and what comes before HTTP on it.
+type Port = (StdListener, ProxyProtocol, Option<TlsAcceptor>);
+
 impl StartingServer {
     /// Answers on the sockets that other servers are going to use: that of the gateway, with its
     /// TLS, and that of the port for metrics.
     ///
     /// # Errors
-    /// If the thread cannot be started, or the certificate cannot be used.
+    /// If the thread cannot be started.
     pub fn start(
         metrics: Arc<AtlasMetrics>,
-        gateway: Option<(&StdListener, &TlsOptions)>,
+        gateway: Option<&ListeningSocket>,
         metrics_port: Option<&StdListener>,
     ) -> Result<Self, ListenError> {
         let own = |listener: &StdListener| listener.try_clone().map_err(ListenError::Start);
         let mut listeners = Vec::new();
-        if let Some((listener, tls)) = gateway {
-            let tls = tls.enabled().then(|| tls.server_config(&["http/1.1"])).transpose()?;
-            listeners.push((own(listener)?, tls.map(|config| TlsAcceptor::from(Arc::new(config)))));
+        if let Some(socket) = gateway {
+            let tls = socket.tls(&["http/1.1"]).map(|config| TlsAcceptor::from(Arc::new(config)));
+            listeners.push((own(&socket.tcp)?, socket.proxy_protocol.clone(), tls));
         }
         if let Some(listener) = metrics_port {
-            listeners.push((own(listener)?, None));
+            listeners.push((own(listener)?, ProxyProtocol::default(), None));
         }
         Self::serve(listeners, metrics).map_err(ListenError::Start)
     }
 
-    fn serve(
-        listeners: Vec<(StdListener, Option<TlsAcceptor>)>,
-        metrics: Arc<AtlasMetrics>,
-    ) -> io::Result<Self> {
+    fn serve(listeners: Vec<Port>, metrics: Arc<AtlasMetrics>) -> io::Result<Self> {
         let (stop, (closed, closing)) = (CancellationToken::new(), mpsc::channel());
         let (stopped, is_silent) = (stop.clone(), listeners.is_empty());
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let work = move || {
             runtime.block_on(async {
                 let answering = TaskTracker::new();
-                let serving =
-                    listeners.into_iter().map(|(listener, tls)| serve(listener, &metrics, tls, &answering));
+                let serving = listeners.into_iter().map(|port| serve(port, &metrics, &answering));
                 let serving = futures_util::future::join_all(serving);
                 tokio::select! {
                     // Without listeners, this is done at once.
@@ -128,28 +127,27 @@ fn percent(metrics: &AtlasMetrics) -> i64 {
     (read * 100 / total.max(1)).min(99)
 }
 
-async fn serve(
-    listener: StdListener,
-    metrics: &Arc<AtlasMetrics>,
-    tls: Option<TlsAcceptor>,
-    answering: &TaskTracker,
-) {
+async fn serve((listener, balancers, tls): Port, metrics: &Arc<AtlasMetrics>, answering: &TaskTracker) {
     let Ok(listener) = TcpListener::from_std(listener) else { return std::future::pending().await };
     let clients = PendingConnections::new(CLIENTS_MAX);
     loop {
-        let Ok((client, address)) = listener.accept().await else {
+        let Ok((mut client, address)) = listener.accept().await else {
             // Most likely out of file descriptors.
             tokio::time::sleep(PATIENCE).await;
             continue;
         };
-        let (metrics, tls) = (Arc::clone(metrics), tls.clone());
-        let answered = async move {
-            match tls {
-                Some(tls) => answer(tls.accept(client).await?, &metrics).await,
-                None => answer(client, &metrics).await,
-            }
-        };
-        answering.spawn(clients.run(address.ip(), PATIENCE, answered));
+        let (metrics, clients) = (Arc::clone(metrics), clients.clone());
+        let (balancers, tls) = (balancers.clone(), tls.clone());
+        answering.spawn(async move {
+            let address = balancers.client_address(&mut client, address).await?;
+            let answered = async move {
+                match tls {
+                    Some(tls) => answer(tls.accept(client).await?, &metrics).await,
+                    None => answer(client, &metrics).await,
+                }
+            };
+            clients.run(address.ip(), PATIENCE, answered).await
+        });
     }
 }
 
@@ -179,20 +177,20 @@ mod tests {
     use telemetry::Metrics;
 
     use super::*;
+    use crate::gateway::GatewayOptions;
 
     #[test]
     fn clients_learn_how_far_the_start_is() {
-        let listener = StdListener::bind("127.0.0.1:0").unwrap();
-        listener.set_nonblocking(true).unwrap();
+        let socket = GatewayOptions::default().bind(([127, 0, 0, 1], 0).into()).unwrap();
+        let listener = &socket.tcp;
         let metrics = Metrics::new().group::<AtlasMetrics>();
         metrics.recovery_total_bytes.set(200);
         metrics.recovery_read_bytes.set(84);
         let monitored = StdListener::bind("127.0.0.1:0").unwrap();
         monitored.set_nonblocking(true).unwrap();
-        let gateway = Some((&listener, &TlsOptions::default()));
-        let starting = StartingServer::start(metrics, gateway, Some(&monitored)).unwrap();
+        let starting = StartingServer::start(metrics, Some(&socket), Some(&monitored)).unwrap();
         let _idle = std::net::TcpStream::connect(listener.local_addr().unwrap()).unwrap();
-        for port in [&listener, &monitored] {
+        for port in [listener, &monitored] {
             for (path, status) in [("/ready", "503"), ("/health", "503"), ("/livez", "200")] {
                 let mut client = std::net::TcpStream::connect(port.local_addr().unwrap()).unwrap();
                 write!(client, "GET {path} HTTP/1.1\r\nhost: localhost\r\n\r\n").unwrap();

@@ -33,6 +33,7 @@ mod client_cases;
 mod client_heartbeat;
 mod cluster;
 mod cluster_audit;
+mod cluster_balancer;
 mod cluster_cli;
 mod cluster_client_urls;
 mod cluster_clients;

@@ -4,6 +4,7 @@
 mod certificates;
 mod descriptors;
 mod pending;
+mod proxy_protocol;
 mod socket;
 mod tls;
 
@@ -20,6 +21,7 @@ pub use descriptors::{
     client_descriptors, leaves_descriptors, leaves_descriptors_to_files, probe_leaves_descriptors,
 };
 pub use pending::PendingConnections;
+pub use proxy_protocol::ProxyProtocol;
 pub use socket::ListeningSocket;
 pub use tls::{TlsError, TlsOptions};
 

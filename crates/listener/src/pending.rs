@@ -114,10 +114,10 @@ impl PendingConnections {
     pub async fn handshake<T, F: Future<Output = io::Result<T>>>(
         &self,
         tcp: TcpStream,
+        address: IpAddr,
         limit: Duration,
         accept: impl FnOnce(TcpStream) -> F,
     ) -> io::Result<T> {
-        let address = tcp.peer_addr()?.ip();
         let turn = async {
             self.run(address, Duration::MAX, tcp.peek(&mut [0])).await?;
             let wait = async {

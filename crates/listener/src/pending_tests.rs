@@ -9,6 +9,8 @@ use tokio::time::sleep;
 
 use super::*;
 
+const LOOPBACK: IpAddr = IpAddr::V4(std::net::Ipv4Addr::LOCALHOST);
+
 /// Connections that never finish, each from the address with this last byte.
 fn silent(set: &PendingConnections, hosts: &[u8]) -> Vec<JoinHandle<io::Result<()>>> {
     let run = |host: &u8| set.run([10, 0, 0, *host].into(), Duration::from_secs(10), std::future::pending());
@@ -63,7 +65,7 @@ async fn in_a_storm_handshakes_begin_by_turns() {
             tokio::task::yield_now().await;
             Ok(begun.load(Ordering::Relaxed))
         };
-        async move { set.handshake(tcp, Duration::from_secs(60), accept).await.unwrap() }
+        async move { set.handshake(tcp, LOOPBACK, Duration::from_secs(60), accept).await.unwrap() }
     };
     let begun_at_second_step = JoinSet::from_iter(sockets.into_iter().map(handshake)).join_all().await;
     assert!(begun_at_second_step[0] <= 2 * TURNS, "{begun_at_second_step:?}");
@@ -84,13 +86,13 @@ async fn nothing_is_left_of_connections_that_finish_or_time_out() {
 async fn a_handshake_that_has_begun_is_stale_later_than_a_silent_one() {
     let (set, mut sockets, limit) = (PendingConnections::new(1), spoken(2).await, Duration::from_secs(60));
     tokio::time::pause();
-    let slow = set.handshake(sockets.remove(0), limit, async |_| {
+    let slow = set.handshake(sockets.remove(0), LOOPBACK, limit, async |_| {
         sleep(3 * STALE_AFTER).await;
         Ok(())
     });
     let next = async {
         sleep(2 * STALE_AFTER).await;
-        set.handshake(sockets.remove(0), limit, async |_| Ok(())).await
+        set.handshake(sockets.remove(0), LOOPBACK, limit, async |_| Ok(())).await
     };
     let (slow, next) = tokio::join!(slow, next);
     assert!(slow.is_ok() && next.is_err(), "{slow:?} {next:?}");
@@ -103,7 +105,7 @@ async fn waiting_for_a_turn_takes_no_place_but_counts_for_its_address() {
     for tcp in spoken(2).await {
         let set = set.clone();
         waiting.push(tokio::spawn(async move {
-            set.handshake(tcp, Duration::from_secs(60), async |_| Ok(())).await
+            set.handshake(tcp, LOOPBACK, Duration::from_secs(60), async |_| Ok(())).await
         }));
     }
     assert!(waiting.pop().unwrap().await.unwrap().is_err());

@@ -4,7 +4,7 @@ use std::net::{SocketAddr, TcpListener};
 
 use rustls::ServerConfig;
 
-use crate::{ListenError, TlsOptions};
+use crate::{ListenError, ProxyProtocol, TlsOptions};
 
 /// Everything of a port that can fail to open. A node of a cluster keeps it through all its roles,
 /// so that a fail-over never depends on a free address or on the files of a certificate.
@@ -12,6 +12,8 @@ use crate::{ListenError, TlsOptions};
 pub struct ListeningSocket {
     /// The socket, which does not block.
     pub tcp: TcpListener,
+    /// Who names its clients by the PROXY protocol: at first nobody.
+    pub proxy_protocol: ProxyProtocol,
     tls: Option<ServerConfig>,
 }
 
@@ -24,7 +26,7 @@ impl ListeningSocket {
         let tls = tls.enabled().then(|| tls.server_config(&[])).transpose()?;
         let tcp = crate::bind(address, backlog).map_err(|source| ListenError::Bind { address, source })?;
         tcp.set_nonblocking(true).map_err(ListenError::Start)?;
-        Ok(Self { tcp, tls })
+        Ok(Self { tcp, proxy_protocol: ProxyProtocol::default(), tls })
     }
 
     /// The configuration of TLS, if it is on. `protocols` are offered to clients (ALPN), the
@@ -48,6 +50,7 @@ impl ListeningSocket {
     /// # Errors
     /// If the process has no free file descriptor.
     pub fn try_clone(&self) -> Result<Self, ListenError> {
-        Ok(Self { tcp: self.tcp.try_clone().map_err(ListenError::Start)?, tls: self.tls.clone() })
+        let tcp = self.tcp.try_clone().map_err(ListenError::Start)?;
+        Ok(Self { tcp, proxy_protocol: self.proxy_protocol.clone(), tls: self.tls.clone() })
     }
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ::cluster::{ClientPort, Forwarded, Relay, Stream};
-use listener::{ListeningSocket, PendingConnections};
+use listener::{ListeningSocket, PendingConnections, ProxyProtocol};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
@@ -70,9 +70,10 @@ impl ClientPortListener {
                 continue;
             };
             let (port, tls, to) = (self.port, tls.clone(), clients.clone());
+            let balancers = self.socket.proxy_protocol.clone();
             clients.running.spawn(async move {
                 let _place = place;
-                if let Err(error) = to.forward(stream, address, port, tls).await {
+                if let Err(error) = to.forward(stream, address, port, balancers, tls).await {
                     tracing::debug!(%error, %address, "a forwarded connection has failed");
                 }
             });
@@ -117,16 +118,18 @@ impl Clients {
 
     async fn forward(
         self,
-        stream: TcpStream,
-        address: SocketAddr,
+        mut stream: TcpStream,
+        peer: SocketAddr,
         port: ClientPort,
+        balancers: ProxyProtocol,
         tls: Option<(TlsAcceptor, PendingConnections)>,
     ) -> io::Result<()> {
         stream.set_nodelay(true)?;
+        let address = balancers.client_address(&mut stream, peer).await?;
         let stream: Box<dyn Stream> = match tls {
             None => Box::new(stream),
             Some((tls, handshakes)) => {
-                Box::new(handshakes.handshake(stream, HANDSHAKE, |tcp| tls.accept(tcp)).await?)
+                Box::new(handshakes.handshake(stream, address.ip(), HANDSHAKE, |tcp| tls.accept(tcp)).await?)
             }
         };
         let refusal = |error: &io::Error, request: &[u8]| {

@@ -100,7 +100,7 @@ impl ClusterServer {
         let clients = config.atlas.address().map_or_else(String::new, |address| address.to_string());
         let deps = StoreDeps::default();
         let metrics_port = MetricsPort::bind(&config.telemetry)?;
-        let gateway = Some((&sockets.gateway.tcp, &config.gateway.tls));
+        let gateway = Some(&sockets.gateway);
         let starting = StartingServer::start(deps.metrics.group(), gateway, metrics_port.as_ref())?;
         let (node, forwarded) =
             ClusterNode::start_with_leases(&config.cluster, &config.store, deps, &clients).await?;

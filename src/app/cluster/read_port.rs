@@ -24,8 +24,7 @@ pub(super) struct ReadPort {
 impl ReadPort {
     /// Listens on the address of the port, if it has one.
     pub(super) fn bind(config: &Config) -> Result<Option<ListeningSocket>, ListenError> {
-        let bind = |address| ListeningSocket::bind(address, config.gateway.backlog, &config.gateway.tls);
-        config.cluster.read_address().map(bind).transpose()
+        config.cluster.read_address().map(|address| config.gateway.bind(address)).transpose()
     }
 
     /// Serves reads. The port begins to close when `stop` is cancelled.

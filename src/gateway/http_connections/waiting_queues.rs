@@ -39,11 +39,11 @@ impl HttpConnections {
     /// queue to hold them back, and take no file descriptor here. So more of them may wait.
     pub(in crate::gateway) async fn admit(
         &self,
-        address: Option<IpAddr>,
+        address: IpAddr,
         is_forwarded: bool,
         patience: Duration,
     ) -> io::Result<Arc<HttpConnection>> {
-        let address = network(address.unwrap_or(IpAddr::from([0, 0, 0, 0])));
+        let address = network(address);
         if let Some(socket) = self.try_admit(address) {
             return Ok(socket);
         }

@@ -1,0 +1,90 @@
+//! Behind a TCP balancer with the PROXY protocol, each client has the limits of its own address.
+
+use std::process::{Command, Stdio};
+
+use crate::cluster_nodes::{Cluster, addresses, wait_for};
+use crate::outside::is_there;
+use crate::tls::files;
+
+/// On Linux, connections to any loopback address come from 127.0.0.1 unless they choose another.
+const CONFIG: &str = r#"
+cluster.election_timeout = "2s"
+gateway.proxy_protocol = ["127.0.0.1"]
+universes.everyone = true
+limits.policies.page = { by = "address", face = "demo", capacity = 6, per = "1h" }
+"#;
+
+fn can_run() -> bool {
+    cfg!(target_os = "linux") && is_there("curl", &["--version"]) && is_there("haproxy", &["-v"])
+}
+
+/// The status of a request from 127.0.0.`client`; 0 without a response.
+fn status(url: &str, client: u8, flags: &[&str]) -> u16 {
+    let mut curl = Command::new("curl");
+    curl.args(["--noproxy", "*", "--insecure", "--output", "/dev/null", "--write-out", "%{http_code}", url]);
+    let output = curl.args(["--interface", &format!("127.0.0.{client}")]).args(flags).output().unwrap();
+    String::from_utf8_lossy(&output.stdout).parse().unwrap()
+}
+
+/// The example configuration, with the addresses of this cluster.
+fn haproxy_config(cluster: &Cluster, front: &str) -> tempfile::NamedTempFile {
+    let mut text = include_str!("../../deploy/haproxy.cfg").replace("bind :8080", &format!("bind {front}"));
+    for (member, number) in cluster.members.iter().zip(1..) {
+        let server = format!("{} port {}", member.web, member.metrics.rsplit(':').next().unwrap());
+        text = text.replace(&format!("10.0.0.{number}:8080 port 9100"), &server);
+    }
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, text).unwrap();
+    file
+}
+
+/// HAProxy, until it is dropped.
+struct Balancer(std::process::Child);
+
+impl Drop for Balancer {
+    fn drop(&mut self) {
+        drop(self.0.kill().and_then(|()| self.0.wait()));
+    }
+}
+
+#[test]
+fn clients_of_haproxy_have_their_own_limits_on_all_nodes_with_and_without_tls() {
+    if !can_run() {
+        return;
+    }
+    let (cert, key) = files("balancer");
+    for (scheme, tls) in
+        [("http", ""), ("https", &format!("gateway.tls = {{ cert = {cert:?}, key = {key:?} }}"))]
+    {
+        let (cluster, [front]) = (Cluster::start("serve", &format!("{CONFIG}{tls}")), addresses());
+        let is_ready = |url: String| wait_for(&url, || (status(&url, 2, &[]) == 200).then_some(()));
+        cluster.members.iter().for_each(|member| is_ready(format!("http://{}/ready", member.metrics)));
+        let config = haproxy_config(&cluster, &front);
+        let haproxy = Command::new("haproxy").arg("-f").arg(config.path()).stdin(Stdio::null()).spawn();
+        let _balancer = Balancer(haproxy.unwrap());
+        is_ready(format!("{scheme}://{front}/ready"));
+        let url = format!("{scheme}://{front}/api/universes");
+        for client in [3, 4] {
+            let statuses = [(); 9].map(|()| status(&url, client, &[]));
+            assert_eq!(statuses[..], [&[200; 6][..], &[429; 3]].concat(), "{scheme}, client {client}");
+        }
+        assert_eq!(status(&url, 3, &["--header", "x-forwarded-for: 192.0.2.1"]), 429);
+        assert_eq!(status(&format!("{scheme}://{}/api/universes", cluster.members[0].web), 3, &[]), 429);
+    }
+}
+
+#[test]
+fn the_header_is_required_from_balancers_and_taken_from_nobody_else() {
+    if !can_run() {
+        return;
+    }
+    let (mut cluster, [read_port]) = (Cluster::planned("serve", CONFIG), addresses());
+    cluster.members[0].environment.push(("HELIOS__CLUSTER__READ_LISTEN", read_port.clone()));
+    (0..3).for_each(|node| cluster.run(node));
+    for port in cluster.members.iter().map(|member| &member.web).chain([&read_port]) {
+        let (url, header) = (format!("http://{port}/ready"), ["--haproxy-protocol"]);
+        wait_for("it serves", || (status(&url, 1, &header) == 200).then_some(()));
+        assert_eq!([status(&url, 1, &[]), status(&url, 2, &header), status(&url, 2, &[])], [0, 400, 200]);
+    }
+    wait_for("the log says why", || cluster.log(0).contains("must send a PROXY header").then_some(()));
+}

@@ -51,6 +51,11 @@ pub(super) fn client_address(
     })
 }
 
+/// Whether a request says for whom it was forwarded.
+pub(super) fn names_client(headers: &HeaderMap) -> bool {
+    headers.contains_key(FORWARDED) || headers.contains_key(X_FORWARDED_FOR)
+}
+
 /// Parses the address in one element of `Forwarded`.
 fn forwarded_for(element: &[u8]) -> Option<IpAddr> {
     str::from_utf8(element).ok()?.split(';').find_map(|pair| {

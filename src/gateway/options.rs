@@ -24,8 +24,8 @@ pub struct GatewayOptions {
     /// slot, and idle ones are closed to make room. A connection takes about 17 KiB, so this bounds
     /// the memory of a reconnect storm. Open WebSockets do not count.
     pub http_connections_max: usize,
-    /// Maximum number of these connections from one address; 0 is half of them. Trusted proxies are
-    /// exempt.
+    /// Maximum number of these connections from one address; 0 is half of them. Behind a trusted
+    /// proxy, it limits the running requests of each client, and more are refused with 503.
     pub http_connections_per_address: usize,
     /// Maximum number of connections that wait for an event (long polling, server-sent events).
     /// They are counted separately, and one address may have half of them. As many connections of
@@ -40,9 +40,9 @@ pub struct GatewayOptions {
     /// Directory with the static files of an application, served at /; "" serves none. A page that
     /// does not exist there is answered with its index.html.
     pub public_dir: PathBuf,
-    /// Maximum bytes of requests and responses in memory. One address may use half of them, a
-    /// trusted proxy all. Further requests are refused with 503. At twice as much, a connection
-    /// with another large response to a POST, or a large event, is closed.
+    /// Maximum bytes of requests and responses in memory. One address may use half of them, also
+    /// behind a trusted proxy. Further requests are refused with 503. At twice as much, a
+    /// connection with another large response to a POST, or a large event, is closed.
     pub http_memory_max: ByteSize,
     /// CORS: origins whose pages may read HTTP responses and send requests that change something.
     /// "same-origin" allows pages of the server itself, "*" allows all; otherwise a comma-separated

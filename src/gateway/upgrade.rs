@@ -30,6 +30,10 @@ pub(super) async fn upgrade<T: SocketStream>(
     let done = if gateway.read_barrier.is_some() {
         let rejection = HandshakeRejection::new("path", StatusCode::NOT_FOUND, ONLY_READS);
         refuse(&gateway, framed, (rejection, id)).await
+    } else if !framed.io_ref().socket.lend_to(request.head()) {
+        let text = "too many handshakes and requests from this address: try again soon";
+        let rejection = HandshakeRejection::new("address", StatusCode::SERVICE_UNAVAILABLE, text).retry(1);
+        refuse(&gateway, framed, (rejection, id)).await
     } else {
         open(gateway, request, framed, id).await
     };

@@ -71,6 +71,7 @@ mod http_crowd;
 mod http_edges;
 mod http_hooks;
 mod http_memory;
+mod http_shares;
 mod idle_crowds;
 mod in_memory;
 mod jobs;

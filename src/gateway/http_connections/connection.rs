@@ -1,6 +1,5 @@
 //! One connection that is in HTTP, as an entry in the table of all.
 
-use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::task::Waker;
@@ -8,13 +7,16 @@ use std::task::Waker;
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 
-use super::{Class, HttpConnections, IDLE_AFTER};
+use super::{Class, HttpConnections, IDLE_AFTER, ShareOwner};
 
 /// The state of one connection.
 #[derive(Debug)]
 pub(in super::super) struct HttpConnection {
     pub(super) sockets: HttpConnections,
-    pub(super) address: IpAddr,
+    /// Who has opened it.
+    pub(super) peer: ShareOwner,
+    /// For whom it counts at the moment. It changes under the lock of the table.
+    pub(super) owner: Mutex<ShareOwner>,
     pub(super) class: Mutex<Class>,
     pub(super) key: Mutex<Option<usize>>,
     /// Requests that are running.
@@ -37,10 +39,11 @@ pub(in super::super) struct HttpConnection {
 pub(in super::super) struct ActiveRequest(Arc<HttpConnection>);
 
 impl HttpConnection {
-    pub(super) fn new(sockets: &HttpConnections, address: IpAddr, class: Class, now_ms: u64) -> Self {
+    pub(super) fn new(sockets: &HttpConnections, owner: ShareOwner, class: Class, now_ms: u64) -> Self {
         Self {
             sockets: sockets.clone(),
-            address,
+            peer: owner,
+            owner: Mutex::new(owner),
             class: Mutex::new(class),
             key: Mutex::new(None),
             requests: AtomicU32::new(0),
@@ -77,15 +80,14 @@ impl HttpConnection {
         if *class == Class::Waiting {
             return true;
         }
-        let mine = table.by_address.get(&self.address).map_or(0, |counts| counts.waiting);
+        let mine = table.counts_of(self.owner()).waiting;
         let share = inner.waiting_limit.div_ceil(2);
-        if table.all.waiting >= inner.waiting_limit || (!self.sockets.is_proxy(self.address) && mine >= share)
-        {
+        if table.all.waiting >= inner.waiting_limit || (!self.owner().is_proxy() && mine >= share) {
             return false;
         }
         if self.key.lock().is_some() {
-            table.count(self.address, *class, -1);
-            table.count(self.address, Class::Waiting, 1);
+            table.count(self.owner(), *class, -1);
+            table.count(self.owner(), Class::Waiting, 1);
             *class = Class::Waiting;
         }
         drop((class, table));
@@ -93,14 +95,15 @@ impl HttpConnection {
         true
     }
 
-    /// Ends long polling: the connection counts as a regular one again.
-    fn end_long_poll(&self) {
+    /// After its last request, the connection counts as a regular one of its peer again.
+    fn end_requests(&self) {
         let inner = &self.sockets.0;
         let mut table = inner.table.lock();
+        table.change_owner(self, self.peer);
         let mut class = self.class.lock();
         if *class == Class::Waiting && self.key.lock().is_some() {
-            table.count(self.address, Class::Waiting, -1);
-            table.count(self.address, Class::Admitted, 1);
+            table.count(self.owner(), Class::Waiting, -1);
+            table.count(self.owner(), Class::Admitted, 1);
             *class = Class::Admitted;
         }
     }
@@ -137,7 +140,7 @@ impl Drop for ActiveRequest {
     fn drop(&mut self) {
         self.0.active_ms.store(self.0.sockets.now_ms(), Ordering::Relaxed);
         if self.0.requests.fetch_sub(1, Ordering::Relaxed) == 1 {
-            self.0.end_long_poll();
+            self.0.end_requests();
         }
     }
 }

@@ -31,12 +31,13 @@ pub(in super::super) async fn shed_load<B: MessageBody + 'static>(
     if let Some(socket) = socket.as_ref().filter(|_| reserved && !always) {
         reserved = !socket.promote().await;
     }
+    let is_over_share = !always && socket.as_ref().is_some_and(|socket| !socket.lend_to(request.head()));
     let mut held = socket.as_ref().map(MemoryReservation::new);
     // A request that may have changed something must not look as if it had not run. The exception
     // is our polling client: it polls by POST, and resumes after a refusal.
     let may_be_refused = request.method().is_safe() || request.path() == "/ws";
     let mut has_room = |bytes| always || held.as_mut().is_none_or(|held| held.grow(bytes));
-    let mut response = match (reserved && !always) || !has_room(REQUEST_BYTES) {
+    let mut response = match (reserved && !always) || is_over_share || !has_room(REQUEST_BYTES) {
         true => request.into_response(too_many()),
         false => next.call(request).await?.map_into_boxed_body(),
     };

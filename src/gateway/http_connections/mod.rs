@@ -10,12 +10,12 @@ mod connection;
 mod load_shedding;
 mod memory;
 mod metered_body;
+mod share_owner;
 mod stream;
 mod turn_away;
 mod waiting_queues;
 
 use std::collections::HashMap;
-use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -27,6 +27,7 @@ use tokio::sync::Notify;
 pub(super) use self::connection::{ActiveRequest, HttpConnection};
 pub(super) use self::load_shedding::shed_load;
 pub(super) use self::memory::MemoryReservation;
+use self::share_owner::ShareOwner;
 pub(super) use self::stream::HttpStream;
 pub(super) use self::turn_away::turn_away;
 use self::waiting_queues::WaitingQueues;
@@ -70,7 +71,7 @@ struct Inner {
 #[derive(Debug, Default)]
 struct Table {
     sockets: Slab<Arc<HttpConnection>>,
-    by_address: HashMap<IpAddr, Counts>,
+    by_owner: HashMap<ShareOwner, Counts>,
     all: Counts,
     /// Bytes of responses beyond the memory limits. `all` does not include them.
     overdraft_bytes: usize,
@@ -144,43 +145,38 @@ impl HttpConnections {
         self.0.began.elapsed().as_millis() as u64 + 1
     }
 
-    fn try_admit(&self, address: IpAddr) -> Option<Arc<HttpConnection>> {
+    fn try_admit(&self, owner: ShareOwner) -> Option<Arc<HttpConnection>> {
         let now_ms = self.now_ms();
         let mut table = self.0.table.lock();
-        let class = match self.has_room(&mut table, address, now_ms) {
+        let class = match self.has_room(&mut table, owner, now_ms) {
             true => Class::Admitted,
             false => {
-                let mine = table.by_address.get(&address).map_or(0, |counts| counts.reserved);
+                let mine = table.counts_of(owner).reserved;
                 if mine >= RESERVED_SLOTS_PER_ADDRESS || table.all.reserved >= RESERVED_SLOTS {
                     return None;
                 }
                 Class::Reserved
             }
         };
-        let socket = Arc::new(HttpConnection::new(self, address, class, now_ms));
+        let socket = Arc::new(HttpConnection::new(self, owner, class, now_ms));
         *socket.key.lock() = Some(table.sockets.insert(Arc::clone(&socket)));
-        table.count(address, class, 1);
+        table.count(owner, class, 1);
         Some(socket)
     }
 
     /// Whether an address may have another connection. May evict an idle one to make room.
-    fn has_room(&self, table: &mut Table, address: IpAddr, now_ms: u64) -> bool {
-        let mine = table.by_address.get(&address).map_or(0, |counts| counts.admitted);
-        if mine >= self.share_of(address) {
-            table.evict_idle(now_ms, |socket| socket.address == address)
+    fn has_room(&self, table: &mut Table, owner: ShareOwner, now_ms: u64) -> bool {
+        let mine = table.counts_of(owner).admitted;
+        if mine >= self.share_of(owner) {
+            table.evict_idle(now_ms, |socket| socket.owner() == owner)
         } else {
             table.all.admitted < self.0.limit || table.evict_idle(now_ms, |_| true)
         }
     }
 
-    /// The number of slots for one address. A trusted proxy carries the connections of many
-    /// clients.
-    fn share_of(&self, address: IpAddr) -> usize {
-        if self.is_proxy(address) { self.0.limit } else { self.0.share }
-    }
-
-    fn is_proxy(&self, address: IpAddr) -> bool {
-        self.0.proxies.iter().any(|block| block.contains(address))
+    /// The number of slots for one address.
+    fn share_of(&self, owner: ShareOwner) -> usize {
+        if owner.is_proxy() { self.0.limit } else { self.0.share }
     }
 
     /// Moves a connection from a reserved slot to a regular one. Waits briefly for one to be free.
@@ -196,11 +192,11 @@ impl HttpConnections {
     fn try_promote(&self, socket: &HttpConnection) -> bool {
         let now_ms = self.now_ms();
         let mut table = self.0.table.lock();
-        if !self.has_room(&mut table, socket.address, now_ms) || socket.key.lock().is_none() {
+        if !self.has_room(&mut table, socket.owner(), now_ms) || socket.key.lock().is_none() {
             return false;
         }
-        table.count(socket.address, Class::Reserved, -1);
-        table.count(socket.address, Class::Admitted, 1);
+        table.count(socket.owner(), Class::Reserved, -1);
+        table.count(socket.owner(), Class::Admitted, 1);
         *socket.class.lock() = Class::Admitted;
         true
     }
@@ -255,14 +251,18 @@ fn limit(options: &GatewayOptions) -> usize {
 }
 
 impl Table {
-    fn count(&mut self, address: IpAddr, class: Class, by: isize) {
-        let mine = self.by_address.entry(address).or_default();
+    fn counts_of(&self, owner: ShareOwner) -> Counts {
+        self.by_owner.get(&owner).copied().unwrap_or_default()
+    }
+
+    fn count(&mut self, owner: ShareOwner, class: Class, by: isize) {
+        let mine = self.by_owner.entry(owner).or_default();
         let add = |count: &mut usize| *count = count.saturating_add_signed(by);
         add(mine.of(class));
         let gone = mine.is_empty();
         add(self.all.of(class));
         if gone {
-            self.by_address.remove(&address);
+            self.by_owner.remove(&owner);
         }
     }
 
@@ -288,7 +288,7 @@ impl Table {
     fn remove(&mut self, socket: &HttpConnection) {
         if let Some(key) = socket.key.lock().take() {
             self.sockets.try_remove(key);
-            self.count(socket.address, *socket.class.lock(), -1);
+            self.count(socket.owner(), *socket.class.lock(), -1);
         }
     }
 }

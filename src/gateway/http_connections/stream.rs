@@ -187,7 +187,7 @@ mod tests {
     #[tokio::test]
     async fn a_connection_is_no_longer_blocked_once_its_flush_completes() {
         let connections = HttpConnections::new(&Live::new(GatewayOptions::default()));
-        let socket = connections.try_admit([127, 0, 0, 1].into()).unwrap();
+        let socket = connections.try_admit(connections.owner_of([127, 0, 0, 1].into())).unwrap();
         let (server, mut client) = duplex(1);
         // Like TLS, it takes more than the socket does.
         let mut stream = HttpStream::new(BufWriter::new(server), Arc::clone(&socket));

@@ -10,8 +10,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 
-use super::{HttpConnection, HttpConnections, IDLE_CHECK_INTERVAL};
-use base::network;
+use super::{HttpConnection, HttpConnections, IDLE_CHECK_INTERVAL, ShareOwner};
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct WaitingQueues(Arc<Mutex<Waiting>>);
@@ -19,14 +18,14 @@ pub(super) struct WaitingQueues(Arc<Mutex<Waiting>>);
 #[derive(Debug, Default)]
 struct Waiting {
     last: u64,
-    queues: HashMap<IpAddr, VecDeque<(u64, CancellationToken)>>,
+    queues: HashMap<ShareOwner, VecDeque<(u64, CancellationToken)>>,
 }
 
 /// The position of a waiting connection in the queue of its address, until dropped.
 #[derive(Debug)]
 struct QueuePosition {
     queues: WaitingQueues,
-    address: IpAddr,
+    owner: ShareOwner,
     number: u64,
     /// Cancelled when the connection has to give up.
     over: CancellationToken,
@@ -43,16 +42,16 @@ impl HttpConnections {
         is_forwarded: bool,
         patience: Duration,
     ) -> io::Result<Arc<HttpConnection>> {
-        let address = network(address);
-        if let Some(socket) = self.try_admit(address) {
+        let owner = self.owner_of(address);
+        if let Some(socket) = self.try_admit(owner) {
             return Ok(socket);
         }
         let forwarded_max = if is_forwarded { self.0.options.get().http_waiting_max } else { 0 };
-        let position = self.0.queues.take(address, self.share_of(address).max(forwarded_max));
+        let position = self.0.queues.take(owner, self.share_of(owner).max(forwarded_max));
         let waiting = async {
             loop {
                 let slot_freed = self.0.slot_freed.notified();
-                if let Some(socket) = self.try_admit(address) {
+                if let Some(socket) = self.try_admit(owner) {
                     return socket;
                 }
                 // Connections that end send a notification; idle ones are only found by searching.
@@ -68,12 +67,12 @@ impl HttpConnections {
 
 impl WaitingQueues {
     /// Joins the queue of an address, in which at most `most` connections wait.
-    fn take(&self, address: IpAddr, most: usize) -> QueuePosition {
+    fn take(&self, owner: ShareOwner, most: usize) -> QueuePosition {
         let over = CancellationToken::new();
         let mut waiting = self.0.lock();
         waiting.last += 1;
         let number = waiting.last;
-        let queue = waiting.queues.entry(address).or_default();
+        let queue = waiting.queues.entry(owner).or_default();
         queue.push_back((number, over.clone()));
         if queue.len() > most
             && let Some((_, first)) = queue.pop_front()
@@ -81,17 +80,17 @@ impl WaitingQueues {
             first.cancel();
         }
         drop(waiting);
-        QueuePosition { queues: self.clone(), address, number, over }
+        QueuePosition { queues: self.clone(), owner, number, over }
     }
 }
 
 impl Drop for QueuePosition {
     fn drop(&mut self) {
         let mut waiting = self.queues.0.lock();
-        let Some(queue) = waiting.queues.get_mut(&self.address) else { return };
+        let Some(queue) = waiting.queues.get_mut(&self.owner) else { return };
         queue.retain(|(number, _)| *number != self.number);
         if queue.is_empty() {
-            waiting.queues.remove(&self.address);
+            waiting.queues.remove(&self.owner);
         }
     }
 }

@@ -67,7 +67,7 @@ async fn admit<T: AsyncRead + AsyncWrite + Unpin>(
     via: Option<cluster::ForwardingNode>,
 ) -> Result<(HttpStream<T>, Protocol, Option<SocketAddr>), DispatchError> {
     let patience = gateway.shared.options.get().handshake_timeout.get();
-    match gateway.http.admit(peer.ip(), via.is_some(), patience).await {
+    match gateway.http.admit(peer.ip(), via.as_ref(), patience).await {
         Ok(socket) => Ok((HttpStream::new(io, socket).forwarded_by(via), Protocol::Http1, Some(peer))),
         Err(error) => {
             turn_away(io).await;

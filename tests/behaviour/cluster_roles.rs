@@ -67,7 +67,9 @@ async fn nodes_keep_their_certificate_through_a_change_of_the_leader_while_its_f
 async fn a_follower_takes_more_clients_when_the_limit_is_raised() {
     let cluster = Cluster::start(
         "serve",
-        &format!("{ADMINISTRATED}connections.max = 2\ngateway.http_connections_max = 16"),
+        &format!(
+            "{ADMINISTRATED}connections.max = 2\ngateway = {{ http_connections_max = 16, http_waiting_max = 1 }}"
+        ),
     );
     let leader = cluster.leader();
     call(&cluster, leader, "config:apply", &json!({ "values": { "connections.max": 100 } }));

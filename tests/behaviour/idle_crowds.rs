@@ -6,7 +6,7 @@ use std::process::Command;
 
 use socket2::{Domain, Socket, Type};
 
-use crate::cluster_nodes::{Cluster, wait_for};
+use crate::cluster_nodes::{Cluster, LATE_ELECTIONS, wait_for};
 use crate::outside::is_there;
 use crate::restarts::Server;
 use crate::tls::files;
@@ -159,6 +159,29 @@ fn clients_that_read_nothing_do_not_pile_up_at_a_follower_once_the_leader_has_cl
         // An eighth of 192 descriptors.
         wait_for("24 are left", || (cluster.metric(follower, "helios_link_clients") <= 24).then_some(()));
     }
+}
+
+#[test]
+fn clients_that_wait_for_a_slot_fill_neither_their_follower_nor_the_memory_of_the_leader() {
+    if !can_run() {
+        return;
+    }
+    let limits = "connections = { max = 100, handshake_timeout = \"1h\" }\n\
+                  gateway = { http_connections_max = 16, http_memory_max = \"32MiB\" }";
+    let cluster = Cluster::start("serve", &format!("{LATE_ELECTIONS}{limits}"));
+    let follower = (cluster.leader() + 1) % 3;
+    cluster.serves(follower);
+    let address = &cluster.members[follower].web;
+    let head = "POST /api/v1/auth/login HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\n\
+                content-length: 9\r\n\r\n";
+    let _slots = [crowd(address, 8, head), crowd(address, 150, "GET /")];
+    assert!(answers(&format!("http://{address}/health")));
+    // Half the share of an address is enough for about 165 of these.
+    let waiting = crowd(address, 300, &format!("GET /{}", "x".repeat(50_000)));
+    let is_refused = |stream: &&TcpStream| {
+        stream.set_nonblocking(true).and_then(|()| stream.peek(&mut [0])).is_ok_and(|bytes| bytes > 0)
+    };
+    wait_for("the rest is refused", || (waiting.iter().filter(is_refused).count() > 100).then_some(()));
 }
 
 /// Logs in on the port of the store, and returns the connection and its answer.

@@ -40,8 +40,9 @@ pub(super) struct ClientPortListener {
 impl ClientPortListener {
     /// Forwards clients until it is closed.
     pub(super) async fn open(mut self, clients: Clients, closed: CancellationToken) {
+        // Half the places may be taken by clients that wait on the leader, for a login or a slot.
+        let handshakes = PendingConnections::for_handshakes(self.limit.max / 2);
         // TLS ends here. The leader gets HTTP/1.1, or the protocol of the store.
-        let handshakes = PendingConnections::for_handshakes(self.limit.max);
         let tls = self.socket.tls(&["http/1.1"]);
         let tls = tls.map(|config| (TlsAcceptor::from(Arc::new(config)), handshakes));
         let listener = match TcpListener::from_std(self.socket.tcp) {

@@ -275,7 +275,13 @@ impl Supervisor {
         let (config, node, store) = (self.config.clone(), self.node.administrator(), self.node.store());
         ConnectionLimit::new(move || {
             let config = config.as_changed_since(node.started_ms(), &store);
-            let web = config.connections.max.saturating_add(config.gateway.http_connections_max);
+            // Long polls, and as many connections that wait for a slot on the leader.
+            let waiting = config.gateway.http_waiting_max.saturating_mul(2);
+            let web = config
+                .connections
+                .max
+                .saturating_add(config.gateway.http_connections_max)
+                .saturating_add(waiting);
             // Only web clients share a link. The others take two descriptors each, and must leave
             // some to them.
             match port {

@@ -30,15 +30,24 @@ impl MemoryReservation {
 
     /// Reserves more bytes. Returns `false` if a limit is reached.
     pub(in super::super) fn grow(&mut self, by: usize) -> bool {
-        let (sockets, owner) = (&self.sockets, self.owner);
-        let (limit, share) = (sockets.0.memory_max, self.share());
-        let mut table = sockets.0.table.lock();
-        if table.counts_of(owner).bytes + by > share || table.all.bytes + by > limit {
+        self.grow_within(by, self.share(), self.sockets.0.memory_max)
+    }
+
+    fn grow_within(&mut self, by: usize, share: usize, limit: usize) -> bool {
+        let mut table = self.sockets.0.table.lock();
+        if table.counts_of(self.owner).bytes + by > share || table.all.bytes + by > limit {
             return false;
         }
         table.hold(self, by as isize);
         self.bytes += by;
         true
+    }
+
+    /// Reserves at least so many bytes in all, for a connection that waits for a slot. Returns
+    /// `false` at half of a limit: the rest is for the requests that it waits for.
+    pub(super) fn grow_while_waiting(&mut self, bytes: usize) -> bool {
+        bytes <= self.bytes
+            || self.grow_within(bytes - self.bytes, self.share() / 2, self.sockets.0.memory_max / 2)
     }
 
     /// Makes another reservation, for output that can no longer be refused. It may exceed the

@@ -10,7 +10,8 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 
-use super::{HttpConnection, HttpConnections, IDLE_CHECK_INTERVAL, ShareOwner};
+use super::{HttpConnection, HttpConnections, IDLE_CHECK_INTERVAL, MemoryReservation, ShareOwner};
+use cluster::ForwardingNode;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct WaitingQueues(Arc<Mutex<Waiting>>);
@@ -36,30 +37,33 @@ impl HttpConnections {
     ///
     /// Clients that another node forwards arrive all at once after a fail-over, with no accept
     /// queue to hold them back, and take no file descriptor here. So more of them may wait.
+    /// But what they send is not left in a socket, and counts for the memory limit.
     pub(in crate::gateway) async fn admit(
         &self,
         address: IpAddr,
-        is_forwarded: bool,
+        via: Option<&ForwardingNode>,
         patience: Duration,
     ) -> io::Result<Arc<HttpConnection>> {
         let owner = self.owner_of(address);
         if let Some(socket) = self.try_admit(owner) {
             return Ok(socket);
         }
-        let forwarded_max = if is_forwarded { self.0.options.get().http_waiting_max } else { 0 };
+        let forwarded_max = if via.is_some() { self.0.options.get().http_waiting_max } else { 0 };
         let position = self.0.queues.take(owner, self.share_of(owner).max(forwarded_max));
         let waiting = async {
-            loop {
+            let mut held = MemoryReservation::of(self, owner);
+            while via.is_none_or(|node| held.grow_while_waiting(node.buffered_bytes())) {
                 let slot_freed = self.0.slot_freed.notified();
                 if let Some(socket) = self.try_admit(owner) {
-                    return socket;
+                    return Ok(socket);
                 }
                 // Connections that end send a notification; idle ones are only found by searching.
                 let _ = tokio::time::timeout(IDLE_CHECK_INTERVAL, slot_freed).await;
             }
+            Err(io::ErrorKind::OutOfMemory.into())
         };
         tokio::select! {
-            admitted = tokio::time::timeout(patience, waiting) => admitted.map_err(|_| io::ErrorKind::TimedOut.into()),
+            admitted = tokio::time::timeout(patience, waiting) => admitted?,
             () = position.over.cancelled() => Err(io::ErrorKind::ConnectionRefused.into()),
         }
     }

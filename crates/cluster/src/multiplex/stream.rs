@@ -42,6 +42,11 @@ impl ForwardingNode {
         self.link.with(|link| link.try_write_shared(self.stream, bytes))
     }
 
+    /// About how many bytes of this client are in memory here, and not read yet.
+    pub fn buffered_bytes(&self) -> usize {
+        self.link.0.lock().streams.get(&self.stream).map_or(0, |stream| stream.received_bytes)
+    }
+
     /// Whether the link to the node has ended.
     pub fn is_lost(&self) -> bool {
         self.link.is_broken()

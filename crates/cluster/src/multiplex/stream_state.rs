@@ -21,7 +21,7 @@ pub(super) struct StreamState {
     pub(super) unread: VecDeque<Bytes>,
     /// What counts against the window of each direction.
     sent_bytes: usize,
-    received_bytes: usize,
+    pub(super) received_bytes: usize,
     /// The part of `received_bytes` that was read, and not yet credited.
     read_bytes: usize,
     /// The unread bytes of its groups, which are outside the window.

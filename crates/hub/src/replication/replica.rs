@@ -10,8 +10,8 @@ use super::record::{TopicChanges, TopicRecord};
 #[derive(Debug, Default)]
 pub struct TopicReplica {
     topics: BTreeMap<String, TopicRecord>,
-    /// The topics that the next primary has yet to take, the largest first.
-    leaving: Vec<TopicRecord>,
+    /// The topics that the next primary has yet to take, each with its turn, the last one first.
+    leaving: Vec<(usize, TopicRecord)>,
 }
 
 impl TopicReplica {
@@ -30,14 +30,30 @@ impl TopicReplica {
         }
     }
 
-    /// Removes topics for the next primary, until they have about `bytes` of JSON. The smallest
-    /// come first, so that a few long histories cannot cost all other topics their positions.
+    /// Removes topics for the next primary, until they have about `bytes` of JSON.
     pub fn take_page(&mut self, bytes: usize) -> TopicChanges {
         if self.leaving.is_empty() {
-            let topics = std::mem::take(&mut self.topics).into_iter();
-            self.leaving = topics.map(|(name, copy)| TopicRecord { name, ..copy }).collect();
-            self.leaving.sort_by_cached_key(|record| Reverse(record.bytes()));
+            self.line_up();
         }
-        TopicChanges::collect(bytes, || self.leaving.pop())
+        TopicChanges::collect(bytes, || Some(self.leaving.pop()?.1))
+    }
+
+    /// Fair queuing, because the next primary may not have time for all. Each namespace has two
+    /// queues, of topics with a history and without, and all queues advance by the same bytes. So a
+    /// mere subscriber cannot crowd histories out with empty topics. The smallest come first in
+    /// each, so that a few long histories cannot cost all other topics their positions.
+    fn line_up(&mut self) {
+        let all =
+            std::mem::take(&mut self.topics).into_iter().map(|(name, copy)| TopicRecord { name, ..copy });
+        self.leaving = all.map(|record| (record.bytes(), record)).collect();
+        self.leaving.sort_unstable_by_key(|(bytes, _)| *bytes);
+        let mut queues = BTreeMap::new();
+        for (turn, record) in &mut self.leaving {
+            let queued =
+                queues.entry((record.name.split(':').next(), record.publications.is_empty())).or_insert(0);
+            *queued += *turn;
+            *turn = *queued;
+        }
+        self.leaving.sort_unstable_by_key(|(turn, _)| Reverse(*turn));
     }
 }

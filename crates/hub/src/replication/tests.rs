@@ -120,6 +120,19 @@ fn small_topics_are_taken_over_first() {
     assert_eq!(primary.standbys[0].take_page(1).topics[0].name, "chat:b");
 }
 
+#[test]
+fn a_crowd_of_empty_topics_delays_neither_histories_nor_other_namespaces() {
+    let mut primary = Primary::after(TopicReplica::default());
+    primary.publish(request("chat:history", 1));
+    primary.replicate(0);
+    let epochs = vec![primary.hub.topic("chat:history").unwrap().position(0)];
+    let names = (0..1_000).map(|number| format!("chat:t{number}")).chain(["news:quiet-and-long".to_owned()]);
+    let topics = names.map(|name| TopicRecord { name, epochs: epochs.clone(), ..TopicRecord::default() });
+    primary.standbys[0].apply(TopicChanges { topics: topics.collect() });
+    let first = primary.standbys[0].take_page(1_000).topics;
+    assert_eq!(first.iter().filter(|record| !record.name.starts_with("chat:t")).count(), 2);
+}
+
 fn poll<T>(future: Pin<&mut impl Future<Output = T>>) -> Poll<T> {
     future.poll(&mut Context::from_waker(Waker::noop()))
 }

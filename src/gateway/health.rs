@@ -64,7 +64,8 @@ pub(super) async fn ready(gateway: Data<GatewayState>) -> impl Responder {
     let problem = match (gateway.shared.drain_phase(), &gateway.read_barrier) {
         (DrainPhase::Running, None) => disk_problem(&gateway.store),
         (DrainPhase::Running, Some(barrier)) => {
-            (!barrier.is_open().await).then_some("behind or without a leader")
+            let has_limits = gateway.shared.registry.limits().has_limits();
+            (!barrier.is_open(has_limits).await).then_some("behind or without a leader")
         }
         _ => Some("draining"),
     };

@@ -17,7 +17,8 @@ fn is_login(path: &str) -> bool {
     name.is_some_and(|name| ["login", "refresh", "register"].contains(&name))
 }
 
-/// Takes a token for the address of a request. Returns what is left, if a limit applies.
+/// Takes a token for the address of a request. Returns what is left, if a limit applies. On a read
+/// replica, the request passes the read barrier here.
 ///
 /// # Errors
 /// The response to a request over the limit, with the body that `refusal` gives it. On a read
@@ -34,7 +35,9 @@ pub(super) async fn admit(
     let mut taken = limits.address(transport, address, entering);
     // The buckets of a replica only keep a flood away from the leader.
     if let (Ok(_), Some(barrier)) = (&taken, &gateway.read_barrier) {
-        taken = barrier.take_tokens(limits.charge_of_address(transport, address)).await.map_err(failure)?;
+        // Boxed, or each request of the main port would have room for it.
+        taken =
+            Box::pin(barrier.pass(limits.charge_of_address(transport, address))).await.map_err(failure)?;
     }
     taken.map_err(|exceeded| {
         let status = exceeded.status();

@@ -4,10 +4,6 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use actix_web::Error;
-use actix_web::body::BoxBody;
-use actix_web::dev::{ServiceRequest, ServiceResponse};
-use actix_web::middleware::Next;
 use parking_lot::Mutex;
 
 use super::leader_rounds::LeaderRounds;
@@ -38,25 +34,24 @@ impl ReadBarrier {
         Self { catch_up, limits, ready_at: Arc::default() }
     }
 
-    /// The middleware. It comes before authentication, so that a new token is known and a revoked
-    /// one is refused. `refusal` gives an error the format of its API.
-    pub(super) async fn guard(
-        self,
-        request: ServiceRequest,
-        next: Next<BoxBody>,
-        refusal: fn(MethodError) -> Error,
-    ) -> Result<ServiceResponse<BoxBody>, Error> {
-        match self.catch_up.ask(()).await {
-            Ok(()) => next.call(request).await,
-            Err(error) => Ok(request.error_response(refusal(error))),
-        }
+    /// Waits until the node is current, and meanwhile takes tokens. Call it before authentication,
+    /// so that a new token is known and a revoked one is refused.
+    ///
+    /// # Errors
+    /// If no leader answers.
+    pub(super) async fn pass(&self, charge: RateLimitCharge) -> Result<RateLimitResult, MethodError> {
+        Ok(tokio::try_join!(self.take_tokens(charge), self.catch_up.ask(()))?.0)
     }
 
-    /// Whether requests can pass.
-    pub(super) async fn is_open(&self) -> bool {
-        let was_ready = self.ready_at.lock().is_some_and(|at| at.elapsed() < READY);
-        was_ready
-            || self.catch_up.ask(()).await.map(|()| *self.ready_at.lock() = Some(Instant::now())).is_ok()
+    /// Whether requests can pass. With rate limits, that takes the server of the leader too.
+    pub(super) async fn is_open(&self, has_limits: bool) -> bool {
+        if self.ready_at.lock().is_some_and(|at| at.elapsed() < READY) {
+            return true;
+        }
+        let limits = async { !has_limits || self.limits.ask(RateLimitCharge::default()).await.is_ok() };
+        let is_open = matches!(tokio::join!(limits, self.catch_up.ask(())), (true, Ok(())));
+        *self.ready_at.lock() = is_open.then(Instant::now);
+        is_open
     }
 
     /// Takes tokens from the buckets of the leader.
@@ -65,5 +60,25 @@ impl ReadBarrier {
     /// If no leader answers.
     pub(super) async fn take_tokens(&self, charge: RateLimitCharge) -> Result<RateLimitResult, MethodError> {
         if charge.is_free() { Ok(Ok(None)) } else { self.limits.ask(charge).await }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::task::LocalSet;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn it_is_closed_while_rate_limits_apply_and_nobody_answers_for_them() {
+        let open = LocalSet::new()
+            .run_until(async {
+                let catch_up = LeaderRounds::start(async |reads: &[()]| Ok(reads.to_vec()));
+                let limits = LeaderRounds::start(async |_| Err(std::io::ErrorKind::TimedOut.into()));
+                let barrier = ReadBarrier::new(catch_up, limits);
+                [barrier.is_open(true).await, barrier.is_open(false).await]
+            })
+            .await;
+        assert_eq!(open, [false, true]);
     }
 }

@@ -7,19 +7,18 @@ use actix_web::dev::{ServiceRequest, ServiceResponse};
 use actix_web::middleware::{Next, from_fn};
 use actix_web::web::{self, Data, ServiceConfig};
 
-use super::read_barrier::ReadBarrier;
 use super::resource::get_or_head;
 use super::state::GatewayState;
 use super::{demo_api, health, rest};
 use session::DrainPhase;
 
-pub(super) fn routes(config: &mut ServiceConfig, barrier: &ReadBarrier) {
+pub(super) fn routes(config: &mut ServiceConfig) {
     config.default_service(web::to(rest::not_on_read_port)).service(
         web::scope("")
             .wrap(from_fn(close_when_draining))
             .service(web::resource(["/ready", "/readyz"]).route(get_or_head().to(health::ready)))
-            .configure(|config| rest::read_routes(config, barrier.clone()))
-            .configure(|config| demo_api::read_routes(config, barrier.clone())),
+            .configure(rest::read_routes)
+            .configure(demo_api::read_routes),
     );
 }
 

@@ -30,7 +30,7 @@ pub(super) fn app(
         .app_data(Data::new(gateway.clone()))
         .default_service(web::to(async |request: HttpRequest| not_found(&request)))
         .configure(|config| match &gateway.read_barrier {
-            Some(barrier) => read_port::routes(config, barrier),
+            Some(_) => read_port::routes(config),
             None => routes(config, gateway),
         })
         .wrap(from_fn(compress::compress))

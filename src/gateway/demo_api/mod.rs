@@ -18,7 +18,6 @@ use serde_json::{Map, Value, json};
 
 use self::answer::{ApiError, failure};
 use super::expect::BODY_BYTES_MAX;
-use super::read_barrier::ReadBarrier;
 use super::resource::{get_or_head, resource};
 use super::{payload, rate_limit};
 use protocol::ErrorCode;
@@ -58,13 +57,10 @@ pub(super) fn routes(config: &mut ServiceConfig) {
     );
 }
 
-/// Adds the routes of a read replica.
-pub(super) fn read_routes(config: &mut ServiceConfig, barrier: ReadBarrier) {
-    let guard =
-        move |request, next| barrier.clone().guard(request, next, |error| ApiError::from(error).into());
+/// Adds the routes of a read replica. `limit` takes their requests through its read barrier.
+pub(super) fn read_routes(config: &mut ServiceConfig) {
     config.service(
         web::scope("/api")
-            .wrap(from_fn(guard))
             .wrap(from_fn(limit))
             .service(at("/universes", "GET", get_or_head().to(universes::list)))
             .service(at("/universes/{id}", "GET", get_or_head().to(universes::get))),

@@ -48,7 +48,7 @@ pub(super) use self::limits::limit;
 pub(super) use self::request::{begin_long_poll, disconnected};
 pub(super) use self::rest_shape::RestShape;
 pub(super) use self::stream::QUIET;
-use super::read_barrier::{ONLY_READS, ReadBarrier};
+use super::read_barrier::ONLY_READS;
 use super::resource::{get_or_head, resource};
 use super::state::GatewayState;
 
@@ -66,12 +66,9 @@ pub(super) fn routes(config: &mut ServiceConfig, gateway: &GatewayState) {
     openapi::page(config);
 }
 
-/// Adds the routes of a read replica.
-pub(super) fn read_routes(config: &mut ServiceConfig, barrier: ReadBarrier) {
-    let guard = move |request, next| {
-        barrier.clone().guard(request, next, |error| RestError::of(&error, false).into())
-    };
-    config.service(web::scope(tables::API).wrap(from_fn(guard)).wrap(from_fn(limit)).configure(rpc::routes));
+/// Adds the routes of a read replica. `limit` takes their requests through its read barrier.
+pub(super) fn read_routes(config: &mut ServiceConfig) {
+    config.service(web::scope(tables::API).wrap(from_fn(limit)).configure(rpc::routes));
 }
 
 /// Answers a request for which a read replica has no route.

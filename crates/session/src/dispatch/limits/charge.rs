@@ -10,7 +10,7 @@ use super::{RateLimitKey, RateLimitResult, RateLimiter, Transport};
 use crate::dispatch::Starling;
 
 /// The buckets from which a request takes tokens, each as its policy and its client.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct RateLimitCharge(Vec<(String, String)>);
 
 impl RateLimitCharge {
@@ -25,6 +25,11 @@ impl RateLimitCharge {
 }
 
 impl RateLimiter {
+    /// Whether any policy is in effect.
+    pub fn has_limits(&self) -> bool {
+        self.active().next().is_some()
+    }
+
     /// Returns what [`RateLimiter::address`] would take for a request that is no login.
     pub fn charge_of_address(&self, transport: Transport, address: Option<IpAddr>) -> RateLimitCharge {
         let policies = self.active().filter(|policy| policy.is_before(transport));

@@ -328,7 +328,8 @@ async fn a_user_with_two_sessions_has_the_same_description_after_a_restart() {
     let before = server_on(directory.path(), DurationOption::secs(60));
     let url = url(&before, "ann");
     let mut tabs = [MockStarling::connect(&url).await, MockStarling::connect(&url).await];
-    for (tab, about) in [(1, "online"), (0, "busy")] {
+    let busy: Value = serde_json::from_str(r#"["busy", 100000000000000000000]"#).unwrap();
+    for (tab, about) in [(1, &json!("online")), (0, &busy)] {
         tabs[tab].request("topic:subscribe", json!({ "topic": "room:a", "about": about })).await.unwrap();
         let said_ms = Clock::default().now_ms();
         until("it is later", || Clock::default().now_ms() > said_ms).await;
@@ -336,5 +337,5 @@ async fn a_user_with_two_sessions_has_the_same_description_after_a_restart() {
     drop((tabs, before));
     let after = server_on(directory.path(), DurationOption::secs(60));
     let members = here(&mut after.peer().await, "user").await["members"].take();
-    assert_eq!(members, json!([{ "user": "ann", "sessions": 2, "about": "busy" }]));
+    assert_eq!(members, json!([{ "user": "ann", "sessions": 2, "about": busy }]));
 }

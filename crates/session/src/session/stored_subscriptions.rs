@@ -11,8 +11,9 @@ use hub::{Access, Subscription};
 impl Session {
     /// Restores a subscription of the previous process.
     pub(crate) fn restore_subscription(&self, topic: &str, written: Value) {
-        let Ok(StoredSubscription { position, rule, unverified, options }) = serde_json::from_value(written)
-        else {
+        // By its text: from a value, flattened fields cannot take integers of over 64 bits.
+        let stored = serde_json::from_str(&written.to_string());
+        let Ok(StoredSubscription { position, rule, unverified, options }) = stored else {
             return;
         };
         let Ok(position) = position.parse() else { return };

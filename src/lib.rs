@@ -34,7 +34,7 @@
 //! | [`session`] | WebSocket connections, sessions, request dispatch ([`dispatch`]) | what a method does |
 //! | [`jobs`] | the job queue: leases, retries, schedules, dead-letter queue | WebSocket messages |
 //! | [`universes`] | universes (branchable state): commits, merges, history | WebSocket messages |
-//! | [`listener`] | listening sockets and TLS certificates | what is served |
+//! | [`listener`] | listening sockets, TLS certificates, the PROXY protocol | what is served |
 //! | [`proxy`] | the reverse proxy: HTTP/1.1 and HTTP/2, load balancing, health checks | sessions, the store |
 //! | [`redis`] | the TCP port of the store, which speaks the Redis protocol | sessions, HTTP |
 //! | [`cluster`] | several nodes that are one store: Raft, transport, membership | the Redis protocol, HTTP |

@@ -45,7 +45,7 @@ impl HttpConnection {
             return true;
         }
         let address = client_address(request.peer_addr, &request.headers, &self.sockets.0.proxies);
-        // A client also if it has the address of a proxy, which a forged header is enough for.
+        // Never the share of a proxy: a forged header is enough to get the proxy's address.
         let client = address.map_or(self.peer, |address| ShareOwner::Client(network(address)));
         let mut table = self.sockets.0.table.lock();
         let has_room =

@@ -44,6 +44,8 @@ export class Worker {
     this.name = name;
     /** Running jobs by id. @type {Map<string, RunningJob>} */
     this.running = new Map();
+    /** Whether `running` has each live lease that a worker of this name has received. */
+    this.knowsAllLeases = false;
     this.stopped = false;
     this.ack = createBatcher(client, 'jobs:ack', 'acks', RELIABLE);
     this.off = [
@@ -83,9 +85,12 @@ export class Worker {
   async register() {
     if (this.stopped) return;
     const held = [...this.running].map(([id, { token }]) => ({ id, leaseToken: token }));
-    const registration = { worker: this.name, types: Object.keys(this.handlers), concurrency: this.concurrency, held, together: true };
+    const registration = { worker: this.name, types: Object.keys(this.handlers), concurrency: this.concurrency, held, resumed: this.knowsAllLeases, together: true };
     // In order with new leases: one of the same job may follow at once.
-    const onResponse = (/** @type {any} */ { lost }) => lost.forEach((/** @type {string} */ id) => this.running.get(id)?.abort('lost'));
+    const onResponse = (/** @type {any} */ { lost }) => {
+      this.knowsAllLeases = true;
+      for (const id of lost) this.running.get(id)?.abort('lost');
+    };
     await this.client.request('jobs:work', registration, /** @type {any} */ ({ ...RELIABLE, onResponse }));
   }
 
@@ -159,11 +164,12 @@ export class Worker {
       if (!entry.aborted) await this.report(entry, () => this.ack({ ...lease, result: result ?? null, effects }));
     } catch (/** @type {any} */ error) {
       if (entry.aborted || error?.code === 'LEASE_LOST') return;
+      const forget = () => void (this.knowsAllLeases = false);
       // The client disconnected, so the acknowledgement may or may not have arrived. The lease expires.
-      if (error instanceof CancelledError && this.client.state === 'disconnected') return;
+      if (error instanceof CancelledError && this.client.state === 'disconnected') return forget();
       const failure = { reason: String(error?.message ?? error), permanent: error?.permanent === true, delayMs: error?.retryAfterMs };
       // If this fails too, the lease expires.
-      await this.report(entry, () => request('jobs:nack', failure)).catch(() => {});
+      await this.report(entry, () => request('jobs:nack', failure)).catch(({ code }) => entry.aborted || code === 'LEASE_LOST' || forget());
     } finally {
       clearInterval(timer);
     }

@@ -71,6 +71,8 @@ export async function cable(port, { delay = () => 0 } = {}) {
     cut,
     cutAndWait,
     half,
+    /** Nothing reaches the clients of the open connections any more. */
+    freeze: () => pairs.forEach(({ upstream }) => upstream.pause()),
     limits,
     lead: (to) => {
       target = to;

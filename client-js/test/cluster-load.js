@@ -301,10 +301,10 @@ export class Load {
     return new Worker(client, { mark }, { name, concurrency: 4 }).ready;
   }
 
-  /** Each job has its effect once. */
+  /** Each job has its effect once, and no fault of a node costs it an attempt. */
   async enqueue(client) {
     const answered = new Set();
-    const last = await this.repeat(100, answered, (number) => client.jobs.enqueue('mark', number, { maxAttempts: 100 }));
+    const last = await this.repeat(100, answered, (number) => client.jobs.enqueue('mark', number, { maxAttempts: 1 }));
     const effects = async (number) => (await client.request('kv:get', { key: `job:${number}` }))?.value ?? 0;
     return async () => {
       for (let number = 1; number <= last; number += 1) {

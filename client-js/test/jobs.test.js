@@ -295,6 +295,32 @@ test('jobs, handles and workers survive a kill of the server', async () => {
   rmSync(data, { recursive: true, force: true });
 });
 
+/** A server of one test, a client behind a cable, and what kills the server and leads the cable to its successor. */
+async function crashing(t, options = {}) {
+  const data = mkdtempSync(join(tmpdir(), 'helios-jobs-'));
+  let own = await startServer(['--data-dir', data]);
+  t.after(() => own.stop().then(() => rmSync(data, { recursive: true })));
+  const { line, client } = await wired(options, own);
+  const crash = async () => {
+    await own.stop();
+    own = await startServer(['--data-dir', data]);
+    line.lead(own.port);
+  };
+  return { url: own.url, line, client, crash };
+}
+
+test('a lease that a crash has kept from its worker is no attempt', async (t) => {
+  // A session would replay the lease if it was written in time.
+  const { url, line, client, crash } = await crashing(t, { session: false });
+  await new Worker(client, { once: (_, { attempt }) => attempt }).ready;
+  line.freeze();
+  const job = await (await connected({}, url)).jobs.enqueue('once', null, { maxAttempts: 1 });
+  await until('it is leased', async () => (await job.load()).status === 'IN_PROGRESS');
+  await crash();
+  line.cut();
+  assert.equal(await client.jobs.get(job.id).result(), 1);
+});
+
 test('a worker that is killed and starts anew under its name works at once', async () => {
   const [boss, left, type] = [await connected(), await connected(), fresh()];
   const name = `named-${type}`;

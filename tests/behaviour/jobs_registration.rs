@@ -1,10 +1,10 @@
-//! Requests that arrive while the registration of a worker waits for the disk.
+//! The registration of a worker, and requests that arrive while it waits for the disk.
 
 use helios::client::Client;
 use helios::testing::TestServer;
 use serde_json::{Value, json};
 
-use crate::jobs::{ask, workers};
+use crate::jobs::{ask, lease, workers};
 use crate::wait::slow_disk;
 
 /// Sends all requests before the store handles the first. Returns the answers of those that
@@ -52,4 +52,15 @@ async fn the_workers_of_the_server_cannot_be_replaced_or_stopped() {
         let (_, details) = crate::jobs::refused(&mut peer, method, params).await;
         assert!(details.to_string().contains("reserved"), "{method}: {details}");
     }
+}
+
+#[tokio::test]
+async fn a_lease_that_a_resumed_worker_does_not_name_is_no_attempt() {
+    let server = TestServer::start();
+    let (mut before, mut after) = (server.peer().await, server.peer().await);
+    ask(&mut before, "jobs:work", json!({ "worker": "w", "concurrency": 1 })).await;
+    ask(&mut after, "jobs:enqueue", json!({ "type": "a", "maxAttempts": 1 })).await;
+    lease(&mut before).await;
+    ask(&mut after, "jobs:work", json!({ "worker": "w", "concurrency": 1, "resumed": true })).await;
+    assert_eq!(lease(&mut after).await["attempts"], 1);
 }

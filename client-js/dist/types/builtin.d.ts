@@ -732,6 +732,8 @@ export interface BuiltinMethods {
       /** The token that proves the lease. */
       leaseToken: string;
     })[];
+    /** Whether the worker has run since its last registration, and `held` has every lease that it has not ended. Then the others never reached it, and do not count as attempts. */
+    resumed?: boolean;
     /** Whether several leases may come in one message, as `jobs:leases`. */
     together?: boolean;
     /** The types that it accepts; an empty list means all types. */

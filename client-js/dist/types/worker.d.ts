@@ -15,6 +15,8 @@ export class Worker {
     name: string;
     /** Running jobs by id. @type {Map<string, RunningJob>} */
     running: Map<string, RunningJob>;
+    /** Whether `running` has each live lease that a worker of this name has received. */
+    knowsAllLeases: boolean;
     stopped: boolean;
     ack: (item: object) => Promise<any>;
     off: (() => void)[];
@@ -41,7 +43,7 @@ export class Worker {
      * @param {any} job
      * @param {RunningJob} entry
      */
-    work(job: any, entry: RunningJob): Promise<void>;
+    work(job: any, entry: RunningJob): Promise<undefined>;
 }
 /**
  * What a handler receives besides the payload.

@@ -70,12 +70,15 @@ class Worker:
         self._handlers = handlers
         self._concurrency = concurrency
         self._running: dict[str, tuple[str, asyncio.Task[None]]] = {}
+        # Whether `_running` has each live lease that a worker of this name has received.
+        self._knows_all_leases = False
         self._stop_requests: list[asyncio.Task[None]] = []
 
     async def start(self) -> None:
         """Registers the worker. It stays registered over lost connections and restarts of the server."""
         while self._stop_requests:
             self._stop_requests.pop().cancel()
+        self._knows_all_leases = False
         self._client.on("jobs:leases")(self._lease)
         self._client.on("jobs:lost")(self._lost)
         self._client.registrations.append(self._register)
@@ -108,11 +111,12 @@ class Worker:
         registration = {"worker": self.name, "types": list(self._handlers), "concurrency": self._concurrency}
 
         def handle_lost(answer: Any) -> None:
+            self._knows_all_leases = True
             # In order with new leases: one of the same job may follow at once.
             for job_id in answer["lost"]:
                 self._lost({"id": job_id}, "")
 
-        registration |= {"held": held, "together": True}
+        registration |= {"held": held, "resumed": self._knows_all_leases, "together": True}
         await self._client.call("jobs:work", registration, on_response=handle_lost)
 
     def _lease(self, data: Any, _: str) -> None:
@@ -138,6 +142,10 @@ class Worker:
             result = await result if inspect.isawaitable(result) else result
             # The work is done, and must not be done again. The queue recognizes a repeat by its lease.
             await self._insist("jobs:ack", lease | {"result": result, "effects": job.effects})
+        except asyncio.CancelledError:
+            # A lease that is lost has left `_running` before.
+            self._knows_all_leases &= self._running.get(job.id, (None,))[0] != lease["leaseToken"]
+            raise
         except HeliosError as error:
             if error.code != "LEASE_LOST":
                 await self._reject(lease, error)
@@ -167,6 +175,7 @@ class Worker:
         except HeliosError as problem:
             # The lease expires.
             log.debug("%s", problem)
+            self._knows_all_leases &= problem.code == "LEASE_LOST"
 
     async def _extend(self, lease: dict[str, Any], every: float) -> None:
         while True:

@@ -131,6 +131,24 @@ class OutageTest(unittest.IsolatedAsyncioTestCase):
 
         await until("the job waits again", waits_again)
 
+    async def test_a_lease_that_a_crash_has_kept_from_its_worker_is_no_attempt(self) -> None:
+        # A session would replay the lease if it was written in time.
+        server, proxy = await self.start(HELIOS__SESSIONS__DURABLE="false")
+        client, other, attempts = await self.client(proxy.url), await self.client(server.url), []
+        await Worker(client, {"once": lambda payload, job: attempts.append(job.attempt)}).start()
+        proxy.freeze()
+        job = await other.request("jobs:enqueue", {"type": "once", "maxAttempts": 1})
+
+        async def is_leased() -> bool:
+            return (await other.request("jobs:get", {"id": job["id"]}))["status"] == "IN_PROGRESS"
+
+        await until("it is leased", is_leased)
+        await server.kill()
+        proxy.target = (await server.start()).port
+        proxy.cut()
+        await until("it has run", lambda: attempts)
+        self.assertEqual(attempts, [1])
+
     async def test_a_login_survives_a_cut_right_after_its_answer(self) -> None:
         _, proxy = await self.start("serve", **ADMIN)
         client = await self.client(proxy.url)

@@ -180,21 +180,26 @@ impl JobStep<'_> {
         Ok(AckOutcome { status: Status::Pending, run_at: None, repeated: false })
     }
 
-    /// Resumes the leases that a worker still `held` when it registers again, and expires the
-    /// others that it `left`. Returns the jobs whose leases are lost.
-    pub(super) fn resume(
-        &mut self,
-        held: &[(JobId, LeaseToken)],
-        left: &[(JobId, LeaseToken)],
-    ) -> Vec<JobId> {
+    /// Extends the leases that a worker still holds when it registers again. Returns the jobs whose
+    /// leases are lost.
+    pub(super) fn resume(&mut self, held: &[(JobId, LeaseToken)]) -> Vec<JobId> {
         let over = held.iter().filter(|(id, token)| self.extend(*id, *token, None).is_err());
-        let lost = over.map(|(id, _)| *id).collect();
-        left.iter().filter(|it| !held.contains(it)).for_each(|(id, token)| self.abandon(*id, *token));
-        lost
+        over.map(|(id, _)| *id).collect()
+    }
+
+    /// Ends leases that no worker holds. Each is a failed attempt, unless they are to be released.
+    pub(super) fn reclaim(&mut self, leases: &[(JobId, LeaseToken)], release: bool) {
+        for &(id, token) in leases {
+            match release {
+                // If it has expired, the timer handles it.
+                true => drop(self.release(id, token)),
+                false => self.abandon(id, token),
+            }
+        }
     }
 
     /// Expires the lease of a worker that is gone.
-    pub(super) fn abandon(&mut self, id: JobId, token: LeaseToken) {
+    fn abandon(&mut self, id: JobId, token: LeaseToken) {
         if let Ok(job) = self.job(id)
             && job.is_held_by(token, self.now_ms)
         {

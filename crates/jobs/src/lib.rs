@@ -270,11 +270,7 @@ impl JobQueue {
     /// # Errors
     /// If the store cannot write.
     pub async fn abandon(&self, leases: Vec<(JobId, LeaseToken)>) -> Result<(), QueueError> {
-        self.transact(move |step| {
-            leases.iter().for_each(|(id, token)| step.abandon(*id, *token));
-            Ok(())
-        })
-        .await
+        self.reclaim(leases, false).await
     }
 
     /// Pauses a job type: its jobs wait until it is resumed, and those that run go on.

@@ -27,6 +27,9 @@ pub struct WorkerRegistration {
     pub concurrency: usize,
     /// Leases that it still holds from before.
     pub held: Vec<(JobId, LeaseToken)>,
+    /// Whether `held` has every lease that it has received and not ended. Then the others never
+    /// reached it, and do not count as attempts.
+    pub resumed: bool,
     /// The client session that it uses, if there is one. Within one session no delivered lease is
     /// forgotten.
     pub session: Option<StarlingId>,

@@ -37,6 +37,8 @@ pub struct WorkerStatus {
     pub away: bool,
 }
 
+type Leases = Vec<(JobId, LeaseToken)>;
+
 /// The highest number of bytes of a worker name.
 const WORKER_MAX: usize = 128;
 
@@ -65,20 +67,14 @@ impl JobQueue {
         if request.types.len() > TYPES_MAX {
             return invalid("types", "has more than 1000 types");
         }
-        let is_new = match self.0.workers.table.lock().find_by_name(&request.worker) {
-            Some((_, entry)) if entry.request.by != request.by => {
-                return Err(QueueError::WorkerTaken(request.worker));
-            }
-            same => same.is_none(),
-        };
-        // Searched outside of the transaction, because there may be many leases.
-        let holder = (request.worker.clone(), request.by.clone());
-        let left = match is_new {
-            true => self.0.workers.holders.leases_of(self.store(), &holder).await?,
-            false => Vec::new(),
-        };
-        let asked = request.held.clone();
-        let mut lost = self.transact(move |step| Ok(step.resume(&asked, &left))).await?;
+        let mut left = self.unregistered_leases(&request.worker, request.by.as_deref()).await?;
+        left.retain(|lease| !request.held.contains(lease));
+        let (held, resumed) = (request.held.clone(), request.resumed);
+        let resuming = self.transact(move |step| {
+            step.reclaim(&left, resumed);
+            Ok(step.resume(&held))
+        });
+        let mut lost = resuming.await?;
         let (sink, messages) = mpsc::unbounded_channel();
         let (number, left) = {
             let mut table = self.0.workers.table.lock();
@@ -93,12 +89,31 @@ impl JobQueue {
         };
         let session = WorkerSession { number, queue: self.clone(), messages, lost };
         self.0.workers.wake();
-        if !left.is_empty()
-            && let Err(error) = self.abandon(leases(left)).await
-        {
+        if let Err(error) = self.reclaim(leases(left), resumed).await {
             tracing::warn!(%error, "the former leases of a worker could not be ended: they end when they expire");
         }
         Ok(session)
+    }
+
+    /// The leases of a worker unless it is registered: those from before a restart, for example.
+    async fn unregistered_leases(&self, worker: &str, by: Option<&str>) -> Result<Leases, QueueError> {
+        if let Some((_, entry)) = self.0.workers.table.lock().find_by_name(worker) {
+            let is_own = entry.request.by.as_deref() == by;
+            return is_own.then(Vec::new).ok_or_else(|| QueueError::WorkerTaken(worker.to_owned()));
+        }
+        // Searched outside of a transaction, because there may be many leases.
+        self.0.workers.holders.leases_of(self.store(), &(worker.to_owned(), by.map(str::to_owned))).await
+    }
+
+    pub(super) async fn reclaim(&self, leases: Leases, release: bool) -> Result<(), QueueError> {
+        if leases.is_empty() {
+            return Ok(());
+        }
+        self.transact(move |step| {
+            step.reclaim(&leases, release);
+            Ok(())
+        })
+        .await
     }
 
     /// Leases up to `concurrency` jobs. Waits for the first one (long polling), at most `wait`.
@@ -212,7 +227,7 @@ impl JobQueue {
 }
 
 /// Turns slots into the list of leases that steps take.
-fn leases(slots: Slots) -> Vec<(JobId, LeaseToken)> {
+fn leases(slots: Slots) -> Leases {
     slots.into_iter().map(|(token, id)| (id, token)).collect()
 }
 
@@ -268,19 +283,7 @@ impl WorkerSession {
     /// If the store cannot write: then the leases end when they expire.
     pub async fn unregister(self, untouched: bool) -> Result<(), QueueError> {
         let held = self.queue.0.workers.table.lock().unregister(self.number);
-        if held.is_empty() {
-            return Ok(());
-        }
-        if !untouched {
-            return self.queue.abandon(leases(held)).await;
-        }
-        self.queue
-            .transact(move |step| {
-                // If it has expired, the timer handles it.
-                held.iter().for_each(|(token, id)| drop(step.release(*id, *token)));
-                Ok(())
-            })
-            .await
+        self.queue.reclaim(leases(held), untouched).await
     }
 }
 

@@ -114,6 +114,10 @@ pub(crate) struct JobsWorkParams {
     /// Leases that it still holds from before.
     #[serde(default)]
     pub(crate) held: Vec<HeldLease>,
+    /// Whether the worker has run since its last registration, and `held` has every lease that it
+    /// has not ended. Then the others never reached it, and do not count as attempts.
+    #[serde(default)]
+    pub(crate) resumed: bool,
     /// Whether several leases may come in one message, as `jobs:leases`.
     #[serde(default)]
     pub(crate) together: bool,

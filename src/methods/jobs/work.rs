@@ -63,7 +63,7 @@ fn check_name(worker: &str) -> Result<(), MethodError> {
 }
 
 async fn work(ctx: Context, deps: JobDeps, params: JobsWorkParams) -> Result<JobWorker, MethodError> {
-    let JobsWorkParams { worker, types, concurrency, held, together } = params;
+    let JobsWorkParams { worker, types, concurrency, held, resumed, together } = params;
     check_name(&worker)?;
     let page_ended = ctx.starling().page_ended();
     let _lock = lock_registrations(&ctx).await;
@@ -80,7 +80,8 @@ async fn work(ctx: Context, deps: JobDeps, params: JobsWorkParams) -> Result<Job
     let by = ctx.principal().name().map(str::to_owned);
     let held = held.into_iter().map(|held| (held.id, held.lease_token)).collect();
     let session = Some(ctx.starling().id());
-    let request = WorkerRegistration { worker: worker.clone(), by, types, concurrency, held, session };
+    let request =
+        WorkerRegistration { worker: worker.clone(), by, types, concurrency, held, resumed, session };
     let session = answer(deps.queue.register_worker(request).await)?;
     ctx.starling().extensions().with(|workers: &mut WorkerNames| workers.0.insert(worker.clone()));
     let answer = JobWorker { worker: worker.clone(), lost: session.lost().to_vec() };

@@ -75,6 +75,8 @@ pub(super) struct SocketWorker {
     handlers: Handlers,
     server: ServerArgs,
     running: HashMap<JobId, Running>,
+    /// Whether `running` has each live lease that a worker of this name has received.
+    knows_all_leases: bool,
     ended: (mpsc::Sender<FinishedJob>, mpsc::Receiver<FinishedJob>),
     /// A connection that has timed out. It stays open until the next one has taken the leases over:
     /// a server that was only paused would end them with it.
@@ -90,7 +92,17 @@ impl SocketWorker {
         server: ServerArgs,
     ) -> Self {
         let (running, ended) = (HashMap::new(), mpsc::channel(1_024));
-        Self { name, types, concurrency, handlers, server, running, ended, silent: None }
+        Self {
+            name,
+            types,
+            concurrency,
+            handlers,
+            server,
+            running,
+            knows_all_leases: false,
+            ended,
+            silent: None,
+        }
     }
 
     /// Runs jobs until `stopping` is cancelled. Returns the connection, if there is one then.
@@ -134,12 +146,13 @@ impl SocketWorker {
             types: self.types.clone(),
             concurrency: self.concurrency,
             held: self.running.iter().map(|(id, it)| HeldLease { id: *id, lease_token: it.token }).collect(),
+            resumed: self.knows_all_leases,
             together: false,
         };
         for id in call(&mut peer, api::JOBS_WORK.with(&params)).await?.lost {
             self.abort_job(id);
         }
-        self.silent = None;
+        (self.silent, self.knows_all_leases) = (None, true);
         Ok(peer)
     }
 
@@ -249,7 +262,10 @@ impl SocketWorker {
                 let failed = Err(HandlerError { reason: error.to_string(), permanent: true });
                 return Box::pin(self.report(peer, (lease, failed))).await;
             }
-            Err(ClientError::Failed(failure)) => err!("{id}: {failure}"),
+            Err(ClientError::Failed(failure)) => {
+                err!("{id}: {failure}");
+                self.knows_all_leases = false;
+            }
             Err(error) => {
                 self.report_later((lease, done), Duration::ZERO);
                 return Err(error);

@@ -321,6 +321,18 @@ test('a lease that a crash has kept from its worker is no attempt', async (t) =>
   assert.equal(await client.jobs.get(job.id).result(), 1);
 });
 
+test('a worker that stops during a restart of the server gives its job back', async (t) => {
+  const { line, client, crash } = await crashing(t);
+  const worker = new Worker(client, { endless: () => new Promise(() => {}) });
+  const job = await client.jobs.enqueue('endless');
+  await until('it runs', () => worker.running.size === 1);
+  line.lead(1);
+  await Promise.all([client.events.once('disconnected'), line.cut()]);
+  await Promise.all([worker.stop({ graceMs: 0 }), crash()]);
+  await until('the job waits again', async () => (await job.load()).status === 'PENDING');
+  assert.equal((await job.load()).attempts, 0);
+});
+
 test('a worker that is killed and starts anew under its name works at once', async () => {
   const [boss, left, type] = [await connected(), await connected(), fresh()];
   const name = `named-${type}`;

@@ -190,24 +190,24 @@ impl JobQueue {
     /// # Errors
     /// If another caller uses the name, or the store cannot write.
     pub async fn rest(&self, worker: &str, by: Option<&str>, finish: bool) -> Result<usize, QueueError> {
+        // A worker that is stopping does not register with the next server.
+        let unregistered = self.unregistered_leases(worker, by).await?;
         let held = {
             let mut table = self.0.workers.table.lock();
-            let Some((number, entry)) = table.find_by_name_mut(worker) else { return Ok(0) };
-            if entry.request.by.as_deref() != by {
-                return Err(QueueError::WorkerTaken(worker.to_owned()));
+            match table.find_by_name_mut(worker) {
+                Some((_, entry)) if entry.request.by.as_deref() != by => {
+                    return Err(QueueError::WorkerTaken(worker.to_owned()));
+                }
+                Some((_, entry)) if finish => {
+                    entry.request.concurrency = 0;
+                    return Ok(entry.held.len());
+                }
+                Some((number, _)) => leases(table.unregister(number)),
+                None if finish => return Ok(unregistered.len()),
+                None => unregistered,
             }
-            if finish {
-                entry.request.concurrency = 0;
-                return Ok(entry.held.len());
-            }
-            table.unregister(number)
         };
-        self.transact(move |step| {
-            // If it has expired, the timer handles it.
-            held.iter().for_each(|(token, id)| drop(step.release(*id, *token)));
-            Ok(0)
-        })
-        .await
+        self.reclaim(held, true).await.map(|()| 0)
     }
 
     /// The registered workers, by name.

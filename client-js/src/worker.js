@@ -27,8 +27,8 @@ const RELIABLE = { idempotent: true, timeout: 0, queue: /** @type {'wait'} */ ('
 /** The delay before an acknowledgement is repeated, in ms. */
 const ACK_AGAIN_MS = 1_000;
 
-/** The server has crashed during a request. That is no failure of the job. */
-const INTERRUPTED = 'REQUEST_INTERRUPTED';
+/** Whether the server is busy, or has crashed during a request. That is no failure of the job. */
+const isTemporary = (/** @type {any} */ error) => error.retryable || error.code === 'REQUEST_INTERRUPTED';
 
 /** Leases jobs and runs their handlers until it is stopped. Leases survive reconnects. */
 export class Worker {
@@ -105,7 +105,7 @@ export class Worker {
         return await send();
       } catch (/** @type {any} */ error) {
         // The queue recognizes a repeat by its lease.
-        if (!(error.retryable || error.code === INTERRUPTED) || this.client.state === 'disconnected') throw error;
+        if (!isTemporary(error) || this.client.state === 'disconnected') throw error;
         await new Promise((resolve) => setTimeout(resolve, ACK_AGAIN_MS));
         if (entry.aborted) throw error;
       }
@@ -144,12 +144,12 @@ export class Worker {
     /** @type {any} */ (timer).unref?.();
     /** @type {object[]} */
     const effects = [];
-    const progress = async (/** @type {number} */ percent, /** @type {string=} */ message, /** @type {any=} */ data) => {
-      if (!entry.aborted) await request('jobs:progress', { progress: percent, message, data });
+    const note = async (/** @type {string} */ method, /** @type {object} */ more) => {
+      if (!entry.aborted) await request(method, more).catch((error) => isTemporary(error) || Promise.reject(error));
     };
-    const log = async (/** @type {string} */ text) => {
-      if (!entry.aborted) await request('jobs:log', { text }).catch((error) => error.code === INTERRUPTED || Promise.reject(error));
-    };
+    /** @type {Work['progress']} */
+    const progress = (percent, message, data) => note('jobs:progress', { progress: percent, message, data });
+    const log = (/** @type {string} */ text) => note('jobs:log', { text });
     const { id, type, attempts: attempt } = job;
     try {
       const handler = this.handlers[type];

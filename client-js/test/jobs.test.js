@@ -363,3 +363,11 @@ test('a job does not fail because a crash interrupts its log or its acknowledgem
   const { id } = await client.jobs.enqueue(hopeless);
   await until('it has failed', async () => (await request('jobs:get', { id })).status === 'FAILED');
 });
+
+test('a job does not fail because the server cannot take its log or its progress at the moment', async () => {
+  const [type, client, refusals] = [fresh(), await connected(), { 'jobs:log': 'STORE_UNAVAILABLE', 'jobs:progress': 'RATE_LIMIT_EXCEEDED' }];
+  const request = client.request.bind(client);
+  client.request = (method, ...rest) => (refusals[method] ? Promise.reject(new RequestError(refusals[method], 'later')) : request(method, ...rest));
+  await new Worker(client, { [type]: (_, { log, progress }) => Promise.all([log('a line'), progress(50)]).then(() => 7) }).ready;
+  assert.equal(await (await client.jobs.enqueue(type, null, { maxAttempts: 1 })).result(), 7);
+});

@@ -39,12 +39,15 @@ class Job:
 
     async def progress(self, percent: float, message: str | None = None, data: Any = None) -> None:
         report = {"progress": percent, "message": message, "data": data}
-        await self._client.call("jobs:progress", self._lease | {k: v for k, v in report.items() if v is not None})
+        await self._note("jobs:progress", {k: v for k, v in report.items() if v is not None})
 
     async def log(self, text: str) -> None:
         """Adds a line to the log of the job, which is kept as long as the job."""
+        await self._note("jobs:log", {"text": text})
+
+    async def _note(self, method: str, payload: dict[str, Any]) -> None:
         try:
-            await self._client.call("jobs:log", self._lease | {"text": text})
+            await self._client.call(method, self._lease | payload)
         except HeliosError as error:
             if error.code not in TEMPORARY:
                 raise

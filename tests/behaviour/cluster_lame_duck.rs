@@ -1,5 +1,7 @@
 //! A leader that is to hand over serves everybody until its slow requests are done.
 
+use std::io::{Read, Write};
+use std::net::TcpStream;
 use std::time::{Duration, Instant};
 
 use helios::client::Received;
@@ -15,6 +17,15 @@ const PATIENT: &str = "gateway.drain_timeout = \"10m\"\nmethods.timeout = \"10m\
 
 fn logs(cluster: &Cluster, node: usize, text: &str) {
     wait_for(text, || cluster.log(node).contains(text).then_some(()));
+}
+
+/// Waits for a handover, and returns for how long its leader has answered nobody.
+fn drain_ms(cluster: &Cluster, leader: usize) -> u64 {
+    logs(cluster, leader, "drained");
+    let log = cluster.log(leader);
+    let drained: Value =
+        serde_json::from_str(log.lines().find(|line| line.contains("drained")).unwrap()).unwrap();
+    drained["extra"]["took_ms"].as_u64().unwrap()
 }
 
 async fn serves_all_until_the_slow_request_is_done(hand_over: impl FnOnce(&Cluster, usize, &str)) {
@@ -66,11 +77,8 @@ async fn a_request_that_never_ends_has_its_drain_timeout_only_once() {
         (connect(&cluster, leader, &token).await, connect(&cluster, leader, &token).await);
     occupy(&mut provider, &mut caller).await;
     cluster.signal(leader, "-TERM");
-    logs(&cluster, leader, "drained");
-    let log = cluster.log(leader);
-    let drained: Value =
-        serde_json::from_str(log.lines().find(|line| line.contains("drained")).unwrap()).unwrap();
-    assert!(log.contains("drain timeout") && drained["extra"]["took_ms"].as_u64().unwrap() < 8_000, "{log}");
+    let (took_ms, log) = (drain_ms(&cluster, leader), cluster.log(leader));
+    assert!(log.contains("drain timeout") && took_ms < 8_000, "{log}");
     drop((provider, caller));
     cluster.wait_for_exit(leader);
 }
@@ -99,5 +107,47 @@ async fn blocking_work_of_a_former_leader_does_not_keep_it_from_leading_again() 
         refused(&mut admin, "backups:create", json!({})).await.0,
         "CONFLICT",
         "the first one still runs"
+    );
+}
+
+#[test]
+#[expect(clippy::disallowed_methods, reason = "a slow reader on a thread of its own")]
+fn redis_clients_that_read_slowly_or_nothing_delay_neither_the_handover_nor_the_exit() {
+    let (mut cluster, _) = start("");
+    let leader = cluster.leader();
+    cluster.ask(leader, &format!("SET a {}", "x".repeat(50_000)));
+    let [_deaf, mut slow] = [(); 2].map(|()| {
+        let mut stream = TcpStream::connect(&cluster.members[leader].clients).unwrap();
+        stream.write_all("MGET a a a a a a a a\r\n".repeat(300).as_bytes()).unwrap();
+        stream.read_exact(&mut [0; 100]).unwrap();
+        stream
+    });
+    // It would take a minute for all responses, and much less than two seconds for each.
+    let reader = std::thread::spawn(move || {
+        let read = || slow.read_exact(&mut [0; 100_000]).ok();
+        std::iter::from_fn(read).inspect(|()| std::thread::sleep(Duration::from_millis(50))).count()
+    });
+    cluster.signal(leader, "-TERM");
+    assert!(drain_ms(&cluster, leader) < 2_000, "{}", cluster.log(leader));
+    cluster.wait_for_exit(leader);
+    assert!(reader.join().unwrap() < 1_000, "the whole pipeline was executed");
+}
+
+#[test]
+fn a_handover_does_not_wait_for_a_pipeline_of_snapshots() {
+    let (cluster, _) = start("");
+    let leader = cluster.leader();
+    let mut stream = TcpStream::connect(&cluster.members[leader].clients).unwrap();
+    stream.write_all("INCR a\r\nSAVE\r\n".repeat(2_000).as_bytes()).unwrap();
+    wait_for("it has begun", || cluster.ask(leader, "EXISTS a").contains('1').then_some(()));
+    cluster.signal(leader, "-TERM");
+    let answered = std::io::read_to_string(stream).unwrap().matches(':').count();
+    assert!(answered < 500, "all that one read takes was executed");
+    let next = (leader + 1) % 3;
+    cluster.serves(next);
+    assert_eq!(
+        cluster.ask(next, "INCRBY a 0"),
+        format!(":{answered}"),
+        "each write that was executed is answered"
     );
 }

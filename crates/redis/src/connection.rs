@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use bytes::BytesMut;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio_util::sync::CancellationToken;
+use tokio_util::task::task_tracker::TaskTrackerToken;
 
 use super::batch::ResponseBatch;
 use super::commands::{COMMANDS, CommandKind};
@@ -63,6 +64,8 @@ pub(super) struct RedisConnection<S> {
     pub(super) batch: ResponseBatch,
     /// Cancelled when the port closes.
     pub(super) closing: CancellationToken,
+    /// `None` once it only waits for its client to read the last responses.
+    executing: Option<TaskTrackerToken>,
     pub(super) session: RedisSession,
 }
 
@@ -88,6 +91,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
             batch: ResponseBatch::new(Arc::clone(&port)),
             session: RedisSession::new(&port, id, address, closing.clone()),
             closing,
+            executing: Some(port.executing.token()),
             port,
         }
     }
@@ -106,10 +110,20 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
             self.session.show_activity(self.batch.answers.resp3);
             self.send().await?;
             if self.session.closing || !self.receive().await? {
-                // The client reads everything that was sent before it sees the close.
-                return tokio::time::timeout(GRACE, self.stream.shutdown()).await?;
+                self.executing = None;
+                return tokio::time::timeout(GRACE, self.close()).await?;
             }
         }
+    }
+
+    /// The client reads everything that was sent before it sees the close.
+    async fn close(&mut self) -> io::Result<()> {
+        self.stream.shutdown().await?;
+        if self.session.closing && self.closing.is_cancelled() {
+            // The unread rest of a pipeline would cause a reset, which discards responses.
+            tokio::io::copy(&mut self.stream, &mut tokio::io::sink()).await?;
+        }
+        Ok(())
     }
 
     /// Reads more bytes. Returns `false` if there are none, or the connection has to close.
@@ -178,12 +192,16 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
             self.stream.write_all(answers).await?;
             self.stream.flush().await
         };
+        let grace = async {
+            self.closing.cancelled().await;
+            // The rest of its pipeline is not executed: each response would get this time again.
+            (self.session.closing, self.executing) = (true, None);
+            tokio::time::sleep(GRACE).await;
+        };
         tokio::select! {
             biased;
             sent = write => sent?,
-            () = async { self.closing.cancelled().await; tokio::time::sleep(GRACE).await } => {
-                return Err(io::ErrorKind::TimedOut.into());
-            }
+            () = grace => return Err(io::ErrorKind::TimedOut.into()),
             () = tokio::time::sleep(limit.unwrap_or_default()), if limit.is_some() => {
                 self.refused("idle");
                 return Err(io::ErrorKind::TimedOut.into());
@@ -214,7 +232,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
                 self.pending_login = None;
             }
             requests += 1;
-            if requests.is_multiple_of(REQUESTS_PER_CLOCK_READ) {
+            if requests.is_multiple_of(REQUESTS_PER_CLOCK_READ) && slice.is_used() {
+                // A port that closes does not wait for the rest of an expensive pipeline.
+                self.session.closing |= self.closing.is_cancelled();
                 slice.yield_if_used().await;
             }
         }

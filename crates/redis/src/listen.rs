@@ -8,6 +8,7 @@ use std::thread::{self, JoinHandle};
 use tokio::sync::mpsc;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
 
 use super::channels::{ChannelTopics, Channels};
 use super::options::AtlasOptions;
@@ -24,6 +25,7 @@ use store::{Keyspace, Store};
 pub struct AtlasPort {
     address: SocketAddr,
     closing: CancellationToken,
+    executing: TaskTracker,
     threads: Vec<JoinHandle<()>>,
     /// To each worker: clients that other nodes of the cluster have forwarded.
     forwarded: Vec<mpsc::UnboundedSender<ForwardedClient>>,
@@ -124,7 +126,8 @@ impl AtlasPort {
             let run = move || work.run(listener, arriving, is_first);
             threads.push(named.spawn(run).map_err(ListenError::Start)?);
         }
-        Ok(Self { address, closing, threads, forwarded, turn: AtomicUsize::new(0) })
+        let executing = port.executing.clone();
+        Ok(Self { address, closing, executing, threads, forwarded, turn: AtomicUsize::new(0) })
     }
 
     /// Serves a client that another node of the cluster has forwarded.
@@ -136,6 +139,19 @@ impl AtlasPort {
         }
     }
 
+    /// Closes the port without waiting. Requests that have begun are still answered.
+    pub fn close(&self) {
+        self.closing.cancel();
+        self.executing.close();
+    }
+
+    /// Closes the port, and waits until it executes no more requests. Unlike dropping it, this does
+    /// not wait for clients that read their responses slowly.
+    pub async fn drain(&self) {
+        self.close();
+        self.executing.wait().await;
+    }
+
     /// The address it listens on.
     pub fn address(&self) -> SocketAddr {
         self.address
@@ -144,7 +160,7 @@ impl AtlasPort {
 
 impl Drop for AtlasPort {
     fn drop(&mut self) {
-        self.closing.cancel();
+        self.close();
         for thread in self.threads.drain(..) {
             // A thread that has panicked has reported it.
             let _ = thread.join();

@@ -7,6 +7,7 @@ use std::time::Duration;
 use prometheus::{Histogram, IntCounter};
 use serde_json::Value as Json;
 use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
 
 use super::channels::{ChannelTopics, Channels};
 use super::client_list::ClientList;
@@ -50,6 +51,8 @@ pub(super) struct PortState {
     /// Whether a snapshot is being written in the background.
     saving: AtomicBool,
     pub(super) clients: AtomicUsize,
+    /// The connections that may still execute requests.
+    pub(super) executing: TaskTracker,
     pub(super) pending_logins: PendingLogins,
     pub(super) accepted: AtomicU64,
     pub(super) commands: AtomicU64,
@@ -136,6 +139,7 @@ impl PortState {
             protected_keys: if keyspace == Keyspace::Application { reserved() } else { Arc::new([]) },
             http_logged: AtomicBool::new(false),
             saving: AtomicBool::new(false),
+            executing: TaskTracker::new(),
             clients: AtomicUsize::new(0),
             accepted: AtomicU64::new(0),
             commands: AtomicU64::new(0),

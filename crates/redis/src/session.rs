@@ -291,10 +291,12 @@ impl RedisSession {
             SessionCommand::Save => {
                 // Earlier writes belong in the snapshot.
                 batch.finish().await;
-                let saved = self.store().snapshot().await;
+                let saved = self.closing_token().run_until_cancelled(self.store().snapshot()).await;
+                self.closing |= saved.is_none();
                 batch.answer(command, |to| match saved {
-                    Ok(_) => to.ok(),
-                    Err(error) => to.store_error(&error),
+                    Some(Ok(_)) => to.ok(),
+                    Some(Err(error)) => to.store_error(&error),
+                    None => to.error("ERR the connection is closed before the snapshot is complete"),
                 });
             }
             SessionCommand::BgSave => {

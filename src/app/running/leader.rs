@@ -78,7 +78,8 @@ impl RunningServer {
     pub(in crate::app) async fn abandon(self) {
         // First, so that nobody reads what is old by now.
         self.gateway.shared.drain(DrainPhase::Refusing);
-        drop((self.forwarded, self.forwarded_console, self.port, self.console));
+        self.port.iter().for_each(redis::AtlasPort::close);
+        drop((self.forwarded, self.forwarded_console, self.console));
         self.gateway.starlings.close_all(CloseCode::Restart, "another node serves all clients now");
         self.gateway.shared.hub.close();
         self.handle.stop(false).await;
@@ -149,7 +150,10 @@ impl RunningServer {
             }
         };
         tokio::join!(starlings.persist_or_end_all(), topics);
-        drop((self.port.take(), self.console.take()));
+        if let Some(port) = &self.port {
+            port.drain().await;
+        }
+        self.console = None;
         self.domain.close().await;
         self.storage.tasks.cancel();
         info!(moving = moving.count(), took_ms = started.elapsed().as_millis() as u64, "drained");

@@ -147,7 +147,7 @@ async fn node(
     drop(starting);
     let own = config.clone();
     node.administrator().watch_drift(move |salt| own.digests("atlas", salt));
-    let (store, socket) = (node.store(), socket.in_cluster(Arc::new(PortRelay::new(&node))));
+    let (store, socket) = (node.store(), socket.in_cluster(Arc::new(PortRelay::new(&node, &config.atlas))));
     let plugins = Plugins::open(&store, &config.plugins, Vec::new());
     let socket = socket.with_plugins(&plugins);
     tokio::spawn(plugins.follow_snapshots());

@@ -11,6 +11,10 @@ use crate::outside::is_there;
 use crate::restarts::Server;
 use crate::tls::files;
 
+/// A request that keeps its HTTP slot.
+const LOGIN_WITHOUT_BODY: &str = "POST /api/v1/auth/login HTTP/1.1\r\nhost: localhost\r\n\
+                                  content-type: application/json\r\ncontent-length: 9\r\n\r\n";
+
 /// A connection of the crowd, which has another address than everybody else, and small buffers.
 fn stranger(address: &str, request: &str) -> TcpStream {
     let socket = Socket::new(Domain::IPV4, Type::STREAM, None).unwrap();
@@ -172,9 +176,7 @@ fn clients_that_wait_for_a_slot_fill_neither_their_follower_nor_the_memory_of_th
     let follower = (cluster.leader() + 1) % 3;
     cluster.serves(follower);
     let address = &cluster.members[follower].web;
-    let head = "POST /api/v1/auth/login HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\n\
-                content-length: 9\r\n\r\n";
-    let _slots = [crowd(address, 8, head), crowd(address, 150, "GET /")];
+    let _slots = [crowd(address, 8, LOGIN_WITHOUT_BODY), crowd(address, 150, "GET /")];
     assert!(answers(&format!("http://{address}/health")));
     // Half the share of an address is enough for about 165 of these.
     let waiting = crowd(address, 300, &format!("GET /{}", "x".repeat(50_000)));
@@ -207,9 +209,45 @@ fn strangers_without_the_password_make_room_on_the_port_of_the_store() {
             Some(log_in(stranger(address, ""))).filter(|(_, answer)| answer == "+OK\r\n")
         });
         let _idle = crowd(address, 50, "");
-        // A follower keeps the places of those that the leader has closed for a moment.
+        // A follower is full until the leader has closed some.
         let other = || Some(log_in(TcpStream::connect(address).unwrap())).filter(|it| it.1 == "+OK\r\n");
         let _others = Vec::from_iter((0..5).map(|_| wait_for("another address logs in", other)));
         assert_eq!(log_in(known).1, "+OK\r\n", "who has logged in stays, also at that address");
+    }
+}
+
+#[test]
+fn clients_that_the_leader_has_closed_do_not_fill_a_follower() {
+    if !can_run() {
+        return;
+    }
+    for program in ["serve", "atlas"] {
+        let config = format!("{LATE_ELECTIONS}atlas = {{ password = \"secret\", connections_max = 16 }}");
+        let cluster = Cluster::start(program, &config);
+        let address = &cluster.members[(cluster.leader() + 1) % 3].clients;
+        wait_for("it serves", || (log_in(stranger(address, "")).1 == "+OK\r\n").then_some(()));
+        let quit = |number| {
+            let stream = stranger(address, "QUIT\r\n");
+            assert_eq!(std::io::read_to_string(&stream).unwrap(), "+OK\r\n", "{program}, client {number}");
+            stream
+        };
+        let _half_open = Vec::from_iter((0..50).map(quit));
+    }
+}
+
+#[test]
+fn one_address_that_waits_for_slots_leaves_a_follower_its_descriptors() {
+    if !can_run() {
+        return;
+    }
+    let config = format!("{LATE_ELECTIONS}connections.handshake_timeout = \"1h\"");
+    let cluster = Cluster::start_limited("serve", &config, Some(256));
+    let follower = (cluster.leader() + 1) % 3;
+    cluster.serves(follower);
+    let address = &cluster.members[follower].web;
+    let mut waiting = Vec::new();
+    for _ in 0..30 {
+        waiting.extend(crowd(address, 10, LOGIN_WITHOUT_BODY));
+        assert!(answers(&format!("http://{address}/health")), "beside {} connections", waiting.len());
     }
 }

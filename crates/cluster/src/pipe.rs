@@ -3,11 +3,13 @@
 use std::cell::RefCell;
 use std::future::poll_fn;
 use std::io;
+use std::net::IpAddr;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+use listener::PendingConnections;
 use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf, sink};
 use tokio::time::{Instant, sleep, timeout};
@@ -42,18 +44,31 @@ enum Conversation {
     WebSocket,
 }
 
+/// The wait for a client to end its side (lingering close). With a request unread, it might see a
+/// reset instead of its last answer. No limit of the leader counts it then, so its port does.
+pub(crate) struct LingeringClose {
+    pub(crate) others: PendingConnections,
+    pub(crate) client: IpAddr,
+}
+
+impl LingeringClose {
+    async fn wait<T>(&self, end: impl Future<Output = io::Result<T>>) {
+        drop(self.others.run(self.client, FAREWELL, end).await);
+    }
+}
+
 /// Answers the beginning of what a client has sent, and ends its connection.
 pub(crate) async fn refuse(
     client: &mut (impl AsyncRead + AsyncWrite + Unpin),
     answer: impl FnOnce(&[u8]) -> String,
+    close: LingeringClose,
 ) -> io::Result<()> {
     let mut request = Vec::with_capacity(8 * 1024);
     // A silent client is answered too.
     drop(timeout(PAUSE, client.read_buf(&mut request)).await);
     client.write_all(answer(&request).as_bytes()).await?;
     client.shutdown().await?;
-    // With a request unread, the client might see a reset instead of the refusal.
-    drop(timeout(FAREWELL, tokio::io::copy(client, &mut sink())).await);
+    close.wait(tokio::io::copy(client, &mut sink())).await;
     Ok(())
 }
 
@@ -63,11 +78,13 @@ pub(crate) async fn join(
     client: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     leader: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     closing: impl Future<Output = ()>,
+    close: LingeringClose,
 ) {
     let conversation = Arc::new(Mutex::new(Conversation::Answered(Instant::now())));
     // A task of its own: otherwise each message would poll everything else that the caller waits
     // for.
-    let copying = AbortOnDropHandle::new(tokio::spawn(copy_both(client, leader, Arc::clone(&conversation))));
+    let copying =
+        AbortOnDropHandle::new(tokio::spawn(copy_both(client, leader, Arc::clone(&conversation), close)));
     let answered = async {
         while !conversation.lock().is_over() {
             sleep(PAUSE / 10).await;
@@ -106,6 +123,7 @@ async fn copy_both(
     client: impl AsyncRead + AsyncWrite + Unpin,
     leader: impl AsyncRead + AsyncWrite + Unpin,
     conversation: Arc<Mutex<Conversation>>,
+    close: LingeringClose,
 ) {
     // In a fan-out, whatever is outside this task is a cache miss for each delivery: the halves of
     // `split`, and the conversation, which no longer changes once it is a WebSocket.
@@ -121,7 +139,7 @@ async fn copy_both(
             drop(down.await);
         },
         ended = &mut down => if ended.is_ok() {
-            drop(timeout(FAREWELL, up).await);
+            close.wait(up).await;
         },
     }
 }
@@ -179,23 +197,29 @@ mod tests {
 
     use super::*;
 
+    fn close() -> LingeringClose {
+        LingeringClose { others: PendingConnections::unbounded(), client: [127, 0, 0, 1].into() }
+    }
+
     #[tokio::test(start_paused = true)]
     async fn neither_a_silent_nor_a_deaf_client_keeps_its_place() {
         // It says nothing, and ignores that the leader has ended the connection.
         let ((_client, here), (there, leader)) = (duplex(100), duplex(100));
         drop(leader);
-        timeout(Duration::from_secs(3), join(here, there, std::future::pending())).await.unwrap();
+        timeout(Duration::from_secs(3), join(here, there, std::future::pending(), close())).await.unwrap();
         // It does not read what it has asked for.
         let ((_client, here), (there, mut leader)) = (duplex(100), duplex(100));
         tokio::spawn(async move { leader.write_all(&[0; 10_000]).await });
-        timeout(Duration::from_secs(70), join(here, there, std::future::pending())).await.unwrap();
+        timeout(Duration::from_secs(70), join(here, there, std::future::pending(), close())).await.unwrap();
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_deaf_client_behind_a_buffer_such_as_that_of_tls_loses_its_place_too() {
         let ((_client, here), (there, mut leader)) = (duplex(1), duplex(100));
         leader.write_all(b"answer").await.unwrap();
-        timeout(2 * STALLED, join(BufWriter::new(here), there, std::future::pending())).await.unwrap();
+        timeout(2 * STALLED, join(BufWriter::new(here), there, std::future::pending(), close()))
+            .await
+            .unwrap();
     }
 
     #[tokio::test(start_paused = true)]
@@ -205,7 +229,7 @@ mod tests {
             let (sent, mut read) = (Vec::from_iter((0..100_000).map(|at| (at % modulus) as u8)), Vec::new());
             leader.write_all(&sent).await.unwrap();
             drop(leader);
-            tokio::spawn(join(here, there, std::future::pending()));
+            tokio::spawn(join(here, there, std::future::pending(), close()));
             client.read_to_end(&mut read).await.unwrap();
             assert!(read == sent);
         };
@@ -219,8 +243,10 @@ mod tests {
         leader.write_all(b"refused").await.unwrap();
         drop(leader);
         let mut answer = String::new();
-        let ((), read) =
-            tokio::join!(join(here, there, std::future::pending()), client.read_to_string(&mut answer));
+        let ((), read) = tokio::join!(
+            join(here, there, std::future::pending(), close()),
+            client.read_to_string(&mut answer)
+        );
         assert_eq!((read.unwrap(), &*answer), (7, "refused"));
     }
 
@@ -236,7 +262,7 @@ mod tests {
             leader.write_all(b"wer").await.unwrap();
             std::future::pending::<()>().await;
         });
-        join(here, there, sleep(Duration::from_millis(100))).await;
+        join(here, there, sleep(Duration::from_millis(100)), close()).await;
         let mut answer = String::new();
         client.read_to_string(&mut answer).await.unwrap();
         assert_eq!(answer, "answer");

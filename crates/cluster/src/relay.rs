@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use listener::PendingConnections;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::metrics::RaftServerMetrics;
 use store::Tenure;
@@ -171,17 +172,19 @@ impl Relay {
 
     /// Forwards a client to a port of the leader until either side ends the connection. Returns its
     /// stream if this node leads now. After `closing`, it ends once the client has its answer.
-    /// `refusal` answers the first bytes of the client if there is no leader.
+    /// `refusal` answers the first bytes of the client if there is no leader. `lingering` limits
+    /// the clients of the port that were closed and have not ended their side yet.
     ///
     /// # Errors
     /// If the connection fails.
     pub async fn forward<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
         &self,
         (mut client, address): (S, SocketAddr),
-        port: ClientPort,
+        (port, lingering): (ClientPort, &PendingConnections),
         closing: &CancellationToken,
         refusal: impl Fn(&io::Error, &[u8]) -> String + Send,
     ) -> io::Result<Option<S>> {
+        let close = || pipe::LingeringClose { others: lingering.clone(), client: address.ip() };
         let (deadline, mut pause) = (Instant::now() + LEADER_WAIT, RETRY_MIN);
         loop {
             let mut leader_changed = pin!(self.leader_changed());
@@ -200,7 +203,7 @@ impl Relay {
                 Ok((leader, closed)) => {
                     tokio::select! {
                         () = self.uplink.linger(closed, address) => {}
-                        () = pipe::join(client, leader, closing.cancelled()) => {}
+                        () = pipe::join(client, leader, closing.cancelled(), close()) => {}
                         () = async { sleep(leader_changed.await).await } => {}
                         () = self.leader_lost() => {}
                     }
@@ -209,7 +212,7 @@ impl Relay {
                 Err(error)
                     if Instant::now() >= deadline || closing.is_cancelled() || self.node.is_frozen() =>
                 {
-                    pipe::refuse(&mut client, move |request| refusal(&error, request)).await?;
+                    pipe::refuse(&mut client, move |request| refusal(&error, request), close()).await?;
                     return Ok(None);
                 }
                 Err(_) => {

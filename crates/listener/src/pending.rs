@@ -95,6 +95,11 @@ impl PendingConnections {
         Self::new(HANDSHAKES_MAX.min(connections_max / 2))
     }
 
+    /// Creates a set for the lingering closes of a port, which may be an eighth of its connections.
+    pub fn for_closes(connections_max: usize) -> Self {
+        Self::new(connections_max / 8)
+    }
+
     /// The most connections in the set.
     pub fn max(&self) -> usize {
         self.max

@@ -42,6 +42,7 @@ impl ClientPortListener {
     pub(super) async fn open(mut self, clients: Clients, closed: CancellationToken) {
         // Half the places may be taken by clients that wait on the leader, for a login or a slot.
         let handshakes = PendingConnections::for_handshakes(self.limit.max / 2);
+        let lingering = PendingConnections::for_closes(self.limit.max);
         // TLS ends here. The leader gets HTTP/1.1, or the protocol of the store.
         let tls = self.socket.tls(&["http/1.1"]);
         let tls = tls.map(|config| (TlsAcceptor::from(Arc::new(config)), handshakes));
@@ -70,7 +71,7 @@ impl ClientPortListener {
                 }
                 continue;
             };
-            let (port, tls, to) = (self.port, tls.clone(), clients.clone());
+            let (port, tls, to) = ((self.port, lingering.clone()), tls.clone(), clients.clone());
             let balancers = self.socket.proxy_protocol.clone();
             clients.running.spawn(async move {
                 let _place = place;
@@ -121,7 +122,7 @@ impl Clients {
         self,
         mut stream: TcpStream,
         peer: SocketAddr,
-        port: ClientPort,
+        (port, lingering): (ClientPort, PendingConnections),
         balancers: ProxyProtocol,
         tls: Option<(TlsAcceptor, PendingConnections)>,
     ) -> io::Result<()> {
@@ -136,7 +137,7 @@ impl Clients {
         let refusal = |error: &io::Error, request: &[u8]| {
             empty_event_stream(request).unwrap_or_else(|| refusal(port, error))
         };
-        match self.relay.forward((stream, address), port, &self.end, refusal).await? {
+        match self.relay.forward((stream, address), (port, &lingering), &self.end, refusal).await? {
             Some(stream) => {
                 let client = Forwarded { stream, client: address, port, via: None };
                 self.here.send(client).await.map_err(io::Error::other)

@@ -7,7 +7,8 @@ use ::cluster::reports::{ClusterPeer, ClusterStatus};
 use ::cluster::{AdminRequest, Administrator, ClientPort, ClusterNode, Relay};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use redis::{ClientRelay, ClientStream, Forwarding, PeerRequest};
+use listener::PendingConnections;
+use redis::{AtlasOptions, ClientRelay, ClientStream, Forwarding, PeerRequest};
 use serde::de::IgnoredAny;
 use serde_json::{Value as Json, json};
 use tokio_util::sync::CancellationToken;
@@ -17,11 +18,13 @@ use tokio_util::sync::CancellationToken;
 pub(crate) struct PortRelay {
     relay: Relay,
     administrator: Administrator,
+    lingering: PendingConnections,
 }
 
 impl PortRelay {
-    pub(crate) fn new(node: &ClusterNode) -> Self {
-        Self { relay: node.relay(), administrator: node.administrator() }
+    pub(crate) fn new(node: &ClusterNode, options: &AtlasOptions) -> Self {
+        let lingering = PendingConnections::for_closes(options.connections_max);
+        Self { relay: node.relay(), administrator: node.administrator(), lingering }
     }
 
     pub(crate) fn departures(&self) -> tokio::sync::broadcast::Receiver<::cluster::Departure> {
@@ -41,7 +44,7 @@ impl ClientRelay for PortRelay {
         closing: &'a CancellationToken,
     ) -> Forwarding<'a> {
         let refusal = |error: &io::Error, _: &[u8]| refusal(ClientPort::Store, error);
-        self.relay.forward((client, address), ClientPort::Store, closing, refusal).boxed()
+        self.relay.forward((client, address), (ClientPort::Store, &self.lingering), closing, refusal).boxed()
     }
 
     fn peers(&self, request: PeerRequest) -> BoxFuture<'_, Result<Json, String>> {

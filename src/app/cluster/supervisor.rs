@@ -243,7 +243,7 @@ impl Supervisor {
             sockets: self.sockets.try_clone()?,
             config: self.config.as_changed_since(self.node.administrator().started_ms(), &store),
             store,
-            relay: PortRelay::new(&self.node),
+            relay: PortRelay::new(&self.node, &self.config.atlas),
             administrator: self.node.administrator(),
             leadership: Arc::clone(tenure) as _,
         })

@@ -36,8 +36,8 @@ impl HttpConnections {
     /// Admits a connection from an address. Waits for a slot, but not longer than `patience`.
     ///
     /// Clients that another node forwards arrive all at once after a fail-over, with no accept
-    /// queue to hold them back, and take no file descriptor here. So more of them may wait.
-    /// But what they send is not left in a socket, and counts for the memory limit.
+    /// queue to hold them back. So more of them may wait, but no more than leaves file descriptors
+    /// to a node like this one. What they send is not left in a socket, and counts as memory.
     pub(in crate::gateway) async fn admit(
         &self,
         address: IpAddr,
@@ -48,7 +48,7 @@ impl HttpConnections {
         if let Some(socket) = self.try_admit(owner) {
             return Ok(socket);
         }
-        let forwarded_max = if via.is_some() { self.0.options.get().http_waiting_max } else { 0 };
+        let forwarded_max = if via.is_some() { self.0.waiting_limit } else { 0 };
         let position = self.0.queues.take(owner, self.share_of(owner).max(forwarded_max));
         let waiting = async {
             let mut held = MemoryReservation::of(self, owner);

@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import test from 'node:test';
 import { getIntrospectionQuery } from 'graphql';
 import { serverAudits } from 'graphql-http';
+import { createClient as createSseClient } from 'graphql-sse';
 import { createClient } from 'graphql-ws';
 import { chromium } from 'playwright-core';
 import WebSocket from 'ws';
@@ -220,25 +221,32 @@ test('logins', async (t) => {
   await assert.rejects(once(socket(t, server, { token: 'forged' })), ({ code }) => code === 4403);
 });
 
-test('a subscription goes on after a killed server', async (t) => {
-  let server = await startServer();
-  const client = createClient({
-    url: server.url.replace(/ws$/, 'graphql'), webSocketImpl: WebSocket, shouldRetry: () => true, retryAttempts: 1_000,
-    retryWait: () => new Promise((resolve) => setTimeout(resolve, 20)),
+const pause = () => new Promise((resolve) => setTimeout(resolve, 20));
+
+const RECONNECTING = {
+  WebSocket: ({ url }) => createClient({ url: url.replace(/ws$/, 'graphql'), webSocketImpl: WebSocket, shouldRetry: () => true, retryAttempts: 1_000, retryWait: pause }),
+  'server-sent events': ({ http }) => createSseClient({ url: `${http}/graphql`, retryAttempts: 1_000, retry: pause }),
+};
+
+for (const [transport, connect] of Object.entries(RECONNECTING)) {
+  test(`a subscription goes on after a server that was killed or stopped: ${transport}`, async (t) => {
+    let server = await startServer();
+    const client = connect(server);
+    t.after(async () => {
+      await client.dispose();
+      await server.stop();
+    });
+    const heard = [];
+    client.subscribe({ query: 'subscription { topic(name: "demo:kept") { data } }' }, { next: ({ data, errors }) => heard.push(errors ?? data.topic.data), error: (error) => heard.push(error), complete: () => {} });
+    for (const [round, signal] of ['SIGKILL', 'SIGTERM', null].entries()) {
+      const query = `mutation { topicPublish(topic: "demo:kept", data: ${round}) { delivered } }`;
+      await until(`it hears round ${round}`, async () => (await ask(server, { query })).data.topicPublish.delivered === 1);
+      await until('it has come', () => heard.at(-1) === round);
+      if (!signal) break;
+      server.signal(signal);
+      await server.exited;
+      server = await startServer([], { LISTEN: `127.0.0.1:${server.port}` });
+    }
+    assert.deepEqual(heard, [0, 1, 2]);
   });
-  t.after(async () => {
-    await client.dispose();
-    await server.stop();
-  });
-  const heard = [];
-  client.subscribe({ query: 'subscription { topic(name: "demo:kept") { data } }' }, { next: ({ data }) => heard.push(data.topic.data), error: (error) => heard.push(error), complete: () => {} });
-  for (const round of [1, 2]) {
-    const query = `mutation { topicPublish(topic: "demo:kept", data: ${round}) { delivered } }`;
-    await until(`it hears round ${round}`, async () => (await ask(server, { query })).data.topicPublish.delivered === 1);
-    await until('it has come', () => heard.at(-1) === round);
-    if (round === 2) break;
-    server.signal('SIGKILL');
-    await server.exited;
-    server = await startServer([], { LISTEN: `127.0.0.1:${server.port}` });
-  }
-});
+}

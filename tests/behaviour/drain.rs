@@ -134,6 +134,37 @@ async fn an_event_source_gets_an_empty_stream_instead_of_503() {
     gate.add_permits(1);
 }
 
+async fn graphql_socket(server: &TestServer) -> MockWebSocket {
+    let url = format!("ws://{}/graphql", server.address());
+    let mut socket = MockWebSocket::connect_with(&url, "graphql-transport-ws").await;
+    socket.send_text(r#"{"type":"connection_init"}"#).await;
+    socket.receive().await;
+    socket
+}
+
+fn operation(id: usize, query: &str) -> String {
+    json!({ "type": "subscribe", "id": id.to_string(), "payload": { "query": query } }).to_string()
+}
+
+#[tokio::test]
+async fn a_graphql_subscription_that_comes_too_late_is_not_completed() {
+    let (mut server, gate) = gated_server(|config| config.gateway.drain_timeout = DurationOption::secs(60));
+    let (mut peer, mut socket) = (server.peer().await, graphql_socket(&server).await);
+    peer.send_request("gated:echo", Some(&json!(1))).await.unwrap();
+    peer.request("demo:echo", &json!(1)).await.unwrap();
+    let _drained = server.drain();
+    found("requests are refused", async || peer.request("demo:echo", &json!(1)).await.err()).await;
+    socket.send_text(operation(1, r#"subscription { topic(name: "demo:a") { data } }"#)).await;
+    socket.send_text(operation(2, r#"subscription { keyChanges(prefix: "") }"#)).await;
+    socket.send_text(operation(3, "{ demoEcho }")).await;
+    for expected in ["SERVER_DRAINING", "complete"] {
+        let MockFrame::Text(text) = socket.receive().await else { panic!("it is closed") };
+        assert!(text.contains(r#""id":"3""#) && text.contains(expected), "{text}");
+    }
+    gate.add_permits(1);
+    assert!(matches!(socket.receive().await, MockFrame::Close { code: 1012, .. }));
+}
+
 #[tokio::test]
 async fn a_slow_reader_of_graphql_gets_the_results_that_were_finished() {
     let gate = Arc::new(Semaphore::new(0));
@@ -146,12 +177,7 @@ async fn a_slow_reader_of_graphql_gets_the_results_that_were_finished() {
         }
     };
     let mut server = TestServer::start_with(|_| {}, |builder| builder.method("gated:large", large));
-    let url = format!("ws://{}/graphql", server.address());
-    let mut socket = MockWebSocket::connect_with(&url, "graphql-transport-ws").await;
-    socket.send_text(r#"{"type":"connection_init"}"#).await;
-    let operation = |id: usize, query: &str| {
-        json!({ "type": "subscribe", "id": id.to_string(), "payload": { "query": query } }).to_string()
-    };
+    let mut socket = graphql_socket(&server).await;
     socket.send_text(operation(0, r#"subscription { topic(name: "demo:a") { data } }"#)).await;
     // More than the buffers of the socket hold.
     for id in 1..=50 {

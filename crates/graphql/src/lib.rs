@@ -23,6 +23,7 @@ mod types;
 pub use async_graphql::dynamic::Schema;
 pub use async_graphql::{BatchRequest, Request, Response, parser};
 pub use cost_limits::is_executed;
+pub use operations::has_lost_session;
 pub use options::GraphQlOptions;
 pub use request::{prepare, prepare_batch};
 pub use schema::build;

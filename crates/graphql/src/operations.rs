@@ -51,6 +51,12 @@ struct ResultErrors {
     errors: Vec<serde_json::Value>,
 }
 
+/// Whether an operation has failed because its session has ended.
+pub fn has_lost_session(result: &async_graphql::Response) -> bool {
+    let mut codes = result.errors.iter().filter_map(|error| error.extensions.as_ref()?.get("code"));
+    codes.any(|code| *code == MethodFailure::CLOSED.into())
+}
+
 impl Operations {
     /// Reads a message of the client.
     pub(crate) fn read(&self, text: &str) -> serde_json::Result<ClientMessage> {

@@ -234,9 +234,11 @@ impl SessionCaller {
         let Decoded::Message(message) = dialect.decode_text(text) else { return };
         match message {
             Incoming::Response(Response { id, result, .. }) => {
-                let result = result.map_err(|failure| error(&failure));
-                if let Some(waiting) = self.calls.remove(&id) {
-                    self.answer(waiting, result);
+                // A feed that a stopping server refuses ends with the session, like all others.
+                let waits = result.as_ref().is_err_and(|it| it.code == ErrorCode::ServerDraining.as_str())
+                    && matches!(self.calls.get(&id), Some(Waiting::Topic(_) | Waiting::Keys(_)));
+                if !waits && let Some(waiting) = self.calls.remove(&id) {
+                    self.answer(waiting, result.map_err(|failure| error(&failure)));
                 }
             }
             Incoming::Notification(notification) => self.notified(notification),

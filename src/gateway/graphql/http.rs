@@ -1,7 +1,9 @@
 //! GraphQL over HTTP: requests by GET and POST, several at once, and subscriptions as server-sent
 //! events.
 
+use std::cell::Cell;
 use std::convert::Infallible;
+use std::rc::Rc;
 
 use actix_web::http::header::{ACCEPT, CACHE_CONTROL, CONTENT_TYPE};
 use actix_web::http::{Method, StatusCode};
@@ -21,6 +23,7 @@ use crate::gateway::{other_protocol, validators};
 use ::graphql::parser::types::{ExecutableDocument, OperationType};
 use ::graphql::{BatchRequest, Request, Schema, parser, prepare, prepare_batch};
 use base::TimeSlice;
+use protocol::CloseCode;
 use session::{Caller, SessionCaller};
 
 /// The longest body.
@@ -113,10 +116,14 @@ fn from_query(query: &str) -> Read {
     // Checked first: not every query is safe to parse.
     let checked = check(BatchRequest::Single(request))?;
     // What changes something must not come from a link.
-    if checked.iter().any(|it| parser::parse_query(&it.query).is_ok_and(|document| !only_reads(&document))) {
+    if checked.iter().any(has_mutation) {
         return Err((StatusCode::METHOD_NOT_ALLOWED, "mutations need POST".to_owned()));
     }
     Ok(checked)
+}
+
+fn has_mutation(checked: &Request) -> bool {
+    parser::parse_query(&checked.query).is_ok_and(|document| !only_reads(&document))
 }
 
 fn only_reads(document: &ExecutableDocument) -> bool {
@@ -184,15 +191,23 @@ async fn events(
             }
         };
     let (caller, commands) = Caller::new();
-    actix_rt::spawn(SessionCaller::run(connection, commands));
-    let results = schema.execute_stream(request.data(caller)).map(|result| {
+    let restarts = Rc::new(Cell::new(false));
+    let restart = Rc::clone(&restarts);
+    actix_rt::spawn(async move {
+        let end = SessionCaller::run(connection, commands).await;
+        restart.set(end.is_some_and(|end| end.code == CloseCode::Restart.code()));
+    });
+    // An interrupted operation gets no end, so that the client repeats it. A mutation may have run.
+    let may_repeat = !has_mutation(&request);
+    let results = schema.execute_stream(request.data(caller)).map(move |result| {
+        let is_interrupted = may_repeat && restarts.get() && ::graphql::has_lost_session(&result);
         let result = serde_json::to_string(&result).unwrap_or_default();
-        format!("event: next\ndata: {result}\n\n")
+        (!is_interrupted).then(|| format!("event: next\ndata: {result}\n\n"))
     });
     let body = stream::unfold((Some(results), long_poll), async |(results, long_poll)| {
         let mut results = results?;
         let (text, results) = match timeout(QUIET, results.next()).await {
-            Ok(Some(result)) => (result, Some(results)),
+            Ok(Some(result)) => (result?, Some(results)),
             Ok(None) => ("event: complete\ndata:\n\n".to_owned(), None),
             // Tells proxies that the connection lives.
             Err(_) => (":\n\n".to_owned(), Some(results)),

@@ -156,6 +156,25 @@ test('GraphQL', async (t) => {
     });
   });
 
+  await t.test('tells who subscribes again what has happened to a job and to keys', async (t) => {
+    const client = socket(t, server);
+    const first = async (field) => {
+      for await (const { data, errors } of client.iterate({ query: `subscription { it: ${field} }` })) return errors?.[0].extensions.code ?? data.it;
+    };
+    const mutate = async (field) => (await ask(server, { query: `mutation { it: ${field} }` })).data.it;
+    const { id } = await mutate('jobsEnqueue(type: "a") { id }');
+    await mutate(`call(method: "jobs:cancel", payload: {id: "${id}"})`);
+    const { data } = await first(`job(id: "${id}")`);
+    assert.deepEqual([data.event, data.id, data.status], ['current', id, 'CANCELLED']);
+    assert.match(await first(`job(id: "j${'0'.repeat(32)}")`), /NOT_FOUND/);
+
+    const { value } = await client.iterate({ query: 'mutation { call(method: "kv:watch", payload: {prefix: "missed:"}) }' }).next();
+    for (const key of ['a', 'b']) await mutate(`kvSet(key: "missed:${key}", value: 1) { version }`);
+    const after = ({ position }) => first(`keyChanges(prefix: "missed:", since: "${position}")`);
+    const one = await after(value.data.call);
+    assert.deepEqual([one.changes[0].key, (await after(one)).changes[0].key], ['missed:a', 'missed:b']);
+  });
+
   await t.test('streams subscriptions as events', async () => {
     const abort = new AbortController();
     const body = JSON.stringify({ query: 'subscription { topic(name: "demo:events") { data } }' });
@@ -211,13 +230,11 @@ test('logins', async (t) => {
   };
   assert.equal((await once(socket(t, server, { token }))).data.authMe.username, 'root');
   const client = socket(t, server, { token });
-  const ended = (async () => {
-    for await (const result of client.iterate({ query: 'subscription { job(id: "none") }' })) return result;
-  })();
-  const stats = () => ask(server, { query: '{ topicStats }' }, { authorization: `Bearer ${token}` });
-  await until('it is subscribed', async () => (await stats()).data.topicStats.subscribers === 1);
+  const { id } = (await ask(server, { query: 'mutation { jobsEnqueue(type: "a") { id } }' }, { authorization: `Bearer ${token}` })).data.jobsEnqueue;
+  const events = client.iterate({ query: `subscription { job(id: "${id}") }` });
+  await events.next();
   for await (const { errors } of client.iterate({ query: 'mutation { authLogout { __typename } }' })) assert.equal(errors, undefined);
-  assert.equal((await ended).errors[0].extensions.code, 'PERMISSION_DENIED');
+  assert.equal((await events.next()).value.errors[0].extensions.code, 'PERMISSION_DENIED');
   await assert.rejects(once(socket(t, server, { token: 'forged' })), ({ code }) => code === 4403);
 });
 

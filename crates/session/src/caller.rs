@@ -52,6 +52,8 @@ pub enum Feed {
     Keys {
         /// The beginning of their names.
         prefix: String,
+        /// The last position that the client has.
+        since: Option<String>,
     },
 }
 
@@ -163,7 +165,7 @@ mod tests {
     #[tokio::test]
     async fn a_feed_says_that_its_session_has_ended() {
         let (caller, commands) = Caller::new();
-        let feed = caller.follow(Feed::Keys { prefix: String::new() });
+        let feed = caller.follow(Feed::Keys { prefix: String::new(), since: None });
         drop(commands);
         assert_eq!(feed.map(Result::unwrap_err).collect::<Vec<_>>().await, [MethodFailure::closed()]);
     }

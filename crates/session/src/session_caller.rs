@@ -179,8 +179,9 @@ impl SessionCaller {
                 self.topics.insert(topic.clone(), followed);
                 self.call("topic:subscribe", Some(without_nulls(payload)), Waiting::Topic(topic));
             }
-            Feed::Keys { prefix } => {
-                self.call("kv:watch", Some(json!({ "prefix": prefix, "limit": 1 })), Waiting::Keys(events));
+            Feed::Keys { prefix, since } => {
+                let payload = json!({ "prefix": prefix, "from": since, "limit": 1 });
+                self.call("kv:watch", Some(without_nulls(payload)), Waiting::Keys(events));
             }
         }
     }

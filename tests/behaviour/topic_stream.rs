@@ -185,10 +185,10 @@ async fn patterns_filters_and_presence_are_streamed_too() {
     }
     for number in [1, 2] {
         let (name, id, publication) = all.next().await.unwrap();
-        assert_eq!(
-            (&*name, &*id, &publication["topic"], &publication["data"]),
-            ("", "", &json!("news:a"), &json!(number))
-        );
+        assert_eq!(json!([name, publication["topic"], publication["data"]]), json!(["", "news:a", number]));
+        // A pattern is not replayed, and a page that reconnects learns that.
+        let (name, _, gap) = Events::open(&server, "news:*/stream", &id).await.next().await.unwrap();
+        assert_eq!(json!([name, gap["reason"]]), json!(["gap", "pattern"]));
     }
     let (_, id, publication) = some.next().await.unwrap();
     assert_eq!((publication["data"].clone(), publication["position"] == json!(id)), (json!(2), true));

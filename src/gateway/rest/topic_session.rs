@@ -37,13 +37,13 @@ pub(super) async fn follow(
     let goes_on = |event: &FeedEvent| !matches!(event, Err(error) if error.code == MethodFailure::CLOSED);
     let mut feed = Box::pin(caller.follow(feed).take_while(move |event| ready(goes_on(event))));
     let first = match feed.next().await {
-        // The client resumes from this id.
+        // The client resumes from this id. With that of a pattern, it is told of a gap.
         Some(Ok(FeedItem::Subscribed(subscribed))) if subscribed["recovered"] == false => {
             let gap = json!({ "reason": subscribed["reason"], "position": subscribed["position"] });
-            format.event(subscribed["position"].as_str().filter(|_| !is_pattern), "gap", &gap)
+            format.event(subscribed["position"].as_str(), "gap", &gap)
         }
         Some(Ok(FeedItem::Subscribed(subscribed))) => {
-            match subscribed["position"].as_str().filter(|_| !is_pattern) {
+            match subscribed["position"].as_str() {
                 // An id by itself is kept by the client, but is no event to the page.
                 Some(position) => format.begin(position),
                 None => format.quiet(),

@@ -62,10 +62,10 @@ impl ObjectFile {
         let database = opened.map_err(failed)?;
         // The log drops data that was moved here, so the new file must survive a power failure too.
         disk::sync_parent(&*disk, &path).map_err(|error| failed(error.into()))?;
-        let objects = Self::of(disk, path.clone(), database, cache_bytes);
-        // Create both tables, so that reads need not handle missing ones.
-        objects.write("opened", |_, _| Ok(()))?;
-        Ok(objects)
+        let opened = catch_panics(|| open_tables(&database)).map_err(failed);
+        // Also after an error: it closes the database without a panic.
+        let objects = Self::of(disk, path, database, cache_bytes);
+        opened.map(|()| objects)
     }
 
     pub(super) fn of(disk: Arc<dyn Disk>, path: PathBuf, database: Database, cache_bytes: usize) -> Self {
@@ -201,9 +201,7 @@ impl ObjectFile {
     ) -> Result<(), ObjectStoreError> {
         let work = || -> Result<(), redb::Error> {
             let database = self.database.read();
-            let mut transaction = database.as_ref().ok_or(redb::Error::PreviousIo)?.begin_write()?;
-            // After a crash, the next start must not have to read the whole file.
-            transaction.set_quick_repair(true);
+            let transaction = begin_write(database.as_ref().ok_or(redb::Error::PreviousIo)?)?;
             let mut objects = transaction.open_table(OBJECTS)?;
             let mut names = transaction.open_table(NAMES)?;
             write(&mut objects, &mut names)?;
@@ -229,4 +227,20 @@ impl Drop for ObjectFile {
     fn drop(&mut self) {
         close(self.database.get_mut().take());
     }
+}
+
+/// Opens or creates both tables, so that reads need not handle missing ones. Never both at once: if
+/// redb panics over a damaged one, closing the other panics too, and that aborts the process.
+pub(super) fn open_tables(database: &Database) -> Result<(), redb::Error> {
+    let transaction = begin_write(database)?;
+    transaction.open_table(OBJECTS)?;
+    transaction.open_table(NAMES)?;
+    Ok(transaction.commit()?)
+}
+
+fn begin_write(database: &Database) -> Result<redb::WriteTransaction, redb::Error> {
+    let mut transaction = database.begin_write()?;
+    // After a crash, the next start must not have to read the whole file.
+    transaction.set_quick_repair(true);
+    Ok(transaction)
 }

@@ -67,6 +67,12 @@ fn wrong_content_is_reported_as_damage() {
 /// panics, and `verify` finds the damage.
 #[test]
 fn a_flipped_bit_is_detected() {
+    let seed = std::env::var("HELIOS_SEED").ok().and_then(|seed| seed.parse().ok());
+    // These also hit an inner page, and the definition of a table.
+    seed.map_or(vec![1, 5, 7], |seed| vec![seed]).into_iter().for_each(flip_bits);
+}
+
+fn flip_bits(seed: u64) {
     let directory = tempfile::tempdir().unwrap();
     let all = some(60);
     put(&ObjectStore::open(directory.path(), 0).unwrap(), &all);
@@ -76,7 +82,6 @@ fn a_flipped_bit_is_detected() {
     assert_eq!(std::fs::read(&path).unwrap(), good, "verifying changes nothing");
     // Only bytes that are in use: most of the file is empty.
     let used: Vec<usize> = (0..good.len()).filter(|at| good[*at] != 0).collect();
-    let seed = std::env::var("HELIOS_SEED").ok().and_then(|seed| seed.parse().ok()).unwrap_or(1);
     let mut random = Random::seeded(seed);
     let (mut found, mut harmless) = (0, 0);
     for _ in 0..150 {

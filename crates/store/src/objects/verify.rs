@@ -13,23 +13,23 @@ use redb::{Database, ReadableDatabase, ReadableTable, StorageBackend};
 
 use super::super::disk::RealDisk;
 use super::database::{catch_panics, open};
-use super::file::{FILE, OBJECTS, ObjectFile};
+use super::file::{FILE, OBJECTS, ObjectFile, open_tables};
 use super::keys::{ObjectKeys, has_object_keys};
 use super::pack::unpack_verified;
 use super::{Backend, ObjectStore, ObjectStoreError};
 use crate::View;
 use trie::ContentId;
 
-/// Verifies every object of a file and returns their number.
+/// Verifies every object and every page of a file. Returns the number of objects.
 ///
 /// # Errors
 /// If the file or an object is damaged.
 pub(crate) fn verify(path: &Path) -> Result<u64, redb::Error> {
     catch_panics(|| {
-        let database = Database::builder().create_with_backend(OverlayFile::open(path)?)?;
-        let transaction = database.begin_read()?;
+        let mut database = open_with_overlay(path)?;
         let mut count = 0;
-        for entry in transaction.open_table(OBJECTS)?.iter()? {
+        // First, because this names the object.
+        for entry in database.begin_read()?.open_table(OBJECTS)?.iter()? {
             let (id, packed) = entry?;
             let id = ContentId::from_bytes(*id.value());
             if unpack_verified(packed.value(), id).is_none() {
@@ -37,6 +37,8 @@ pub(crate) fn verify(path: &Path) -> Result<u64, redb::Error> {
             }
             count += 1;
         }
+        // Only checksums cover the names, and the inner pages that lead a lookup to its object.
+        database.check_integrity()?;
         Ok(count)
     })
 }
@@ -44,10 +46,15 @@ pub(crate) fn verify(path: &Path) -> Result<u64, redb::Error> {
 /// Whether a file can be opened, even if single objects are damaged.
 pub(crate) fn opens(path: &Path) -> bool {
     let open = || {
-        let database = Database::builder().create_with_backend(OverlayFile::open(path)?)?;
-        Ok(database.begin_read()?.open_table(OBJECTS).map(drop)?)
+        let database = open_with_overlay(path)?;
+        database.begin_read()?.open_table(OBJECTS)?;
+        open_tables(&database)
     };
     catch_panics(open).is_ok()
+}
+
+fn open_with_overlay(path: &Path) -> Result<Database, redb::Error> {
+    Ok(Database::builder().create_with_backend(OverlayFile::open(path)?)?)
 }
 
 impl ObjectStore {
@@ -75,7 +82,7 @@ impl ObjectStore {
             return Ok(Self::of(directory, Backend::Keys(ObjectKeys::read_only(directory, view.clone()))));
         }
         let path = directory.join(FILE);
-        let opened = catch_panics(|| Ok(Database::builder().create_with_backend(OverlayFile::open(&path)?)?));
+        let opened = catch_panics(|| open_with_overlay(&path));
         let failed =
             |source| ObjectStoreError::File { path: path.clone(), what: "opened", source: Box::new(source) };
         let database = opened.map_err(failed)?;

@@ -10,9 +10,10 @@ use super::archive::{BY_TREE, CUT, CUTS_NAMED, is_cut};
 use super::checkpoint::referenced_ids;
 use super::commit::Commit;
 use super::error::UniverseError;
+use super::queue::OperationQueue;
 use super::table::UniverseTable;
 use super::writer::UniverseWriter;
-use store::{ObjectStore, ObjectStoreError};
+use store::ObjectStore;
 use trie::ContentId;
 
 /// The retention policy for history. Tagged commits are always kept.
@@ -63,9 +64,9 @@ impl UniverseWriter {
         // objects.
         self.shared.store.sync_blocking()?;
         let now_ms = self.shared.store.now_ms();
-        let objects = &self.shared.archive.objects;
+        let (objects, queue) = (&self.shared.archive.objects, &self.shared.queue);
         let mut marks =
-            Marks { objects, marked: HashSet::new(), by_tree: HashMap::new(), cut: HashSet::new() };
+            Marks { objects, queue, marked: HashSet::new(), by_tree: HashMap::new(), cut: HashSet::new() };
         for id in &pinned {
             marks.tree(*id)?;
         }
@@ -109,6 +110,8 @@ impl UniverseWriter {
 /// The marked objects, which the sweep keeps.
 struct Marks<'a> {
     objects: &'a ObjectStore,
+    /// Marking is given up when it closes: in a handover, all clients would wait for it.
+    queue: &'a OperationQueue,
     marked: HashSet<ContentId>,
     /// One commit for each state.
     by_tree: HashMap<ContentId, ContentId>,
@@ -122,7 +125,7 @@ impl Marks<'_> {
         table: &UniverseTable,
         retention: &RetentionPolicy,
         now_ms: u64,
-    ) -> Result<(), ObjectStoreError> {
+    ) -> Result<(), UniverseError> {
         let young = now_ms.saturating_sub(retention.younger_than_ms);
         for universe in table.from(0) {
             self.tree(universe.head.root)?;
@@ -135,7 +138,7 @@ impl Marks<'_> {
     }
 
     /// Marks the latest and the young commits of a history, with their states.
-    fn history(&mut self, last: ContentId, commits: usize, young: u64) -> Result<(), ObjectStoreError> {
+    fn history(&mut self, last: ContentId, commits: usize, young: u64) -> Result<(), UniverseError> {
         // Breadth first: the shortest path to a commit determines its position.
         let mut waiting = VecDeque::from([(last, 0)]);
         let mut seen = HashSet::new();
@@ -166,9 +169,12 @@ impl Marks<'_> {
         Ok(())
     }
 
-    fn tree(&mut self, root: ContentId) -> Result<(), ObjectStoreError> {
+    fn tree(&mut self, root: ContentId) -> Result<(), UniverseError> {
         let mut waiting = vec![root];
         while let Some(id) = waiting.pop() {
+            if self.queue.is_closed() {
+                return Err(UniverseError::Closed);
+            }
             if self.marked.contains(&id) {
                 continue;
             }

@@ -292,8 +292,9 @@ impl Universes {
         self.shared().ended.cancelled().await;
     }
 
-    /// Shuts down gracefully: finishes the queued operations, runs a last checkpoint and stops the
-    /// writer thread. Later calls fail with [`UniverseError::Closed`].
+    /// Shuts down gracefully: finishes the operations that run, makes a last checkpoint and stops
+    /// the writer thread. Queued operations, a garbage collection that has deleted nothing yet, and
+    /// later calls fail with [`UniverseError::Closed`].
     pub async fn close(&self) {
         let Some(thread) = self.0.thread.lock().take() else { return };
         // If the queue is closed already, the thread is about to stop.

@@ -74,7 +74,7 @@ impl Universes {
             .queue
             .push(UniverseMessage::Run { operation, exclusive, bytes }, self.options().queue_max)?;
         answered.await.unwrap_or_else(|_| {
-            let closed = self.shared().ended.is_cancelled();
+            let closed = self.shared().queue.is_closed();
             // An operation that panics drops its answer channel; it has changed nothing.
             Err(if closed { UniverseError::Closed } else { UniverseError::Panicked })
         })
@@ -113,7 +113,7 @@ pub(super) enum UniverseMessage {
     Checkpointed(Result<u64, UniverseError>),
     /// Runs the garbage collection.
     Sweep { retention: RetentionPolicy, answer: oneshot::Sender<Result<SweepResult, UniverseError>> },
-    /// Writes what is pending, and stops the thread.
+    /// Writes what is pending, and stops the thread. Operations that still wait are refused.
     Close,
 }
 
@@ -159,10 +159,17 @@ impl OperationQueue {
             return Err(UniverseError::Busy);
         }
         waiting.bytes += message.bytes();
-        waiting.closed = matches!(message, UniverseMessage::Close);
+        if let UniverseMessage::Close = message {
+            waiting.messages.retain(|queued| matches!(queued, UniverseMessage::Checkpointed(_)));
+            (waiting.closed, waiting.bytes) = (true, 0);
+        }
         waiting.messages.push_back(message);
         self.arrived.notify_one();
         Ok(())
+    }
+
+    pub(super) fn is_closed(&self) -> bool {
+        self.messages.lock().closed
     }
 
     /// The queue length.
@@ -197,5 +204,30 @@ impl OperationQueue {
         waiting.closed = true;
         waiting.messages.clear();
         waiting.bytes = 0;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::UniverseOptions;
+    use store::{Store, StoreDeps, StoreOptions};
+
+    #[tokio::test]
+    async fn closing_finishes_the_operation_that_runs_and_refuses_those_that_wait() {
+        let options = StoreOptions { in_memory: true, ..StoreOptions::default() };
+        let store = Store::open(&options, StoreDeps::default()).unwrap();
+        let universes = Universes::open(&store, &UniverseOptions::default()).unwrap();
+        let ((begin, begun), (end, ended)) = (oneshot::channel(), oneshot::channel());
+        let running = universes.run(0, move |_| Ok((begin.send(()), ended.blocking_recv())));
+        let later = async {
+            begun.await.unwrap();
+            let (waiting, sweep) =
+                (universes.run(0, |_| Ok(())), universes.sweep(RetentionPolicy::default()));
+            tokio::join!(biased; waiting, sweep, universes.close(), async { end.send(()) })
+        };
+        let (running, later) = tokio::join!(running, later);
+        assert!(running.is_ok());
+        assert!(matches!(later, (Err(UniverseError::Closed), Err(UniverseError::Closed), ..)), "{later:?}");
     }
 }

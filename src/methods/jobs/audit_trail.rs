@@ -21,6 +21,9 @@ const EVERY: Duration = Duration::from_secs(60);
 /// The highest number of callers that are counted. Further callers get an entry for each request.
 const CALLERS_MAX: usize = 10_000;
 
+/// The entries of one commit. In a handover, all clients wait until the last one is written.
+const BATCH: usize = 500;
+
 /// The audit trail of jobs. Clones share it. Without accounts there is no audit log, and it records
 /// nothing.
 #[derive(Clone, Debug, Default)]
@@ -92,7 +95,7 @@ impl JobAuditTrail {
         };
         if let Some(first) = inner.count(who, of_these) {
             let audit = inner.audit.clone();
-            actix_rt::spawn(async move { write(&audit, &first).await });
+            actix_rt::spawn(async move { write(&audit, &[first]).await });
         }
     }
 
@@ -116,8 +119,8 @@ impl JobAuditTrail {
             let take = |count: &mut Count| std::mem::replace(count, Count { jobs: 0, ..count.clone() });
             all.values_mut().map(take).collect()
         };
-        for count in counted {
-            write(&inner.audit, &count).await;
+        for batch in counted.chunks(BATCH) {
+            write(&inner.audit, batch).await;
         }
     }
 }
@@ -143,8 +146,9 @@ impl Inner {
     }
 }
 
-async fn write(audit: &AuditLog, count: &Count) {
-    if let Err(error) = audit.record(&count.caller, count.entry()).await {
+async fn write(audit: &AuditLog, counts: &[Count]) {
+    let records = counts.iter().map(|count| (count.caller.clone(), count.entry()));
+    if let Err(error) = audit.record_all(records.collect()).await {
         tracing::error!(%error, "the audit log could not record who has enqueued jobs");
     }
 }

@@ -1,5 +1,5 @@
-//! The writer of the audit log: it appends records one at a time, and each contains the hash of the
-//! one before (hash chain).
+//! The writer of the audit log: it appends records in order, and each contains the hash of the one
+//! before (hash chain).
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -14,7 +14,8 @@ use super::verify::{AuditVerification, AuditVerifyError, verify};
 use super::{HEAD, key_of};
 use crate::error::StoreFailure;
 use store::{
-    AtomicCommit, Check, Command, CommitOutcome, Condition, Headroom, Store, StoreError, Value, View,
+    AtomicCommit, Check, Command, CommandError, CommitOutcome, Condition, Headroom, Store, StoreError, Value,
+    View,
 };
 
 /// The audit log of a store. Clones share it.
@@ -119,13 +120,24 @@ impl AuditLog {
     /// # Errors
     /// If the record cannot be written.
     pub async fn record(&self, caller: &AuditCaller, entry: AuditEntry) -> Result<(), StoreError> {
-        let plan = |_: &View| Ok((entry, AtomicCommit::default()));
-        match self.commit(caller, plan).await {
-            Ok(CommitOutcome::Done { .. }) => Ok(()),
-            Ok(CommitOutcome::Refused { refusal, .. }) => Err(StoreError::Refused(refusal)),
-            Ok(_) => Err(StoreError::Broken("another process writes to the audit log".to_owned())),
-            Err(error) => Err(error),
-        }
+        let plan = |_: &View| Ok::<_, StoreError>((entry, AtomicCommit::default()));
+        written(self.commit(caller, plan).await?)
+    }
+
+    /// Appends such records in one commit. Those of users are left out if the store is too full.
+    ///
+    /// # Errors
+    /// If the records cannot be written.
+    pub async fn record_all(&self, mut all: Vec<(AuditCaller, AuditEntry)>) -> Result<(), StoreError> {
+        self.exclusively(async move |audit| {
+            let view = audit.store.view();
+            all.retain(|(caller, entry)| audit.check_room(&view, caller, entry).is_ok());
+            if all.is_empty() {
+                return Ok(());
+            }
+            written(audit.store.commit(audit.with_records(&view, all, AtomicCommit::default())).await?)
+        })
+        .await
     }
 
     /// Records what has changed in the configuration since the last start, if anything has.
@@ -165,53 +177,73 @@ impl AuditLog {
         caller: &AuditCaller,
         plan: impl FnOnce(&View) -> Result<(AuditEntry, AtomicCommit), E> + Send + 'static,
     ) -> Result<CommitOutcome, E> {
-        let (audit, caller) = (self.clone(), caller.clone());
-        let write_lock = self.write_lock().await;
-        let carried = tokio::spawn(async move {
-            let _guard = write_lock;
+        let caller = caller.clone();
+        self.exclusively(async move |audit| {
             let view = audit.store.view();
             let (entry, commit) = plan(&view)?;
-            if let Err(refusal) = audit.store.check_headroom(Headroom::Users)
-                && (commit.commands.is_empty() || !REVOCATIONS.contains(&entry.action))
-                && !caller.is_administrative(&view)
+            if (commit.commands.is_empty() || !REVOCATIONS.contains(&entry.action))
+                && let Err(refusal) = audit.check_room(&view, &caller, &entry)
             {
-                let AuditEntry { action, target, .. } = entry;
-                tracing::warn!(action, target, "the store is too full for the audit record of a user");
                 return Ok(CommitOutcome::Refused { command: 0, refusal });
             }
-            let commit = audit.with_record(&view, &caller, entry, commit);
+            let commit = audit.with_records(&view, vec![(caller, entry)], commit);
             audit.store.commit(commit).await.map_err(|error| StoreFailure(error).into())
+        })
+        .await
+    }
+
+    /// Runs a write under the lock, to its end even if the caller stops waiting.
+    async fn exclusively<T, E, F>(&self, write: impl FnOnce(Self) -> F) -> Result<T, E>
+    where
+        T: Send + 'static,
+        E: From<StoreFailure> + Send + 'static,
+        F: Future<Output = Result<T, E>> + Send + 'static,
+    {
+        let (write_lock, write) = (self.write_lock().await, write(self.clone()));
+        let carried = tokio::spawn(async move {
+            let _guard = write_lock;
+            write.await
         });
         carried.await.unwrap_or_else(|_| Err(StoreFailure(StoreError::Closed).into()))
     }
 
-    fn with_record(
+    fn check_room(&self, view: &View, caller: &AuditCaller, entry: &AuditEntry) -> Result<(), CommandError> {
+        if let Err(refusal) = self.store.check_headroom(Headroom::Users)
+            && !caller.is_administrative(view)
+        {
+            let AuditEntry { action, target, .. } = entry;
+            tracing::warn!(action, target, "the store is too full for the audit record of a user");
+            return Err(refusal);
+        }
+        Ok(())
+    }
+
+    fn with_records(
         &self,
         view: &View,
-        caller: &AuditCaller,
-        entry: AuditEntry,
+        all: Vec<(AuditCaller, AuditEntry)>,
         mut commit: AtomicCommit,
     ) -> AtomicCommit {
-        let (head, version) = AuditHead::of(view);
-        let number = head.number + 1;
-        let AuditEntry { action, target, before, after, done } = entry;
-        let record = AuditRecord {
-            number,
-            at: self.store.now_ms(),
-            caller: caller.clone(),
-            action: Cow::Borrowed(action),
-            target,
-            done,
-            before: before.map(readable),
-            after: after.map(readable),
-            previous: head.hash.clone(),
-        };
-        let bytes = serde_json::to_vec(&record).unwrap_or_default();
-        let head = AuditHead { number, hash: hash(&bytes), ..head };
-        let head = serde_json::to_vec(&head).unwrap_or_default();
+        let (mut head, version) = AuditHead::of(view);
+        for (caller, AuditEntry { action, target, before, after, done }) in all {
+            head.number += 1;
+            let record = AuditRecord {
+                number: head.number,
+                at: self.store.now_ms(),
+                caller,
+                action: Cow::Borrowed(action),
+                target,
+                done,
+                before: before.map(readable),
+                after: after.map(readable),
+                previous: head.hash,
+            };
+            let bytes = serde_json::to_vec(&record).unwrap_or_default();
+            head.hash = hash(&bytes);
+            commit.commands.push(Command::set(key_of(head.number), Value::json(bytes)));
+        }
         commit.checks.push(Check { key: HEAD.into(), condition: Condition::IfVersion(version) });
-        commit.commands.push(Command::set(key_of(number), Value::json(bytes)));
-        commit.commands.push(Command::set(HEAD, Value::json(head)));
+        commit.commands.push(Command::set(HEAD, Value::json(serde_json::to_vec(&head).unwrap_or_default())));
         commit
     }
 
@@ -245,6 +277,14 @@ impl AuditLog {
             found.extend(record.filter(&fits));
         }
         (found, Some(number))
+    }
+}
+
+fn written(outcome: CommitOutcome) -> Result<(), StoreError> {
+    match outcome {
+        CommitOutcome::Done { .. } => Ok(()),
+        CommitOutcome::Refused { refusal, .. } => Err(StoreError::Refused(refusal)),
+        _ => Err(StoreError::Broken("another process writes to the audit log".to_owned())),
     }
 }
 

@@ -33,6 +33,15 @@ async fn what_was_written_is_whole() {
 }
 
 #[tokio::test]
+async fn records_of_one_commit_continue_the_chain() {
+    let (_directory, store) = store();
+    let (audit, revision) = (filled(&store, 1_000, 2).await, store.view().revision());
+    audit.record_all(vec![(AuditCaller::cli(), AuditEntry::done("job.enqueue", "jobs")); 500]).await.unwrap();
+    assert_eq!(store.view().revision(), revision + 1);
+    assert_eq!(filled(&store, 1_000, 1).await.verify().unwrap().records, 503);
+}
+
+#[tokio::test]
 async fn many_at_a_time_make_one_chain() {
     let (_directory, store) = store();
     let audit = AuditLog::new(&store, 1_000, 0);

@@ -124,7 +124,8 @@ impl Coding {
 
 /// About as fast as gzip at its fastest, with shorter results.
 const BROTLI_QUALITY: u32 = 3;
-const BROTLI_BEST: u32 = 11;
+/// Without optimization, the best quality would delay the first page by seconds.
+const BROTLI_BEST: u32 = if cfg!(debug_assertions) { 5 } else { 11 };
 const BROTLI_WINDOW: u32 = 20;
 const BROTLI_BUFFER: usize = 8 * 1024;
 

@@ -3,7 +3,7 @@
 
 use std::borrow::Cow;
 use std::collections::HashMap;
-use std::sync::LazyLock;
+use std::sync::{Arc, LazyLock};
 
 use actix_web::http::header::{
     CACHE_CONTROL, CONTENT_ENCODING, CONTENT_SECURITY_POLICY, CONTENT_TYPE, ETAG, HeaderValue, LOCATION, VARY,
@@ -105,23 +105,38 @@ async fn file(request: &HttpRequest, found: Option<EmbeddedFile>, kind: &'static
     match coding {
         Some(coding) => {
             answer.insert_header((CONTENT_ENCODING, coding.name()));
-            answer.body(compressed(hash, coding, data).await)
+            let body = compressed(hash, coding, data).await;
+            body.map_or_else(|| HttpResponse::ServiceUnavailable().finish(), |body| answer.body(body))
         }
         None => answer.body(data),
     }
 }
 
-type Compressed = HashMap<([u8; 32], Coding), Bytes>;
+/// A file in one coding. Whoever compresses it has the lock (single flight).
+type Compressed = Arc<tokio::sync::Mutex<Option<Bytes>>>;
 
 /// Returns the compressed data of a file. The first time it is compressed on the blocking thread
-/// pool, for that takes a tenth of a second.
-async fn compressed(hash: [u8; 32], coding: Coding, data: Bytes) -> Bytes {
-    static KNOWN: LazyLock<Mutex<Compressed>> = LazyLock::new(Mutex::default);
-    if let Some(known) = KNOWN.lock().get(&(hash, coding)) {
+/// pool, for that takes a tenth of a second, and kept even if that client has left.
+async fn compressed(hash: [u8; 32], coding: Coding, data: Bytes) -> Option<Bytes> {
+    type Cache = HashMap<([u8; 32], Coding), Compressed>;
+    static CACHE: LazyLock<Mutex<Cache>> = LazyLock::new(Mutex::default);
+    let entry = Arc::clone(CACHE.lock().entry((hash, coding)).or_default());
+    let mut known = entry.lock_owned().await;
+    if known.is_some() {
         return known.clone();
     }
-    let compressed = tokio::task::spawn_blocking(move || coding.encode_best(&data)).await;
-    let compressed: Bytes = compressed.ok().and_then(Result::ok).unwrap_or_default().into();
-    KNOWN.lock().insert((hash, coding), compressed.clone());
-    compressed
+    let compress = move || Some(known.insert(coding.encode_best(&data).ok()?.into()).clone());
+    tokio::task::spawn_blocking(compress).await.ok()?
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn requests_that_come_together_share_one_compression() {
+        let request = || compressed([0; 32], Coding::Brotli, vec![7; 100_000].into());
+        let (one, other) = tokio::join!(request(), request());
+        assert_eq!(one.unwrap().as_ptr(), other.unwrap().as_ptr());
+    }
 }

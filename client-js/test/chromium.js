@@ -4,6 +4,8 @@ import { pathToFileURL } from 'node:url';
 
 const candidates = [
   process.env.CHROMIUM,
+  // The same engine without a user interface, which takes a third less processor time.
+  '/usr/bin/chromium-headless-shell',
   '/usr/bin/chromium',
   '/usr/bin/chromium-browser',
   '/usr/bin/google-chrome',

@@ -96,7 +96,7 @@ class DebianPackage(unittest.TestCase):
             run("cp", "-a", "--reflink=auto", base, directory)
             # Without its symbols, and with the quickest compression.
             run("strip", "-o", directory / "helios", BINARY)
-            quickly = {**os.environ, "DPKG_DEB_COMPRESSOR_TYPE": "gzip"}
+            quickly = {**os.environ, "DPKG_DEB_COMPRESSOR_TYPE": "gzip", "DPKG_DEB_COMPRESSOR_LEVEL": "1"}
             run(DEPLOY / "debian" / "build.sh", directory / "helios", directory, env=quickly)
             package = next(directory.glob("helios_*.deb"))
             run("chroot", directory, "dpkg", "-i", f"/{package.name}")

@@ -293,7 +293,7 @@ impl Universes {
     }
 
     /// Shuts down gracefully: finishes the operations that run, makes a last checkpoint and stops
-    /// the writer thread. Queued operations, a garbage collection that has deleted nothing yet, and
+    /// the writer thread. Queued operations, a garbage collection that is still marking, and
     /// later calls fail with [`UniverseError::Closed`].
     pub async fn close(&self) {
         let Some(thread) = self.0.thread.lock().take() else { return };

@@ -197,7 +197,7 @@ async fn events(
         let end = SessionCaller::run(connection, commands).await;
         restart.set(end.is_some_and(|end| end.code == CloseCode::Restart.code()));
     });
-    // An interrupted operation gets no end, so that the client repeats it. A mutation may have run.
+    // A client repeats an operation that gets no `complete`, which is unsafe for a mutation.
     let may_repeat = !has_mutation(&request);
     let results = schema.execute_stream(request.data(caller)).map(move |result| {
         let is_interrupted = may_repeat && restarts.get() && ::graphql::has_lost_session(&result);

@@ -36,8 +36,8 @@ impl HttpConnections {
     /// Admits a connection from an address. Waits for a slot, but not longer than `patience`.
     ///
     /// Clients that another node forwards arrive all at once after a fail-over, with no accept
-    /// queue to hold them back. So more of them may wait, but no more than leaves file descriptors
-    /// to a node like this one. What they send is not left in a socket, and counts as memory.
+    /// queue to hold them back. So more of them may wait, up to a quarter of the file descriptors:
+    /// each holds one on its node. What they send is not left in a socket, and counts as memory.
     pub(in crate::gateway) async fn admit(
         &self,
         address: IpAddr,

@@ -124,7 +124,7 @@ impl AuditLog {
         written(self.commit(caller, plan).await?)
     }
 
-    /// Appends such records in one commit. Those of users are left out if the store is too full.
+    /// Appends several records in one commit. Those of users are left out if the store is too full.
     ///
     /// # Errors
     /// If the records cannot be written.

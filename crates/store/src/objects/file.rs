@@ -63,7 +63,7 @@ impl ObjectFile {
         // The log drops data that was moved here, so the new file must survive a power failure too.
         disk::sync_parent(&*disk, &path).map_err(|error| failed(error.into()))?;
         let opened = catch_panics(|| open_tables(&database)).map_err(failed);
-        // Also after an error: it closes the database without a panic.
+        // Built even after an error, because its `Drop` closes the database without a panic.
         let objects = Self::of(disk, path, database, cache_bytes);
         opened.map(|()| objects)
     }

@@ -5,16 +5,17 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
-import { afterEach, test } from 'node:test';
+import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { chromium } from 'playwright-core';
 
 import { Starling } from '../src/node.js';
 import { chromiumPath } from './chromium.js';
-import { CONFIG, Load } from './cluster-load.js';
+import { Load } from './cluster-load.js';
+import { cleanups, poll, spread, startLoad, startMachines } from './cluster-setup.js';
 import { startServer, until } from './helper.js';
-import { Machines, skip } from './machines.js';
+import { skip } from './machines.js';
 import { chance } from './seeds.js';
 
 const SECONDS = Number(process.env.HELIOS_CLUSTER_SECONDS ?? 15);
@@ -94,32 +95,6 @@ function* faultPlan(seed, count) {
   }
 }
 
-const cleanups = [];
-
-// In reverse, so that no client or proxy outlives the network of its machines.
-afterEach(async (context) => {
-  while (cleanups.length) await cleanups.pop()(context);
-});
-
-async function startMachines(count, { named = false } = {}) {
-  const machines = new Machines(count, CONFIG, named);
-  cleanups.push(() => machines.remove());
-  cleanups.push(({ passed }) => passed === false && machines.lastLogLines().forEach((line) => console.log(`# ${line}`)));
-  await machines.whole();
-  return machines;
-}
-
-async function startLoad(sessions, urlsOf) {
-  const load = new Load(urlsOf);
-  cleanups.push(() => load.close());
-  await load.start(sessions);
-  await load.settled();
-  return load;
-}
-
-/** The addresses of all nodes, beginning with another one for each client. */
-const spread = (machines) => (number) => machines.numbers.map((node) => `ws://${machines.address(1 + ((node + number) % machines.numbers.length))}/ws`);
-
 for (const count of [3, 5]) {
   test(`nothing is lost or doubled untold whatever happens to a minority of ${count} nodes`, { skip }, async () => {
     const plan = faultPlan(SEED * 10 + count, count);
@@ -142,8 +117,18 @@ for (const count of [3, 5]) {
   });
 }
 
-/** Waits for a condition that takes a request to check, which may fail. */
-const poll = (what, check) => until(what, async () => (await check().catch(() => false)) || sleep(100), 60_000);
+test('nothing is lost or doubled untold if all nodes crash at once, and then the leader that resumes the sessions', { skip }, async () => {
+  const machines = await startMachines(3);
+  const load = await startLoad(40, spread(machines));
+  await Promise.all(machines.numbers.map((node) => machines.end(node, 'SIGKILL')));
+  load.vanish();
+  machines.numbers.forEach((node) => machines.powerOn(node));
+  const leader = await machines.whole();
+  await until('the first session is resumed', () => load.counts.resumes, 60_000);
+  await machines.end(leader, 'SIGKILL');
+  await load.settled();
+  await load.finish();
+});
 
 test('a follower that is killed, paused or cut off costs no request and no publication', { skip }, async () => {
   const machines = await startMachines(5);

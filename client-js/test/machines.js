@@ -25,8 +25,11 @@ export const skip = (() => {
 })();
 
 export class Machines {
-  /** @param {number} count @param {string} config the text of the configuration file @param {boolean} named whether nodes tell clients their URLs */
-  constructor(count, config, named = false) {
+  /**
+   * @param {number} count @param {string} config the text of the configuration file
+   * @param {object} [options] `named`: nodes tell clients their URLs
+   */
+  constructor(count, config, { named = false } = {}) {
     this.named = named;
     this.numbers = Array.from({ length: count }, (_, at) => at + 1);
     this.home = mkdtempSync(join(tmpdir(), 'helios-machines-'));

@@ -1,5 +1,5 @@
 // Nodes of a cluster on machines of their own, as far as they can tell: network namespaces, with a cable each to one switch.
-import { execFile, execFileSync, spawn } from 'node:child_process';
+import { execFile, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -23,6 +23,9 @@ export const skip = (() => {
     return 'this user may not make network namespaces';
   }
 })();
+
+/** Why packets cannot be filtered here, or false. */
+export const skipFirewall = skip || (spawnSync('nft', ['--version']).status !== 0 && 'it needs nftables');
 
 export class Machines {
   /**
@@ -121,6 +124,18 @@ export class Machines {
     for (const other of others) ip(`-n j${ID}-${node} route ${change} blackhole ${NET}.${other}`);
   }
 
+  /**
+   * Drops some of the packets between a node and the others, for good. Only receivers drop them, so no sender is told.
+   * @param {number} node @param {{ inbound?: string, outbound?: string }} matches expressions of nftables
+   */
+  drop(node, { inbound, outbound }) {
+    for (const receiver of this.numbers) {
+      const [senders, match] = receiver === node ? [`${NET}.0/25`, inbound] : [`${NET}.${node}`, outbound];
+      const chain = 'add table faults; add chain faults input { type filter hook input priority 0; }';
+      if (match) ip(`netns exec j${ID}-${receiver} nft ${chain}; add rule faults input ip saddr ${senders} ${match} drop`);
+    }
+  }
+
   /** Returns a page of the port that a node has for itself. */
   async get(node, path) {
     return (await fetch(`http://${NET}.${node}:9100${path}`, { signal: AbortSignal.timeout(2_000) })).text();
@@ -140,9 +155,14 @@ export class Machines {
     return Number(leaders[0].slice('node-'.length));
   }
 
+  /** What a node has logged. */
+  log(node) {
+    return readFileSync(join(this.home, `${node}.log`), 'utf8');
+  }
+
   /** The end of the log of each node. */
   lastLogLines() {
-    const linesOf = (node) => readFileSync(join(this.home, `${node}.log`), 'utf8').trimEnd().split('\n').slice(-30);
+    const linesOf = (node) => this.log(node).trimEnd().split('\n').slice(-30);
     return this.numbers.flatMap((node) => linesOf(node).map((line) => `node ${node}: ${line}`));
   }
 

@@ -7,7 +7,6 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 use crate::node::{HOUSEKEEPING, RaftNode};
-use crate::reports::ClusterPeer;
 
 /// Time between attempts to hand over. One that fails disconnects all clients.
 const RETRY: Duration = Duration::from_secs(30);
@@ -48,9 +47,6 @@ impl RaftNode {
 
     /// Whether this node leads, and the others are a majority. Its own vote would need the disk.
     fn can_be_replaced(&self) -> bool {
-        let voters = Vec::from_iter(self.peers().into_iter().filter(|peer| peer.votes));
-        let silence_max = self.options.election_timeout.as_ms();
-        let is_up = |peer: &&ClusterPeer| !peer.leads && peer.contact_ms.is_some_and(|ms| ms < silence_max);
-        self.leads() && !self.transfers.is_running() && voters.iter().filter(is_up).count() > voters.len() / 2
+        self.leads() && !self.transfers.is_running() && self.followers_are_majority()
     }
 }

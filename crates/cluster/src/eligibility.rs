@@ -18,6 +18,18 @@ impl RaftNode {
         self.draining.load(Ordering::Relaxed).then_some("it is stopping").or_else(stalled)
     }
 
+    /// The nodes that vote.
+    pub(crate) fn voters(&self) -> Vec<ClusterPeer> {
+        self.peers().into_iter().filter(|peer| peer.votes).collect()
+    }
+
+    /// Whether those that answer the heartbeats of this node are a majority without it.
+    pub(crate) fn followers_are_majority(&self) -> bool {
+        let (voters, silence_max) = (self.voters(), self.options.election_timeout.as_ms());
+        let is_up = |peer: &&ClusterPeer| !peer.leads && peer.contact_ms.is_some_and(|ms| ms < silence_max);
+        voters.iter().filter(is_up).count() > voters.len() / 2
+    }
+
     /// On the leader: checks that a node is up, and less than an election timeout behind.
     pub(crate) async fn check_eligible(&self, peer: &ClusterPeer) -> Result<(), String> {
         if peer.id == self.id() {

@@ -7,9 +7,9 @@
 //! Reading order: `options`, `raft_types`, `log_storage`, `state_machine` (what the consensus works
 //! on), `wire`, `append_stream`, `network`, `handler`, `validation`, `snapshot_transfer` (between
 //! nodes), `node`, `lease`, `proposer`, `members`, `admission`, `admin`, `transfer`, `maintenance`,
-//! `clock_skew`, `disk_stall`, `drift`, `statistics`; `tcp`, `server`, `relay`, `uplink`,
-//! `multiplex`, `departure`, `rpc`, `leader_channel`, `read_index`, `cluster_node` (sockets and
-//! threads).
+//! `clock_skew`, `disk_stall`, `replication_stall`, `drift`, `statistics`; `tcp`,
+//! `server`, `relay`, `uplink`, `multiplex`, `departure`, `rpc`, `leader_channel`,
+//! `read_index`, `cluster_node` (sockets and threads).
 
 mod admin;
 mod admin_request;
@@ -43,6 +43,7 @@ mod proposer;
 mod raft_types;
 mod read_index;
 mod relay;
+mod replication_stall;
 pub mod reports;
 mod rpc;
 mod server;

@@ -26,6 +26,7 @@ use crate::append_stream::join_commits;
 use crate::lagging::LaggingFollowers;
 use crate::log_reversion::ConfirmedEntries;
 use crate::raft_types::{Member, RaftTypes, entry, log_id, position, raft_vote, vote};
+use crate::replication_stall::ReplicationHealth;
 use crate::statistics::{RequestKind, Statistics};
 use crate::wire::{Appended, NodeRequest, NodeResponse, VoteRequest};
 
@@ -67,6 +68,7 @@ pub(crate) struct Network<D> {
     pub(crate) dial: Arc<D>,
     pub(crate) members: CurrentMembers,
     pub(crate) lagging: Arc<LaggingFollowers>,
+    pub(crate) health: Arc<ReplicationHealth>,
     pub(crate) confirmed: ConfirmedEntries,
     pub(crate) mode: FlushMode,
     pub(crate) statistics: Arc<Statistics>,
@@ -109,6 +111,7 @@ impl<D: Dial> RaftPeer<D> {
         bytes: Vec<u8>,
         option: &RPCOption,
     ) -> Result<NodeResponse, RPCError<RaftTypes>> {
+        self.network.health.check_not_resigned().map_err(|error| unreachable(&error))?;
         let for_entries = match bytes.len() {
             0 => Duration::ZERO,
             length => FLUSH_TIMEOUT + transmission_time(length),
@@ -182,7 +185,11 @@ impl<D: Dial> RaftNetworkV2<RaftTypes> for RaftPeer<D> {
         encode_entries(&entries, &mut bytes);
         let (previous, commit) = (rpc.prev_log_id.map(position), rpc.leader_commit.map(position));
         let request = NodeRequest::Append { vote: vote(&rpc.vote), previous, commit };
-        let response = self.call(RPCTypes::AppendEntries, request, bytes, &option).await?;
+        let response = self.call(RPCTypes::AppendEntries, request, bytes, &option).await;
+        if !entries.is_empty() {
+            self.network.health.note(self.target, response.is_ok());
+        }
+        let response = response?;
         let NodeResponse::Appended(appended) = response else { return Err(unexpected(response)) };
         match appended {
             Appended::All => {
@@ -239,12 +246,15 @@ impl<D: Dial> RaftNetworkV2<RaftTypes> for RaftPeer<D> {
         cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
         _option: RPCOption,
     ) -> Result<SnapshotResponse<RaftTypes>, StreamingError<RaftTypes>> {
+        self.network.health.check_not_resigned().map_err(|error| Unreachable::new(&error))?;
         let (began, network) = (Instant::now(), Arc::clone(&self.network));
+        let follower = (self.target, self.link());
         let sent = tokio::select! {
-            sent = network.send_snapshot(self.link(), vote(&from), snapshot.snapshot) => sent,
+            sent = network.send_snapshot(follower, vote(&from), snapshot.snapshot) => sent,
             closed = cancel => return Err(closed.into()),
         };
         self.count(RequestKind::InstallSnapshot, began, sent.is_ok());
+        network.health.note(self.target, sent.is_ok());
         match sent {
             Ok(vote) => Ok(SnapshotResponse::new(raft_vote(vote))),
             Err(error) => Err(Unreachable::new(&error).into()),

@@ -119,12 +119,13 @@ impl RaftNode {
         let (registry, clock) = (store.metrics().registry(), store.clock().clone());
         let statistics = Statistics::new(&member.name, registry, clock, replica.read_note(STATISTICS));
         let statistics = Arc::new(statistics.map_err(|error| ClusterError::Raft(error.to_string()))?);
-        let (members, lagging) = (CurrentMembers::default(), Arc::default());
+        let (members, lagging, health) = Default::default();
         let network = Arc::new(Network {
             node: id,
             dial: Arc::clone(&dial),
             members: Arc::clone(&members),
             lagging: Arc::clone(&lagging),
+            health: Arc::clone(&health),
             confirmed: ConfirmedEntries::default(),
             mode,
             statistics: Arc::clone(&statistics),
@@ -176,6 +177,7 @@ impl RaftNode {
         node.spawn(Arc::clone(&node).run_maintenance());
         node.spawn(Arc::clone(&node).keep_statistics());
         node.spawn(Arc::clone(&node).watch_disk());
+        node.spawn(Arc::clone(&node).watch_replication(health));
         node.spawn(Arc::clone(&node).find_cluster());
         node.spawn(Arc::clone(&node).watch_clock());
         Ok(node)

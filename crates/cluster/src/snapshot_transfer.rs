@@ -24,7 +24,7 @@ impl<D> Network<D> {
     /// Sends a snapshot as the leader with this vote. Returns the vote of the other node.
     pub(crate) async fn send_snapshot(
         &self,
-        link: &mut impl NodeLink,
+        (follower, link): (u64, &mut impl NodeLink),
         vote: Vote,
         file: SnapshotFile,
     ) -> io::Result<Vote> {
@@ -46,6 +46,9 @@ impl<D> Network<D> {
                 return Err(io::Error::other(format!(
                     "the follower has {offset} bytes after {sent} were sent"
                 )));
+            }
+            if sent > 0 {
+                self.health.note(follower, true);
             }
             // Not before its first answer: the log is not kept for a node that is down.
             transfer.get_or_insert_with(|| self.lagging.begin_transfer());

@@ -25,7 +25,7 @@ async fn assert_refused(leader: &RaftNode, request: AdminRequest, reason: &str) 
 }
 
 /// A whole cluster, its leader, and the machines of the followers.
-async fn whole(nodes: usize, seed: u64) -> (Arc<World>, Arc<RaftNode>, Vec<usize>) {
+pub(super) async fn whole(nodes: usize, seed: u64) -> (Arc<World>, Arc<RaftNode>, Vec<usize>) {
     let world = World::new(nodes, seed, None);
     let (machine, leader) = leader_of(&world).await;
     leader.store().run(Command::set(*b"key", Value::bytes(*b"1"))).await.unwrap().unwrap();

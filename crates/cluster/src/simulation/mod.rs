@@ -3,6 +3,7 @@
 //! Clients write down what they were told, and it must be what a single store could have told them.
 
 mod eligibility;
+mod gray_failures;
 mod history;
 mod invalid_requests;
 mod lagging;

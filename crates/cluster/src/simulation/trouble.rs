@@ -91,8 +91,9 @@ impl World {
                     tokio::spawn(async move { drop(node.administer(transfer).await) });
                 }
             }
+            11 => *self.black_hole.lock() = Some(one),
             14 => self.break_disk(one, other),
-            _ => {}
+            _ => *self.black_hole.lock() = None,
         }
     }
 
@@ -158,6 +159,7 @@ impl World {
     pub(super) async fn heal(self: &Arc<Self>) {
         self.trouble.store(false, Ordering::Relaxed);
         self.cut.lock().clear();
+        *self.black_hole.lock() = None;
         *self.loss.lock() = 0;
         let machines = self.machines.lock().len();
         for machine in 0..machines {

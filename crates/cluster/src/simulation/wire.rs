@@ -50,7 +50,8 @@ impl NodeLink for WireTo {
         let (world, from, to) = (Arc::clone(&self.wire.world), self.wire.from, self.to);
         let slow = world.slow.lock().get(&to).map(|delay| delay(&request, bytes.len()));
         sleep(world.delay(DELAY) + slow.unwrap_or_default()).await;
-        if !world.passes(from, to) {
+        let is_too_large = !bytes.is_empty() && [Some(from), Some(to)].contains(&world.black_hole.lock());
+        if is_too_large || !world.passes(from, to) {
             // Nobody tells the sender.
             return std::future::pending().await;
         }

@@ -67,6 +67,8 @@ pub(super) struct World {
     pub(super) machines: Mutex<Vec<Machine>>,
     /// From whom to whom messages are lost.
     pub(super) cut: Mutex<Vec<(usize, usize)>>,
+    /// The machine from and to which only requests without entries arrive.
+    pub(super) black_hole: Mutex<Option<usize>>,
     /// Machines that requests take longer to reach.
     pub(super) slow: Mutex<HashMap<usize, ExtraDelay>>,
     /// One message in so many is lost; 0 is none.
@@ -114,6 +116,7 @@ impl World {
             broken,
             machines: Mutex::new((0..machines).map(machine).collect()),
             cut: Mutex::default(),
+            black_hole: Mutex::default(),
             slow: Mutex::default(),
             loss: Mutex::default(),
             trouble: AtomicBool::default(),

@@ -1,0 +1,30 @@
+// Gray failures: the network fails in part, and heartbeats still arrive. None of them is healed, and clients go on.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { poll, spread, startLoad, startMachines } from './cluster-setup.js';
+import { skipFirewall as skip } from './machines.js';
+
+const bothWays = (match) => ({ inbound: match, outbound: match });
+
+/** Waits until another node leads, and checks the work of the clients under it. */
+async function assertReplaced(machines, leader, load) {
+  const began = performance.now();
+  const status = async () => JSON.parse(await machines.get(1 + (leader % 3), '/health')).cluster;
+  await poll('another node leads', async () => ![undefined, `node-${leader}`].includes((await status()).leader?.name));
+  console.log(`# another node leads after ${Math.round(performance.now() - began)} ms`);
+  await load.settled();
+  await load.finish();
+  console.log(`# ${JSON.stringify(load.counts)}`);
+}
+
+test('a leader behind an MTU black hole is replaced', { skip }, async () => {
+  const machines = await startMachines(3);
+  const load = await startLoad(20, spread(machines));
+  const leader = await machines.whole();
+  machines.drop(leader, bothWays('meta length > 1200'));
+  const large = load.inspector.request('kv:set', { key: 'large', value: 'x'.repeat(2_000) }).catch(() => {});
+  await assertReplaced(machines, leader, load);
+  await large;
+  assert.match(machines.log(leader), /this leader resigns/);
+});

@@ -28,3 +28,11 @@ test('a leader behind an MTU black hole is replaced', { skip }, async () => {
   await large;
   assert.match(machines.log(leader), /this leader resigns/);
 });
+
+test('a leader whose firewall admits no connections hands over', { skip }, async () => {
+  const machines = await startMachines(3);
+  const leader = await machines.whole();
+  const load = await startLoad(20, (number) => spread(machines)(number).filter((url) => !url.includes(machines.address(leader))));
+  machines.drop(leader, { inbound: 'tcp dport 7001' });
+  await assertReplaced(machines, leader, load);
+});

@@ -275,6 +275,8 @@ async fn a_follower_that_hears_the_leader_but_cannot_reach_it_is_not_ready() {
             (answer.status() == expected.0 && body.contains(expected.1)).then_some(())
         });
     };
+    // With both followers, the leader would hand over.
+    cables[(leader + 2) % 3].forward_to("127.0.0.1:1");
     cables[leader].forward_to("127.0.0.1:1");
     cables[leader].cut();
     becomes((leader + 1) % 3, (503, "no link to the leader"));

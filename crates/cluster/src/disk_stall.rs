@@ -2,14 +2,10 @@
 //! while all that it cannot write piles up in its memory.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use tokio::time::sleep;
 
 use crate::node::{HOUSEKEEPING, RaftNode};
-
-/// Time between attempts to hand over. One that fails disconnects all clients.
-const RETRY: Duration = Duration::from_secs(30);
 
 impl RaftNode {
     /// Logs each stall of the disk, and lets another node lead during it.
@@ -20,12 +16,8 @@ impl RaftNode {
             while self.replica.is_disk_stalled() {
                 if self.can_be_replaced()
                     && let Ok(successor) = self.successor(None).await
-                    && let Err(reason) = self.transfer_to(successor, None).await
-                    // It cannot store the new term, so it does not learn who has taken over.
-                    && self.leads()
                 {
-                    tracing::warn!(reason, "leadership was not handed over");
-                    sleep(RETRY).await;
+                    self.give_way_to(successor).await;
                 }
                 sleep(HOUSEKEEPING).await;
             }
@@ -43,10 +35,5 @@ impl RaftNode {
     /// Whether its consensus waits for the disk. It may then miss that another node leads.
     pub(crate) fn is_frozen(&self) -> bool {
         self.replica.is_disk_stalled() && !self.has_majority()
-    }
-
-    /// Whether this node leads, and the others are a majority. Its own vote would need the disk.
-    fn can_be_replaced(&self) -> bool {
-        self.leads() && !self.transfers.is_running() && self.followers_are_majority()
     }
 }

@@ -9,7 +9,7 @@ use tokio::time::timeout;
 
 use crate::node::RaftNode;
 use crate::reports::ClusterPeer;
-use crate::wire::{NodeRequest, NodeResponse};
+use crate::wire::{Description, NodeRequest, NodeResponse};
 
 impl RaftNode {
     /// What is wrong with this node although it answers. Heartbeats do not tell the leader.
@@ -35,13 +35,7 @@ impl RaftNode {
         if peer.id == self.id() {
             return self.problem().map_or(Ok(()), |problem| Err(problem.to_owned()));
         }
-        match self.ask(&peer.address, NodeRequest::Describe).await {
-            Ok(NodeResponse::Description(found)) if found.node == peer.id => {
-                found.problem.map_or(Ok(()), Err)
-            }
-            Ok(_) => Err("another node has its address".to_owned()),
-            Err(error) => Err(format!("it does not answer ({error})")),
-        }?;
+        self.description_of(peer).await?.problem.map_or(Ok(()), Err)?;
         let (committed, waiting) = (self.indices().commit_index, self.raft.wait(None));
         let caught_up = waiting.metrics(
             |now| {
@@ -52,6 +46,15 @@ impl RaftNode {
         match timeout(self.options.election_timeout.get(), caught_up).await {
             Ok(Ok(_)) => Ok(()),
             _ => Err("it is behind the leader's log".to_owned()),
+        }
+    }
+
+    /// Asks a node who it is, over a new connection.
+    pub(crate) async fn description_of(&self, peer: &ClusterPeer) -> Result<Description, String> {
+        match self.ask(&peer.address, NodeRequest::Describe).await {
+            Ok(NodeResponse::Description(found)) if found.node == peer.id => Ok(found),
+            Ok(_) => Err("another node has its address".to_owned()),
+            Err(error) => Err(format!("it does not answer ({error})")),
         }
     }
 

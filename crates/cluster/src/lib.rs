@@ -7,7 +7,7 @@
 //! Reading order: `options`, `raft_types`, `log_storage`, `state_machine` (what the consensus works
 //! on), `wire`, `append_stream`, `network`, `handler`, `validation`, `snapshot_transfer` (between
 //! nodes), `node`, `lease`, `proposer`, `members`, `admission`, `admin`, `transfer`, `maintenance`,
-//! `clock_skew`, `disk_stall`, `replication_stall`, `drift`, `statistics`; `tcp`,
+//! `clock_skew`, `disk_stall`, `replication_stall`, `reachability`, `drift`, `statistics`; `tcp`,
 //! `server`, `relay`, `uplink`, `multiplex`, `departure`, `rpc`, `leader_channel`,
 //! `read_index`, `cluster_node` (sockets and threads).
 
@@ -41,6 +41,7 @@ mod options;
 mod pipe;
 mod proposer;
 mod raft_types;
+mod reachability;
 mod read_index;
 mod relay;
 mod replication_stall;

@@ -254,8 +254,13 @@ fn founder<'a>(peers: &'a [(String, String)], nodes: &[Description]) -> Option<&
 }
 
 async fn ask(link: &mut impl NodeLink, request: NodeRequest) -> io::Result<NodeResponse> {
-    // A snapshot takes as long as the data is large.
-    let limit = if matches!(request, NodeRequest::Admin(AdminRequest::Snapshot)) { SNAPSHOT } else { ANSWER };
+    let limit = match request {
+        // A snapshot takes as long as the data is large.
+        NodeRequest::Admin(AdminRequest::Snapshot) => SNAPSHOT,
+        // The node waits for two answers itself.
+        NodeRequest::ProbeLeader => 3 * ANSWER,
+        _ => ANSWER,
+    };
     let answer = tokio::time::timeout(limit, link.call(request, Vec::new())).await;
     answer.map_err(io::Error::from)?.map(|(response, _)| response)
 }

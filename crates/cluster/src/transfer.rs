@@ -10,6 +10,9 @@ use tokio::sync::{Semaphore, mpsc, oneshot};
 use crate::node::RaftNode;
 use crate::reports::{ClusterPeer, LeaderTransferred};
 
+/// Time between attempts to hand over. One that fails disconnects all clients.
+const RETRY: Duration = Duration::from_secs(30);
+
 /// A leadership transfer that waits for the server of this node. To refuse it, drop it.
 #[derive(Debug)]
 pub struct TransferRequest {
@@ -122,6 +125,23 @@ impl RaftNode {
     /// How long a successor may take to lead.
     pub(crate) fn transfer_timeout(&self) -> Duration {
         4 * self.options.election_timeout.get()
+    }
+
+    /// Whether this node leads, and the others can elect a successor without its vote.
+    pub(crate) fn can_be_replaced(&self) -> bool {
+        self.leads() && !self.transfers.is_running() && self.followers_are_majority()
+    }
+
+    /// Hands over because this node has a fault. If that fails, it waits until the next attempt is
+    /// due.
+    pub(crate) async fn give_way_to(&self, successor: ClusterPeer) {
+        // Its fault may keep it from learning who has taken over.
+        if let Err(reason) = self.transfer_to(successor, None).await
+            && self.leads()
+        {
+            tracing::warn!(reason, "leadership was not handed over");
+            tokio::time::sleep(RETRY).await;
+        }
     }
 
     /// Hands leadership over to the [`RaftNode::successor`] for `name`, and waits until it leads.

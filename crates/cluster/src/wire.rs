@@ -127,6 +127,9 @@ pub enum NodeRequest {
     /// Like `Call`, for the program that runs while the node leads. Older versions close the
     /// connection.
     CallLeader,
+    /// Asks whether the node can connect to a majority, but not to its leader. Older versions close
+    /// the connection.
+    ProbeLeader,
 }
 
 /// A node that stops. It keeps the connections of its clients until they have moved.

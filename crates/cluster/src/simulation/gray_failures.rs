@@ -94,3 +94,28 @@ fn a_leader_that_has_resigned_goes_on_if_the_others_elect_nobody() {
         world.stop().await;
     });
 }
+
+#[test]
+fn a_leader_hands_over_once_a_majority_cannot_connect_to_it() {
+    for nodes in [3, 5] {
+        in_simulated_time(async {
+            let (world, leader, followers) = whole(nodes, 1).await;
+            for follower in &followers[..=nodes / 2] {
+                assert_stays(&leader).await;
+                world.firewall.lock().push((*follower, machine(&leader)));
+            }
+            assert_one_takes_over(&world, &followers, Instant::now() + Duration::from_secs(20)).await;
+            world.stop().await;
+        });
+    }
+}
+
+#[test]
+fn a_leader_stays_if_its_followers_cannot_connect_to_each_other_either() {
+    in_simulated_time(async {
+        let (world, leader, followers) = whole(3, 1).await;
+        world.firewall.lock().extend(followers.iter().flat_map(|from| (0..3).map(|to| (*from, to))));
+        assert_stays(&leader).await;
+        world.stop().await;
+    });
+}

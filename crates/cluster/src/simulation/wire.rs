@@ -51,7 +51,7 @@ impl NodeLink for WireTo {
         let slow = world.slow.lock().get(&to).map(|delay| delay(&request, bytes.len()));
         sleep(world.delay(DELAY) + slow.unwrap_or_default()).await;
         let is_too_large = !bytes.is_empty() && [Some(from), Some(to)].contains(&world.black_hole.lock());
-        if is_too_large || !world.passes(from, to) {
+        if is_too_large || world.firewall.lock().contains(&(from, to)) || !world.passes(from, to) {
             // Nobody tells the sender.
             return std::future::pending().await;
         }

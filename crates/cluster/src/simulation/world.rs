@@ -67,6 +67,8 @@ pub(super) struct World {
     pub(super) machines: Mutex<Vec<Machine>>,
     /// From whom to whom messages are lost.
     pub(super) cut: Mutex<Vec<(usize, usize)>>,
+    /// From whom to whom no connection can be opened. Those in the other direction work.
+    pub(super) firewall: Mutex<Vec<(usize, usize)>>,
     /// The machine from and to which only requests without entries arrive.
     pub(super) black_hole: Mutex<Option<usize>>,
     /// Machines that requests take longer to reach.
@@ -116,6 +118,7 @@ impl World {
             broken,
             machines: Mutex::new((0..machines).map(machine).collect()),
             cut: Mutex::default(),
+            firewall: Mutex::default(),
             black_hole: Mutex::default(),
             slow: Mutex::default(),
             loss: Mutex::default(),

@@ -36,3 +36,14 @@ test('a leader whose firewall admits no connections hands over', { skip }, async
   machines.drop(leader, { inbound: 'tcp dport 7001' });
   await assertReplaced(machines, leader, load);
 });
+
+test('no client is disconnected when a firewall forgets the connections of a follower', { skip }, async () => {
+  const machines = await startMachines(3);
+  const load = await startLoad(20, spread(machines));
+  const follower = 1 + ((await machines.whole()) % 3);
+  machines.forgetConnections(follower);
+  await load.settled();
+  console.log(`# the longest request took ${load.counts.longestRequestMs} ms`);
+  assert.deepEqual([load.counts.withoutSocket, load.counts.failures], [0, {}]);
+  assert.match(machines.log(follower), /the link is resumed/);
+});

@@ -136,6 +136,12 @@ export class Machines {
     }
   }
 
+  /** Drops all packets of the connections that a node has to the others now, like a firewall that has lost its state. */
+  forgetConnections(node) {
+    const ports = new Set(String(ip(`netns exec j${ID}-${node} ss -Htn dst ${NET}.0/25`)).match(/(?<=:)\d{5}/g));
+    for (const match of ['sport', 'dport'].map((side) => `tcp ${side} { ${[...ports]} }`)) this.drop(node, { inbound: match, outbound: match });
+  }
+
   /** Returns a page of the port that a node has for itself. */
   async get(node, path) {
     return (await fetch(`http://${NET}.${node}:9100${path}`, { signal: AbortSignal.timeout(2_000) })).text();

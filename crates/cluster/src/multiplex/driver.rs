@@ -10,7 +10,7 @@ use std::time::Duration;
 use bytes::{Buf, BytesMut};
 use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, split};
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep_until, timeout};
 
 use super::frame::{LinkFrame, StreamId};
 use super::multiplexer::Multiplexer;
@@ -35,6 +35,8 @@ struct DriverState {
     link: MultiplexedLink,
     metrics: Arc<LinkMetrics>,
     opened: Box<dyn Fn(LinkStream, SocketAddr) + Send + Sync>,
+    /// When the last bytes have arrived, over whichever connection.
+    heard: Arc<Mutex<Instant>>,
 }
 
 #[derive(Default)]
@@ -53,7 +55,8 @@ impl LinkDriver {
         let link = MultiplexedLink(Arc::new(Mutex::new(Multiplexer::new(Arc::clone(&metrics)))));
         metrics.links.inc();
         let (input, ring) = Default::default();
-        Self { end: DriverState { link, metrics, opened: Box::new(opened) }, input, ring }
+        let heard = Arc::new(Mutex::new(Instant::now()));
+        Self { end: DriverState { link, metrics, opened: Box::new(opened), heard }, input, ring }
     }
 
     /// A handle to the link.
@@ -64,6 +67,12 @@ impl LinkDriver {
     /// The bytes that have arrived over all connections.
     pub(crate) fn received(&self) -> u64 {
         self.input.received
+    }
+
+    /// Returns what tells when the last bytes have arrived, also while the link is carried.
+    pub(super) fn last_heard(&self) -> impl Fn() -> Instant + use<> {
+        let heard = Arc::clone(&self.end.heard);
+        move || *heard.lock()
     }
 
     /// Carries the link until the connection is cut; the other end has `received` bytes so far.
@@ -102,13 +111,15 @@ impl DriverState {
                 tokio::task::yield_now().await;
             }
             input.partial.reserve(READ_BYTES);
+            let deadline = *self.heard.lock() + SILENCE_MAX;
             let read = tokio::select! {
                 biased;
                 read = from.read_buf(&mut input.partial) => read,
                 () = ready(()), if readers_wait => continue,
-                () = tokio::time::sleep(SILENCE_MAX) => return Err(io::ErrorKind::TimedOut.into()),
+                () = sleep_until(deadline) => return Err(io::ErrorKind::TimedOut.into()),
             };
             let Ok(bytes @ 1..) = read else { return Ok(()) };
+            *self.heard.lock() = Instant::now();
             input.received += bytes as u64;
             self.metrics.received_bytes.inc_by(bytes as u64);
             let mut new = Vec::new();

@@ -1,14 +1,16 @@
-//! Resumes a link whose connection was cut: the follower connects again, and each end says how many
-//! bytes it has.
+//! Resumes a link whose connection was cut or has stalled: the follower connects again, and each
+//! end says how many bytes it has.
 
 use std::collections::HashMap;
+use std::future::ready;
 use std::io;
 use std::time::Duration;
 
 use base::Random;
+use futures_util::FutureExt;
 use parking_lot::Mutex;
 use tokio::sync::mpsc;
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::LinkDriver;
 use crate::tcp::{Stream, exchange};
@@ -17,6 +19,13 @@ use crate::wire::{self, NodeRequest, NodeResponse};
 /// How long a link waits for its next connection. The leader notices the death of a follower so
 /// much later.
 const RESUME_WAIT: Duration = Duration::from_secs(1);
+
+/// A connection that is silent for so long has missed a ping. A firewall may have forgotten it, or
+/// TCP backs off after a partition that has healed: a new one works in both cases.
+const STALL: Duration = Duration::from_secs(2);
+
+/// Time between attempts to replace a stalled connection.
+const RETRY: Duration = Duration::from_millis(100);
 
 /// A connection for a link, and the bytes that the other end has received before.
 type NextConnection = (Box<dyn Stream>, u64);
@@ -38,7 +47,7 @@ impl ServedLinks {
             wire::send(&mut connection, &NodeResponse::Done(answer.into()), &[]).await?;
             let carry = async {
                 driver.carry(connection, received).await?;
-                tokio::time::sleep(RESUME_WAIT).await;
+                sleep(RESUME_WAIT).await;
                 Ok(())
             };
             // The follower may notice a cut first.
@@ -71,17 +80,40 @@ impl ServedLinks {
 /// and cannot resume it.
 pub(crate) async fn carry_to_leader<F: Future<Output = io::Result<Box<dyn Stream>>>>(
     mut driver: LinkDriver,
-    (connection, id): (Box<dyn Stream>, Option<u64>),
+    (mut connection, id): (Box<dyn Stream>, Option<u64>),
     dial: impl Fn() -> F,
 ) -> io::Result<()> {
-    driver.carry(connection, 0).await?;
-    let Some(link) = id else { return Ok(()) };
+    let Some(link) = id else { return driver.carry(connection, 0).await };
+    let (heard, mut received) = (driver.last_heard(), 0);
     loop {
-        // One attempt: if the leader has died, its clients must learn that at once.
+        let next = tokio::select! {
+            // One attempt: if the leader has died, its clients must learn that at once.
+            cut = driver.carry(connection, received) => cut.map(|()| dial().left_future())?,
+            opened = replacement(&heard, &dial) => ready(Ok(opened)).right_future(),
+        };
         let request = NodeRequest::ResumeLink { link, received: driver.received() };
-        let (connection, received) = timeout(RESUME_WAIT, reconnect(dial(), request)).await??;
-        tracing::info!("the connection to the leader was cut: the link is resumed");
-        driver.carry(connection, received).await?;
+        (connection, received) = timeout(RESUME_WAIT, reconnect(next, request)).await??;
+        tracing::info!("the connection to the leader was cut or has stalled: the link is resumed");
+    }
+}
+
+/// Opens another connection when the current one stalls. That stays in use meanwhile, and is kept
+/// if it recovers.
+async fn replacement<F: Future<Output = io::Result<Box<dyn Stream>>>>(
+    heard: impl Fn() -> Instant,
+    dial: impl Fn() -> F,
+) -> Box<dyn Stream> {
+    sleep(STALL).await;
+    loop {
+        let last = heard();
+        sleep_until(last + STALL).await;
+        if heard() == last
+            && let Ok(connection) = dial().await
+            && heard() == last
+        {
+            return connection;
+        }
+        sleep(RETRY).await;
     }
 }
 

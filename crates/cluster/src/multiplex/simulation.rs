@@ -1,7 +1,7 @@
 //! A leader with 99 followers, whose links are cut in the middle of frames or fall silent.
 
 use std::collections::HashMap;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use base::Random;
@@ -34,8 +34,11 @@ enum Fault {
     Cut,
     /// Only the follower does.
     HalfOpen,
-    /// Neither does.
+    /// Neither does. It comes after some seconds, whatever the bytes: a link ends if several
+    /// connections in a row carry nothing.
     Silence,
+    /// Neither does, and no new connection can be opened until the link has ended.
+    Partition,
 }
 
 /// The subscribers of one link that have caught up.
@@ -81,14 +84,15 @@ struct Leader {
 }
 
 impl Leader {
-    fn connect(self: &Arc<Self>, random: &mut Random) -> Box<dyn Stream> {
+    /// Returns a connection, and whether it ends in a partition.
+    fn connect(self: &Arc<Self>, random: &mut Random) -> (Box<dyn Stream>, bool) {
         let ((near, near_cable), (far, far_cable)) = (duplex(777), duplex(777));
         let fault = self.faults.get(random.next_u64() as usize % self.faults.len().max(1)).copied();
         // After the handshake.
         let bytes = [600, 30_000].map(|most| fault.map_or(u64::MAX, |_| 100 + random.next_u64() % most));
         tokio::spawn(cable(near_cable, far_cable, bytes, fault));
         tokio::spawn(Arc::clone(self).answer(Box::new(far)));
-        Box::new(near)
+        (Box::new(near), matches!(fault, Some(Fault::Partition)))
     }
 
     async fn answer(self: Arc<Self>, mut connection: Box<dyn Stream>) -> io::Result<()> {
@@ -108,12 +112,17 @@ impl Leader {
     async fn follower(self: &Arc<Self>, seed: u64) {
         let (random, mut positions) = (Arc::new(Mutex::new(Random::seeded(seed))), [0; CLIENTS]);
         loop {
-            let mut connection = self.connect(&mut random.lock());
+            let (mut connection, is_last) = self.connect(&mut random.lock());
             let answer = exchange(&mut connection, &NodeRequest::Link { via: seed, groups: true }, &[]).await;
             let Ok((NodeResponse::Done(id), _)) = answer else { panic!("seed {seed}: {answer:?}") };
             let driver = LinkDriver::new(Metrics::new().group(), |_, _| ());
             let (link, leader, random) = (driver.link(), Arc::clone(self), Arc::clone(&random));
-            let dial = move || std::future::ready(Ok(leader.connect(&mut random.lock())));
+            let is_partitioned = AtomicBool::new(is_last);
+            let dial = move || {
+                let (connection, is_last) = leader.connect(&mut random.lock());
+                let fails = is_partitioned.fetch_or(is_last, Ordering::Relaxed);
+                std::future::ready(if fails { Err(io::ErrorKind::TimedOut.into()) } else { Ok(connection) })
+            };
             tokio::spawn(carry_to_leader(driver, (connection, id.as_u64()), dial));
             let clients = positions.iter_mut().map(|position| subscribe(&link, position, seed));
             if join_all(clients).await.iter().all(Result::is_ok) {
@@ -132,15 +141,20 @@ async fn cable(
 ) {
     let ((from_follower, mut to_follower), (from_leader, mut to_leader)) =
         (split(&mut follower), split(&mut leader));
+    let (time, [up, down]) = match fault {
+        Some(Fault::Silence) => (Duration::from_millis(10 * up), [u64::MAX; 2]),
+        _ => (Duration::MAX, [up, down]),
+    };
     let (mut from_follower, mut from_leader) = (from_follower.take(up), from_leader.take(down));
     tokio::select! {
         _ = copy(&mut from_follower, &mut to_leader) => {}
         _ = copy(&mut from_leader, &mut to_follower) => {}
+        () = sleep(time) => {}
     }
     match fault {
         None | Some(Fault::Cut) => return,
         Some(Fault::HalfOpen) => drop(follower),
-        Some(Fault::Silence) => {}
+        Some(Fault::Silence | Fault::Partition) => {}
     }
     std::future::pending().await
 }
@@ -222,12 +236,12 @@ async fn a_publication_crosses_each_of_99_links_once() {
 
 #[tokio::test(start_paused = true)]
 async fn each_client_of_99_followers_gets_everything_once_while_their_links_fail() {
-    let (_, failures, _) = simulate(&[Fault::Cut, Fault::Silence, Fault::Silence]).await;
+    let (_, failures, _) = simulate(&[Fault::Cut, Fault::Partition, Fault::Partition]).await;
     assert!(failures > 3 * FOLLOWERS, "{failures}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn no_client_of_99_followers_notices_that_connections_are_cut() {
-    let (resumes, failures, _) = simulate(&[Fault::Cut, Fault::HalfOpen]).await;
+async fn no_client_of_99_followers_notices_that_connections_are_cut_or_stall() {
+    let (resumes, failures, _) = simulate(&[Fault::Cut, Fault::HalfOpen, Fault::Silence]).await;
     assert!(resumes > 3 * FOLLOWERS && failures == 0, "{resumes} resumed, {failures} failed");
 }

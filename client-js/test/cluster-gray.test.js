@@ -47,3 +47,13 @@ test('no client is disconnected when a firewall forgets the connections of a fol
   assert.deepEqual([load.counts.withoutSocket, load.counts.failures], [0, {}]);
   assert.match(machines.log(follower), /the link is resumed/);
 });
+
+test('a standby that loses packets is replaced', { skip }, async () => {
+  const machines = await startMachines(3);
+  const leader = await machines.whole();
+  const standby = async () => [...machines.log(leader).matchAll(/have a standby.*node-(\d)/g)].at(-1)?.[1];
+  await poll('there is a standby', standby);
+  const lossy = await standby();
+  machines.drop(Number(lossy), { inbound: 'tcp flags psh numgen inc mod 8 == 0' });
+  await poll('the other follower is the standby', async () => (await standby()) !== lossy);
+});

@@ -1,6 +1,7 @@
 //! The choice of standbys. Each publisher waits for them, so they are the followers with the lowest
 //! latency.
 
+use std::mem::replace;
 use std::time::Duration;
 
 use cluster::Administrator;
@@ -19,6 +20,10 @@ const SILENCE_MAX_MS: u64 = 1_000;
 /// During a replacement a copy is missing, so small differences must not cause one.
 const SLOWER_FACTOR: f64 = 4.0;
 const SLOWER_MARGIN_MS: f64 = 20.0;
+
+/// A follower is unreliable if it misses a request this often. Its median latency does not show
+/// packet loss, but each publisher waits for the retransmissions.
+const MISS_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The followers of one leader, from which its slots choose.
 #[derive(Debug)]
@@ -45,12 +50,13 @@ impl StandbyCandidates {
         candidates(&self.cluster).is_empty()
     }
 
-    /// Returns the fastest node that is free and was not `tried`. It is not free until it is
-    /// released.
-    pub(super) fn claim(&self, tried: &[u64]) -> Option<ClusterPeer> {
-        let mut peers = candidates(&self.cluster).into_iter().map(|it| it.peer);
+    /// Returns a node that is free and was not `tried`: the `preferred` one, or else the fastest.
+    /// It is not free until it is released.
+    pub(super) fn claim(&self, preferred: Option<u64>, tried: &[u64]) -> Option<ClusterPeer> {
+        let peers = candidates(&self.cluster).into_iter().map(|it| it.peer);
         let mut claimed = self.claimed.lock();
-        let peer = peers.find(|peer| !claimed.contains(&peer.id) && !tried.contains(&peer.id))?;
+        let free = peers.filter(|peer| !claimed.contains(&peer.id) && !tried.contains(&peer.id));
+        let peer = free.min_by_key(|peer| Some(peer.id) != preferred)?;
         claimed.push(peer.id);
         Some(peer)
     }
@@ -59,17 +65,21 @@ impl StandbyCandidates {
         self.claimed.lock().retain(|other| *other != node);
     }
 
-    /// Compares a standby with the free nodes at an interval, until one is much faster. Returns the
-    /// name of that node.
-    pub(super) async fn much_faster(&self, standby: u64, interval: Duration) -> String {
+    /// Compares a standby with the free nodes at an interval, until a reliable one is much faster,
+    /// or the standby was unreliable twice in a row. Returns that node.
+    pub(super) async fn much_better(&self, standby: u64, interval: Duration) -> ClusterPeer {
+        let (mut all, mut was_unreliable) = (candidates(&self.cluster), false);
         loop {
             sleep(interval).await;
-            let all = candidates(&self.cluster);
-            let free = all.iter().find(|it| !self.claimed.lock().contains(&it.peer.id));
-            if let Some((fastest, own)) = free.zip(all.iter().find(|it| it.peer.id == standby))
-                && own.latency_ms > SLOWER_FACTOR * fastest.latency_ms + SLOWER_MARGIN_MS
+            let before = replace(&mut all, candidates(&self.cluster));
+            let Some(own) = all.iter().find(|it| it.peer.id == standby) else { continue };
+            let is_unreliable = !own.is_reliable(&before, interval);
+            let stays_unreliable = replace(&mut was_unreliable, is_unreliable) && is_unreliable;
+            let mut free = all.iter().filter(|it| !self.claimed.lock().contains(&it.peer.id));
+            if let Some(best) = free.find(|it| it.is_reliable(&before, interval))
+                && (stays_unreliable || own.latency_ms > SLOWER_FACTOR * best.latency_ms + SLOWER_MARGIN_MS)
             {
-                return fastest.peer.name.clone();
+                return best.peer.clone();
             }
         }
     }
@@ -80,6 +90,16 @@ struct Candidate {
     peer: ClusterPeer,
     /// The median latency of its last answers to Raft requests.
     latency_ms: f64,
+    /// How many Raft requests it has not answered in time.
+    misses: u64,
+}
+
+impl Candidate {
+    /// Whether it has missed few requests in the `interval` since `before`.
+    fn is_reliable(&self, before: &[Self], interval: Duration) -> bool {
+        let misses_max = interval.as_secs() / MISS_INTERVAL.as_secs();
+        before.iter().any(|it| it.peer.id == self.peer.id && self.misses <= it.misses + misses_max)
+    }
 }
 
 /// All candidates, the fastest first.
@@ -88,8 +108,9 @@ fn candidates(cluster: &Administrator) -> Vec<Candidate> {
     let answers = |peer: &ClusterPeer| peer.contact_ms.is_some_and(|ms| ms < SILENCE_MAX_MS);
     let is_fit = |peer: &ClusterPeer| status.level >= LEVEL && peer.id != status.node.id && answers(peer);
     let measured = |peer: ClusterPeer| {
-        let median = latency.peers.get(&peer.name).and_then(|it| it.all.p50);
-        Candidate { peer, latency_ms: median.unwrap_or(f64::INFINITY) }
+        let requests = latency.peers.get(&peer.name).map(|it| &it.all);
+        let latency_ms = requests.and_then(|it| it.p50).unwrap_or(f64::INFINITY);
+        Candidate { peer, latency_ms, misses: requests.map_or(0, |it| it.error_count) }
     };
     let mut all = Vec::from_iter(status.peers.iter().filter(|peer| is_fit(peer)).cloned().map(measured));
     all.sort_by(|one, other| one.latency_ms.total_cmp(&other.latency_ms));

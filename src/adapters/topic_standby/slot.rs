@@ -47,6 +47,8 @@ pub(super) struct ReplicationSlot {
 struct StandbySearch {
     /// The nodes that have failed since there was a standby.
     tried: Vec<u64>,
+    /// The node for which the last standby was given up.
+    preferred: Option<u64>,
     backoff: Duration,
     comparison: Duration,
 }
@@ -65,13 +67,17 @@ impl ReplicationSlot {
 
     /// Keeps the fastest follower current that no other slot has, and the next one if that fails.
     pub(super) async fn run(&self) {
-        let mut search =
-            StandbySearch { tried: Vec::new(), backoff: Duration::ZERO, comparison: COMPARISON_MIN };
+        let mut search = StandbySearch {
+            tried: Vec::new(),
+            preferred: None,
+            backoff: Duration::ZERO,
+            comparison: COMPARISON_MIN,
+        };
         loop {
             while !self.is_wanted() {
                 sleep(HEARTBEAT).await;
             }
-            match self.candidates.claim(&search.tried) {
+            match self.candidates.claim(search.preferred.take(), &search.tried) {
                 Some(peer) => {
                     let Err(error) = self.replicate_to(&peer, &mut search).await;
                     debug!(%error, node = peer.name, "a node is no standby of the volatile topics");
@@ -137,7 +143,7 @@ impl ReplicationSlot {
         copy: StandbyCopy,
         search: &mut StandbySearch,
     ) -> io::Result<Infallible> {
-        let mut faster = pin!(self.outrun(copy, search.comparison));
+        let mut better = pin!(self.outrun(copy, search.comparison));
         let mut surplus = pin!(self.surplus(copy));
         while self.in_sync.is_stored() {
             self.send_pending(standby, copy.copy).await?;
@@ -145,9 +151,10 @@ impl ReplicationSlot {
                 self.flushed.notify_waiters();
             }
             tokio::select! {
-                node = &mut faster => {
+                ClusterPeer { id, name, .. } = &mut better => {
+                    search.preferred = Some(id);
                     search.comparison = (2 * search.comparison).min(COMPARISON_MAX);
-                    return Err(io::Error::other(format!("{node} answers much faster")));
+                    return Err(io::Error::other(format!("{name} answers much faster or more reliably")));
                 }
                 () = &mut surplus => return Err(io::Error::other("the cluster has shrunk")),
                 () = self.source.changed() => {}
@@ -158,12 +165,12 @@ impl ReplicationSlot {
         Err(io::Error::other("its key was deleted, by another leader or with the whole store"))
     }
 
-    /// Waits until a much faster node is free and the other slots are in sync. Returns its name.
-    async fn outrun(&self, copy: StandbyCopy, interval: Duration) -> String {
+    /// Waits until a much better node is free and the other slots are in sync. Returns that node.
+    async fn outrun(&self, copy: StandbyCopy, interval: Duration) -> ClusterPeer {
         loop {
-            let faster = self.candidates.much_faster(copy.node, interval).await;
+            let better = self.candidates.much_better(copy.node, interval).await;
             if self.in_sync.retire(copy, self.candidates.wanted() - 1) {
-                return faster;
+                return better;
             }
         }
     }

@@ -57,3 +57,16 @@ test('a standby that loses packets is replaced', { skip }, async () => {
   machines.drop(Number(lossy), { inbound: 'tcp flags psh numgen inc mod 8 == 0' });
   await poll('the other follower is the standby', async () => (await standby()) !== lossy);
 });
+
+test('a leader is elected while DNS fails or hangs', { skip }, async () => {
+  const machines = await startMachines(3, { dns: true });
+  const load = await startLoad(20, spread(machines));
+  const leader = await machines.whole();
+  const [one, other] = machines.numbers.filter((node) => node !== leader);
+  machines.hardware.get(one).set({ dns: 'fails' });
+  machines.hardware.get(other).set({ dns: 'hangs' });
+  await machines.end(leader, 'SIGKILL');
+  await assertReplaced(machines, leader, load);
+  for (const node of [one, other]) assert.equal((await fetch(`http://${machines.address(node)}/ready`)).status, 200);
+  assert.match(machines.log(one), /its last addresses are used/);
+});

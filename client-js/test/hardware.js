@@ -1,4 +1,4 @@
-// The disk and the clock of a server, which a test can make fail: a preloaded library reads their state from a file.
+// The disk, the clock and the DNS of a server, which a test can make fail: a preloaded library reads their state from a file.
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -12,11 +12,13 @@ export const skip = process.platform !== 'linux' && 'it needs LD_PRELOAD';
 const SHIM = `#define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>
+#include <netdb.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <time.h>
 #include <unistd.h>
-static volatile struct { int stalled, ahead_seconds; } *state;
+static volatile struct { int stalled, ahead_seconds, dns_hangs, dns_fails; } *state;
 __attribute__((constructor)) static void map(void) {
   state = mmap(0, sizeof *state, PROT_READ, MAP_SHARED, open(getenv("HARDWARE"), O_RDONLY), 0);
 }
@@ -33,6 +35,13 @@ int clock_gettime(clockid_t clock, struct timespec *now) {
   if (state && clock == CLOCK_REALTIME) now->tv_sec += state->ahead_seconds;
   return result;
 }
+// A name such as 10.0.0.1.test has the address with which it begins.
+int getaddrinfo(const char *name, const char *port, const struct addrinfo *hints, struct addrinfo **found) {
+  while (state->dns_hangs) usleep(1000);
+  if (state->dns_fails) return EAI_AGAIN;
+  const char *domain = strstr(name, ".test"), *host = domain ? strndupa(name, domain - name) : name;
+  return ((typeof(&getaddrinfo))dlsym(RTLD_NEXT, "getaddrinfo"))(host, port, hints, found);
+}
 `;
 
 export class Hardware {
@@ -40,12 +49,12 @@ export class Hardware {
   constructor(prefix) {
     this.env = { LD_PRELOAD: `${prefix}.so`, HARDWARE: `${prefix}.state` };
     execFileSync('cc', ['-shared', '-fPIC', '-o', this.env.LD_PRELOAD, '-x', 'c', '-', '-ldl'], { input: SHIM });
-    writeFileSync(this.env.HARDWARE, new Int32Array(2));
+    writeFileSync(this.env.HARDWARE, new Int32Array(4));
   }
 
-  /** Sets its faults: whether flushes wait, and how far the clock is ahead. Others end. */
-  set({ stalled = false, aheadSeconds = 0 }) {
-    writeFileSync(this.env.HARDWARE, Int32Array.of(stalled, aheadSeconds), { flag: 'r+' });
+  /** Sets its faults: whether flushes wait, how far the clock is ahead, and whether DNS `hangs` or `fails`. Others end. */
+  set({ stalled = false, aheadSeconds = 0, dns = 'works' }) {
+    writeFileSync(this.env.HARDWARE, Int32Array.of(stalled, aheadSeconds, dns === 'hangs', dns === 'fails'), { flag: 'r+' });
   }
 }
 

@@ -30,10 +30,11 @@ export const skipFirewall = skip || (spawnSync('nft', ['--version']).status !== 
 export class Machines {
   /**
    * @param {number} count @param {string} config the text of the configuration file
-   * @param {object} [options] `named`: nodes tell clients their URLs
+   * @param {object} [options] `named`: nodes tell clients their URLs; `dns`: they know each other by host names
    */
-  constructor(count, config, { named = false } = {}) {
+  constructor(count, config, { named = false, dns = false } = {}) {
     this.named = named;
+    this.domain = dns ? '.test' : '';
     this.numbers = Array.from({ length: count }, (_, at) => at + 1);
     this.home = mkdtempSync(join(tmpdir(), 'helios-machines-'));
     this.children = new Map();
@@ -65,7 +66,7 @@ export class Machines {
 
   powerOn(node) {
     const file = (name) => join(this.home, name);
-    const peers = this.numbers.map((other) => `node-${other}:${NET}.${other}:7001`).join();
+    const peers = this.numbers.map((other) => `node-${other}:${NET}.${other}${this.domain}:7001`).join();
     const args = ['serve', '--raft', '--raft-node-id', `node-${node}`, '--raft-addr', `${NET}.${node}:7001`, '--raft-peers', peers];
     args.push('--listen', this.address(node), '--data-dir', file(`${node}`), '--config', file('helios.toml'));
     const env = {

@@ -8,7 +8,7 @@
 //! on), `wire`, `append_stream`, `network`, `handler`, `validation`, `snapshot_transfer` (between
 //! nodes), `node`, `lease`, `proposer`, `members`, `admission`, `admin`, `transfer`, `maintenance`,
 //! `clock_skew`, `disk_stall`, `replication_stall`, `reachability`, `drift`, `statistics`; `tcp`,
-//! `server`, `relay`, `uplink`, `multiplex`, `departure`, `rpc`, `leader_channel`,
+//! `resolver`, `server`, `relay`, `uplink`, `multiplex`, `departure`, `rpc`, `leader_channel`,
 //! `read_index`, `cluster_node` (sockets and threads).
 
 mod admin;
@@ -46,6 +46,7 @@ mod read_index;
 mod relay;
 mod replication_stall;
 pub mod reports;
+mod resolver;
 mod rpc;
 mod server;
 #[cfg(test)]

@@ -8,12 +8,13 @@ use base::race_attempts;
 use bytes::Bytes;
 use listener::TlsError;
 use tokio::io::{AsyncRead, AsyncWrite, BufReader};
-use tokio::net::{TcpStream, lookup_host};
+use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::network::{Dial, NodeLink};
 use crate::options::ClusterTls;
+use crate::resolver::NodeResolver;
 use crate::tls;
 use crate::wire::{self, NodeRequest, NodeResponse, VERSION};
 
@@ -29,6 +30,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin + Send + Sync> Stream for S {}
 #[derive(Clone)]
 pub(crate) struct Dialer {
     tls: Option<TlsConnector>,
+    resolver: Arc<NodeResolver>,
     /// Whether clients ask for the connections, which must leave file descriptors for other things.
     for_clients: bool,
 }
@@ -49,7 +51,11 @@ pub(crate) struct TcpLink {
 impl Dialer {
     pub(crate) fn new(tls: &ClusterTls) -> Result<Self, TlsError> {
         let config = if tls.enabled() { Some(tls::client(tls)?) } else { None };
-        Ok(Self { tls: config.map(|config| TlsConnector::from(Arc::new(config))), for_clients: false })
+        Ok(Self {
+            tls: config.map(|config| TlsConnector::from(Arc::new(config))),
+            resolver: Arc::default(),
+            for_clients: false,
+        })
     }
 
     pub(crate) fn for_clients(&self) -> Self {
@@ -62,7 +68,7 @@ impl Dialer {
     }
 
     async fn open(&self, address: &str, node: Option<u64>) -> io::Result<Box<dyn Stream>> {
-        let attempts = lookup_host(address).await?.map(TcpStream::connect);
+        let attempts = self.resolver.resolve(address).await?.into_iter().map(TcpStream::connect);
         let stream = race_attempts(attempts, tokio::time::sleep).await;
         let stream = stream.ok_or_else(|| io::Error::other("the name has no address"))??;
         if self.for_clients && !listener::leaves_descriptors(&stream) {

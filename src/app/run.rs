@@ -10,6 +10,7 @@ use super::shutdown::DrainOutcome;
 use super::signals::{Signaled, Signals};
 use super::start::StartError;
 use crate::config::{ConfigProblems, ConfigSources, environment_variables};
+use crate::gateway::ThreadRuntime;
 use telemetry::LoggingError;
 
 /// Why a server did not run, or did not end in order.
@@ -49,7 +50,7 @@ impl HeliosBuilder {
         let (base, environment) = (self.config, environment_variables());
         self.config = ConfigSources { base, environment, ..ConfigSources::default() }.load()?;
         let _telemetry = telemetry::init(&self.config.telemetry)?;
-        actix_rt::System::new().block_on(async move {
+        ThreadRuntime::block_on(async move {
             let mut signals = Signals::new().map_err(RunError::Signals)?;
             let server = self.start().await?;
             // The standard error of the program may be closed.
@@ -57,6 +58,7 @@ impl HeliosBuilder {
             let _ = io::stderr().write_all(line.as_bytes());
             serve_until_stopped(server, &mut signals).await
         })
+        .map_err(|error| StartError::Serve(listener::ListenError::Start(error)))?
     }
 }
 

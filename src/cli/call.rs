@@ -8,6 +8,7 @@ use clap::Args;
 use serde_json::Value;
 
 use super::server::ServerArgs;
+use crate::gateway::ThreadRuntime;
 use base::DurationOption;
 use client::{ClientOptions, Received};
 use protocol::is_method_name;
@@ -38,7 +39,7 @@ pub(super) fn run(args: &CallArgs) -> anyhow::Result<ExitCode> {
     }
     let read = |text: &String| serde_json::from_str(text).context("the payload is not JSON");
     let payload: Option<Value> = args.payload.as_ref().map(read).transpose()?;
-    actix_rt::System::new().block_on(call(args, payload))
+    ThreadRuntime::block_on(call(args, payload))?
 }
 
 async fn call(args: &CallArgs, payload: Option<Value>) -> anyhow::Result<ExitCode> {

@@ -13,6 +13,7 @@ use crate::api::{
     self, Encoding, KvDeleteParams, KvEntry, KvFoldersParams, KvScanParams, KvSetParams, KvWatchParams,
     OneKey,
 };
+use crate::gateway::ThreadRuntime;
 use base::DurationOption;
 use client::{Client, Received};
 
@@ -77,14 +78,14 @@ enum Command {
 }
 
 pub(super) fn run(args: KvArgs) -> anyhow::Result<ExitCode> {
-    actix_rt::System::new().block_on(async {
+    ThreadRuntime::block_on(async {
         let mut peer = args.server.connect(Duration::from_secs(30)).await?;
         let code = work(args.command, &mut peer).await?;
         // The result is already printed: a server that does not complete the close handshake is no
         // failure.
         let _ = tokio::time::timeout(Duration::from_secs(1), peer.close()).await;
         Ok(code)
-    })
+    })?
 }
 
 async fn work(command: Command, peer: &mut Client) -> anyhow::Result<ExitCode> {

@@ -13,6 +13,7 @@ use super::service_manager;
 use crate::app::{Helios, RunningServer, Signals, serve_until_stopped};
 use crate::config::{Config, ConfigFlag, ConfigSources, environment_variables};
 use crate::gateway::GatewayOptions;
+use crate::gateway::ThreadRuntime;
 use crate::telemetry;
 use accounts::Accounts;
 use base::SAME_ORIGIN;
@@ -162,7 +163,7 @@ pub(super) fn serve(
 ) -> anyhow::Result<ExitCode> {
     let config = sources.clone().load()?;
     let _telemetry = telemetry::init(&config.telemetry)?;
-    actix_rt::System::new().block_on(async move {
+    ThreadRuntime::block_on(async move {
         // Before the address is announced, so that a signal right after the announcement is not
         // missed.
         let mut signals = Signals::new().context(SIGNALS)?;
@@ -176,7 +177,7 @@ pub(super) fn serve(
         // The log says more than the error would.
         let ended = serve_until_stopped(server, &mut signals).await;
         Ok(if ended.is_ok() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
-    })
+    })?
 }
 
 /// Prints the addresses of the server for the user at the terminal. Logs have them in structured

@@ -15,6 +15,7 @@ use tokio_tungstenite::tungstenite::Error as SocketError;
 use super::typed::{TypedCalls, print_json, read};
 use super::{login_file, urls};
 use crate::api::{MethodRequest, PageParams, Signature};
+use crate::gateway::ThreadRuntime;
 use client::{CallFailure, Client, ClientError, ClientOptions, ConnectError, Credential, Received};
 use protocol::ErrorCode;
 
@@ -207,7 +208,7 @@ impl fmt::Display for CallError {
 }
 
 fn block_on<T>(work: impl Future<Output = anyhow::Result<T>>) -> anyhow::Result<T> {
-    tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(work)
+    ThreadRuntime::block_on(work)?
 }
 
 const UNREADABLE: &str = "the answer cannot be read; is the server of another version?";

@@ -8,6 +8,7 @@ use clap::Args;
 use super::server::ServerArgs;
 use super::typed::{TypedCalls, parse, print_json, print_json_lines};
 use crate::api::{self, LogsListParams, MetricsHistoryParams};
+use crate::gateway::ThreadRuntime;
 
 /// Prints the health of a running server and the size of its data, as JSON. Needs the permission
 /// admin:metrics.
@@ -57,7 +58,7 @@ pub(super) fn run(args: &StatusArgs) -> anyhow::Result<ExitCode> {
 }
 
 pub(super) fn logs(args: &LogsArgs) -> anyhow::Result<ExitCode> {
-    actix_rt::System::new().block_on(async {
+    ThreadRuntime::block_on(async {
         let mut peer = args.server.connect(TIMEOUT).await?;
         let mut params =
             LogsListParams { after: 0, contains: args.contains.clone(), limit: Some(args.lines) };
@@ -73,5 +74,5 @@ pub(super) fn logs(args: &LogsArgs) -> anyhow::Result<ExitCode> {
             params.limit = Some(LINES_MAX);
             tokio::time::sleep(INTERVAL).await;
         }
-    })
+    })?
 }

@@ -10,6 +10,7 @@ use clap::{Args, Subcommand};
 use super::offline_store;
 use super::typed::{TypedCalls, print_json, time};
 use crate::api::{self, TokenKeys};
+use crate::gateway::ThreadRuntime;
 use accounts::KeyRing;
 use client::{ClientOptions, Credential};
 
@@ -67,8 +68,7 @@ pub(super) fn run(args: TokenArgs) -> anyhow::Result<ExitCode> {
         KeyCommand::Rotate(target) => (target, true),
     };
     let json = target.json;
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let keys = runtime.block_on(keys(target, rotate))?;
+    let keys = ThreadRuntime::block_on(keys(target, rotate))??;
     if json {
         print_json(&keys)?;
         return Ok(ExitCode::SUCCESS);

@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use super::server::{GIVE_UP_AFTER, RECONNECT_AFTER, ServerArgs, is_permanent, is_temporary};
 use super::typed::{TypedCalls, print_json_lines};
 use crate::api::{self, TopicListParams, TopicPublishParams, TopicSubscribe, TopicSubscribeParams};
+use crate::gateway::ThreadRuntime;
 use base::DurationOption;
 use client::{Client, ClientError, Received};
 use hub::Tags;
@@ -99,7 +100,7 @@ const LISTED_MAX: usize = 1_000;
 const RETRY: Duration = Duration::from_secs(1);
 
 pub(super) fn run_sub(args: SubArgs) -> anyhow::Result<ExitCode> {
-    actix_rt::System::new().block_on(subscribe(args))
+    ThreadRuntime::block_on(subscribe(args))?
 }
 
 async fn subscribe(mut args: SubArgs) -> anyhow::Result<ExitCode> {
@@ -193,7 +194,7 @@ pub(super) fn run_pub(args: &PubArgs) -> anyhow::Result<ExitCode> {
         bail!("\"{}\" is a pattern: publish on a single topic", args.topic);
     }
     let data = args.data.as_deref().map(read).transpose()?;
-    actix_rt::System::new().block_on(publish(args, data))
+    ThreadRuntime::block_on(publish(args, data))?
 }
 
 fn read(text: &str) -> anyhow::Result<Value> {

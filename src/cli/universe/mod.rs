@@ -20,6 +20,7 @@ use crate::api::{
     UniverseLogParams, UniverseMergeParams, UniverseRestoreParams, UniverseTagParams, UniverseUpdateParams,
     UniversesMade,
 };
+use crate::gateway::ThreadRuntime;
 use client::Client;
 use universes::DiffStats;
 
@@ -57,14 +58,14 @@ pub(super) fn run(args: UniverseArgs) -> anyhow::Result<ExitCode> {
 }
 
 fn connected(args: UniverseArgs) -> anyhow::Result<ExitCode> {
-    actix_rt::System::new().block_on(async {
+    ThreadRuntime::block_on(async {
         let mut peer = args.server.connect(Duration::from_secs(60)).await?;
         let code = work(args.command, &mut peer).await?;
         // The result is already printed: a server that does not complete the close handshake is no
         // failure.
         let _ = tokio::time::timeout(Duration::from_secs(1), peer.close()).await;
         Ok(code)
-    })
+    })?
 }
 
 async fn work(command: UniverseCommand, peer: &mut Client) -> anyhow::Result<ExitCode> {

@@ -1,5 +1,7 @@
 // Gray failures: the network fails in part, and heartbeats still arrive. None of them is healed, and clients go on.
 import assert from 'node:assert/strict';
+import { cpSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 
 import { poll, spread, startLoad, startMachines } from './cluster-setup.js';
@@ -69,4 +71,19 @@ test('a leader is elected while DNS fails or hangs', { skip }, async () => {
   await assertReplaced(machines, leader, load);
   for (const node of [one, other]) assert.equal((await fetch(`http://${machines.address(node)}/ready`)).status, 200);
   assert.match(machines.log(one), /its last addresses are used/);
+});
+
+test('a certificate that is not trusted is logged, and new files are used without a restart', { skip }, async () => {
+  const machines = await startMachines(3);
+  const leader = await machines.whole();
+  const [follower, renewed] = [1 + (leader % 3), join(machines.home, 'renewed')];
+  machines.issueCertificates(renewed);
+  for (const file of [`node-${follower}.pem`, `node-${follower}-key.pem`]) cpSync(join(renewed, file), join(machines.home, file));
+  await poll('its own log says so', async () => machines.log(follower).includes('the TLS handshake with a node has failed'));
+  cpSync(renewed, machines.home, { recursive: true });
+  // The command and the restarted node trust only the new authority.
+  await poll('the cluster takes a command', () => machines.transfer(follower));
+  await machines.end(leader, 'SIGKILL');
+  machines.powerOn(leader);
+  await machines.whole();
 });

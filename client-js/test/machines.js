@@ -40,7 +40,7 @@ export class Machines {
     this.children = new Map();
     this.hardware = new Map(this.numbers.map((node) => [node, new Hardware(join(this.home, `${node}`))]));
     writeFileSync(join(this.home, 'helios.toml'), config);
-    execFileSync(binary, ['cluster', 'certs', '--out', this.home, '--nodes', this.numbers.map((node) => `node-${node}`).join()], { stdio: 'pipe' });
+    this.issueCertificates(this.home);
     ip(`link add jb${ID} type bridge`);
     ip(`addr add ${NET}.254/24 dev jb${ID}`);
     ip(`link set jb${ID} up`);
@@ -52,6 +52,11 @@ export class Machines {
       ip(`-n j${ID}-${node} link set eth0 up`);
       this.powerOn(node);
     }
+  }
+
+  /** Writes the certificates of all nodes to a directory. A new one gets an authority of its own. */
+  issueCertificates(directory) {
+    execFileSync(binary, ['cluster', 'certs', '--out', directory, '--nodes', this.numbers.map((node) => `node-${node}`).join()], { stdio: 'pipe' });
   }
 
   /** Host and port for clients. */

@@ -10,7 +10,6 @@ use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep_until};
-use tokio_rustls::TlsAcceptor;
 
 use crate::admin_request::AdminRequest;
 use crate::administrator::Administrator;
@@ -22,7 +21,7 @@ use crate::relay::Relay;
 use crate::rpc::NodeCall;
 use crate::server::{Forwarded, NodeServer, bind};
 use crate::tcp::Dialer;
-use crate::tls;
+use crate::tls::NodeTls;
 use crate::transfer::TransferRequest;
 use crate::uplink::Uplink;
 use crate::wire::NodeResponse;
@@ -82,9 +81,8 @@ impl ClusterNode {
         if let Some((key, text)) = options.problems().into_iter().next() {
             return Err(ClusterError::Options { key, text });
         }
-        let dialer = Dialer::new(&options.tls)?;
-        let acceptor = if options.tls.enabled() { Some(tls::server(&options.tls)?) } else { None };
-        let acceptor = acceptor.map(|config| TlsAcceptor::from(Arc::new(config)));
+        let tls = NodeTls::open(&options.tls)?;
+        let dialer = Dialer::new(tls.clone());
         let listener = bind(&options.listen)?;
         let address = listener.local_addr().map_err(ListenError::Start)?;
         // The port was free, so an earlier process of this node has ended by now.
@@ -120,7 +118,7 @@ impl ClusterNode {
         let (forward, forwarded) = mpsc::channel(16);
         let connections = Semaphore::new(options.connections_max);
         let server =
-            NodeServer { node: Arc::clone(&node), acceptor, forward, connections, links: Default::default() };
+            NodeServer { node: Arc::clone(&node), tls, forward, connections, links: Default::default() };
         spawn_server(&runtime, server, listener);
         let (handle, uplink) = (runtime.handle().clone(), Arc::default());
         Ok((Self { node, dialer, uplink, address, runtime: Some(runtime), handle }, forwarded))

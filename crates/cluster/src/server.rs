@@ -13,12 +13,12 @@ use rustls::server::ParsedCertificate;
 use tokio::io::BufReader;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Semaphore, mpsc};
-use tokio_rustls::TlsAcceptor;
 
 use crate::handler;
 use crate::multiplex::{ForwardingNode, LinkDriver, ServedLinks};
 use crate::node::RaftNode;
 use crate::tcp::{CONNECT, Stream};
+use crate::tls::NodeTls;
 use crate::wire::{self, ClientPort, NodeRequest, NodeResponse};
 
 /// A connection of a client that another node has forwarded.
@@ -59,7 +59,7 @@ pub(crate) fn bind(address: &str) -> Result<std::net::TcpListener, ListenError> 
 /// Answers other nodes.
 pub(crate) struct NodeServer {
     pub(crate) node: Arc<RaftNode>,
-    pub(crate) acceptor: Option<TlsAcceptor>,
+    pub(crate) tls: Option<Arc<NodeTls>>,
     pub(crate) forward: mpsc::Sender<Forwarded>,
     /// Free places for connections.
     pub(crate) connections: Semaphore,
@@ -106,8 +106,8 @@ impl NodeServer {
         handshakes: &PendingConnections,
     ) -> io::Result<()> {
         stream.set_nodelay(true)?;
-        let Some(acceptor) = &self.acceptor else { return self.answer(Box::new(stream), |_| true).await };
-        let stream = handshakes.run(address.ip(), CONNECT, acceptor.accept(stream)).await?;
+        let Some(tls) = &self.tls else { return self.answer(Box::new(stream), |_| true).await };
+        let stream = handshakes.run(address.ip(), CONNECT, tls.acceptor().accept(stream)).await?;
         let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first).cloned();
         let proves = move |name: &str| {
             let parsed =

@@ -6,16 +6,14 @@ use std::time::Duration;
 
 use base::race_attempts;
 use bytes::Bytes;
-use listener::TlsError;
 use tokio::io::{AsyncRead, AsyncWrite, BufReader};
 use tokio::net::TcpStream;
-use tokio_rustls::TlsConnector;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::network::{Dial, NodeLink};
 use crate::options::ClusterTls;
 use crate::resolver::NodeResolver;
-use crate::tls;
+use crate::tls::{self, NodeTls};
 use crate::wire::{self, NodeRequest, NodeResponse, VERSION};
 
 /// How long a connection may take to open.
@@ -29,7 +27,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin + Send + Sync> Stream for S {}
 /// Opens connections to other nodes.
 #[derive(Clone)]
 pub(crate) struct Dialer {
-    tls: Option<TlsConnector>,
+    tls: Option<Arc<NodeTls>>,
     resolver: Arc<NodeResolver>,
     /// Whether clients ask for the connections, which must leave file descriptors for other things.
     for_clients: bool,
@@ -49,13 +47,8 @@ pub(crate) struct TcpLink {
 }
 
 impl Dialer {
-    pub(crate) fn new(tls: &ClusterTls) -> Result<Self, TlsError> {
-        let config = if tls.enabled() { Some(tls::client(tls)?) } else { None };
-        Ok(Self {
-            tls: config.map(|config| TlsConnector::from(Arc::new(config))),
-            resolver: Arc::default(),
-            for_clients: false,
-        })
+    pub(crate) fn new(tls: Option<Arc<NodeTls>>) -> Self {
+        Self { tls, resolver: Arc::default(), for_clients: false }
     }
 
     pub(crate) fn for_clients(&self) -> Self {
@@ -63,8 +56,11 @@ impl Dialer {
     }
 
     pub(crate) async fn connect(&self, address: &str, node: Option<u64>) -> io::Result<Box<dyn Stream>> {
-        let opened = tokio::time::timeout(CONNECT, self.open(address, node)).await;
-        opened.map_err(io::Error::from)?
+        let opened = tokio::time::timeout(CONNECT, self.open(address, node)).await?;
+        if let (Err(error), Some(tls)) = (&opened, &self.tls) {
+            tls.report(address, error);
+        }
+        opened
     }
 
     async fn open(&self, address: &str, node: Option<u64>) -> io::Result<Box<dyn Stream>> {
@@ -78,7 +74,7 @@ impl Dialer {
         listener::set_keepalive(&stream)?;
         let mut stream: Box<dyn Stream> = match &self.tls {
             None => Box::new(stream),
-            Some(tls) => Box::new(tls.connect(tls::node_name(), stream).await?),
+            Some(tls) => Box::new(tls.connector().connect(tls::node_name(), stream).await?),
         };
         match exchange(&mut stream, &NodeRequest::Hello { version: VERSION, node }, &[]).await?.0 {
             NodeResponse::Hello { .. } => Ok(stream),
@@ -133,6 +129,6 @@ impl NodeLink for TcpLink {
 /// # Errors
 /// If the node cannot be reached.
 pub async fn call(address: &str, tls: &ClusterTls, request: NodeRequest) -> io::Result<NodeResponse> {
-    let dialer = Dialer::new(tls).map_err(io::Error::other)?;
+    let dialer = Dialer::new(NodeTls::open(tls).map_err(io::Error::other)?);
     dialer.dial(None, address).call(request, Vec::new()).await.map(|(response, _)| response)
 }

@@ -1,8 +1,11 @@
 //! TLS 1.3 between nodes: each has a certificate of the cluster's own authority, for its name.
 
+use std::io;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
-use listener::{TlsError, TlsOptions};
+use listener::{ReloadingTls, TlsError, TlsOptions};
+use parking_lot::Mutex;
 use rustls::client::WebPkiServerVerifier;
 use rustls::crypto::ring;
 use rustls::pki_types::pem::PemObject;
@@ -11,11 +14,52 @@ use rustls::server::WebPkiClientVerifier;
 use rustls::sign::SingleCertAndKey;
 use rustls::version::TLS13;
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
+use tokio_rustls::{TlsAcceptor, TlsConnector};
 
 use crate::options::ClusterTls;
 
 /// A name in the certificates of all nodes. A new node knows only the address of the others.
 pub const NODE_NAME: &str = "node.helios-cluster";
+
+/// Time between warnings of failed handshakes.
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
+
+/// Both sides of the TLS of a node. They follow their files.
+pub(crate) struct NodeTls {
+    sides: ReloadingTls<(TlsConnector, TlsAcceptor)>,
+    warned: Mutex<Option<Instant>>,
+}
+
+impl NodeTls {
+    /// Loads the files. `None` if TLS is off.
+    pub(crate) fn open(tls: &ClusterTls) -> Result<Option<Arc<Self>>, TlsError> {
+        if !tls.enabled() {
+            return Ok(None);
+        }
+        let (files, tls) = (vec![tls.ca.clone(), tls.cert.clone(), tls.key.clone()], tls.clone());
+        let load = move || Ok((Arc::new(client(&tls)?).into(), Arc::new(server(&tls)?).into()));
+        Ok(Some(Arc::new(Self { sides: ReloadingTls::open(files, load)?, warned: Mutex::default() })))
+    }
+
+    pub(crate) fn connector(&self) -> TlsConnector {
+        self.sides.current().0.clone()
+    }
+
+    pub(crate) fn acceptor(&self) -> TlsAcceptor {
+        self.sides.current().1.clone()
+    }
+
+    /// Logs a failure to connect if TLS is its cause. Open connections outlast their certificates,
+    /// so nothing else shows an expired one before the next election.
+    pub(crate) fn report(&self, address: &str, error: &io::Error) {
+        let is_of_tls = matches!(error.get_ref(), Some(cause) if cause.is::<rustls::Error>());
+        let mut warned = self.warned.lock();
+        if is_of_tls && warned.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
+            *warned = Some(Instant::now());
+            tracing::warn!(address, %error, "the TLS handshake with a node has failed: check cluster.tls on both");
+        }
+    }
+}
 
 pub(crate) fn node_name() -> ServerName<'static> {
     #[expect(clippy::unwrap_used, reason = "the constant is a valid name")]
@@ -37,7 +81,7 @@ fn own(tls: &ClusterTls) -> Result<Arc<SingleCertAndKey>, TlsError> {
 }
 
 /// For connections to other nodes.
-pub(crate) fn client(tls: &ClusterTls) -> Result<ClientConfig, TlsError> {
+fn client(tls: &ClusterTls) -> Result<ClientConfig, TlsError> {
     let provider = Arc::new(ring::default_provider());
     let verifier = WebPkiServerVerifier::builder_with_provider(authority(tls)?, Arc::clone(&provider));
     let verifier =
@@ -48,7 +92,7 @@ pub(crate) fn client(tls: &ClusterTls) -> Result<ClientConfig, TlsError> {
 }
 
 /// For connections of other nodes.
-pub(crate) fn server(tls: &ClusterTls) -> Result<ServerConfig, TlsError> {
+fn server(tls: &ClusterTls) -> Result<ServerConfig, TlsError> {
     let provider = Arc::new(ring::default_provider());
     let verifier = WebPkiClientVerifier::builder_with_provider(authority(tls)?, Arc::clone(&provider));
     let verifier =

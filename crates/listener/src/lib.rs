@@ -5,6 +5,7 @@ mod certificates;
 mod descriptors;
 mod pending;
 mod proxy_protocol;
+mod reloading;
 mod socket;
 mod tls;
 
@@ -22,6 +23,7 @@ pub use descriptors::{
 };
 pub use pending::PendingConnections;
 pub use proxy_protocol::ProxyProtocol;
+pub use reloading::ReloadingTls;
 pub use socket::ListeningSocket;
 pub use tls::{TlsError, TlsOptions};
 

@@ -31,11 +31,12 @@ impl<D> Network<D> {
         let meta = Box::new(file.meta.clone());
         let (length, mut reader) = blocking(self.mode, move || Ok((file.length()?, file.open()?))).await?;
         // After the last piece, the other node verifies and loads the snapshot: 10 MB in a second.
-        let limit = PIECE_TIMEOUT + Duration::from_millis(length / 10_000);
+        let last_limit = PIECE_TIMEOUT + Duration::from_millis(length / 10_000);
         // The first request has no bytes, and asks where to begin.
         let (mut offset, mut piece, mut transfer) = (0, Vec::new(), None);
         loop {
             let sent = offset + piece.len() as u64;
+            let limit = if sent == length { last_limit } else { PIECE_TIMEOUT };
             let request = NodeRequest::Snapshot { vote, meta: meta.clone(), offset, length };
             offset = match tokio::time::timeout(limit, link.call(request, piece)).await??.0 {
                 NodeResponse::SnapshotInstalled { vote } => return Ok(vote),

@@ -33,11 +33,20 @@ async fn a_long_message_on_a_slow_link_is_no_silence() {
 }
 
 #[tokio::test]
-async fn a_write_to_a_silent_server_times_out() {
+async fn a_write_to_a_silent_server_times_out_with_and_without_a_heartbeat() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("ws://{}/ws", listener.local_addr().unwrap());
-    let accept = async { tokio_tungstenite::accept_async(listener.accept().await.unwrap().0).await };
-    let (mut peer, _silent) = tokio::join!(connect(&url), accept);
-    let sent = timeout(PATIENCE, peer.send_binary(vec![0; 32 << 20])).await.unwrap();
-    assert!(matches!(sent, Err(ClientError::Timeout(_))), "{sent:?}");
+    let options = ClientOptions { plain: true, timeout: Duration::from_secs(2), ..Default::default() };
+    for has_heartbeat in [true, false] {
+        let accept = async { tokio_tungstenite::accept_async(listener.accept().await.unwrap().0).await };
+        let (peer, _silent) = tokio::join!(Client::connect(&url, &options), accept);
+        let mut peer = peer.unwrap();
+        if has_heartbeat {
+            peer.start_heartbeat(options.timeout);
+        }
+        let sent = timeout(PATIENCE, peer.send_binary(vec![0; 32 << 20])).await.unwrap();
+        assert!(matches!(sent, Err(ClientError::Timeout(_))), "{sent:?}");
+        let closed = timeout(PATIENCE, peer.close()).await.unwrap();
+        assert!(matches!(closed, Err(ClientError::Timeout(_))), "{closed:?}");
+    }
 }

@@ -237,7 +237,7 @@ impl Client {
     /// # Errors
     /// If the server does not answer in time.
     pub async fn close(mut self) -> Result<(), ClientError> {
-        self.socket.close(None).await?;
+        self.send_frame(Message::Close(None)).await?;
         loop {
             match self.next().await {
                 Ok(_) => {}
@@ -253,16 +253,16 @@ impl Client {
         Ok(self.watched(Socket::poll_flush_unpin).await??)
     }
 
-    /// Polls the socket until it is ready, or the heartbeat times out.
+    /// Polls the socket until it is ready, or the time limit or the heartbeat ends that.
     async fn watched<T>(
         &mut self,
         poll: fn(&mut Socket, &mut Context<'_>) -> Poll<T>,
     ) -> Result<T, ClientError> {
-        poll_fn(|cx| match (poll(&mut self.socket, cx), &mut self.heartbeat) {
+        let polled = poll_fn(|cx| match (poll(&mut self.socket, cx), &mut self.heartbeat) {
             (Poll::Pending, Some(heartbeat)) => heartbeat.poll_timeout(&mut self.socket, cx).map(Err),
             (polled, _) => polled.map(Ok),
-        })
-        .await
+        });
+        timeout(self.limit, polled).await.map_err(|_| ClientError::Timeout(self.limit))?
     }
 
     fn counted(&mut self, received: Received) -> Received {
@@ -279,10 +279,7 @@ impl Client {
 
     async fn next(&mut self) -> Result<Received, ClientError> {
         loop {
-            let message = timeout(self.limit, self.watched(Socket::poll_next_unpin))
-                .await
-                .map_err(|_| ClientError::Timeout(self.limit))??
-                .ok_or(ClientError::Closed(None))??;
+            let message = self.watched(Socket::poll_next_unpin).await?.ok_or(ClientError::Closed(None))??;
             match message {
                 Message::Text(text) => {
                     let received = Received::of(self.dialect.decode_text(&text), text.as_bytes());

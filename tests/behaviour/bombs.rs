@@ -118,6 +118,16 @@ async fn a_body_of_tiny_objects_is_refused_before_it_is_parsed() {
     assert_eq!(post.content_type("application/json").send(&body).unwrap().status(), 413);
 }
 
+#[tokio::test]
+async fn the_body_of_a_login_is_short_on_each_route() {
+    let server = TestServer::start();
+    let body = json!({ "username": "a", "password": "x".repeat(70_000) }).to_string();
+    for path in ["auth/login", "rpc/auth:login"] {
+        let post = crate::http::agent().post(format!("{}/api/v1/{path}", server.http_url()));
+        assert_eq!(post.content_type("application/json").send(&body).unwrap().status(), 413, "{path}");
+    }
+}
+
 /// A server that lets everybody provide methods, and a client that provides `test:run`.
 async fn provided(schema: Value) -> (TestServer, Client, Result<Value, ClientError>) {
     let server = TestServer::start_with(|config| config.services.everyone = true, |builder| builder);

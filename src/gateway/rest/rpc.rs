@@ -23,7 +23,11 @@ pub(super) async fn call(
 ) -> Result<HttpResponse, RestError> {
     let method = method.into_inner();
     rest.check(&method)?;
-    let payload = body::json(&rest.request, payload).await?;
+    // As on the routes of `auth`: strangers call these, and a login keeps its body while it waits.
+    let payload = match method.starts_with("auth:") {
+        true => body::short_json(&rest.request, payload).await?,
+        false => body::json(&rest.request, payload).await?,
+    };
     let wants = |kind| validators::weight(rest.request.headers(), ACCEPT, kind).unwrap_or(0.0);
     if wants(stream::EVENTS) > 0.0 && wants(stream::EVENTS) >= wants("application/json") {
         return stream::answer(rest, method, payload).await;

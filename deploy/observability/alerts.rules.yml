@@ -222,6 +222,15 @@ groups:
           summary: "{{ $labels.peer_id }} answers, but is {{ $value }} entries behind the leader"
           runbook: "Check its disk and its network. Until it has caught up, do not restart another node: writes would wait for it."
 
+      - alert: HeliosNoStandby
+        expr: max by (job) (helios_topic_standbys) == 0 and on (job) max by (job) (raft_cluster_healthy_peers) > 0
+        for: 10m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "No follower of {{ $labels.job }} has a copy of the volatile topics"
+          runbook: "A fail-over would give all their subscribers a gap. The log of the leader says why standbys are given up: check the network to the followers, and that all nodes have the same version."
+
       - alert: HeliosConfigurationDrift
         expr: max by (job) (raft_cluster_drifted_peers) > 0
         for: 30m

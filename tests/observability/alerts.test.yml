@@ -211,6 +211,16 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'helios_topic_standbys{job="helios",instance="a"}', values: '0x20'}
+      - {series: 'raft_cluster_healthy_peers{job="helios",instance="a"}', values: '2x20'}
+      - {series: 'helios_topic_standbys{job="single",instance="b"}', values: '0x20'}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="HeliosNoStandby",alertstate="firing"})
+        eval_time: 15m
+        exp_samples: [{labels: "{}", value: 1}]
+
+  - interval: 1m
+    input_series:
       - {series: 'raft_cluster_drifted_peers{job="helios",instance="a"}', values: '1x40'}
       - {series: 'raft_cluster_drifted_peers{job="helios",instance="b"}', values: '2x40'}
     promql_expr_test:

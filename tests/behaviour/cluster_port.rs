@@ -5,6 +5,7 @@ use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
 use std::time::Duration;
 
+use helios::client::{Client, ClientOptions};
 use serde_json::{Value, json};
 
 use crate::cluster_nodes::{Cluster, LATE_ELECTIONS, ask, wait_for};
@@ -85,6 +86,25 @@ fn a_crowd_that_does_nothing_leaves_a_node_its_files() {
     }
     assert_eq!(cluster.leader(), leader);
     assert!((0..3).all(|number| cluster.ask(number, "GET k") == "$1 0"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn forwarded_clients_leave_a_full_leader_the_descriptors_for_other_nodes() {
+    let cluster = Cluster::start_limited("serve", LATE_ELECTIONS, Some(256));
+    let (leader, mut sockets) = (cluster.leader(), Vec::new());
+    cluster.serves(leader);
+    while let Ok(socket) = Client::connect(&cluster.url(leader), &ClientOptions::default()).await {
+        sockets.push(socket);
+    }
+    let follower = &cluster.members[(leader + 1) % 3].clients;
+    let forwarded = Vec::from_iter((0..40).map(|_| TcpStream::connect(follower).unwrap()));
+    for mut client in &forwarded {
+        client.set_read_timeout(Some(PATIENCE)).unwrap();
+        client.write_all(b"PING\r\n").unwrap();
+    }
+    let answers = Vec::from_iter(forwarded.iter().filter_map(|it| BufReader::new(it).lines().next()?.ok()));
+    assert!(answers.iter().any(|answer| answer.starts_with("-CLUSTERDOWN")), "{answers:?}");
+    wait_for("the port for nodes answers", || cluster.admin(leader, &["status"]));
 }
 
 #[test]

@@ -106,7 +106,8 @@ impl NodeServer {
         handshakes: &PendingConnections,
     ) -> io::Result<()> {
         stream.set_nodelay(true)?;
-        let Some(tls) = &self.tls else { return self.answer(Box::new(stream), |_| true).await };
+        let has_room = listener::leaves_descriptors(&stream);
+        let Some(tls) = &self.tls else { return self.answer(Box::new(stream), has_room, |_| true).await };
         let stream = handshakes.run(address.ip(), CONNECT, tls.acceptor().accept(stream)).await?;
         let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first).cloned();
         let proves = move |name: &str| {
@@ -115,12 +116,17 @@ impl NodeServer {
             let name = ServerName::try_from(name.to_owned()).ok();
             parsed.zip(name).is_some_and(|(parsed, name)| verify_server_name(&parsed, &name).is_ok())
         };
-        self.answer(Box::new(stream), proves).await
+        self.answer(Box::new(stream), has_room, proves).await
     }
 
     /// Answers requests until the connection ends. `proves` tells whether the peer's certificate is
-    /// that of a name.
-    async fn answer(&self, stream: Box<dyn Stream>, proves: impl Fn(&str) -> bool) -> io::Result<()> {
+    /// that of a name. Unless it `has_room`, its file descriptor is one that is reserved for nodes.
+    async fn answer(
+        &self,
+        stream: Box<dyn Stream>,
+        has_room: bool,
+        proves: impl Fn(&str) -> bool,
+    ) -> io::Result<()> {
         // Only after the TLS handshake: strangers must not take the places of nodes.
         let Ok(_place) = self.connections.try_acquire() else {
             tracing::warn!("too many connections of other nodes: one was refused");
@@ -132,6 +138,7 @@ impl NodeServer {
         while let Some((request, bytes)) = next {
             let refusal = |text: &str| (handler::error(text), Vec::new());
             let (response, body) = match request {
+                NodeRequest::Client { .. } if !has_room => refusal("too many clients are connected"),
                 NodeRequest::Client { address: client, port } => match self.forward.reserve().await {
                     Ok(place) if self.node.takes_clients() => {
                         wire::send(&mut stream, &NodeResponse::Done(true.into()), &[]).await?;

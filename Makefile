@@ -68,7 +68,7 @@ test-console: $(NPM) browser
 # The client against nodes in network namespaces that fail.
 test-cluster: $(NPM)
 	$(BUILD)
-	ulimit -n 65536 2>/dev/null || ulimit -n "$$(ulimit -H -n)"; cd client-js && $(NODE_TEST) test/cluster*.test.js
+	ulimit -n 65536 2>/dev/null || ulimit -n "$$(ulimit -H -n)"; cd client-js && $(NODE_TEST) --test-concurrency=1 test/cluster*.test.js
 
 # Installs Debian's Chromium where none is found and it may. Elsewhere the browser's tests are skipped, and say so.
 .PHONY: browser

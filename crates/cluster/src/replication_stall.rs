@@ -49,7 +49,7 @@ impl ReplicationHealth {
 }
 
 impl RaftNode {
-    /// Resigns whenever replication is stalled and the other nodes can elect a leader.
+    /// Resigns (steps down) whenever replication is stalled and the other nodes can elect a leader.
     pub(crate) async fn watch_replication(self: Arc<Self>, health: Arc<ReplicationHealth>) {
         let limit = STALL_TIMEOUTS * self.options.election_timeout.get();
         let (mut committed, mut since) = (None, Instant::now());

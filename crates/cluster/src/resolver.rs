@@ -24,7 +24,7 @@ pub(crate) struct NodeResolver(Mutex<HashMap<String, watch::Sender<Lookup>>>);
 struct Lookup {
     began: Instant,
     is_running: bool,
-    /// Those of the last one that has succeeded.
+    /// The result of the last successful lookup.
     addresses: Vec<SocketAddr>,
     error: Option<io::Error>,
 }

@@ -24,7 +24,7 @@ pub const NODE_NAME: &str = "node.helios-cluster";
 /// Time between warnings of failed handshakes.
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
-/// Both sides of the TLS of a node. They follow their files.
+/// The TLS client and server of a node. Both are reloaded when their files change.
 pub(crate) struct NodeTls {
     sides: ReloadingTls<(TlsConnector, TlsAcceptor)>,
     warned: Mutex<Option<Instant>>,

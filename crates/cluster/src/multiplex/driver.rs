@@ -69,7 +69,7 @@ impl LinkDriver {
         self.input.received
     }
 
-    /// Returns what tells when the last bytes have arrived, also while the link is carried.
+    /// Returns a function for the time of the last received bytes. It does not borrow the driver.
     pub(super) fn last_heard(&self) -> impl Fn() -> Instant + use<> {
         let heard = Arc::clone(&self.end.heard);
         move || *heard.lock()

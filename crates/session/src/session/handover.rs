@@ -62,6 +62,8 @@ impl Session {
             link.close(CloseCode::Restart, "the server restarts");
             return None;
         }
+        // First, because another thread reads the socket, and the client may react at once.
+        self.fence_connection();
         self.ask_to_move(after, urls, LEADER_ATTEMPT_DELAY_MS);
         link.defer_close();
         self.detach_now();
@@ -72,12 +74,17 @@ impl Session {
     /// server could report the disconnect after the next one has reported the resume.
     pub(crate) fn detach_now(self: &Arc<Self>) {
         let Some(link) = self.link() else { return };
-        // A message that is being read now is not counted, so the client sends it again.
-        self.state.lock().inbound.take_over();
+        self.fence_connection();
         if !self.dialect.extensions && self.is_resumable() {
             // What is not written yet is replayed, and this client could not recognise it.
             link.mute_if_behind();
         }
         self.detach(&link, CloseCode::Restart.code());
+    }
+
+    /// Further messages of the connection are neither handled nor counted, so the client sends them
+    /// again on the next one.
+    fn fence_connection(&self) {
+        self.state.lock().inbound.take_over();
     }
 }

@@ -17,7 +17,21 @@ pub struct Position {
 
 impl fmt::Display for Position {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:08x}-{:x}", self.epoch, self.offset)
+        // As `{:08x}-{:x}`, but in one piece: each publication needs the text, and a `String` would
+        // grow on the way.
+        let offset_digits = (self.offset | 1).ilog2() as usize / 4 + 1;
+        let text = &mut [b'-'; 8 + 1 + 16][..8 + 1 + offset_digits];
+        write_hex(&mut text[..8], self.epoch.into());
+        write_hex(&mut text[9..], self.offset);
+        f.write_str(str::from_utf8(text).map_err(|_| fmt::Error)?)
+    }
+}
+
+/// Fills `digits` with the lowest hexadecimal digits of a number.
+fn write_hex(digits: &mut [u8], mut number: u64) {
+    for digit in digits.iter_mut().rev() {
+        *digit = b"0123456789abcdef"[(number % 16) as usize];
+        number /= 16;
     }
 }
 
@@ -51,6 +65,14 @@ impl<'de> Deserialize<'de> for Position {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn offsets_of_every_length_are_printed_without_leading_zeros() {
+        for offset in (0..64).flat_map(|bit| [1 << bit, (1 << bit) - 1, u64::MAX >> bit]) {
+            let epoch = offset as u32;
+            assert_eq!(Position { epoch, offset }.to_string(), format!("{epoch:08x}-{offset:x}"));
+        }
+    }
 
     #[test]
     fn positions_read_and_print_the_same() {

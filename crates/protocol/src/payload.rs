@@ -4,6 +4,7 @@ use bytes::Bytes;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use serde_json::value::RawValue;
 use thiserror::Error;
 
 use super::codec::Codec;
@@ -149,6 +150,13 @@ impl Payload {
     /// Whether there are no bytes; a well-formed payload always has some.
     pub fn is_empty(&self) -> bool {
         self.bytes.is_empty()
+    }
+}
+
+impl From<Box<RawValue>> for Payload {
+    /// Takes the JSON text without a copy.
+    fn from(value: Box<RawValue>) -> Self {
+        Self { codec: Codec::Json, bytes: Box::<str>::from(value).into_boxed_bytes().into() }
     }
 }
 

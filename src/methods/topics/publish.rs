@@ -3,7 +3,6 @@
 use std::collections::HashMap;
 use std::pin::pin;
 
-use serde::Serialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
@@ -25,20 +24,24 @@ fn read(payload: Option<&Payload>, session: StarlingId) -> Result<PublishRequest
     };
     let raw = payload.as_raw();
     let request = match raw.codec {
-        Codec::Json => {
-            raw.read::<TopicPublishParams<Box<RawValue>>>().and_then(|params| params.request(session))
-        }
+        Codec::Json => raw
+            .read::<TopicPublishParams<Box<RawValue>>>()
+            .and_then(|params| params.request_with(session, |text| Ok(text.into()))),
         Codec::MsgPack => raw.read::<TopicPublishParams<Value>>().and_then(|params| params.request(session)),
     };
     request.map_err(|error| MethodError::invalid([format!("payload: {error}")]))
 }
 
-impl<D: Serialize> TopicPublishParams<D> {
-    /// The request of a session.
-    fn request(self, session: StarlingId) -> Result<PublishRequest, PayloadError> {
+impl<D> TopicPublishParams<D> {
+    /// The request of a session, with the data as `encode` returns it.
+    fn request_with(
+        self,
+        session: StarlingId,
+        encode: impl FnOnce(D) -> Result<Payload, PayloadError>,
+    ) -> Result<PublishRequest, PayloadError> {
         let Self { topic, data, tags, history, echo } = self;
         let except = (!echo).then_some(session);
-        let request = PublishRequest::new(topic, Payload::json(&data)?);
+        let request = PublishRequest::new(topic, encode(data)?);
         Ok(PublishRequest { tags, ephemeral: !history, except, ..request })
     }
 }
@@ -128,6 +131,10 @@ fn too_fast(retry_after_ms: u64, rate: u64) -> MethodError {
 }
 
 impl TopicPublishParams {
+    fn request(self, session: StarlingId) -> Result<PublishRequest, PayloadError> {
+        self.request_with(session, |data| Payload::json(&data))
+    }
+
     /// Checks that an account may publish this without a connected client.
     ///
     /// # Errors

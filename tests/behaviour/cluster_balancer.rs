@@ -1,6 +1,9 @@
 //! Behind a TCP balancer with the PROXY protocol, each client has the limits of its own address.
 
+use std::io::Write;
+use std::net::TcpStream;
 use std::process::{Command, Stdio};
+use std::time::Instant;
 
 use crate::cluster_nodes::{Cluster, addresses, wait_for};
 use crate::outside::is_there;
@@ -87,4 +90,27 @@ fn the_header_is_required_from_balancers_and_taken_from_nobody_else() {
         assert_eq!([status(&url, 1, &[]), status(&url, 2, &header), status(&url, 2, &[])], [0, 400, 200]);
     }
     wait_for("the log says why", || cluster.log(0).contains("must send a PROXY header").then_some(()));
+}
+
+#[test]
+fn a_follower_that_stops_does_not_wait_for_a_tls_handshake() {
+    if !can_run() {
+        return;
+    }
+    let (cert, key) = files("silent");
+    let mut cluster =
+        Cluster::start("serve", &format!("{CONFIG}gateway.tls = {{ cert = {cert:?}, key = {key:?} }}"));
+    let follower = (cluster.leader() + 1) % 3;
+    let port = cluster.members[follower].web.clone();
+    let serves =
+        || wait_for("it serves", || (status(&format!("https://{port}/ready"), 2, &[]) == 200).then_some(()));
+    serves();
+    let mut silent = TcpStream::connect(&port).unwrap();
+    silent.write_all(b"PROXY TCP4 192.0.2.1 192.0.2.2 1 2\r\n").unwrap();
+    // Connections are accepted in order.
+    serves();
+    let asked = Instant::now();
+    cluster.stop(follower);
+    // A handshake may take ten seconds.
+    assert!(asked.elapsed().as_secs() < 7, "{:?}", asked.elapsed());
 }

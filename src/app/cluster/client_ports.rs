@@ -127,12 +127,22 @@ impl Clients {
         tls: Option<(TlsAcceptor, PendingConnections)>,
     ) -> io::Result<()> {
         stream.set_nodelay(true)?;
-        let address = balancers.client_address(&mut stream, peer).await?;
-        let stream: Box<dyn Stream> = match tls {
-            None => Box::new(stream),
-            Some((tls, handshakes)) => {
-                Box::new(handshakes.handshake(stream, address.ip(), HANDSHAKE, |tcp| tls.accept(tcp)).await?)
-            }
+        let accept = async {
+            let address = balancers.client_address(&mut stream, peer).await?;
+            let stream: Box<dyn Stream> = match tls {
+                None => Box::new(stream),
+                Some((tls, handshakes)) => Box::new(
+                    handshakes.handshake(stream, address.ip(), HANDSHAKE, |tcp| tls.accept(tcp)).await?,
+                ),
+            };
+            io::Result::Ok((stream, address))
+        };
+        // A node that stops does not wait for a silent client. Boxed, or each client would keep the
+        // room for its handshake.
+        let (stream, address) = tokio::select! {
+            biased;
+            accepted = Box::pin(accept) => accepted?,
+            () = self.end.cancelled() => return Ok(()),
         };
         let refusal = |error: &io::Error, request: &[u8]| {
             empty_event_stream(request).unwrap_or_else(|| refusal(port, error))

@@ -135,8 +135,8 @@ export class Worker {
       // While disconnected, one queued request is enough.
       if (extending) return;
       extending = true;
-      // If a lease cannot be extended, the server reports it as lost.
-      await request('jobs:extend', {}).catch(() => {});
+      // A lost lease is reported to registered workers. One that stops does not register with the next server.
+      await request('jobs:extend', {}).catch(({ code }) => this.stopped && code === 'LEASE_LOST' && entry.abort('lost'));
       extending = false;
     };
     const timer = setInterval(extend, (job.visibilityTimeout * 1000) / 3);

@@ -333,6 +333,18 @@ test('a worker that stops during a restart of the server gives its job back', as
   assert.equal((await job.load()).attempts, 0);
 });
 
+test('a worker that waits for its last job learns of a cancellation after a restart of the server', async (t) => {
+  const { client, crash } = await crashing(t);
+  const worker = new Worker(client, { endless: (_, { signal }) => new Promise((resolve) => (signal.onabort = resolve)) });
+  const job = await client.jobs.enqueue('endless', null, { visibilityTimeout: 6 });
+  await until('it runs', () => worker.running.size === 1);
+  const stopped = worker.stop({ graceMs: 60_000 });
+  await Promise.all([client.events.once('connected'), crash()]);
+  await job.cancel();
+  await until('its handler has ended', () => worker.running.size === 0);
+  await stopped;
+});
+
 test('a worker that is killed and starts anew under its name works at once', async () => {
   const [boss, left, type] = [await connected(), await connected(), fresh()];
   const name = `named-${type}`;

@@ -136,6 +136,9 @@ class Worker:
             _, task = self._running.pop(data["id"])
             task.cancel()
 
+    def _is_current(self, lease: dict[str, Any]) -> bool:
+        return self._running.get(lease["id"], (None,))[0] == lease["leaseToken"]
+
     async def _work(self, leased: dict[str, Any]) -> None:
         lease = {"id": leased["id"], "leaseToken": leased["leaseToken"]}
         job = Job(leased["id"], leased["type"], leased["attempts"], leased, self._client, lease)
@@ -147,7 +150,7 @@ class Worker:
             await self._insist("jobs:ack", lease | {"result": result, "effects": job.effects})
         except asyncio.CancelledError:
             # A lease that is lost has left `_running` before.
-            self._knows_all_leases &= self._running.get(job.id, (None,))[0] != lease["leaseToken"]
+            self._knows_all_leases &= not self._is_current(lease)
             raise
         except HeliosError as error:
             if error.code != "LEASE_LOST":
@@ -157,7 +160,7 @@ class Worker:
             await self._reject(lease, error)
         finally:
             extending.cancel()
-            if self._running.get(job.id, (None,))[0] == lease["leaseToken"]:
+            if self._is_current(lease):
                 del self._running[job.id]
 
     async def _insist(self, method: str, payload: dict[str, Any]) -> None:
@@ -187,3 +190,6 @@ class Worker:
                 await self._client.call("jobs:extend", lease)
             except HeliosError as error:
                 log.debug("%s", error)
+                # A worker that stops does not register with the next server, and gets no `jobs:lost`.
+                if error.code == "LEASE_LOST" and self._stop_requests and self._is_current(lease):
+                    self._lost(lease, "")

@@ -131,6 +131,24 @@ class OutageTest(unittest.IsolatedAsyncioTestCase):
 
         await until("the job waits again", waits_again)
 
+    async def test_a_worker_that_stops_learns_of_a_cancellation_after_a_restart(self) -> None:
+        server, proxy = await self.start()
+        client, running = await self.client(proxy.url), asyncio.Event()
+
+        async def work(payload, job):
+            running.set()
+            await asyncio.Event().wait()
+
+        worker = Worker(client, {"endless": work})
+        await worker.start()
+        job = await client.request("jobs:enqueue", {"type": "endless", "visibilityTimeout": 6})
+        await until("the job runs", running.is_set)
+        stopped = asyncio.create_task(worker.stop(60))
+        await server.kill()
+        proxy.target = (await server.start()).port
+        await (await self.client(server.url)).request("jobs:cancel", {"id": job["id"]})
+        await asyncio.wait_for(stopped, 15)
+
     async def test_a_lease_that_a_crash_has_kept_from_its_worker_is_no_attempt(self) -> None:
         # A session would replay the lease if it was written in time.
         server, proxy = await self.start(HELIOS__SESSIONS__DURABLE="false")

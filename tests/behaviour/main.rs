@@ -119,6 +119,7 @@ mod second_user;
 mod secrets;
 mod server_events;
 mod sessions;
+mod slow_handlers;
 mod subscription_rechecks;
 mod time_slices;
 mod tls;

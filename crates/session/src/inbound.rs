@@ -1,6 +1,7 @@
 //! The inbound side of a connection: counts each message for its session, delays it while it must
 //! wait for requests before it, and passes it on.
 
+use std::ops::ControlFlow::{self, Break, Continue};
 use std::sync::Arc;
 
 use tracing::debug;
@@ -10,7 +11,7 @@ use super::link::Link;
 use super::listeners::ServerEvent;
 use super::manager::Starlings;
 use super::recovery::OpenedSession;
-use super::request_sequencer::RequestSequencer;
+use super::request_sequencer::{HandlingGuard, RequestBacklog, RequestSequencer};
 use super::session::{ConnectionEpoch, Session};
 use super::shared::DrainPhase;
 use crate::dispatch::{Peer, Starling};
@@ -31,6 +32,8 @@ pub(super) struct InboundMessages {
     /// The right to receive messages for the session. The next connection takes it over.
     epoch: ConnectionEpoch,
     pub(super) sequencer: RequestSequencer,
+    /// That of the sequencer.
+    backlog: Arc<RequestBacklog>,
     /// The number of the current message, if it was delayed: later ones are counted already.
     pub(super) number: Option<u64>,
     /// The current message was delayed, and has arrived before the server began to refuse requests.
@@ -57,9 +60,18 @@ impl InboundMessages {
         debug!(connection = %link.id(), starling = %session.id(), "connected");
         let (starlings, link) = (starlings.clone(), Arc::clone(link));
         let sequencer = session.next_sequencer(&link);
-        let (starling, number) = (session.starling(), None);
-        let inbound =
-            Self { starling, session, starlings, link, epoch, sequencer, number, arrived_in_time: false };
+        let (starling, backlog, number) = (session.starling(), sequencer.backlog(), None);
+        let inbound = Self {
+            starling,
+            session,
+            starlings,
+            link,
+            epoch,
+            sequencer,
+            backlog,
+            number,
+            arrived_in_time: false,
+        };
         inbound.notify_drain();
         inbound
     }
@@ -102,9 +114,7 @@ impl InboundMessages {
         self.link.show_received(Opcode::Text, text.as_bytes());
         let decoded = self.session.dialect().decode_text(text);
         let waits = self.must_wait(&decoded);
-        if !self.count_message(&decoded) {
-            return;
-        }
+        let Continue(_handling) = self.count_message(&decoded) else { return };
         if waits {
             return self.delay(BufferedFrame::Text(text.to_owned()));
         }
@@ -128,9 +138,7 @@ impl InboundMessages {
         self.link.show_received(Opcode::Binary, bytes);
         let decoded = self.session.dialect().decode_binary(bytes);
         let waits = self.must_wait(&decoded);
-        if !self.count_message(&decoded) {
-            return;
-        }
+        let Continue(_handling) = self.count_message(&decoded) else { return };
         if waits {
             return self.delay(BufferedFrame::Binary(bytes.to_owned()));
         }
@@ -148,9 +156,7 @@ impl InboundMessages {
     }
 
     pub(super) fn too_long(&self, bytes: u64, prefix: &[u8]) {
-        if !self.session.count_received(self.epoch) {
-            return;
-        }
+        let Some(_handling) = self.session.count_received(self.epoch, &self.backlog) else { return };
         if self.sequencer.is_blocked() {
             return self.delay(BufferedFrame::TooLong(bytes, prefix.to_owned()));
         }
@@ -169,17 +175,24 @@ impl InboundMessages {
         self.refuse(&InvalidMessage { violations: Violations::too_large(bytes), request_id });
     }
 
-    /// Counts a message when it arrives. `false` if another connection has taken the session over:
+    /// Counts a message when it arrives. `Break` if another connection has taken the session over:
     /// the peer sends uncounted messages again on that one.
-    fn count_message(&self, decoded: &Decoded<'_>) -> bool {
+    fn count_message(&self, decoded: &Decoded<'_>) -> ControlFlow<(), Option<HandlingGuard<'_>>> {
         match decoded {
-            Decoded::Foreign(_) => true,
+            Decoded::Foreign(_) => Continue(None),
             Decoded::Message(Incoming::Notification(notification))
                 if is_connection_notification(notification) =>
             {
-                self.session.is_current(self.epoch)
+                if self.session.is_current(self.epoch) {
+                    Continue(None)
+                } else {
+                    Break(())
+                }
             }
-            _ => self.session.count_received(self.epoch),
+            _ => match self.session.count_received(self.epoch, &self.backlog) {
+                None => Break(()),
+                counted => Continue(counted),
+            },
         }
     }
 

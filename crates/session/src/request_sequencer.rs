@@ -7,6 +7,7 @@ use std::fmt;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
 
 use tokio::sync::Notify;
 
@@ -38,13 +39,49 @@ struct SequencerQueue {
 /// connection of the session may be on another thread.
 #[derive(Debug, Default)]
 pub(super) struct RequestBacklog {
+    /// Those in the queue.
     messages: AtomicUsize,
     emptied: Notify,
+    /// Odd while one more is being handled as it arrives. Only the thread of the connection counts
+    /// it up. Others poll it, because a wake-up would slow each message down.
+    phase: AtomicUsize,
     /// That of the connection before, if it was not empty when this one began.
     before: Option<Arc<RequestBacklog>>,
 }
 
+/// A message is being handled as it arrives, until this is dropped.
+pub(super) struct HandlingGuard<'a>(&'a RequestBacklog);
+
+impl Drop for HandlingGuard<'_> {
+    fn drop(&mut self) {
+        self.0.next_phase();
+    }
+}
+
 impl RequestBacklog {
+    /// Notes a message that was counted. Call it under the lock of the count.
+    pub(super) fn begin_handling(&self) -> HandlingGuard<'_> {
+        self.next_phase();
+        HandlingGuard(self)
+    }
+
+    /// Completes once the message that has just arrived, if any, is processed or in the queue.
+    pub(super) async fn handled(&self) {
+        let Some(phase) = self.handling() else { return };
+        while self.handling() == Some(phase) {
+            tokio::time::sleep(Duration::from_millis(1)).await;
+        }
+    }
+
+    fn next_phase(&self) {
+        self.phase.store(self.phase.load(Ordering::Relaxed).wrapping_add(1), Ordering::Release);
+    }
+
+    /// The phase, if a message is being handled.
+    fn handling(&self) -> Option<usize> {
+        Some(self.phase.load(Ordering::Acquire)).filter(|phase| phase % 2 == 1)
+    }
+
     fn add(&self) {
         self.messages.fetch_add(1, Ordering::SeqCst);
     }
@@ -61,13 +98,16 @@ impl RequestBacklog {
 
     /// Whether this connection and all before it have processed their messages.
     pub(super) fn is_done(&self) -> bool {
-        self.is_empty() && self.before.as_ref().is_none_or(|before| before.is_done())
+        self.handling().is_none()
+            && self.is_empty()
+            && self.before.as_ref().is_none_or(|before| before.is_done())
     }
 
     /// Completes once this connection and all before it have processed their messages.
     pub(super) async fn drained(&self) {
         let mut next = Some(self);
         while let Some(backlog) = next {
+            backlog.handled().await;
             loop {
                 let emptied = backlog.emptied.notified();
                 if backlog.is_empty() {

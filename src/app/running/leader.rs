@@ -142,6 +142,7 @@ impl RunningServer {
         }
         wait_until(CLOSING_WAIT, || starlings.count() <= moving.count()).await;
         starlings.detach_all();
+        starlings.stop_receiving().await;
         let topics = async {
             // Its subscribers and their sessions refer to each other, and this process may go on.
             self.domain.hub.close();

@@ -251,6 +251,7 @@ impl RunningServer {
             self.stop_work().await;
             // Before the HTTP workers end: their unfinished requests must not look answered.
             self.gateway.starlings.close_all(CloseCode::Restart, "the server restarts");
+            self.gateway.starlings.stop_receiving().await;
             self.gateway.starlings.persist_or_end_all().await;
             self.gateway.shared.hub.close();
             // Not the graceful stop of the HTTP server: it looks only once a second, and on a

@@ -9,6 +9,10 @@ use crate::session::Session;
 use base::Random;
 use protocol::CloseCode;
 
+/// How long a server that stops waits for a blocked handler. After that, the next server tells its
+/// client that it does not know what was received.
+const LAST_HANDLERS: Duration = Duration::from_secs(1);
+
 /// Clients that keep a socket without a session here, until they have resumed on the next leader.
 #[derive(Debug)]
 pub struct MovingClients(Vec<Arc<Link>>);
@@ -52,5 +56,21 @@ impl Starlings {
     /// Detaches the sessions whose connections have not ended since [`Starlings::hand_over`].
     pub fn detach_all(&self) {
         self.sessions().iter().for_each(Session::detach_now);
+    }
+
+    /// Ignores further messages of all connections, and waits a second at most for those that other
+    /// threads are handling. Call it before [`Starlings::persist_or_end_all`], and before anything
+    /// that handlers use is closed.
+    pub async fn stop_receiving(&self) {
+        let sessions = self.sessions();
+        sessions.iter().for_each(|session| session.fence_connection());
+        let handled = async {
+            for backlog in sessions.iter().filter_map(|session| session.backlog()) {
+                backlog.handled().await;
+            }
+        };
+        if tokio::time::timeout(LAST_HANDLERS, handled).await.is_err() {
+            tracing::warn!("the server stops although the handler of a message has not returned");
+        }
     }
 }

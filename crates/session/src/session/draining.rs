@@ -17,7 +17,8 @@ struct Draining {
 impl Session {
     /// Whether no request is running, and no message waits in a queue.
     pub(super) fn is_idle(&self, state: &SessionState) -> bool {
-        self.requests.is_empty() && state.backlog.as_ref().is_none_or(|backlog| backlog.is_done())
+        // In this order: a request is running before it leaves the backlog.
+        state.backlog.as_ref().is_none_or(|backlog| backlog.is_done()) && self.requests.is_empty()
     }
 
     /// Decides whether a request runs although the server refuses new ones: the drain waits for an

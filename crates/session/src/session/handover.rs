@@ -84,7 +84,7 @@ impl Session {
 
     /// Further messages of the connection are neither handled nor counted, so the client sends them
     /// again on the next one.
-    fn fence_connection(&self) {
+    pub(crate) fn fence_connection(&self) {
         self.state.lock().inbound.take_over();
     }
 }

@@ -60,7 +60,7 @@ use super::link::Link;
 use super::output_commit::UnsavedEffects;
 use super::pending::PendingRequests;
 use super::read_time;
-use super::request_sequencer::{RequestBacklog, RequestSequencer};
+use super::request_sequencer::{HandlingGuard, RequestBacklog, RequestSequencer};
 use super::shared::ServerState;
 use crate::dispatch::{Extensions, Peer, RunningCalls, SendError, SessionData, Starling};
 use base::{Random, StarlingId};
@@ -161,10 +161,15 @@ impl Session {
         self.state.lock().backlog.clone()
     }
 
-    /// Counts a message of the connection with this epoch. `false` if another one has taken the
-    /// session over.
-    pub(super) fn count_received(&self, epoch: ConnectionEpoch) -> bool {
-        self.state.lock().inbound.count(epoch)
+    /// Counts a message of the connection with this epoch, which is part of its backlog until the
+    /// guard is dropped. `None` if another connection has taken the session over.
+    pub(super) fn count_received<'a>(
+        &self,
+        epoch: ConnectionEpoch,
+        backlog: &'a RequestBacklog,
+    ) -> Option<HandlingGuard<'a>> {
+        let mut state = self.state.lock();
+        if state.inbound.count(epoch) { Some(backlog.begin_handling()) } else { None }
     }
 
     /// Whether the connection with this epoch still has the session.

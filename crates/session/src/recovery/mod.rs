@@ -6,6 +6,7 @@ mod events;
 mod journal;
 mod journal_progress;
 mod journal_queue;
+mod ownership;
 mod providers;
 mod refusal;
 mod storage;
@@ -32,6 +33,7 @@ pub use storage::{
 };
 pub(super) use token::issue;
 
+use self::ownership::OwnerChange;
 use super::manager::Starlings;
 use super::session::{ResumePositions, ResumingClient, Session};
 use crate::dispatch::Peer;
@@ -198,10 +200,7 @@ impl Starlings {
         if session.is_revoked() {
             return Err(ResumeRefusal::Revoked);
         }
-        if !proves_owner(&session, claims, claim, principal) {
-            return Err(ResumeRefusal::Principal);
-        }
-        let owner = session.check_owner(principal)?;
+        let mut owner = OwnerChange::check(&session, claims, claim, principal)?;
         if session.dialect() != dialect {
             return Err(ResumeRefusal::Subprotocol);
         }
@@ -211,6 +210,8 @@ impl Starlings {
         match session.reserve(claimant) {
             // The connection of the current client may be dead without anybody having noticed.
             Err(ResumeRefusal::InUse) if !session.is_client_alive().await => {
+                // Its login or logout may have ended meanwhile.
+                owner = OwnerChange::check(&session, claims, claim, principal)?;
                 // An earlier attempt of the same client may have taken it over meanwhile.
                 if !claimant.instance.is_some_and(|name| session.has_client(name)) {
                     session.forget_client();
@@ -219,11 +220,7 @@ impl Starlings {
             }
             reserved => reserved?,
         }
-        let is_other = *session.principal() != owner;
-        session.set_owner(&owner);
-        if is_other {
-            session.note_effects();
-        }
+        owner.apply(&session);
         Ok(session)
     }
 
@@ -270,28 +267,6 @@ impl Starlings {
         // The principal of the ended session is void. The peer keeps its own.
         self.refused(refusal, from_ms, opened.session.dialect(), opened.claimant.clone())
     }
-}
-
-/// Whether a token, with what else the peer shows, stands for the present owner of its session.
-fn proves_owner(
-    session: &Session,
-    claims: &StateClaims,
-    claim: &ResumeRequest,
-    claimant: &Principal,
-) -> bool {
-    let owner = session.principal();
-    let is_owner = token::has_credentials_of(claimant, &owner);
-    if owner.subject() != claims.principal {
-        // A token from before a log-in does not prove who has logged in since: the client that
-        // created the session could have kept a copy. Together with the credentials of the owner it
-        // is accepted. After a log-out there is no owner to prove.
-        let since = claims.principal.is_none() && is_owner;
-        return since || (owner.name().is_none() && claimant.name().is_none());
-    }
-    // Nor does a token from before a new password or login, except for the client that has asked
-    // for that, and may have lost the answer.
-    let is_own_client = || claim.instance.as_deref().is_some_and(|name| session.has_client(name));
-    !token::is_of_other_login(claims, &owner) || is_owner || is_own_client()
 }
 
 /// Restores a session of the previous process. Returns what could not be restored, whether the

@@ -126,11 +126,14 @@ impl Session {
     }
 
     /// Checks whether `claimant` may resume the session with a token of it, and returns the owner
-    /// that the session then has. A token alone restores the previous principal, as long as that is
+    /// that the session then has. A token alone restores its principal `mine`, as long as that is
     /// valid. A peer that also shows credentials must be the owner, and gets the permissions of
     /// these credentials.
-    pub(crate) fn check_owner(&self, claimant: &Principal) -> Result<Principal, ResumeRefusal> {
-        let mine = self.principal();
+    pub(crate) fn check_owner(
+        &self,
+        mine: &Principal,
+        claimant: &Principal,
+    ) -> Result<Principal, ResumeRefusal> {
         if claimant.name().is_some() {
             // A session without an owner can be taken over by logging in.
             let may = mine.name().is_none() || mine.is_same(claimant);
@@ -138,27 +141,13 @@ impl Session {
         }
         let Some(accounts) = &self.shared.accounts else {
             // Accounts were enabled when the session began, and are disabled now.
-            return if mine.account().is_none() {
-                Ok((*mine).clone())
-            } else {
-                Err(ResumeRefusal::Principal)
-            };
+            return if mine.account().is_none() { Ok(mine.clone()) } else { Err(ResumeRefusal::Principal) };
         };
-        let renewed = accounts.revalidate(&mine);
+        let renewed = accounts.revalidate(mine);
         renewed.map_err(|_| match self.is_revoked() {
             true => ResumeRefusal::Revoked,
             false => ResumeRefusal::Principal,
         })
-    }
-
-    /// Sets the owner after a resume, with its current permissions.
-    pub(crate) fn set_owner(self: &Arc<Self>, owner: &Principal) {
-        let mine = self.principal();
-        match *mine == *owner {
-            true => self.renew_principal(),
-            // If another change was faster, that one has checked the principal as well.
-            false => drop(self.exchange_principal(&mine, owner.clone())),
-        }
     }
 
     /// Drops what was kept for the previous owner: stored responses and the replay buffer.

@@ -1,0 +1,61 @@
+//! Whether a peer may resume a session, and who owns the session then.
+
+use std::sync::Arc;
+
+use super::{ResumeRefusal, ResumeRequest, token};
+use crate::dispatch::Peer;
+use crate::session::Session;
+use identity::{Principal, StateClaims};
+
+/// The owner that a claim was checked against, and the one that the resume brings.
+pub(super) struct OwnerChange {
+    from: Arc<Principal>,
+    to: Principal,
+}
+
+impl OwnerChange {
+    /// Checks a claim against the present owner of the session.
+    pub(super) fn check(
+        session: &Session,
+        claims: &StateClaims,
+        claim: &ResumeRequest,
+        claimant: &Principal,
+    ) -> Result<Self, ResumeRefusal> {
+        let from = session.principal();
+        if !proves_owner(session, &from, claims, claim, claimant) {
+            return Err(ResumeRefusal::Principal);
+        }
+        Ok(Self { to: session.check_owner(&from, claimant)?, from })
+    }
+
+    /// Sets the owner, with its current permissions. A login or logout since the check stands.
+    pub(super) fn apply(self, session: &Arc<Session>) {
+        if *self.from == self.to {
+            return session.renew_principal();
+        }
+        session.exchange_principal(&self.from, self.to);
+        session.note_effects();
+    }
+}
+
+/// Whether a token, with what else the peer shows, stands for this owner of its session.
+fn proves_owner(
+    session: &Session,
+    owner: &Principal,
+    claims: &StateClaims,
+    claim: &ResumeRequest,
+    claimant: &Principal,
+) -> bool {
+    let is_owner = token::has_credentials_of(claimant, owner);
+    if owner.subject() != claims.principal {
+        // A token from before a log-in does not prove who has logged in since: the client that
+        // created the session could have kept a copy. Together with the credentials of the owner it
+        // is accepted. After a log-out there is no owner to prove.
+        let since = claims.principal.is_none() && is_owner;
+        return since || (owner.name().is_none() && claimant.name().is_none());
+    }
+    // Nor does a token from before a new password or login, except for the client that has asked
+    // for that, and may have lost the answer.
+    let is_own_client = || claim.instance.as_deref().is_some_and(|name| session.has_client(name));
+    !token::is_of_other_login(claims, owner) || is_owner || is_own_client()
+}

@@ -14,6 +14,7 @@ use tokio::sync::{mpsc, oneshot};
 use crate::accounts::{PASSWORD, logged_in, refused, server_of, server_with, text};
 use crate::accounts_sockets::reported;
 use crate::jobs::ask;
+use crate::rest::with;
 use crate::topics::{expect_data, subscribe};
 use crate::wait::{PATIENCE, until};
 
@@ -193,4 +194,22 @@ async fn a_request_that_reaches_the_limit_of_topics_leaves_existing_subscription
     refused(&mut ann, "topic:subscribe", json!({ "topics": topics, "filter": { "room": "b" } })).await;
     ask(&mut ann, "topic:publish", json!({ "topic": "demo:a", "data": 1 })).await;
     expect_data(&mut ann, &[1]).await;
+}
+
+#[tokio::test]
+async fn a_member_who_is_removed_while_a_request_waits_for_another_topic_is_not_subscribed() {
+    let mut scene = Scene::start(false).await;
+    let token = text(&logged_in(&scene.server, "bob").await["accessToken"]);
+    let bob = with(&scene.server, &token);
+    let project = text(&bob.post("/api/v1/projects", json!({ "name": "Tours" })).await.1["data"]["id"]);
+    let members = format!("/api/v1/projects/{project}/collaborators");
+    assert_eq!(bob.post(&members, json!({ "user_id": "ann", "role": "viewer" })).await.0, 200);
+    let topics = json!({ "topics": [format!("research:{}", project.replace('_', "")), "private:b"] });
+    let call = scene.ann.send_request("topic:subscribe", Some(&topics)).await.unwrap();
+    let late = scene.question(Some("ann")).await;
+    assert_eq!(with(&scene.server, &token).delete(&format!("{members}/ann")).await.0, 200);
+    late.send(Ok(true)).unwrap();
+    scene.ann.answer(&call).await.unwrap();
+    let ended = tokio::time::timeout(PATIENCE, reported(&mut scene.ann, "topic:ended")).await;
+    assert_eq!(ended.expect("the subscription ends")["topic"], topics["topics"][0]);
 }

@@ -26,10 +26,16 @@ pub(super) async fn subscribe(
     deps: TopicDeps,
     _: Option<IgnoredParams>,
 ) -> Result<ServerMetrics, MethodError> {
-    access::check_stats(&ctx.principal(), &deps.hub.options().stats)?;
+    let check = || access::check_stats(&ctx.starling().principal(), &deps.hub.options().stats);
+    check()?;
     let session = session_of(&ctx)?;
     let subscribed = session.ensure_subscribed(TOPIC);
     let subscribed = subscribed.map_err(|error| errors::unsubscribed(&error))?;
+    // A loss of the permission since the check has not found the subscription.
+    if let Err(error) = check() {
+        session.unsubscribe(TOPIC);
+        return Err(error);
+    }
     let metrics = server_metrics(&deps, ctx.starling().server(), &MetricCounters::default());
     confirm_after_answer(ctx.clone(), session, vec![(TOPIC.to_owned(), subscribed.number)]);
     save_session(ctx.starling()).await;

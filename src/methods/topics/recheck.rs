@@ -25,6 +25,13 @@ pub(super) fn recheck(deps: &TopicDeps, session: &Arc<Session>, before: &Princip
     recheck_topics(deps, session, session.subscriptions(), meanwhile);
 }
 
+/// Checks new subscriptions to projects again. A member may have been removed after the access
+/// check, when [`TopicDeps::recheck_topic`] could not find the subscription yet.
+pub(super) fn recheck_memberships(deps: &TopicDeps, session: &Arc<Session>, mut topics: Vec<String>) {
+    topics.retain(|topic| deps.access_method(topic) == Some(research::MAY_SUBSCRIBE));
+    recheck_topics(deps, session, topics, SubscriptionAuthorization::Suspended);
+}
+
 impl TopicDeps {
     /// Ends the subscriptions of all sessions in a namespace that are no longer allowed.
     pub(crate) fn recheck_namespace(&self, server: &ServerState, namespace: &str) {
@@ -50,9 +57,15 @@ impl TopicDeps {
 
     /// Whether a method of the application decides who may subscribe.
     fn asks_application(&self, topic: &str) -> bool {
-        self.hub.namespace(topic).is_some_and(|namespace| {
-            matches!(&namespace.options().subscribe, Access::Method(name) if !OWN_RULES.contains(&name.as_str()))
-        })
+        self.access_method(topic).is_some_and(|name| !OWN_RULES.contains(&name))
+    }
+
+    /// The method that decides who may subscribe, if one does.
+    fn access_method(&self, topic: &str) -> Option<&str> {
+        match &self.hub.namespace(topic)?.options().subscribe {
+            Access::Method(name) => Some(name),
+            _ => None,
+        }
     }
 
     fn recheck_all(&self, server: &ServerState, is_affected: impl Fn(&str) -> bool) {

@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::super::errors;
 use super::access;
 use super::latest_request::LatestRequest;
-use super::recheck::recheck;
+use super::recheck::{recheck, recheck_memberships};
 use super::{TopicDeps, session_of};
 use crate::api::{
     PresenceCounts, TopicEnded, TopicSubscribe, TopicSubscribeParams, TopicSubscription, TopicSubscriptions,
@@ -83,6 +83,7 @@ pub(super) async fn subscribe(
     if !Arc::ptr_eq(&asked_as, &ctx.starling().principal()) {
         recheck(&deps, &session, &asked_as);
     }
+    recheck_memberships(&deps, &session, names);
     // Publications are held back at most until the answer is sent.
     confirm_after_answer(ctx.clone(), session, subscribed);
     // If the session survives restarts, the client may rely on the subscription only once it is on

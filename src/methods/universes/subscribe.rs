@@ -28,6 +28,11 @@ pub(super) async fn subscribe(
         let subscribed = session.ensure_subscribed(topic);
         all.push((topic.clone(), subscribed.map_err(|error| errors::unsubscribed(&error))?.number));
     }
+    // A loss of the permission since the call was admitted has not found these subscriptions.
+    if let Err(error) = ctx.recheck_permission() {
+        topics.iter().for_each(|topic| _ = session.unsubscribe(topic));
+        return Err(error);
+    }
     confirm_after_answer(ctx.clone(), session, all);
     save_session(ctx.starling()).await;
     Ok(SubscribedTopics { topics })

@@ -87,9 +87,9 @@ impl Session {
                 Ok(renewed) => {
                     let roles = renewed.account().map(|account| Arc::clone(&account.roles));
                     let data = json!({ "roles": roles, "permissions": renewed.permissions() });
+                    // Checked once more: the account may have changed back before the exchange.
                     if self.exchange(&mine, renewed) {
                         self.notify_credentials(TOPIC_AUTH_CHANGED, &data);
-                        return;
                     }
                 }
                 Err(error) => return self.end_revoked(&error.to_string()),
@@ -100,6 +100,8 @@ impl Session {
     /// Ends the session and revokes its tokens, because the credentials of its owner were revoked.
     fn end_revoked(&self, reason: &str) {
         tracing::info!(starling = %self.id, reason, "a session ends: its credentials were revoked");
+        // What the peer sends in reaction must not run with these credentials.
+        self.fence_connection();
         self.notify_credentials(TOPIC_AUTH_EXPIRED, &json!({ "reason": "revoked", "graceMs": 0 }));
         self.revoke_and_close(CloseCode::CredentialsRevoked, "the credentials were revoked");
     }

@@ -134,7 +134,7 @@ async fn an_event_source_gets_an_empty_stream_instead_of_503() {
     gate.add_permits(1);
 }
 
-async fn graphql_socket(server: &TestServer) -> MockWebSocket {
+pub(crate) async fn graphql_socket(server: &TestServer) -> MockWebSocket {
     let url = format!("ws://{}/graphql", server.address());
     let mut socket = MockWebSocket::connect_with(&url, "graphql-transport-ws").await;
     socket.send_text(r#"{"type":"connection_init"}"#).await;
@@ -142,7 +142,7 @@ async fn graphql_socket(server: &TestServer) -> MockWebSocket {
     socket
 }
 
-fn operation(id: usize, query: &str) -> String {
+pub(crate) fn operation(id: usize, query: &str) -> String {
     json!({ "type": "subscribe", "id": id.to_string(), "payload": { "query": query } }).to_string()
 }
 

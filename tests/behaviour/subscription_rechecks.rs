@@ -13,6 +13,8 @@ use tokio::sync::{mpsc, oneshot};
 
 use crate::accounts::{PASSWORD, logged_in, refused, server_of, server_with, text};
 use crate::accounts_sockets::reported;
+use crate::cluster_handover::receive;
+use crate::drain::{graphql_socket, operation};
 use crate::jobs::ask;
 use crate::rest::with;
 use crate::topics::{expect_data, subscribe};
@@ -212,4 +214,25 @@ async fn a_member_who_is_removed_while_a_request_waits_for_another_topic_is_not_
     scene.ann.answer(&call).await.unwrap();
     let ended = tokio::time::timeout(PATIENCE, reported(&mut scene.ann, "topic:ended")).await;
     assert_eq!(ended.expect("the subscription ends")["topic"], topics["topics"][0]);
+}
+
+#[tokio::test]
+async fn the_answer_to_a_cancelled_graphql_subscription_does_not_end_the_next_one() {
+    let mut scene = Scene::start(false).await;
+    let mut socket = graphql_socket(&scene.server).await;
+    let query = r#"subscription { topic(name: "private:a") { data } }"#;
+    socket.send_text(operation(1, query)).await;
+    let first = scene.question(None).await;
+    socket.send_text(r#"{"type":"complete","id":"1"}"#).await;
+    socket.send_text(operation(2, query)).await;
+    for verdict in [first, scene.question(None).await] {
+        verdict.send(Ok(true)).unwrap();
+    }
+    until("it is subscribed", || scene.present().len() == 2).await;
+    scene.publish(7).await;
+    let mut event = receive(&mut socket).await;
+    while event["id"] != "2" {
+        event = receive(&mut socket).await;
+    }
+    assert_eq!(event["payload"]["data"]["topic"]["data"], 7, "{event}");
 }

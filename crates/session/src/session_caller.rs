@@ -177,6 +177,8 @@ impl SessionCaller {
                     json!({ "topic": topic, "since": since, "filter": filter, "presence": presence });
                 let followed = FollowedTopic { options, events: vec![events], subscribed: None };
                 self.topics.insert(topic.clone(), followed);
+                // The answer to an earlier subscription that was released is not about this one.
+                self.calls.retain(|_, call| !matches!(call, Waiting::Topic(earlier) if *earlier == topic));
                 self.call("topic:subscribe", Some(without_nulls(payload)), Waiting::Topic(topic));
             }
             Feed::Keys { prefix, since } => {

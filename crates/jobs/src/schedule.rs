@@ -159,7 +159,8 @@ impl Schedule {
 }
 
 impl JobStep<'_> {
-    /// Creates or replaces a schedule, which continues from now on.
+    /// Creates or replaces a schedule, which continues from now on. A run that is due and has not
+    /// fired yet is kept, unless the times change.
     pub(super) fn set_schedule(&mut self, mut schedule: Schedule) -> Result<Schedule, QueueError> {
         let before = read(self.view, &schedule.name);
         let limit = self.options.schedules_max;
@@ -172,7 +173,10 @@ impl JobStep<'_> {
         } else {
             schedule.created_at = self.now_ms;
         }
-        self.plan(before.as_ref(), &mut schedule, self.now_ms);
+        let has_same_times = |it: &&Schedule| it.cron == schedule.cron && it.timezone == schedule.timezone;
+        let planned = before.as_ref().filter(has_same_times).and_then(|before| before.next_at);
+        let after_ms = planned.map_or(self.now_ms, |at| self.now_ms.min(at.saturating_sub(1)));
+        self.plan(before.as_ref(), &mut schedule, after_ms);
         Ok(schedule)
     }
 

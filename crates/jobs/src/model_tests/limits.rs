@@ -12,7 +12,7 @@ use base::{ByteSize, Clock};
 use store::testing::MemoryDisk;
 use store::{CommandError, StoreDeps, StoreOptions};
 
-fn queue_in(data_bytes_max: ByteSize) -> JobQueue {
+pub(super) fn queue_in(data_bytes_max: ByteSize) -> JobQueue {
     queue_with(data_bytes_max, &QueueOptions::default())
 }
 
@@ -42,7 +42,7 @@ async fn jobs_that_have_filled_the_store_still_run() {
     assert!(queue.enqueue(job_of("ann")).await.is_err());
 }
 
-async fn until(holds: impl Fn() -> bool) {
+pub(super) async fn until(holds: impl Fn() -> bool) {
     let wait = async {
         while !holds() {
             tokio::time::sleep(Duration::from_millis(2)).await;

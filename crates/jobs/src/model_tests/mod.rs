@@ -3,6 +3,7 @@
 //! two valid leases, and jobs come in order.
 
 mod limits;
+mod races;
 mod run;
 mod workers;
 

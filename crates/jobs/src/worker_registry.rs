@@ -248,36 +248,39 @@ impl WorkerTable {
         held
     }
 
-    pub(super) fn register(&mut self, entry: WorkerEntry) -> u64 {
+    /// A number for a worker, higher than all before.
+    pub(super) fn next_number(&mut self) -> u64 {
+        self.last += 1;
+        self.last
+    }
+
+    pub(super) fn register(&mut self, number: u64, entry: WorkerEntry) {
         // Each lease has one slot: the worker that shows its token holds it now.
         for token in entry.held.keys() {
             self.free(*token);
         }
-        self.last += 1;
-        let number = self.last;
         self.holders.extend(entry.held.keys().map(|token| (*token, number)));
         self.workers.insert(number, entry);
-        number
     }
 
     /// Registers a worker in place of the one with the same name. Returns the leases that nobody
     /// holds any more: a worker that was disconnected, or comes with another session, has forgotten
     /// the leases that it does not name. One that is connected still has all of them.
-    pub(super) fn take_over(&mut self, mut entry: WorkerEntry) -> Result<(u64, Slots), QueueError> {
-        let before = match self.find_by_name(&entry.request.worker) {
-            Some((_, there)) if there.request.by != entry.request.by => {
+    pub(super) fn take_over(&mut self, number: u64, mut entry: WorkerEntry) -> Result<Slots, QueueError> {
+        let mut left = Slots::new();
+        if let Some((before, there)) = self.find_by_name(&entry.request.worker) {
+            // The registration of a lost connection may finish after that of the next one.
+            if there.request.by != entry.request.by || before > number {
                 return Err(QueueError::WorkerTaken(entry.request.worker));
             }
-            there => there.map(|(number, there)| {
-                (number, there.away || there.request.session != entry.request.session)
-            }),
-        };
-        let Some((number, forgets)) = before else { return Ok((self.register(entry), Slots::new())) };
-        let mut left = self.unregister(number);
-        left.retain(|token, _| !entry.held.contains_key(token));
-        if !forgets {
-            entry.held.extend(left.drain());
+            let forgets = there.away || there.request.session != entry.request.session;
+            left = self.unregister(before);
+            left.retain(|token, _| !entry.held.contains_key(token));
+            if !forgets {
+                entry.held.extend(left.drain());
+            }
         }
-        Ok((self.register(entry), left))
+        self.register(number, entry);
+        Ok(left)
     }
 }

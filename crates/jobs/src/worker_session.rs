@@ -52,7 +52,8 @@ impl JobQueue {
     /// Registers a worker. It takes over the leases of an earlier one with its name and caller.
     ///
     /// # Errors
-    /// If the registration is invalid, another caller uses the name, or the store cannot write.
+    /// If the registration is invalid, another caller or a later registration has the name, or the
+    /// store cannot write.
     pub async fn register_worker(&self, request: WorkerRegistration) -> Result<WorkerSession, QueueError> {
         let invalid = |place, text: &str| Err(QueueError::Invalid { place, text: text.to_owned() });
         if request.worker.is_empty() || request.worker.len() > WORKER_MAX {
@@ -67,6 +68,7 @@ impl JobQueue {
         if request.types.len() > TYPES_MAX {
             return invalid("types", "has more than 1000 types");
         }
+        let number = self.0.workers.table.lock().next_number();
         let mut left = self.unregistered_leases(&request.worker, request.by.as_deref()).await?;
         left.retain(|lease| !request.held.contains(lease));
         let (held, resumed) = (request.held.clone(), request.resumed);
@@ -76,7 +78,7 @@ impl JobQueue {
         });
         let mut lost = resuming.await?;
         let (sink, messages) = mpsc::unbounded_channel();
-        let (number, left) = {
+        let left = {
             let mut table = self.0.workers.table.lock();
             // Under the lock, so that a lease that ends from now on finds its slot.
             let view = self.store().view();
@@ -85,7 +87,8 @@ impl JobQueue {
                 renewed.copied().partition(|(id, token)| is_leased(&view, *id, *token));
             lost.extend(ended.into_iter().map(|(id, _)| id));
             let held = valid.into_iter().map(|(id, token)| (token, id)).collect();
-            table.take_over(WorkerEntry { request, held, away: false, silent: false, once: false, sink })?
+            let entry = WorkerEntry { request, held, away: false, silent: false, once: false, sink };
+            table.take_over(number, entry)?
         };
         let session = WorkerSession { number, queue: self.clone(), messages, lost };
         self.0.workers.wake();
@@ -150,7 +153,8 @@ impl JobQueue {
         }
         let (sink, messages) = mpsc::unbounded_channel();
         let entry = WorkerEntry { request, held: Slots::new(), away: false, silent: false, once: true, sink };
-        let number = self.0.workers.table.lock().register(entry);
+        let number = self.0.workers.table.lock().next_number();
+        self.0.workers.table.lock().register(number, entry);
         self.0.workers.wake();
         let mut session = WorkerSession { number, queue: self.clone(), messages, lost: Vec::new() };
         let mut leases = Vec::new();

@@ -84,8 +84,11 @@ impl Office {
         }
         let request = WorkerRegistration { concurrency: 2, held, ..request(&name) };
         self.ask(async move {
-            let session = queue.register_worker(request).await.unwrap();
-            sessions.borrow_mut().push(session);
+            match queue.register_worker(request).await {
+                // A later registration has overtaken it.
+                Err(QueueError::WorkerTaken(_)) => {}
+                session => sessions.borrow_mut().push(session.unwrap()),
+            }
         });
     }
 

@@ -147,20 +147,15 @@ impl Engine {
     /// # Errors
     /// If the connection is over, or another request waits already, which ends the connection.
     pub async fn poll(&self, request: u64) -> Result<String, PollError> {
-        if let Some(again) = self.own.as_ref().and_then(|own| own.answer_to(request)) {
-            return Ok(again);
-        }
-        let number = if self.own.is_some() { request } else { 0 };
-        let packets = EnginePacket::to_body(&self.next_packets(number).await?);
-        if let Some(own) = &self.own {
-            own.keep(request, &packets);
-        }
-        Ok(packets)
-    }
-
-    async fn next_packets(&self, number: u64) -> Result<Vec<EnginePacket>, PollError> {
-        let packets_max = if self.own.is_some() { usize::MAX } else { PAYLOAD_PACKETS_MAX };
-        let started = self.state.lock().begin_poll(number);
+        let (number, packets_max) =
+            if self.own.is_some() { (request, usize::MAX) } else { (0, PAYLOAD_PACKETS_MAX) };
+        let started = {
+            let mut state = self.state.lock();
+            if let Some(again) = self.own.as_ref().and_then(|own| own.answer_to(request)) {
+                return Ok(again);
+            }
+            state.begin_poll(number)
+        };
         let id = started.inspect_err(|error| {
             if *error == PollError::Twice {
                 self.end(Some(EnginePacket::Close(String::new())));
@@ -169,6 +164,10 @@ impl Engine {
         let _waiting = Waiting { engine: self, id };
         // Wakes the request whose place it has taken.
         self.changed.notify_one();
+        self.next_body(id, request, packets_max).await
+    }
+
+    async fn next_body(&self, id: u64, request: u64, packets_max: usize) -> Result<String, PollError> {
         loop {
             {
                 let mut state = self.state.lock();
@@ -178,7 +177,10 @@ impl Engine {
                     return Err(PollError::Twice);
                 }
                 if let Some(packets) = state.take(packets_max)? {
-                    return Ok(packets);
+                    let body = EnginePacket::to_body(&packets);
+                    // Under the lock: a repeated request finds the packets or this answer.
+                    self.own.iter().for_each(|own| own.keep(request, &body));
+                    return Ok(body);
                 }
             }
             self.changed.notified().await;

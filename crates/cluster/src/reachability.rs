@@ -6,28 +6,27 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use crate::node::RaftNode;
 use crate::reports::ClusterPeer;
 use crate::wire::{NodeRequest, NodeResponse};
 
-/// Time between probes. Two in a row must fail.
+/// Time between probes, and for how long all must fail.
 const INTERVAL: Duration = Duration::from_secs(5);
+
+/// Time between probes once one has failed, so that two short outages do not look like a long one.
+const RETRY: Duration = Duration::from_millis(100);
 
 impl RaftNode {
     /// Lets another node lead whenever a majority cannot connect to this one.
     pub(crate) async fn watch_reachability(self: Arc<Self>) {
-        let mut was_unreachable = false;
         loop {
             sleep(INTERVAL).await;
-            let successor = self.better_connected().await;
-            let is_confirmed = std::mem::replace(&mut was_unreachable, successor.is_some());
-            let Some(successor) = successor.filter(|_| is_confirmed) else { continue };
+            let Some(successor) = self.better_connected().await else { continue };
             let address = &self.member.address;
             tracing::warn!(address, "this leader hands over: the other nodes cannot connect to its address");
             self.give_way_to(successor).await;
-            was_unreachable = false;
         }
     }
 
@@ -42,8 +41,22 @@ impl RaftNode {
         join_all(probes).await.into_iter().filter(|is_reached| *is_reached).count() > voters.len() / 2
     }
 
-    /// A follower that can lead, if a majority reaches each other but not this leader.
+    /// A follower that can lead, if a majority stays cut off from this leader.
     async fn better_connected(&self) -> Option<ClusterPeer> {
+        let mut cut_off = self.cut_off_majority().await?;
+        let since = Instant::now();
+        while since.elapsed() < INTERVAL {
+            sleep(RETRY).await;
+            cut_off = self.cut_off_majority().await?;
+        }
+        let checks =
+            cut_off.into_iter().map(async |peer| self.check_eligible(&peer).await.is_ok().then_some(peer));
+        let mut eligible = Vec::from_iter(join_all(Vec::from_iter(checks)).await.into_iter().flatten());
+        if eligible.len() > self.voters().len() / 2 && self.can_be_replaced() { eligible.pop() } else { None }
+    }
+
+    /// The followers that reach each other but not this leader, if they are a majority.
+    async fn cut_off_majority(&self) -> Option<Vec<ClusterPeer>> {
         if !self.can_be_replaced() {
             return None;
         }
@@ -51,11 +64,10 @@ impl RaftNode {
         let majority = voters.len() / 2 + 1;
         let probes = voters.into_iter().filter(|peer| !peer.leads).map(async |peer| {
             let answer = self.ask(&peer.address, NodeRequest::ProbeLeader).await;
-            let is_cut_off = matches!(answer, Ok(NodeResponse::Done(is_cut_off)) if is_cut_off == true);
-            (is_cut_off && self.check_eligible(&peer).await.is_ok()).then_some(peer)
+            matches!(answer, Ok(NodeResponse::Done(is_cut_off)) if is_cut_off == true).then_some(peer)
         });
-        let mut cut_off = Vec::from_iter(join_all(Vec::from_iter(probes)).await.into_iter().flatten());
-        if cut_off.len() >= majority && self.can_be_replaced() { cut_off.pop() } else { None }
+        let cut_off = Vec::from_iter(join_all(Vec::from_iter(probes)).await.into_iter().flatten());
+        (cut_off.len() >= majority).then_some(cut_off)
     }
 
     async fn reaches(&self, peer: &ClusterPeer) -> bool {

@@ -119,3 +119,20 @@ fn a_leader_stays_if_its_followers_cannot_connect_to_each_other_either() {
         world.stop().await;
     });
 }
+
+#[test]
+fn a_leader_stays_if_it_can_be_reached_between_short_outages() {
+    in_simulated_time(async {
+        let (world, leader, followers) = whole(3, 1).await;
+        let outages = async {
+            for _ in 0..10 {
+                world.firewall.lock().extend(followers.iter().map(|from| (*from, machine(&leader))));
+                sleep(Duration::from_secs(3)).await;
+                world.firewall.lock().clear();
+                sleep(Duration::from_secs(3)).await;
+            }
+        };
+        tokio::join!(outages, assert_stays(&leader));
+        world.stop().await;
+    });
+}

@@ -1,9 +1,10 @@
 //! Every metric moves.
 
+use std::cell::Cell;
 use std::collections::HashMap;
 
 use helios::base::ByteSize;
-use helios::dispatch::{Context, MethodError, MethodOptions, NoParams, Responder};
+use helios::dispatch::{Context, MethodError, MethodOptions, NoParams, Responder, Starling};
 use helios::testing::TestServer;
 use serde_json::{Value, json};
 
@@ -73,17 +74,22 @@ async fn every_metric_moves() {
     RawSocket::refused(server.address(), &crate::raw::handshake("/metrics", "")).await;
 
     let lazy = RawSocket::open(server.address(), "/").await;
-    until("it is there", || server.starlings().count() == 2).await;
+    until("it is there", || server.starlings().filter(Starling::is_connected).len() == 2).await;
     let data = json!("x".repeat(30_000));
-    let mut most = 0;
+    let (most, sent) = (Cell::new(0), || server.connection_metrics().messages_sent.get());
     for _ in 0..2_000 {
         if server.connection_metrics().slow_consumers.get() > 0 {
             break;
         }
-        let idle =
-            |starling: &helios::dispatch::Starling| starling.extensions().with(|seen: &mut bool| !*seen);
+        let idle = |starling: &Starling| starling.extensions().with(|seen: &mut bool| !*seen);
+        let sent_before = sent();
         server.starlings().broadcast("flood", &data, idle).unwrap();
-        most = most.max(server.connection_metrics().outbox_bytes.get());
+        // Bytes count as waiting only once their connection has tried to write them.
+        until("it is written, or waits", || {
+            most.set(most.get().max(server.connection_metrics().outbox_bytes.get()));
+            most.get() > 0 || sent() >= sent_before + 2
+        })
+        .await;
         tokio::time::sleep(std::time::Duration::from_micros(200)).await;
         while server.connection_metrics().slow_consumers.get() == 0
             && tokio::time::timeout(std::time::Duration::from_micros(1), peer.receive()).await.is_ok()
@@ -91,7 +97,7 @@ async fn every_metric_moves() {
         }
     }
     drop(lazy);
-    assert!(most > 0, "bytes waited for somebody");
+    assert!(most.get() > 0, "bytes waited for somebody");
     until("it is gone", || server.connection_metrics().slow_consumers.get() >= 1).await;
     ask(&server, "GET", "/health", &[]).await;
 

@@ -214,8 +214,12 @@ fn check_order(jobs: &BTreeMap<u64, Value>, started: &BTreeMap<(String, u64), u6
 
 async fn all_done(shared: &Shared, jobs: u64) {
     let mut peer = connect(shared).await;
-    let limit = Instant::now() + PATIENCE;
-    while count(&mut peer, "done").await < jobs {
+    let (mut done, mut limit) = (0, Instant::now() + PATIENCE);
+    while done < jobs {
+        let before = std::mem::replace(&mut done, count(&mut peer, "done").await);
+        if done > before {
+            limit = Instant::now() + PATIENCE;
+        }
         assert!(Instant::now() < limit, "{:?}", peer.request("jobs:stats", &json!({})).await);
         tokio::time::sleep(Duration::from_millis(50)).await;
     }

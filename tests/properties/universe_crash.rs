@@ -8,6 +8,7 @@ use helios::base::Random;
 use helios::client::{Client, ClientError};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
+use tokio::task::JoinHandle;
 
 use crate::seeds;
 use crate::server::Server;
@@ -115,6 +116,7 @@ async fn universes_and_commits_that_were_answered_outlive_kills() {
     let configuration = "[universes]\neveryone = true\ncheckpoint_interval = \"20ms\"\nresident_bytes_max = \"4KiB\"\n\
                          [store]\nsegment_bytes = \"64KiB\"\nsnapshot_interval_cmds = 200\nsnapshot_pause = \"10ms\"\n";
     let mut known: Vec<Known> = Vec::new();
+    let has_history = |known: &Known| known.answered > 10 && !known.kept.is_empty();
     for round in rounds {
         let mut server = Server::start_in(directory.path(), configuration);
         let mut peer = Client::connect(&server.url, &Default::default()).await.unwrap();
@@ -140,6 +142,10 @@ async fn universes_and_commits_that_were_answered_outlive_kills() {
                 tokio::spawn(work(server.url.clone(), Arc::clone(known), random))
             })
             .collect();
+        while !shared.iter().all(|known| has_history(&known.lock())) {
+            assert!(!peers.iter().any(JoinHandle::is_finished), "a client has failed: {shared:?}");
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
         tokio::time::sleep(Duration::from_millis(50 + random.next_u64() % 400)).await;
         server.kill();
         for peer in peers {
@@ -148,5 +154,4 @@ async fn universes_and_commits_that_were_answered_outlive_kills() {
         known = shared.iter().map(|known| known.lock().clone()).collect();
         println!("round {round}: {} updates, {} commits", known[0].answered, known[0].kept.len());
     }
-    assert!(known.iter().all(|known| known.answered > 10 && !known.kept.is_empty()), "{known:?}");
 }

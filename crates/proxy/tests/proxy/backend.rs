@@ -264,7 +264,8 @@ fn answer(state: &State, path: &str, head: &str, body: &[u8], writer: &mut TcpSt
                     "drip" => thread::sleep(Duration::from_millis(50)),
                     _ => state.await_step(),
                 }
-                if write!(writer, "8\r\ndata: {piece}\n\r\n").is_err() {
+                let event = format!("data: {piece}\n");
+                if write!(writer, "{:x}\r\n{event}\r\n", event.len()).is_err() {
                     return false;
                 }
             }

@@ -196,12 +196,13 @@ fn time_limits_have_their_own_status() {
     assert_eq!(body.status(), 408, "{body:?}");
     let patient = Route {
         response_timeout: Some(DurationOption::secs(5)),
-        timeout: DurationOption::millis(200),
+        timeout: DurationOption::millis(800),
         ..Route::default()
     };
     server.apply(super::setup::config(&[&backend], patient));
     assert_eq!(server.get("/slow/150").status(), 200);
-    assert!(!server.get("/drip/100").text.contains("data: 50"), "the whole request is limited");
+    let events = server.get("/drip/100").text;
+    assert!(events.contains("data: 0") && !events.contains("data: 50"), "the whole request is limited");
     assert_eq!(server.get("/slow/2000").status(), 504);
 }
 

@@ -132,9 +132,9 @@ fn requests_that_fail_open_the_circuit_for_a_while() {
 #[test]
 fn the_only_backend_is_tried_as_long_as_its_checks_pass() {
     let backend = Backend::start("one");
-    let limits = ProxyOptions { response_timeout: DurationOption::millis(50), ..options() };
+    let limits = ProxyOptions { response_timeout: DurationOption::millis(400), ..options() };
     let server = start_with(&limits, &[&backend], Route::default());
-    backend.set_delay(200);
+    backend.set_delay(2_000);
     assert!((0..6).all(|_| server.get("/").status() == 504));
     assert_eq!(server.backend("b0").circuit, CircuitState::Open);
     backend.set_delay(0);

@@ -7,7 +7,7 @@ BUILD := cargo build --workspace --features testing --bins --examples
 NPM := client-js/node_modules/.package-lock.json
 NODE_TEST := node --test --test-timeout=900000
 
-.PHONY: test check fmt clippy deny docs test-rust test-client test-console test-cluster test-python test-redis test-openapi test-observability test-packages test-backup client fuzz bench instructions gate measure soak storm
+.PHONY: test check fmt clippy deny docs test-rust test-client test-console test-cluster test-python test-redis test-openapi test-observability test-packages test-backup client fuzz bench instructions gate measure soak races storm
 
 # The tests that start the binary from other languages.
 SUITES := test-client test-console test-cluster test-python test-redis test-openapi test-observability test-packages test-backup
@@ -125,6 +125,12 @@ soak: $(NPM)
 	  HELIOS_CLUSTER_SECONDS=600 HELIOS_CLUSTER_SESSIONS=2000 HELIOS_RESTART_SESSIONS=2000 \
 	  HELIOS_EDGE_KILLS=50 HELIOS_EDGE_SESSIONS=2000 node --test --test-concurrency=1 test/cluster*.test.js
 	cd client-js && HELIOS_RUNS=10000 node --test --test-timeout=3600000 test/*simulation.test.js
+
+# Tests with threads that pause at random, for up to HELIOS_DELAY_MS (40). Needs Linux. ONLY names other suites, and
+# TEST="nextest run NAME" single Rust tests. Those that measure time may fail without a fault.
+races:
+	mkdir -p target && cc -O2 -Wall -shared -fPIC -o target/delay_injection.so tests/races/delay_injection.c -ldl
+	LD_PRELOAD="$(CURDIR)/target/delay_injection.so" NEXTEST_PROFILE=ci $(MAKE) -k $(or $(ONLY),test-rust test-client)
 
 # Ten thousand sessions cut off at once and resumed, with and without topics (goal P6). Needs as many file descriptors.
 storm:

@@ -11,7 +11,7 @@ use toml::Value;
 use super::raft_args::RaftArgs;
 use super::service_manager;
 use crate::app::{Helios, RunningServer, Signals, serve_until_stopped};
-use crate::config::{Config, ConfigFlag, ConfigSources, environment_variables};
+use crate::config::{Config, ConfigFlag, ConfigSources, FileWatcher, environment_variables};
 use crate::gateway::GatewayOptions;
 use crate::gateway::ThreadRuntime;
 use crate::telemetry;
@@ -147,10 +147,11 @@ pub(super) fn run(args: ServeArgs, profile: ServeProfile) -> anyhow::Result<Exit
     let demo = config.demo.enabled;
     let pages = Pages::of(&config.gateway);
     let console = config.console.enabled;
+    // Before the file is read for the server, so that a change during its start is not missed.
+    let watcher = sources.file.clone().filter(|_| watch).map(FileWatcher::new);
     serve(sources, move |server| {
-        // First, so that a change right after the announcement is not missed.
-        if watch {
-            actix_rt::spawn(server.config().clone().follow_file());
+        if let Some(watcher) = watcher {
+            actix_rt::spawn(server.config().clone().follow(watcher));
         }
         announce(server, pages, (console, demo));
     })

@@ -136,12 +136,14 @@ impl RunningConfig {
     /// completes.
     pub fn follow_file(self) -> impl Future<Output = ()> + use<> {
         let path = self.0.sources.as_ref().and_then(|sources| sources.file.clone());
-        let mut watcher = FileWatcher::new(path.unwrap_or_default());
-        async move {
-            loop {
-                watcher.saved().await;
-                self.reload("file").await;
-            }
+        self.follow(FileWatcher::new(path.unwrap_or_default()))
+    }
+
+    /// The same, for changes since `watcher` was created.
+    pub(crate) async fn follow(self, mut watcher: FileWatcher) {
+        loop {
+            watcher.saved().await;
+            self.reload("file").await;
         }
     }
 

@@ -6,7 +6,7 @@ use helios::store::{Keyspace, Store, StoreDeps, StoreOptions};
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use crate::cluster_nodes::{Cluster, addresses, wait_for};
+use crate::cluster_nodes::{Cluster, LATE_ELECTIONS, addresses, http, wait_for};
 use crate::http::agent;
 use crate::wait::found;
 
@@ -89,6 +89,25 @@ fn transfer(cluster: &Cluster, to: usize) {
         (cluster.leader() == to).then_some(())
     });
     cluster.serves(to);
+}
+
+#[test]
+fn a_change_of_the_configuration_reaches_a_node_that_is_starting() {
+    let mut cluster = Cluster::start("serve", &format!("{LATE_ELECTIONS}{ADMINISTRATED}"));
+    let leader = cluster.leader();
+    let next = (leader + 1) % 3;
+    cluster.serves(leader);
+    cluster.stop(next);
+    let (web, port) = (cluster.members[leader].web.clone(), cluster.members[next].address.clone());
+    std::thread::scope(|scope| {
+        scope.spawn(|| cluster.run(next));
+        // It takes part two election timeouts later.
+        wait_for("it has read its file", || std::net::TcpStream::connect(&port).ok());
+        let change = json!({ "values": { "connections.max": 77 } });
+        assert_eq!(http(&web, "POST /api/v1/rpc/config:apply", "", &change).unwrap().0, 200);
+    });
+    transfer(&cluster, next);
+    assert_eq!(call(&cluster, next, "config:get", &json!({}))["connections"]["max"], 77);
 }
 
 #[test]

@@ -82,7 +82,7 @@ impl RaftNode {
     /// When this node started. Its clock may have been wrong then.
     pub(crate) fn started_ms(&self) -> u64 {
         let estimate =
-            || self.store().clock().now_ms().saturating_sub(self.started.elapsed().as_millis() as u64);
+            || self.store().clock().now_ms().saturating_sub(self.opened.elapsed().as_millis() as u64);
         self.agreed_start_ms.get().copied().unwrap_or_else(estimate)
     }
 

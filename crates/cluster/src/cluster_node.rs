@@ -81,6 +81,7 @@ impl ClusterNode {
         if let Some((key, text)) = options.problems().into_iter().next() {
             return Err(ClusterError::Options { key, text });
         }
+        let opened = Instant::now();
         let tls = NodeTls::open(&options.tls)?;
         let dialer = Dialer::new(tls.clone());
         let listener = bind(&options.listen)?;
@@ -106,7 +107,7 @@ impl ClusterNode {
             level: FEATURE_LEVEL,
         };
         let dial = Arc::new(dialer.clone());
-        let starting = spawn_node(&runtime, (start, member), options, dial).await;
+        let starting = spawn_node(&runtime, (start, opened, member), options, dial).await;
         let node = match starting.map_err(|error| ClusterError::Threads(io::Error::other(error))) {
             Ok(Ok(node)) => node,
             Ok(Err(error)) | Err(error) => {
@@ -194,11 +195,11 @@ impl Drop for ClusterNode {
 
 fn spawn_node(
     runtime: &Runtime,
-    (start, member): (ReplicaStart, Member),
+    (start, opened, member): (ReplicaStart, Instant, Member),
     options: &ClusterOptions,
     dialer: Arc<Dialer>,
 ) -> JoinHandle<Result<Arc<RaftNode>, ClusterError>> {
-    runtime.spawn(RaftNode::start(start, member, options.clone(), dialer, FlushMode::Thread))
+    runtime.spawn(RaftNode::start((start, opened), member, options.clone(), dialer, FlushMode::Thread))
 }
 
 fn spawn_server(runtime: &Runtime, server: NodeServer, listener: TcpListener) {

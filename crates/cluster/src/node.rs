@@ -54,8 +54,9 @@ pub(crate) struct RaftNode {
     pub(crate) has_predecessor: AtomicBool,
     /// Whether attempts to open a link to the current leader have failed for a while.
     pub(crate) lacks_link: AtomicBool,
-    /// When it started, and what time that was once a majority of the clocks has agreed.
     pub(crate) started: Instant,
+    /// When it began to load its data, and what time that was once a majority of clocks has agreed.
+    pub(crate) opened: Instant,
     pub(crate) agreed_start_ms: OnceLock<u64>,
     /// Whether it has closed its ports for clients, because it stops.
     pub(crate) draining: AtomicBool,
@@ -108,7 +109,7 @@ fn config(options: &ClusterOptions) -> Result<Arc<Config>, ClusterError> {
 impl RaftNode {
     /// Starts the consensus and the tasks of a node.
     pub(crate) async fn start<D: Dial>(
-        ReplicaStart { replica, log }: ReplicaStart,
+        (ReplicaStart { replica, log }, opened): (ReplicaStart, Instant),
         member: Member,
         options: ClusterOptions,
         dial: Arc<D>,
@@ -152,6 +153,7 @@ impl RaftNode {
             has_predecessor: AtomicBool::new(false),
             lacks_link: AtomicBool::new(false),
             started: Instant::now(),
+            opened,
             agreed_start_ms: OnceLock::new(),
             draining: AtomicBool::new(false),
             departures: broadcast::Sender::new(16),

@@ -46,7 +46,9 @@ impl World {
             level,
         };
         let wire = Arc::new(Wire { world: Arc::clone(self), from: number });
-        let node = RaftNode::start(started, member, options, wire, FlushMode::Caller).await?;
+        let node =
+            RaftNode::start((started, tokio::time::Instant::now()), member, options, wire, FlushMode::Caller)
+                .await?;
         self.machines.lock()[number].node = Some(node);
         Ok(())
     }

@@ -107,9 +107,10 @@ impl Drop for TestProxy {
 
 impl ProxyState {
     fn cut(&self) {
-        std::mem::take(&mut *self.cut.lock()).cancel();
         self.up.store(ENDLESS, Ordering::SeqCst);
         self.down.store(ENDLESS, Ordering::SeqCst);
+        // Last: whoever notices the cut may set the next limit.
+        std::mem::take(&mut *self.cut.lock()).cancel();
     }
 }
 
@@ -128,8 +129,8 @@ async fn listen(listener: TcpListener, state: Arc<ProxyState>) {
                 copy_until_cut(&mut from_server, &mut to_client, &state.down, &state.carried_down, delay);
             tokio::select! {
                 () = cut.cancelled() => {}
-                whole = up => if !whole { state.cut() },
-                whole = down => if !whole { state.cut() },
+                whole = up => if !whole && !cut.is_cancelled() { state.cut() },
+                whole = down => if !whole && !cut.is_cancelled() { state.cut() },
             }
         });
     }
@@ -149,12 +150,15 @@ async fn copy_until_cut(
         if !delay.is_zero() {
             tokio::time::sleep(delay).await;
         }
-        let may = left.load(Ordering::SeqCst).min(count as u64) as usize;
+        // In one step, because a test may set the limit at any time.
+        let before =
+            left.update(Ordering::SeqCst, Ordering::SeqCst, |left| left.saturating_sub(count as u64));
+        let may = before.min(count as u64) as usize;
         if to.write_all(&buffer[..may]).await.is_err() {
             return true;
         }
         carried.fetch_add(may as u64, Ordering::SeqCst);
-        if left.fetch_sub(may as u64, Ordering::SeqCst) < ENDLESS / 2 && left.load(Ordering::SeqCst) == 0 {
+        if before <= count as u64 {
             return false;
         }
     }

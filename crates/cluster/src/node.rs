@@ -54,6 +54,7 @@ pub(crate) struct RaftNode {
     pub(crate) has_predecessor: AtomicBool,
     /// Whether attempts to open a link to the current leader have failed for a while.
     pub(crate) lacks_link: AtomicBool,
+    /// When the consensus of this node started.
     pub(crate) started: Instant,
     /// When it began to load its data, and what time that was once a majority of clocks has agreed.
     pub(crate) opened: Instant,

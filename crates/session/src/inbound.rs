@@ -32,7 +32,7 @@ pub(super) struct InboundMessages {
     /// The right to receive messages for the session. The next connection takes it over.
     epoch: ConnectionEpoch,
     pub(super) sequencer: RequestSequencer,
-    /// That of the sequencer.
+    /// The backlog of `sequencer`, kept here so that a message need not clone it.
     backlog: Arc<RequestBacklog>,
     /// The number of the current message, if it was delayed: later ones are counted already.
     pub(super) number: Option<u64>,

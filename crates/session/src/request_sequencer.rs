@@ -39,10 +39,10 @@ struct SequencerQueue {
 /// connection of the session may be on another thread.
 #[derive(Debug, Default)]
 pub(super) struct RequestBacklog {
-    /// Those in the queue.
+    /// The messages in the queue.
     messages: AtomicUsize,
     emptied: Notify,
-    /// Odd while one more is being handled as it arrives. Only the thread of the connection counts
+    /// Odd while a message is being handled as it arrives. Only the thread of the connection counts
     /// it up. Others poll it, because a wake-up would slow each message down.
     phase: AtomicUsize,
     /// That of the connection before, if it was not empty when this one began.

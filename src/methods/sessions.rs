@@ -35,7 +35,7 @@ async fn state(ctx: Context, asked: StarlingStateParams) -> Result<SessionToken,
         StarlingStateParams::By { instance } => Some(instance.clone()),
         StarlingStateParams::With(_) => None,
     };
-    let issued = ctx.starling().state_token_with(TokenRequest { client, ..TokenRequest::default() }).await?;
+    let issued = ctx.state_token_with(TokenRequest { client, ..TokenRequest::default() }).await?;
     let state = ConnectionState { connectd: true, connected: true, last_connected: None };
     Ok(SessionToken { token: issued.token, expires_in: issued.expires_in_s, state })
 }

@@ -1,18 +1,15 @@
 //! A change of accounts that was admitted, and waits while its caller loses the right to it.
 
-use helios::client::{ClientOptions, Resume};
 use helios::hub::{NamespaceOptions, PublishRequest};
 use helios::protocol::Payload;
 use helios::store::{self, AtomicCommit, Command};
-use helios::testing::MockStarling;
 use serde_json::{Value, json};
 
-use crate::accounts::{PASSWORD, admin, logged_in, peer_of, refused, server, server_with, text};
-use crate::accounts_sockets::reported;
+use crate::accounts::{admin, logged_in, peer_of, refused, server, server_with, text};
 use crate::drain_waiting::occupy;
 use crate::http::agent;
 use crate::jobs::ask;
-use crate::wait::{found, slow_disk, until};
+use crate::wait::{found, slow_disk};
 
 /// Ann manages users. Her call waits for the disk behind that of the administrator, and must fail.
 /// Returns the error, and her API keys.
@@ -117,23 +114,4 @@ async fn a_stream_ends_although_its_reader_may_still_see_how_the_topic_is_used()
     .await;
     let events = reader.join().unwrap();
     assert!(events.contains("PERMISSION_DENIED"), "{events}");
-}
-
-#[tokio::test]
-async fn a_login_that_ends_during_a_takeover_makes_the_earlier_token_useless() {
-    let server = server_with(|config| config.sessions.takeover_timeout = "5s".parse().unwrap());
-    logged_in(&server, "ann").await;
-    let mut ann = MockStarling::connect(server.ws_url()).await;
-    let running = || server.connection_metrics().in_flight.get();
-    until("nothing runs", || running() == 0).await;
-    let disk = slow_disk(&server).await;
-    let login = json!({ "username": "ann", "password": PASSWORD });
-    let login = ann.peer().send_request("auth:login", Some(&login)).await.unwrap();
-    until("the login waits", || running() > 0).await;
-    // Ann does not read, so the server waits in vain for her answer to its ping.
-    let copy = Resume { token: ann.token().to_owned(), instance: Some("thief".into()), ..Resume::default() };
-    let mut thief = server.connect(&ClientOptions { resume: Some(copy), ..ClientOptions::default() }).await;
-    drop(disk);
-    assert_eq!(reported(&mut thief, "hello").await["recovery"]["reason"], "other_principal");
-    ann.peer().answer(&login).await.unwrap();
 }

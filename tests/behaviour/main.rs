@@ -13,6 +13,7 @@ mod accounts_races;
 mod accounts_revocation;
 mod accounts_sockets;
 mod accounts_state_tokens;
+mod accounts_takeovers;
 mod api;
 mod atlas_bombs;
 mod atlas_doors;

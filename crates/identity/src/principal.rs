@@ -135,6 +135,17 @@ impl Principal {
         self.name == other.name && self.user() == other.user()
     }
 
+    /// The id of its login or API key. A refresh keeps it, a new password does not.
+    pub fn login(&self) -> Option<Uuid> {
+        let (Proof::Token { sid: id, .. } | Proof::Key { id, .. }) = self.account()?.proof;
+        Some(id)
+    }
+
+    /// Whether both are the same caller by the same login or API key, or both anonymous.
+    pub fn is_same_login(&self, other: &Self) -> bool {
+        self.is_same(other) && self.login() == other.login()
+    }
+
     /// Whether it has a permission.
     pub fn has_permission(&self, permission: &str) -> bool {
         let scopes = self.account.as_ref().and_then(|account| account.scopes.as_deref());

@@ -30,7 +30,7 @@ pub(super) struct InboundMessages {
     pub(super) starlings: Starlings,
     pub(super) link: Arc<Link>,
     /// The right to receive messages for the session. The next connection takes it over.
-    epoch: ConnectionEpoch,
+    pub(super) epoch: ConnectionEpoch,
     pub(super) sequencer: RequestSequencer,
     /// The backlog of `sequencer`, kept here so that a message need not clone it.
     backlog: Arc<RequestBacklog>,

@@ -75,7 +75,7 @@ impl InboundMessages {
         if let Some(peer) = request.peer {
             return proxy::request(in_flight, &self.starlings, request, peer);
         }
-        let mut admitted = Call::admit(&self.starling, id, &request.method);
+        let mut admitted = Call::admit_on(Some(self.epoch), &self.starling, id, &request.method);
         if let (Ok(call), Some(trace)) = (&mut admitted, &request.trace) {
             call.continue_trace(trace);
         }

@@ -13,7 +13,7 @@ use crate::methods::sessions::save_session;
 use accounts::LoginResult;
 use identity::Principal;
 use protocol::ErrorCode;
-use session::dispatch::{Context, MethodError, MethodOptions, Starling, Transport};
+use session::dispatch::{Context, MethodError, MethodOptions, Transport};
 
 pub(super) fn add(to: &mut AccountMethods<'_>) {
     let about = |text: &str| MethodOptions::described(text);
@@ -84,7 +84,7 @@ async fn refresh(ctx: Context, deps: AccountDeps, params: AuthRefreshParams) -> 
     check_current(&change)?;
     if mine.is_some() {
         // A session that has logged out meanwhile stays so, or its own logout would close it.
-        rebind_session(ctx.starling(), &before, &logged_in.principal);
+        rebind_session(&ctx, &before, &logged_in.principal)?;
     } else {
         bind_session(&ctx, &logged_in.principal)?;
     }
@@ -115,7 +115,7 @@ async fn me(ctx: Context, _: AccountDeps, _: Option<EmptyParams>) -> Result<Me, 
 async fn logout(ctx: Context, deps: AccountDeps, _: Option<EmptyParams>) -> Result<Done, MethodError> {
     let logout = async {
         let (caller, account) = (caller_of(&ctx), login_of(&ctx)?);
-        let pending = PendingLogout::begin(ctx.starling(), &deps.accounts);
+        let pending = PendingLogout::begin(&ctx, &deps.accounts);
         // A call before this one may have replaced the login since this one was admitted.
         let done = deps.accounts.logout(&caller, pending.owner.account().unwrap_or(&account)).await;
         pending.finish(done)
@@ -126,7 +126,7 @@ async fn logout(ctx: Context, deps: AccountDeps, _: Option<EmptyParams>) -> Resu
 async fn logout_all(ctx: Context, deps: AccountDeps, _: Option<EmptyParams>) -> Result<Done, MethodError> {
     let logout = async {
         let (caller, account) = (caller_of(&ctx), login_of(&ctx)?);
-        let pending = PendingLogout::begin(ctx.starling(), &deps.accounts);
+        let pending = PendingLogout::begin(&ctx, &deps.accounts);
         let done = deps.accounts.logout_everywhere(&caller, account.user).await;
         pending.finish(done)
     };
@@ -142,13 +142,13 @@ async fn change_password(
     let _change = begin_change(&ctx, &deps).await?;
     let AuthChangePasswordParams { current_password, new_password } = &params;
     let both = (current_password.as_str(), new_password.as_str());
-    let (starling, before) = (ctx.starling().clone(), owner(&ctx));
+    let before = owner(&ctx);
     if !before.is_same(&ctx.principal()) {
         return Err(session_taken());
     }
     let adopt = {
-        let (starling, before) = (starling.clone(), Arc::clone(&before));
-        move |principal: &Principal| rebind_session(&starling, &before, principal)
+        let (ctx, before) = (ctx.clone(), Arc::clone(&before));
+        move |principal: &Principal| rebind_session(&ctx, &before, principal).unwrap_or(false)
     };
     match deps.accounts.change_password(&caller_of(&ctx), account.user, both, adopt).await {
         Ok(logged_in) => Ok(tokens(logged_in)),
@@ -157,7 +157,7 @@ async fn change_password(
             // the old one, which is then checked again.
             let mine = owner(&ctx);
             if mine.is_same(&before) && mine.account() != before.account() {
-                starling.replace_principal(&mine, (*before).clone());
+                ctx.starling().replace_principal(&mine, (*before).clone());
             }
             Err(error.into())
         }
@@ -165,15 +165,20 @@ async fn change_password(
 }
 
 /// Replaces the principal of the session if it still belongs to the same user as before.
-fn rebind_session(starling: &Starling, before: &Principal, principal: &Principal) -> bool {
+fn rebind_session(ctx: &Context, before: &Principal, principal: &Principal) -> Result<bool, MethodError> {
     loop {
-        let mine = starling.principal();
+        let mine = owner(ctx);
         if !mine.is_same(before) {
-            return false;
+            return Ok(false);
         }
+        let is_replaced = match mine.is_same_login(principal) {
+            // Whoever has the session has this login, and a refusal would lose its refresh token.
+            true => ctx.starling().replace_principal(&mine, principal.clone()),
+            false => ctx.replace_principal(&mine, principal.clone())?,
+        };
         // On a concurrent change of its permissions, try again: the new principal is more recent.
-        if starling.replace_principal(&mine, principal.clone()) {
-            return true;
+        if is_replaced {
+            return Ok(true);
         }
     }
 }
@@ -226,7 +231,7 @@ fn bind_session(ctx: &Context, principal: &Principal) -> Result<(), MethodError>
         if mine.name().is_some() && !mine.is_same(principal) {
             return Err(session_taken());
         }
-        if ctx.starling().replace_principal(&mine, principal.clone()) {
+        if ctx.replace_principal(&mine, principal.clone())? {
             return Ok(());
         }
     }

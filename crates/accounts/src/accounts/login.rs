@@ -182,7 +182,7 @@ impl Accounts {
             let entry = AuditEntry::done("user.password", target(&user));
             let (login_result, sid, login) = me.new_login(view, user)?;
             if !adopt(&login_result.principal) {
-                return Err(AccountError::Conflict("the session belongs to another user now"));
+                return Err(AccountError::Conflict("the session belongs to another user or client now"));
             }
             Ok(PlannedChange {
                 entry,

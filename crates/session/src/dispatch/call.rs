@@ -19,6 +19,7 @@ use super::reply::Reply;
 use super::running_calls::ListedCall;
 use super::starling::Starling;
 use crate::read_time;
+use crate::session::ConnectionEpoch;
 use protocol::{ErrorCode, Raw, RequestId, TraceFields};
 use telemetry::{EndedSpan, Metrics, RequestLabels, Span, SpanKind, enter_request};
 
@@ -49,9 +50,19 @@ impl Call {
     /// # Errors
     /// If the call is rejected; the error is for the caller.
     pub fn admit(starling: &Starling, request_id: RequestId, name: &str) -> Result<Self, CallRejected> {
+        Self::admit_on(None, starling, request_id, name)
+    }
+
+    /// [`Call::admit`] for a request that may have arrived on a connection of a session.
+    pub(crate) fn admit_on(
+        connection: Option<ConnectionEpoch>,
+        starling: &Starling,
+        request_id: RequestId,
+        name: &str,
+    ) -> Result<Self, CallRejected> {
         let registry = &starling.server().registry;
         let known = registry.id_of(name).filter(|id| !registry.method(id).options().private);
-        Self::admit_known(known, Some(registry.limits()), starling, request_id, name)
+        Self::admit_known(known, Some(registry.limits()), (starling, connection), request_id, name)
     }
 
     /// Admits a call that the server makes on behalf of a caller, to which private methods are open
@@ -64,13 +75,13 @@ impl Call {
         request_id: RequestId,
         name: &str,
     ) -> Result<Self, CallRejected> {
-        Self::admit_known(starling.server().registry.id_of(name), None, starling, request_id, name)
+        Self::admit_known(starling.server().registry.id_of(name), None, (starling, None), request_id, name)
     }
 
     fn admit_known(
         known: Option<MethodId>,
         limits: Option<&RateLimiter>,
-        starling: &Starling,
+        (starling, connection): (&Starling, Option<ConnectionEpoch>),
         request_id: RequestId,
         name: &str,
     ) -> Result<Self, CallRejected> {
@@ -101,7 +112,7 @@ impl Call {
             starling.server().session_metrics.active_users.called(user, started);
         }
         let deadline = started + method.timeout();
-        let context = Context::new((starling.clone(), principal), request_id, id, deadline);
+        let context = Context::new((starling.clone(), principal), connection, request_id, id, deadline);
         // A request over HTTP has a span already.
         let span = Span::begin(telemetry::current_trace());
         Ok(Self { context, is_over_socket, started, span })

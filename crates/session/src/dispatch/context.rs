@@ -15,6 +15,7 @@ use super::registry::MethodId;
 use super::running_calls::RunningCall;
 use super::send_error::SendError;
 use super::starling::Starling;
+use crate::session::ConnectionEpoch;
 use identity::Principal;
 use protocol::{ErrorCode, Outgoing, Payload, Raw, RequestId, is_topic_name};
 
@@ -30,6 +31,8 @@ struct Scope {
     starling: Starling,
     /// The principal when the call began.
     principal: Arc<Principal>,
+    /// The connection on which the request has arrived, if it has come from a session.
+    connection: Option<ConnectionEpoch>,
     request_id: RequestId,
     method: MethodId,
     deadline: Instant,
@@ -47,6 +50,7 @@ pub struct Cancelled;
 impl Context {
     pub(super) fn new(
         (starling, principal): (Starling, Arc<Principal>),
+        connection: Option<ConnectionEpoch>,
         request_id: RequestId,
         method: MethodId,
         deadline: Instant,
@@ -54,6 +58,7 @@ impl Context {
         Self(Arc::new(Scope {
             starling,
             principal,
+            connection,
             request_id,
             deadline,
             method,
@@ -269,6 +274,10 @@ impl Context {
     /// [`Context::principal`], without a reference count.
     pub(super) fn first_principal(&self) -> &Arc<Principal> {
         &self.0.principal
+    }
+
+    pub(super) fn connection(&self) -> Option<ConnectionEpoch> {
+        self.0.connection
     }
 
     pub(super) fn cancel(&self) {

@@ -6,6 +6,7 @@
 
 mod account_error;
 mod call;
+mod calling_client;
 mod context;
 mod dynamic_methods;
 mod error;

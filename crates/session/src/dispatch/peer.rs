@@ -16,6 +16,7 @@ use super::limits::{RateLimitStatus, Transport};
 use super::running_calls::RunningCalls;
 use super::send_error::{CallError, SendError};
 use super::session_data::SessionData;
+use crate::session::ConnectionEpoch;
 use crate::shared::ServerState;
 use base::StarlingId;
 use identity::{IssuedToken, Principal};
@@ -102,6 +103,14 @@ impl fmt::Debug for PeerCall {
 
 /// The capabilities of a caller with a session: it can be called, disconnected and resumed.
 pub trait SessionPeer: Send + Sync {
+    /// [`Peer::replace_principal`] on behalf of the client of a connection. `None` if another
+    /// client has taken the session over since.
+    fn replace_principal_for(
+        &self,
+        client: ConnectionEpoch,
+        from: &Arc<Principal>,
+        to: Principal,
+    ) -> Option<bool>;
     /// Queues a message with this timestamp, in milliseconds since the Unix epoch.
     ///
     /// # Errors
@@ -116,8 +125,12 @@ pub trait SessionPeer: Send + Sync {
     /// Returns whether work that has waited may still be done for it: not after [`Self::close`], or
     /// once its credentials were revoked.
     fn admits_queued(&self) -> bool;
-    /// Issues a session resumption token.
-    fn state_token(&self, request: TokenRequest) -> BoxFuture<Result<IssuedToken, MethodError>>;
+    /// Issues a session resumption token. `asker` is the connection that has requested it, if any.
+    fn state_token(
+        &self,
+        asker: Option<ConnectionEpoch>,
+        request: TokenRequest,
+    ) -> BoxFuture<Result<IssuedToken, MethodError>>;
     /// Returns whether a socket is connected.
     fn is_connected(&self) -> bool;
     /// Returns whether the socket, if there is one, has room to spare for so many bytes.

@@ -60,7 +60,8 @@ impl Starling {
     }
 
     /// Replaces the principal on login or logout, if it is still `from` (compare-and-swap). Returns
-    /// whether it was replaced.
+    /// whether it was replaced. A method that logs its caller in must use
+    /// [`Context::replace_principal`](super::Context::replace_principal).
     pub fn replace_principal(&self, from: &Arc<Principal>, to: Principal) -> bool {
         self.0.replace_principal(from, to)
     }
@@ -221,7 +222,7 @@ impl Starling {
     /// As [`Starling::state_token`].
     pub async fn state_token_with(&self, request: TokenRequest) -> Result<IssuedToken, MethodError> {
         let session = self.0.session().ok_or_else(MethodError::needs_session)?;
-        session.state_token(request).await
+        session.state_token(None, request).await
     }
 
     /// Returns whether the session is persisted, so that it survives a server restart.

@@ -35,7 +35,7 @@ pub(super) use token::issue;
 
 use self::ownership::OwnerChange;
 use super::manager::Starlings;
-use super::session::{ResumePositions, ResumingClient, Session};
+use super::session::{ConnectionEpoch, ResumePositions, ResumingClient, Session};
 use crate::dispatch::Peer;
 use identity::{Principal, StateClaims};
 use protocol::Dialect;
@@ -96,6 +96,8 @@ pub struct OpenedSession {
     claimant: Principal,
     /// The name of the client that has reserved the session, and the number of its attempt.
     pub(super) attempt: Option<(String, u64)>,
+    /// An epoch of that client.
+    pub(super) client: ConnectionEpoch,
 }
 
 impl OpenedSession {
@@ -122,6 +124,7 @@ impl Starlings {
             claims: Map::new(),
             claimant,
             attempt: None,
+            client: ConnectionEpoch::default(),
         }
     }
 
@@ -156,7 +159,7 @@ impl Starlings {
         };
         let from_ms = claims.timestamp;
         match self.find_resumable(&claims, claim, dialect, &principal).await {
-            Ok(session) => {
+            Ok((session, client)) => {
                 // The states and claims in the token of a user who has logged out are dropped.
                 let is_own = claims.principal.is_none() || claims.principal == session.principal().subject();
                 let states = Some(&claims.states).filter(|_| is_own);
@@ -173,6 +176,7 @@ impl Starlings {
                     claims: if is_own { claims.claims } else { Map::new() },
                     claimant: principal,
                     attempt: claim.instance.clone().map(|name| (name, claim.attempt)),
+                    client,
                 }
             }
             Err(ResumeRefusal::Ended) if claims.principal == principal.subject() => {
@@ -189,7 +193,7 @@ impl Starlings {
         claim: &ResumeRequest,
         dialect: Dialect,
         principal: &Principal,
-    ) -> Result<Arc<Session>, ResumeRefusal> {
+    ) -> Result<(Arc<Session>, ConnectionEpoch), ResumeRefusal> {
         let shared = self.shared();
         let Some(session) = self.get(claims.starling).filter(|session| !session.has_ended()) else {
             let storage = shared.journal.storage();
@@ -207,7 +211,7 @@ impl Starlings {
         let ResumeRequest { instance, attempt, .. } = claim;
         let claimant =
             ResumingClient { token_ms: claims.timestamp, instance: instance.as_deref(), attempt: *attempt };
-        match session.reserve(claimant) {
+        let client = match session.reserve(claimant, &owner.from) {
             // The connection of the current client may be dead without anybody having noticed.
             Err(ResumeRefusal::InUse) if !session.is_client_alive().await => {
                 // Its login or logout may have ended meanwhile.
@@ -216,12 +220,12 @@ impl Starlings {
                 if !claimant.instance.is_some_and(|name| session.has_client(name)) {
                     session.forget_client();
                 }
-                session.reserve(claimant)?;
+                session.reserve(claimant, &owner.from)?
             }
             reserved => reserved?,
-        }
-        owner.apply(&session);
-        Ok(session)
+        };
+        owner.apply(&session, client).await?;
+        Ok((session, client))
     }
 
     /// Creates a new session with the saved states of a token whose session has ended.

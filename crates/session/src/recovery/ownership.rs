@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use super::{ResumeRefusal, ResumeRequest, token};
 use crate::dispatch::Peer;
-use crate::session::Session;
+use crate::session::{ConnectionEpoch, Session};
 use identity::{Principal, StateClaims};
 
 /// The owner that a claim was checked against, and the one that the resume brings.
 pub(super) struct OwnerChange {
-    from: Arc<Principal>,
+    pub(super) from: Arc<Principal>,
     to: Principal,
 }
 
@@ -29,12 +29,22 @@ impl OwnerChange {
     }
 
     /// Sets the owner, with its current permissions. A login or logout since the check stands.
-    pub(super) fn apply(self, session: &Arc<Session>) {
+    pub(super) async fn apply(
+        self,
+        session: &Arc<Session>,
+        client: ConnectionEpoch,
+    ) -> Result<(), ResumeRefusal> {
         if *self.from == self.to {
-            return session.renew_principal();
+            session.renew_principal();
+            return Ok(());
         }
-        session.exchange_principal(&self.from, self.to);
+        // The requests of a former client would run with the credentials of this one.
+        if !self.from.is_same_login(&self.to) && !session.dismiss_former_client().await {
+            return Err(ResumeRefusal::InUse);
+        }
+        session.exchange_principal(Some(client), &self.from, self.to);
         session.note_effects();
+        Ok(())
     }
 }
 

@@ -6,7 +6,7 @@ use serde_json::{Map, Value, json};
 
 use super::{Awaited, providers};
 use crate::dispatch::{MethodError, Peer, TokenRequest};
-use crate::session::Session;
+use crate::session::{ConnectionEpoch, Session};
 use identity::{IssuedToken, Principal, Proof, StateClaims, StateToken, TokenIssueError};
 use protocol::ErrorCode;
 
@@ -14,13 +14,14 @@ use protocol::ErrorCode;
 /// client can resume the session while this one is connected.
 pub(crate) async fn issue(
     session: &Arc<Session>,
+    asker: Option<ConnectionEpoch>,
     TokenRequest { client, lifetime, claims: more }: TokenRequest,
 ) -> Result<IssuedToken, MethodError> {
     let (shared, starling) = (&session.shared, session.starling());
     let owner = session.principal();
     let mut info = json!({ "id": session.id().to_string(), "createdAt": session.created_at() });
-    if let Some(login) = login_of(&owner) {
-        info["login"] = login.into();
+    if let Some(login) = owner.login() {
+        info["login"] = login.to_string().into();
     }
     let mut states = Map::from_iter([
         ("connection".to_owned(), json!({ "connected": true, "lastConnected": null })),
@@ -42,7 +43,7 @@ pub(crate) async fn issue(
     }
     session.make_resumable();
     if let Some(client) = client {
-        session.name_client(&client);
+        session.name_client(asker, &client);
     }
     // The token must survive a crash, so the session is persisted before the token is sent.
     if shared.journal.flush(session, Awaited::Existence(session.id())).await.is_err() {
@@ -52,23 +53,17 @@ pub(crate) async fn issue(
     Ok(issued)
 }
 
-/// The id of the login or the API key of a principal. A refresh keeps it, a new password does not.
-fn login_of(principal: &Principal) -> Option<String> {
-    let (Proof::Token { sid: id, .. } | Proof::Key { id, .. }) = principal.account()?.proof;
-    Some(id.to_string())
-}
-
 /// Whether `claimant` is `owner` by a login, or by the same API key. Another key may have narrower
 /// scopes, and outlives a new password.
 pub(super) fn has_credentials_of(claimant: &Principal, owner: &Principal) -> bool {
     let is_key = claimant.account().is_some_and(|account| matches!(account.proof, Proof::Key { .. }));
-    claimant.is_same(owner) && (!is_key || login_of(claimant) == login_of(owner))
+    claimant.is_same(owner) && (!is_key || claimant.login() == owner.login())
 }
 
 /// Whether a token was issued under another login. Those of older versions name none.
 pub(super) fn is_of_other_login(claims: &StateClaims, owner: &Principal) -> bool {
     let issued_under = claims.states.get("info").and_then(|info| info["login"].as_str());
-    issued_under.zip(login_of(owner)).is_some_and(|(then, now)| then != now)
+    issued_under.zip(owner.login()).is_some_and(|(then, now)| then != now.to_string())
 }
 
 fn not_issued(error: &TokenIssueError) -> MethodError {

@@ -9,11 +9,13 @@
 pub(super) struct InboundCounter {
     counted: u64,
     epoch: ConnectionEpoch,
+    /// The epoch at which the current client has reserved the session.
+    client_since: ConnectionEpoch,
 }
 
 /// The epoch of a connection: its right to add messages, until the next connection takes over.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub(crate) struct ConnectionEpoch(u32);
+pub struct ConnectionEpoch(u32);
 
 impl InboundCounter {
     /// Counts a message. `false` if another connection has taken the session over.
@@ -32,6 +34,27 @@ impl InboundCounter {
     pub(super) fn take_over(&mut self) -> (ConnectionEpoch, u64) {
         self.epoch = ConnectionEpoch(self.epoch.0.wrapping_add(1));
         (self.epoch, self.counted)
+    }
+
+    /// Fences all connections so far, because another client has reserved the session.
+    pub(super) fn change_client(&mut self) {
+        self.client_since = self.take_over().0;
+    }
+
+    /// An epoch of the current client.
+    pub(super) fn client_epoch(&self) -> ConnectionEpoch {
+        self.client_since
+    }
+
+    /// Whether the client of this epoch still has the session, on whichever connection.
+    pub(super) fn is_of_current_client(&self, epoch: ConnectionEpoch) -> bool {
+        let age = |epoch: ConnectionEpoch| self.epoch.0.wrapping_sub(epoch.0);
+        age(epoch) <= age(self.client_since)
+    }
+
+    /// Whether the current client has had no connection yet.
+    pub(super) fn awaits_client(&self) -> bool {
+        self.epoch == self.client_since
     }
 
     /// The number of received messages.
@@ -68,5 +91,17 @@ mod tests {
         inbound_counter.resume_from(10);
         assert!(inbound_counter.count(second));
         assert_eq!(inbound_counter.counted(), 11);
+    }
+
+    #[test]
+    fn a_client_keeps_the_epochs_of_all_its_connections_also_when_they_wrap() {
+        let mut counter =
+            InboundCounter { epoch: ConnectionEpoch(u32::MAX - 3), ..InboundCounter::default() };
+        let former = counter.take_over().0;
+        counter.change_client();
+        assert!(counter.awaits_client() && !counter.count(former));
+        let own = [counter.client_epoch(), counter.take_over().0, counter.take_over().0];
+        assert!(own.iter().all(|epoch| counter.is_of_current_client(*epoch)));
+        assert!(!counter.awaits_client() && !counter.is_of_current_client(former));
     }
 }

@@ -51,8 +51,8 @@ impl Session {
     ) -> Option<ConnectionEpoch> {
         let mut state = self.state.lock();
         let reservation = state.resume.as_ref().zip(opened.attempt.as_ref());
-        let is_overtaken =
-            reservation.is_some_and(|(resume, (name, attempt))| !resume.is_for(name, *attempt));
+        let is_overtaken = !state.inbound.is_of_current_client(opened.client)
+            || reservation.is_some_and(|(resume, (name, attempt))| !resume.is_for(name, *attempt));
         if state.lifecycle.has_ended() || self.is_revoked() || is_overtaken {
             return None;
         }

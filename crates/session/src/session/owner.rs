@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use serde_json::json;
 
-use super::Session;
+use super::{ConnectionEpoch, Session};
 use crate::dispatch::{Peer, SessionPeer};
 use crate::recovery::ResumeRefusal;
 use identity::{AccountError, AuthenticationError, Principal, TokenError};
@@ -12,9 +12,14 @@ use protocol::{CloseCode, TOPIC_AUTH_CHANGED, TOPIC_AUTH_EXPIRED};
 
 impl Session {
     /// Replaces the principal of the session, unless it is no longer `from` (compare-and-swap).
-    /// Returns whether it was replaced.
-    pub(crate) fn exchange_principal(self: &Arc<Self>, from: &Arc<Principal>, to: Principal) -> bool {
-        if !self.exchange(from, to) {
+    /// If `client` is given, it must still have the session. Returns whether it was replaced.
+    pub(crate) fn exchange_principal(
+        self: &Arc<Self>,
+        client: Option<ConnectionEpoch>,
+        from: &Arc<Principal>,
+        to: Principal,
+    ) -> bool {
+        if !self.exchange(client, from, to) {
             return false;
         }
         // A change of the account before its entry in the index was not applied to this session.
@@ -22,10 +27,16 @@ impl Session {
         true
     }
 
-    fn exchange(self: &Arc<Self>, from: &Arc<Principal>, to: Principal) -> bool {
+    fn exchange(
+        self: &Arc<Self>,
+        client: Option<ConnectionEpoch>,
+        from: &Arc<Principal>,
+        to: Principal,
+    ) -> bool {
         let to = Arc::new(to);
         let state = self.state.lock();
-        if !Arc::ptr_eq(&self.principal.load(), from) {
+        let is_former = client.is_some_and(|epoch| !state.inbound.is_of_current_client(epoch));
+        if is_former || !Arc::ptr_eq(&self.principal.load(), from) {
             return false;
         }
         self.principal.store(Arc::clone(&to));
@@ -62,7 +73,7 @@ impl Session {
         let has_hooks = hooks.identify.is_some() || hooks.connect.is_some();
         let has_anonymous_grants = mine.name().is_none() && !mine.permissions().is_empty() && !has_hooks;
         if self.shared.accounts.is_none() && (mine.account().is_some() || has_anonymous_grants) {
-            self.exchange(&mine, Principal::anonymous());
+            self.exchange(None, &mine, Principal::anonymous());
         }
     }
 
@@ -88,7 +99,7 @@ impl Session {
                     let roles = renewed.account().map(|account| Arc::clone(&account.roles));
                     let data = json!({ "roles": roles, "permissions": renewed.permissions() });
                     // Checked once more: the account may have changed back before the exchange.
-                    if self.exchange(&mine, renewed) {
+                    if self.exchange(None, &mine, renewed) {
                         self.notify_credentials(TOPIC_AUTH_CHANGED, &data);
                     }
                 }

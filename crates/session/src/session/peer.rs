@@ -7,8 +7,8 @@ use std::sync::Arc;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use super::Session;
 use super::outbound::MessageScope;
+use super::{ConnectionEpoch, Session};
 use crate::dispatch::{
     BoxFuture, CallError, Extensions, MethodError, Peer, PeerCall, RunningCalls, SendError, SessionData,
     SessionPeer, TokenRequest, Transport,
@@ -43,7 +43,7 @@ impl Peer for Session {
     }
 
     fn replace_principal(&self, from: &Arc<Principal>, to: Principal) -> bool {
-        self.me().is_some_and(|me| me.exchange_principal(from, to))
+        self.me().is_some_and(|me| me.exchange_principal(None, from, to))
     }
 
     fn address(&self) -> Option<IpAddr> {
@@ -86,6 +86,16 @@ impl Peer for Session {
 }
 
 impl SessionPeer for Session {
+    fn replace_principal_for(
+        &self,
+        client: ConnectionEpoch,
+        from: &Arc<Principal>,
+        to: Principal,
+    ) -> Option<bool> {
+        let is_replaced = self.me()?.exchange_principal(Some(client), from, to);
+        (is_replaced || self.state.lock().inbound.is_of_current_client(client)).then_some(is_replaced)
+    }
+
     fn send_at(&self, message: &Outgoing<'_>, at_ms: u64) -> Result<(), SendError> {
         let scope = MessageScope::of(message);
         let encode = |buffer: &mut Vec<u8>| self.dialect.codec.encode(message, at_ms, buffer);
@@ -123,9 +133,13 @@ impl SessionPeer for Session {
         self.me().is_some_and(|me| Session::admits_queued(&me))
     }
 
-    fn state_token(&self, request: TokenRequest) -> BoxFuture<Result<IssuedToken, MethodError>> {
+    fn state_token(
+        &self,
+        asker: Option<ConnectionEpoch>,
+        request: TokenRequest,
+    ) -> BoxFuture<Result<IssuedToken, MethodError>> {
         let me = self.me();
-        Box::pin(async move { recovery::issue(&me.ok_or(ErrorCode::InternalError)?, request).await })
+        Box::pin(async move { recovery::issue(&me.ok_or(ErrorCode::InternalError)?, asker, request).await })
     }
 
     fn is_connected(&self) -> bool {

@@ -4,9 +4,11 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use super::Session;
 use super::resume_state::ResumeState;
+use super::{ConnectionEpoch, Session};
 use crate::recovery::ResumeRefusal;
+use identity::Principal;
+use protocol::CloseCode;
 
 /// Longer names are cut: they only distinguish clients.
 pub(crate) const INSTANCE_MAX: usize = 64;
@@ -39,6 +41,22 @@ impl ResumeState {
         (self.instance.as_deref(), self.attempt) == (Some(instance), attempt)
     }
 
+    /// Checks whether a client may have the session. `is_taken`: the current one still uses it.
+    fn admit(&self, client: ResumingClient<'_>, is_taken: bool) -> Result<(), ResumeRefusal> {
+        let is_other = self.instance.as_deref() != client.instance;
+        let is_delayed = client.instance.is_some() && !is_other && client.attempt < self.attempt;
+        if client.token_ms < self.used || is_delayed {
+            return Err(ResumeRefusal::Superseded);
+        }
+        if is_taken && is_other && self.instance.is_some() {
+            return Err(ResumeRefusal::InUse);
+        }
+        if is_other && self.former.iter().any(|former| Some(&**former) == client.instance) {
+            return Err(ResumeRefusal::Superseded);
+        }
+        Ok(())
+    }
+
     /// Moves the current client to the former ones.
     fn release_client(&mut self) {
         if let Some(before) = self.instance.take() {
@@ -50,14 +68,13 @@ impl ResumeState {
 
 impl Session {
     /// Stores the name of the client that gets a token, to distinguish it from one with a copy.
-    pub(crate) fn name_client(&self, name: &str) {
+    pub(crate) fn name_client(&self, asker: Option<ConnectionEpoch>, name: &str) {
         let name: Box<str> = name.chars().take(INSTANCE_MAX).collect();
-        if let Some(resume) = self
-            .state
-            .lock()
-            .resume
-            .as_mut()
-            .filter(|resume| resume.instance.as_ref() != Some(&name) && !resume.former.contains(&name))
+        let mut state = self.state.lock();
+        if asker.is_none_or(|epoch| state.inbound.is_of_current_client(epoch))
+            && let Some(resume) = &mut state.resume
+            && resume.instance.as_ref() != Some(&name)
+            && !resume.former.contains(&name)
         {
             (resume.instance, resume.attempt) = (Some(name), 0);
         }
@@ -68,28 +85,26 @@ impl Session {
         self.state.lock().resume.as_ref().is_some_and(|resume| resume.instance.as_deref() == Some(name))
     }
 
-    /// Reserves the session for a client that has shown its token, or returns why it cannot.
-    pub(crate) fn reserve(&self, to: ResumingClient<'_>) -> Result<(), ResumeRefusal> {
-        let mut state = self.state.lock();
+    /// Reserves the session for a client whose token was checked against `owner`. Returns an epoch
+    /// of that client, or why it cannot have the session.
+    pub(crate) fn reserve(
+        &self,
+        to: ResumingClient<'_>,
+        owner: &Principal,
+    ) -> Result<ConnectionEpoch, ResumeRefusal> {
+        let state = &mut *self.state.lock();
         let connected = state.is_connected();
         let Some(resume) = &mut state.resume else { return Err(ResumeRefusal::Ended) };
-        if to.token_ms < resume.used {
-            return Err(ResumeRefusal::Superseded);
-        }
-        let other = resume.instance.as_deref() != to.instance;
-        if to.instance.is_some() && !other && to.attempt < resume.attempt {
-            return Err(ResumeRefusal::Superseded);
-        }
         let limit = self.shared.options.get().handshake_timeout.get();
-        let taken = connected || resume.reserved_at.is_some_and(|at| at.elapsed() < limit);
-        if taken && other && resume.instance.is_some() {
-            return Err(ResumeRefusal::InUse);
-        }
-        if other && resume.former.iter().any(|former| Some(&**former) == to.instance) {
-            return Err(ResumeRefusal::Superseded);
-        }
-        if other {
+        resume.admit(to, connected || resume.reserved_at.is_some_and(|at| at.elapsed() < limit))?;
+        // A client without a name cannot show that it is the same.
+        if to.instance.is_none() || to.instance != resume.instance.as_deref() {
+            if !self.principal.load().is_same_login(owner) {
+                return Err(ResumeRefusal::Principal);
+            }
             resume.release_client();
+            resume.former_backlog = state.backlog.clone().filter(|backlog| !backlog.is_done());
+            state.inbound.change_client();
         }
         resume.unwritten |= resume.used != to.token_ms;
         resume.used = to.token_ms;
@@ -98,7 +113,26 @@ impl Session {
         if resume.unwritten {
             self.schedule_write();
         }
-        Ok(())
+        Ok(state.inbound.client_epoch())
+    }
+
+    /// Closes the connection of a former client, and waits until its requests have begun.
+    /// Returns `false` if that takes longer than a reservation lasts.
+    pub(crate) async fn dismiss_former_client(&self) -> bool {
+        self.close_former_link();
+        let backlog = self.state.lock().resume.as_ref().and_then(|resume| resume.former_backlog.clone());
+        let Some(backlog) = backlog else { return true };
+        let limit = self.shared.options.get().handshake_timeout.get();
+        tokio::time::timeout(limit, backlog.drained()).await.is_ok()
+    }
+
+    fn close_former_link(&self) {
+        let state = self.state.lock();
+        let link = state.lifecycle.link().filter(|_| state.inbound.awaits_client()).cloned();
+        drop(state);
+        if let Some(link) = link {
+            link.close(CloseCode::TakenOver, "another client has resumed the session");
+        }
     }
 
     /// Whether the current client of the session is alive, checked by a ping.
@@ -131,5 +165,7 @@ impl Session {
         if let Some(resume) = &mut self.state.lock().resume {
             resume.reserved_at = None;
         }
+        // It is fenced, and would wait for answers forever.
+        self.close_former_link();
     }
 }

@@ -14,6 +14,7 @@ use crate::dispatch::Peer;
 use crate::recovery::{
     DisconnectTime, JournalEntry, MessageCounts, SessionChange, SessionRecord, SessionStorageError,
 };
+use crate::request_sequencer::RequestBacklog;
 use protocol::{Codec, Outgoing, RequestId};
 
 /// The state that only a session with a token has.
@@ -26,6 +27,8 @@ pub(super) struct ResumeState {
     pub(super) instance: Option<Box<str>>,
     /// Clients that had the session before. Their view of it is outdated.
     pub(super) former: Vec<Box<str>>,
+    /// What former clients had sent, and was not processed yet when they lost the session.
+    pub(super) former_backlog: Option<Arc<RequestBacklog>>,
     /// The number of the last attempt of the client to resume the session.
     pub(super) attempt: u64,
     /// When the session was reserved for a client that has not resumed it yet.

@@ -117,6 +117,18 @@ impl<'a> MethodCaller<'a> {
         Self { limited: false, ..self }
     }
 
+    /// For further calls of a request, whose sender may have lost rights since it arrived.
+    ///
+    /// # Errors
+    /// If its credentials were revoked.
+    pub(super) fn revalidated(&self) -> Result<Self, MethodError> {
+        let principal = match &self.gateway.shared.accounts {
+            Some(accounts) => Arc::new(accounts.revalidate(&self.principal)?),
+            None => Arc::clone(&self.principal),
+        };
+        Ok(Self { principal, ..*self })
+    }
+
     /// The principal as whom the caller has authenticated.
     pub(super) fn principal(&self) -> &Principal {
         &self.principal
@@ -170,11 +182,12 @@ impl<'a> MethodCaller<'a> {
     /// Completes when the caller may no longer receive the response: its login has ended, or its
     /// permissions were revoked.
     async fn access_revoked(&self, method: &str) -> MethodError {
-        let Some(accounts) = &self.gateway.shared.accounts else { return std::future::pending().await };
+        if self.gateway.shared.accounts.is_none() {
+            return std::future::pending().await;
+        }
         loop {
             tokio::time::sleep(PERMISSION_CHECK_INTERVAL).await;
-            let renewed = accounts.revalidate(&self.principal);
-            let still_may = renewed.map_err(MethodError::from).and_then(|principal| {
+            let still_may = self.revalidated().and_then(|Self { principal, .. }| {
                 let needed = self.gateway.shared.registry.get(method);
                 needed.map_or(Ok(()), |method| method.admits(&principal))
             });

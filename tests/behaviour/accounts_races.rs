@@ -9,6 +9,7 @@ use crate::accounts::{admin, logged_in, peer_of, refused, server, server_with, t
 use crate::drain_waiting::occupy;
 use crate::http::agent;
 use crate::jobs::ask;
+use crate::rest::with;
 use crate::wait::{found, slow_disk};
 
 /// Ann manages users. Her call waits for the disk behind that of the administrator, and must fail.
@@ -114,4 +115,22 @@ async fn a_stream_ends_although_its_reader_may_still_see_how_the_topic_is_used()
     .await;
     let events = reader.join().unwrap();
     assert!(events.contains("PERMISSION_DENIED"), "{events}");
+}
+
+#[tokio::test]
+async fn the_later_fields_of_a_mutation_do_not_run_with_revoked_credentials() {
+    let server = server_with(|config| config.graphql.enabled = true);
+    let token = text(&logged_in(&server, "ann").await["accessToken"]);
+    let query = r#"mutation {
+        before: call(method: "kv:set", payload: { key: "before", value: 1 })
+        logout: call(method: "auth:logout")
+        after: call(method: "kv:set", payload: { key: "after", value: 1 })
+    }"#;
+    let (_, answer) = with(&server, &token).post("/graphql", json!({ "query": query })).await;
+    let error = &answer["errors"][0];
+    assert_eq!(
+        (&error["path"][0], &error["extensions"]["code"]),
+        (&json!("after"), &json!("UNAUTHENTICATED")),
+        "{answer}"
+    );
 }

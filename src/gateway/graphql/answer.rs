@@ -96,7 +96,10 @@ async fn call(
     payload: Option<Json>,
     answer: oneshot::Sender<CallerAnswer>,
 ) {
-    let result = sender.call(&method, payload.unwrap_or_default(), None).await.read();
+    let result = match sender.revalidated() {
+        Ok(sender) => sender.call(&method, payload.unwrap_or_default(), None).await.read(),
+        Err(revoked) => Err(revoked),
+    };
     // The request may have failed meanwhile.
     let _ = answer.send(result.map_err(|error| call_error(&error)));
 }

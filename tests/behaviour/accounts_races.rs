@@ -3,14 +3,15 @@
 use helios::hub::{NamespaceOptions, PublishRequest};
 use helios::protocol::Payload;
 use helios::store::{self, AtomicCommit, Command};
+use helios::testing::TestServer;
 use serde_json::{Value, json};
 
-use crate::accounts::{admin, logged_in, peer_of, refused, server, server_with, text};
+use crate::accounts::{PASSWORD, admin, logged_in, peer_of, refused, server, server_with, text};
 use crate::drain_waiting::occupy;
 use crate::http::agent;
 use crate::jobs::ask;
 use crate::rest::with;
-use crate::wait::{found, slow_disk};
+use crate::wait::{found, slow_disk, until};
 
 /// Ann manages users. Her call waits for the disk behind that of the administrator, and must fail.
 /// Returns the error, and her API keys.
@@ -59,6 +60,25 @@ async fn the_password_of_a_new_administrator_cannot_be_set_with_fewer_permission
     assert!(error.contains("PERMISSION_DENIED"), "{error}");
 }
 
+/// Gives the role `staff` more holders than one commit takes, all after the real users.
+async fn add_staff(server: &TestServer) {
+    let keys = (0..600).map(|number| format!("rbac:user_roles:{:x}", u128::MAX - number).into_bytes());
+    let commands = keys.map(|key| Command::set(key, store::Value::json(&br#"["staff"]"#[..]))).collect();
+    server.store().commit(AtomicCommit { commands, ..AtomicCommit::default() }).await.unwrap();
+}
+
+#[tokio::test]
+async fn the_deletion_of_a_role_goes_on_after_its_time_limit() {
+    let server = server_with(|config| config.methods.timeout = "3s".parse().unwrap());
+    let mut root = peer_of(&server, &admin(&server).await).await;
+    ask(&mut root, "roles:set", json!({ "name": "staff", "permissions": [] })).await;
+    add_staff(&server).await;
+    let (disk, role) = (slow_disk(&server).await, json!({ "name": "staff" }));
+    assert_eq!(refused(&mut root, "roles:delete", role.clone()).await.0, "REQUEST_TIMEOUT");
+    drop(disk);
+    found("it is gone", async || root.request("roles:get", &role).await.err()).await;
+}
+
 #[tokio::test]
 async fn the_deletion_of_a_role_goes_on_after_its_caller_has_lost_it() {
     let server = server();
@@ -66,10 +86,7 @@ async fn the_deletion_of_a_role_goes_on_after_its_caller_has_lost_it() {
     let token = text(&logged_in(&server, "ann").await["accessToken"]);
     ask(&mut root, "roles:set", json!({ "name": "staff", "permissions": ["admin:roles"] })).await;
     ask(&mut root, "users:assignRole", json!({ "user": "ann", "role": "staff" })).await;
-    // More holders than one commit takes, all after Ann.
-    let keys = (0..600).map(|number| format!("rbac:user_roles:{:x}", u128::MAX - number).into_bytes());
-    let commands = keys.map(|key| Command::set(key, store::Value::json(&br#"["staff"]"#[..]))).collect();
-    server.store().commit(AtomicCommit { commands, ..AtomicCommit::default() }).await.unwrap();
+    add_staff(&server).await;
     ask(&mut peer_of(&server, &token).await, "roles:delete", json!({ "name": "staff" })).await;
     assert_eq!(refused(&mut root, "roles:get", json!({ "name": "staff" })).await.0, "NOT_FOUND");
 }
@@ -133,4 +150,21 @@ async fn the_later_fields_of_a_mutation_do_not_run_with_revoked_credentials() {
         (&json!("after"), &json!("UNAUTHENTICATED")),
         "{answer}"
     );
+}
+
+#[tokio::test]
+async fn a_revoked_login_changes_no_password() {
+    let server = server();
+    let mut root = peer_of(&server, &admin(&server).await).await;
+    let ann = with(&server, &text(&logged_in(&server, "ann").await["accessToken"]));
+    let disk = slow_disk(&server).await;
+    root.send_request("users:logout", Some(&json!({ "user": "ann" }))).await.unwrap();
+    ask(&mut root, "auth:me", json!({})).await;
+    let release = async {
+        until("both wait", || server.connection_metrics().in_flight.get() >= 2).await;
+        drop(disk);
+    };
+    let change = json!({ "currentPassword": PASSWORD, "newPassword": "after the revocation" });
+    let ((status, answer), ()) = tokio::join!(ann.post("/api/v1/rpc/auth:changePassword", change), release);
+    assert_eq!(status, 401, "{answer}");
 }

@@ -42,7 +42,7 @@ pub(super) fn add(to: &mut AccountMethods<'_>) {
     to.method(api::AUTH_LOGOUT, about("Logs out: ends the current login.").run_to_completion(), logout);
     to.method(api::AUTH_LOGOUT_ALL, about("Ends all logins of the caller.").run_to_completion(), logout_all);
     let text = "Changes the password of the caller and ends all its other logins.";
-    to.method(api::AUTH_CHANGE_PASSWORD, secret(text), change_password);
+    to.method(api::AUTH_CHANGE_PASSWORD, secret(text).run_to_completion(), change_password);
     to.method(
         api::AUTH_EXPLAIN,
         about("Explains why a user may or may not call a method.").read_only(),
@@ -148,9 +148,12 @@ async fn change_password(
     }
     let adopt = {
         let (ctx, before) = (ctx.clone(), Arc::clone(&before));
-        move |principal: &Principal| rebind_session(&ctx, &before, principal).unwrap_or(false)
+        move |principal: &Principal| {
+            ctx.check_deadline().is_ok() && rebind_session(&ctx, &before, principal).unwrap_or(false)
+        }
     };
-    match deps.accounts.change_password(&caller_of(&ctx), account.user, both, adopt).await {
+    let accounts = deps.accounts.on_behalf_of(&before, Vec::new())?;
+    match accounts.change_password(&caller_of(&ctx), account.user, both, adopt).await {
         Ok(logged_in) => Ok(tokens(logged_in)),
         Err(error) => {
             // If the session already had the new principal, that one never became valid: restore

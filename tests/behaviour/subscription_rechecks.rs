@@ -11,14 +11,14 @@ use helios::testing::TestServer;
 use serde_json::{Value, json};
 use tokio::sync::{mpsc, oneshot};
 
-use crate::accounts::{PASSWORD, logged_in, refused, server_of, server_with, text};
+use crate::accounts::{PASSWORD, logged_in, peer_of, refused, server_of, server_with, text};
 use crate::accounts_sockets::reported;
 use crate::cluster_handover::receive;
 use crate::drain::{graphql_socket, operation};
 use crate::jobs::ask;
 use crate::rest::with;
 use crate::topics::{expect_data, subscribe};
-use crate::wait::{PATIENCE, until};
+use crate::wait::{PATIENCE, slow_disk, until};
 
 type Verdict = oneshot::Sender<Result<bool, MethodError>>;
 
@@ -235,4 +235,19 @@ async fn the_answer_to_a_cancelled_graphql_subscription_does_not_end_the_next_on
         event = receive(&mut socket).await;
     }
     assert_eq!(event["payload"]["data"]["topic"]["data"], 7, "{event}");
+}
+
+#[tokio::test]
+async fn a_member_whose_removal_commits_after_its_timeout_is_unsubscribed() {
+    let server = server_with(|config| config.methods.timeout = "3s".parse().unwrap());
+    let user = async |name| peer_of(&server, &text(&logged_in(&server, name).await["accessToken"])).await;
+    let (mut ann, mut bob) = (user("ann").await, user("bob").await);
+    let project = text(&ask(&mut ann, "research:createProject", json!({ "name": "Tours" })).await["id"]);
+    ask(&mut ann, "research:setMember", json!({ "id": project, "userId": "bob", "role": "viewer" })).await;
+    ask(&mut bob, "topic:subscribe", json!({ "topic": format!("research:{}", project.replace('_', "")) }))
+        .await;
+    let (disk, member) = (slow_disk(&server).await, json!({ "id": project, "userId": "bob" }));
+    assert_eq!(refused(&mut ann, "research:removeMember", member).await.0, "REQUEST_TIMEOUT");
+    drop(disk);
+    tokio::time::timeout(PATIENCE, reported(&mut bob, "topic:ended")).await.expect("it ends");
 }

@@ -10,7 +10,7 @@ use crate::api::{
     ResearchValidateParams,
 };
 use research::{Examination, ExaminationOptions, Hypothesis, NewHypothesis, Opinion, generate, questions};
-use session::dispatch::{Context, MethodError};
+use session::dispatch::{Context, MethodError, MethodOptions};
 
 pub(super) fn add(to: &mut Methods<'_>) {
     let about = |to: &Methods<'_>, text: &str| sealed(to, writes(text));
@@ -20,7 +20,7 @@ pub(super) fn add(to: &mut Methods<'_>) {
     let text = "Examines a hypothesis: tries to refute it by rules that explain themselves.";
     to.method(api::RESEARCH_VALIDATE, WRITE, about(to, text), validate);
     let text = "Asks the language model of the configuration what speaks against a hypothesis. Nobody has checked its answer.";
-    to.method(api::RESEARCH_OPINION, WRITE, about(to, text), opinion);
+    to.method(api::RESEARCH_OPINION, WRITE, sealed(to, MethodOptions::described(text)), opinion);
     to.method(api::RESEARCH_HYPOTHESIS, READ, reads("Returns a hypothesis with its last examination."), get);
     to.method(api::RESEARCH_HYPOTHESES, READ, reads("Lists hypotheses, newest first."), list);
     to.method(api::RESEARCH_DELETE_HYPOTHESIS, WRITE, writes("Deletes a hypothesis."), delete);

@@ -78,9 +78,9 @@ fn reads(about: &str) -> MethodOptions {
     MethodOptions::described(about).read_only()
 }
 
-/// Options of a method that changes something.
+/// Options of a method that changes something. Events and revocations follow its commit.
 fn writes(about: &str) -> MethodOptions {
-    MethodOptions::described(about)
+    MethodOptions::described(about).run_to_completion()
 }
 
 /// Options of a method whose answer has what may be encrypted where it is stored: then it is not

@@ -41,6 +41,12 @@ impl<T> RecordId<T> {
         Self(Uuid::from_u128(first.0.as_u128() ^ (second.0.as_u128() & 0xFFFF_FFFF)), PhantomData)
     }
 
+    /// Derives the id of what a numbered step of this record creates, for use as an idempotency
+    /// key. Such ids sort like this one, and then by their numbers.
+    pub(crate) fn of_step<U>(self, number: usize) -> RecordId<U> {
+        RecordId(Uuid::from_u128(self.0.as_u128().wrapping_add(number as u128)), PhantomData)
+    }
+
     /// The digits without the prefix, as keys of the store have them.
     pub(crate) fn digits(&self) -> String {
         self.0.simple().to_string()

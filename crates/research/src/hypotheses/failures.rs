@@ -186,9 +186,22 @@ impl Failures {
     /// # Errors
     /// If it is invalid, or there are too many.
     pub async fn record(&self, actor: &Actor, new: NewFailure) -> Result<RecordedFailure, ResearchError> {
+        self.record_once(RecordId::generate(), actor, new).await
+    }
+
+    /// [`Self::record`], or the failure that has this id already.
+    pub(crate) async fn record_once(
+        &self,
+        id: RecordId<RecordedFailure>,
+        actor: &Actor,
+        new: NewFailure,
+    ) -> Result<RecordedFailure, ResearchError> {
+        if let Ok(recorded) = self.records.get(&self.records.view(), id) {
+            return Ok(recorded);
+        }
         new.check()?;
         let failure = RecordedFailure {
-            id: RecordId::generate(),
+            id,
             similarity_hash: hash(&new.hypothesis),
             hypothesis: new.hypothesis,
             failure_type: new.failure_type,

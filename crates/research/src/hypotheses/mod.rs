@@ -7,11 +7,11 @@ mod hypothesis;
 mod observed;
 mod review;
 mod similarity;
+mod validation;
 
 use std::sync::Arc;
 
 use accounts::AuditEntry;
-use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 pub use failures::{
@@ -20,7 +20,9 @@ pub use failures::{
 };
 pub use generator::{Experiment, HypothesisProposal, generate};
 pub use hypothesis::{ExaminationOptions, Hypothesis, NewHypothesis};
+pub(crate) use validation::Validation;
 
+use self::validation::validation_of;
 use crate::actor::Actor;
 use crate::blocking_pool::BlockingPool;
 use crate::domains::Domain;
@@ -35,27 +37,6 @@ use crate::records::{self, RecordChange, RecordStore};
 use crate::user_shares::UserShares;
 use plugins::Plugins;
 use store::{Command, View};
-
-/// What is kept of an examination for statistics.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-pub(crate) struct Validation {
-    pub(crate) at: Time,
-    pub(crate) domain: Domain,
-    /// The overall score, from 0 to 100.
-    pub(crate) quality: f64,
-    /// From 0.25 to 1.
-    pub(crate) confidence: f64,
-    pub(crate) refuted: bool,
-    pub(crate) duration_us: u64,
-}
-
-impl Record for Validation {
-    const KIND: &'static str = "validation";
-    const PREFIX: &'static str = "val";
-}
-
-/// How long the statistics reach back: thirteen months.
-const VALIDATIONS_KEPT_MS: u64 = 400 * 86_400_000;
 
 /// The hypotheses of the workspace. Clones share them.
 #[derive(Clone, Debug)]
@@ -109,7 +90,21 @@ impl Hypotheses {
         new: NewHypothesis,
         by: &ExaminationOptions,
     ) -> Result<Hypothesis, ResearchError> {
-        let mut hypothesis = self.stated(actor, new)?;
+        self.create_examined_once(RecordId::generate(), actor, new, by).await
+    }
+
+    /// [`Self::create_examined`], or the hypothesis that has this id already.
+    pub(crate) async fn create_examined_once(
+        &self,
+        id: RecordId<Hypothesis>,
+        actor: &Actor,
+        new: NewHypothesis,
+        by: &ExaminationOptions,
+    ) -> Result<Hypothesis, ResearchError> {
+        if let Ok(created) = self.get(actor, id) {
+            return Ok(created);
+        }
+        let mut hypothesis = Hypothesis { id, ..self.stated(actor, new)? };
         let examined = self.examined(actor, &hypothesis, by)?;
         hypothesis.validation_result = Some(self.reviewed(&hypothesis, examined).await);
         let hypothesis = self.save(actor, hypothesis, true).await?;
@@ -298,20 +293,4 @@ impl Hypotheses {
         }
         Ok(hypothesis)
     }
-}
-
-/// The line of the statistics that an examination leaves.
-fn validation_of(records: &RecordStore, hypothesis: &Hypothesis) -> Option<Command> {
-    let result = hypothesis.validation_result.as_ref()?;
-    let at = Time(records.store.now_ms());
-    let validation = Validation {
-        at,
-        domain: hypothesis.domain,
-        quality: result.overall_score,
-        confidence: result.confidence.fraction(),
-        refuted: result.refuted,
-        duration_us: result.duration_us,
-    };
-    let key = records::key(RecordId::<Validation>::generate());
-    Some(records.put_until(key, &validation, at.0 + VALIDATIONS_KEPT_MS))
 }

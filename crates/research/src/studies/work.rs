@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 use super::study::{SIGNIFICANT, lesson, report, sign_test};
 use super::{Studies, Study, StudyHypothesis, StudyResult, StudyStatus};
 use crate::actor::Actor;
-use crate::domains::Domain;
 use crate::error::{ResearchError, existing};
 use crate::examination::Strategy;
 use crate::hypotheses::{
@@ -79,27 +78,23 @@ impl Studies {
         }
         for (number, proposal) in proposals.iter().enumerate() {
             if study.hypotheses.len() <= number {
-                let mut examined = self.state(&author, study.domain, proposal, &options).await?;
+                let mut examined = self.state(&author, study, proposal, &options).await?;
                 self.branch(study, &mut examined).await?;
                 study.hypotheses.push(examined);
-                // Or a restart during its experiment would state it again.
+                // Or a restart during its experiment would fork its branch again.
                 if !self.save(study).await? {
                     return Ok(());
                 }
             }
-            let hypothesis = study.hypotheses[number].clone();
-            let is_tested = study.results.iter().any(|result| result.hypothesis == hypothesis.id);
-            if let Some(experiment) = hypothesis.experiment.as_ref().filter(|_| !is_tested) {
-                let result = self.test(hypothesis.id, experiment).await?;
-                if !result.supported {
-                    self.learn(&author, &hypothesis, &result).await?;
-                }
-                let lesson = lesson(experiment, &result);
-                self.conclude(study, number, &result, &lesson).await?;
-                study.lessons.push(lesson);
-                study.results.push(result);
+            let progress = 100.0 * (number + 1) as f64 / proposals.len() as f64;
+            // Rounded, because the stored number has been a text.
+            if study.progress.round() >= progress.round() {
+                continue;
             }
-            study.progress = 100.0 * (number + 1) as f64 / proposals.len() as f64;
+            if !self.experiment(&author, study, number).await? {
+                return Ok(());
+            }
+            study.progress = progress;
             if !self.save(study).await? {
                 return Ok(());
             }
@@ -110,10 +105,11 @@ impl Studies {
         Ok(())
     }
 
+    /// States the next hypothesis of a study, unless an interrupted attempt has done so.
     async fn state(
         &self,
         author: &Actor,
-        domain: Domain,
+        study: &Study,
         proposal: &HypothesisProposal,
         options: &ExaminationOptions,
     ) -> Result<StudyHypothesis, JobFailure> {
@@ -121,9 +117,10 @@ impl Studies {
             context: proposal.context.clone(),
             assumptions: proposal.assumptions.clone(),
             predictions: proposal.predictions.clone(),
-            ..NewHypothesis::new(proposal.text.clone(), domain.as_str())
+            ..NewHypothesis::new(proposal.text.clone(), study.domain.as_str())
         };
-        let hypothesis = self.hypotheses.create_examined(author, new, options).await?;
+        let id = study.id.of_step(study.hypotheses.len());
+        let hypothesis = self.hypotheses.create_examined_once(id, author, new, options).await?;
         let examined =
             hypothesis.validation_result.ok_or_else(|| JobFailure::retry("it was not examined"))?;
         Ok(StudyHypothesis {
@@ -134,6 +131,30 @@ impl Studies {
             experiment: proposal.experiment.clone(),
             universe: None,
         })
+    }
+
+    /// Tests a hypothesis, and acts on the result. Returns whether the study goes on.
+    async fn experiment(&self, author: &Actor, study: &mut Study, number: usize) -> Result<bool, JobFailure> {
+        let hypothesis = study.hypotheses[number].clone();
+        let Some(experiment) = &hypothesis.experiment else { return Ok(true) };
+        let result = match study.results.iter().find(|result| result.hypothesis == hypothesis.id) {
+            Some(saved) => saved.clone(),
+            None => {
+                let result = self.test(hypothesis.id, experiment).await?;
+                study.lessons.push(lesson(experiment, &result));
+                study.results.push(result.clone());
+                // Before its effects: with a budget of time, a second run could contradict them.
+                if !self.save(study).await? {
+                    return Ok(false);
+                }
+                result
+            }
+        };
+        if !result.supported {
+            self.learn(author, &hypothesis, &result).await?;
+        }
+        self.conclude(study, number, &result, &lesson(experiment, &result)).await?;
+        Ok(true)
     }
 
     /// Runs both algorithms of an experiment with the same seeds and budgets.
@@ -180,7 +201,8 @@ impl Studies {
             ..NewFailure::default()
         };
         // It counts against the share of the user.
-        match self.failures.record(&Actor { is_admin: false, ..author.clone() }, failure).await {
+        let user = Actor { is_admin: false, ..author.clone() };
+        match self.failures.record_once(hypothesis.id.of_step(0), &user, failure).await {
             // Too many recorded failures must not end the study.
             Ok(_) | Err(ResearchError::Full(_)) => Ok(()),
             Err(error) => Err(error.into()),
@@ -193,5 +215,40 @@ impl Studies {
         let _lock = self.records.audit.write_lock().await;
         let goes_on = |before: &Study| before.status != StudyStatus::Cancelled;
         Ok(self.records.write_if(study.id, study.saved(&self.records), goes_on).await?)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::test_workspace::{keys, open, user};
+
+    #[tokio::test]
+    async fn steps_that_are_repeated_after_a_restart_create_nothing_twice() {
+        let (_directory, research) = open();
+        let (studies, ann) = (&research.studies, user("ann"));
+        let new = json!({ "topic": "alloys", "domain": "materials", "numHypotheses": 2 });
+        let queued = studies.create(&ann, serde_json::from_value(new).unwrap()).await.unwrap();
+        // Each attempt begins as if nothing of the study had been saved.
+        let attempt = async || {
+            let mut study = queued.clone();
+            studies.advance(&mut study, None).await.unwrap();
+            let [first, second] = &study.hypotheses[..] else { panic!("two hypotheses") };
+            assert!(first.id < second.id);
+            let refuted = StudyResult {
+                hypothesis: first.id,
+                wins: 0,
+                losses: 8,
+                median: 2.0,
+                median_against: 1.0,
+                p_value: 1.0,
+                supported: false,
+            };
+            studies.learn(&ann, first, &refuted).await.unwrap();
+            keys(&research)
+        };
+        assert_eq!(attempt().await, attempt().await);
     }
 }

@@ -118,10 +118,15 @@ impl Backups {
         };
         let made = match &self.0 {
             Place::Directory(directory) => {
-                fs::create_dir_all(directory).map_err(BackupError::file(directory))?;
+                tools::make_data_dir(directory).map_err(BackupError::file(directory))?;
                 let (new, done) = (directory.join(format!(".{name}")), directory.join(&name));
                 let made = make(&new).and_then(|problem| {
-                    fs::rename(&new, &done).map(|()| problem).map_err(BackupError::file(&done))
+                    // Flushed before older backups are deleted in its favour.
+                    let flush = |()| fs::File::open(directory)?.sync_all();
+                    fs::rename(&new, &done)
+                        .and_then(flush)
+                        .map(|()| problem)
+                        .map_err(BackupError::file(&done))
                 });
                 made.inspect_err(|_| drop(fs::remove_dir_all(&new)))
             }

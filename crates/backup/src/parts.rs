@@ -126,12 +126,8 @@ impl PartStore {
             PartPlace::Directory(directory) => {
                 let path = directory.join(name);
                 let made = path.parent().map_or(Ok(()), store::tools::make_data_dir);
-                let write = || {
-                    let mut file = File::create(&path)?;
-                    file.write_all(&bytes)?;
-                    file.sync_all()
-                };
-                made.and_then(|()| write()).map_err(BackupError::file(&path))
+                made.and_then(|()| store::disk::write_atomically(&path, &bytes))
+                    .map_err(BackupError::file(&path))
             }
         }
     }

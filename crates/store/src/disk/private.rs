@@ -1,20 +1,26 @@
 //! Files and directories that only their owner can read: they hold password hashes and signing
 //! keys.
 
-use std::fs::{self, DirBuilder, OpenOptions};
+use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io;
 use std::path::Path;
 
-/// Creates a directory and its missing parents with the mode 0700.
+/// Creates a directory and its missing parents with the mode 0700, and flushes them to disk.
 ///
 /// # Errors
 /// If it cannot be created.
 pub fn make_dir(path: &Path) -> io::Result<()> {
+    // The parent of a bare name would be the empty path.
+    let path = Path::new(".").join(path);
+    let missing = path.ancestors().take_while(|it| !it.exists()).count();
     let mut builder = DirBuilder::new();
     builder.recursive(true);
     #[cfg(unix)]
     std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
-    builder.create(path)
+    builder.create(&path)?;
+    // A parent that may be written but not read cannot be flushed.
+    let mut parents = path.ancestors().skip(1).take(missing).filter_map(|parent| File::open(parent).ok());
+    parents.try_for_each(|parent| parent.sync_all())
 }
 
 /// Returns options that create files with the mode 0600.

@@ -19,7 +19,7 @@ use super::super::manifest::{self, ManifestError, StoreManifest};
 use super::super::recovery::RESTORING;
 use super::super::state::{StoreState, View};
 use super::super::{Store, archive, log, snapshot};
-use super::files::{clear, copy, copy_opened, files_of, hash, length, make_empty, open};
+use super::files::{claim_empty, clear, copy, copy_opened, files_of, hash, length, open};
 use super::node::copy_node;
 use super::objects::{copy_objects, hold};
 use super::{ToolError, check, name, recover, state};
@@ -96,7 +96,7 @@ fn create(from: &Path, to: &Path, known: u64, clock: &Clock) -> Result<Backup, T
 /// Writes to an empty or new directory, and leaves it as it was if that fails.
 fn fill(to: &Path, write: impl FnOnce() -> Result<Backup, ToolError>) -> Result<Backup, ToolError> {
     let is_new = !to.exists();
-    make_empty(to)?;
+    let _claim = claim_empty(to)?;
     write().inspect_err(|_| {
         // An incomplete copy is useless. Errors here are ignored: the first one is the cause.
         let _ = clear(to);
@@ -301,4 +301,12 @@ pub(super) fn read_list(directory: &Path) -> Result<Backup, ToolError> {
         }
         _ => Err(ToolError::invalid(&path, format!("it is not the list of a backup of version {VERSION}"))),
     }
+}
+
+#[cfg(test)]
+#[test]
+fn a_directory_that_is_being_filled_is_refused_although_it_is_still_empty() {
+    let to = tempfile::tempdir().unwrap();
+    let second = fill(to.path(), || fill(to.path(), || panic!("it would delete the files of the first")));
+    assert!(second.unwrap_err().to_string().contains("another backup or restore"));
 }

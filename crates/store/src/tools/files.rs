@@ -10,12 +10,17 @@ use super::ToolError;
 /// What a copy leaves free: the log of a running store may be on the same disk.
 const RESERVED_BYTES: u64 = 16 << 20;
 
-/// Creates a directory, or accepts an empty one.
-pub(super) fn make_empty(directory: &Path) -> Result<(), ToolError> {
+/// Creates a directory, or accepts an empty one. Nobody else can claim it while the result lives.
+pub(super) fn claim_empty(directory: &Path) -> Result<File, ToolError> {
     private::make_dir(directory).map_err(ToolError::io(directory, "created"))?;
+    let claim = open(directory)?;
+    // Some network file systems cannot lock a directory, which is no reason to make no backup.
+    if let Err(fs::TryLockError::WouldBlock) = claim.try_lock() {
+        return Err(ToolError::invalid(directory, "another backup or restore is writing to the directory"));
+    }
     let mut entries = fs::read_dir(directory).map_err(ToolError::io(directory, "read"))?;
     match entries.next() {
-        None => Ok(()),
+        None => Ok(claim),
         Some(_) => Err(ToolError::invalid(directory, "the directory is not empty")),
     }
 }

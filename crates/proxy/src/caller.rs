@@ -202,7 +202,9 @@ impl Caller {
         }
         let connection = match endpoint.idle.take(0, false) {
             Some(connection) => connection,
-            None => BackendConnection::new(endpoint.connector.connect(COOLDOWN, false).await?),
+            None => {
+                BackendConnection::new(Instant::now(), endpoint.connector.connect(COOLDOWN, false).await?)
+            }
         };
         let mut parts = Request::post(self.url.path_and_query().map_or("/", |path| path.as_str()))
             .header(CONTENT_TYPE, "application/json")

@@ -79,10 +79,13 @@ impl Attempt<'_> {
             let reused = idle.is_some();
             let connection = match idle.take() {
                 Some(connection) => connection,
-                None => match permit.connector.connect(self.connect_timeout(), false).await {
-                    Ok(transport) => BackendConnection::new(transport),
-                    Err(failure) => return Err((failure, Some(body))),
-                },
+                None => {
+                    let opened = Instant::now();
+                    match permit.connector.connect(self.connect_timeout(), false).await {
+                        Ok(transport) => BackendConnection::new(opened, transport),
+                        Err(failure) => return Err((failure, Some(body))),
+                    }
+                }
             };
             let mut head = BytesMut::new();
             write_request(&mut head, self.parts, self.length, &permit.server.address);
@@ -242,8 +245,9 @@ impl Attempt<'_> {
 
     /// A new connection, for this request and the next ones.
     async fn open_http2(&self, permit: &Permit) -> Result<Http2Connection, UpstreamFailure> {
+        let opened = Instant::now();
         let connection = open_http2(permit.connector.connect(self.connect_timeout(), true).await?).await?;
-        permit.idle.put_http2(self.worker.index, connection.clone());
+        permit.idle.put_http2(self.worker.index, opened, connection.clone());
         Ok(connection)
     }
 

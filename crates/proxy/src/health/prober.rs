@@ -4,7 +4,7 @@
 use std::future::poll_fn;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bytes::{Bytes, BytesMut};
 use http::header::{HOST, USER_AGENT};
@@ -104,7 +104,8 @@ async fn run(endpoint: &Arc<BackendEndpoint>, check: &HealthCheck) -> Result<Che
     write_request(&mut head, &parts, BodyLength::Empty, host);
     let request =
         OutgoingRequest { method: parts.method, head, length: BodyLength::Empty, body: RequestBody::EMPTY };
-    let mut exchange = Exchange::new(BackendConnection::new(transport), (Arc::clone(endpoint), 0), request);
+    let mut exchange =
+        Exchange::new(BackendConnection::new(Instant::now(), transport), (Arc::clone(endpoint), 0), request);
     let head = poll_fn(|cx| exchange.poll_head(cx, &mut |_| {})).await.map_err(text)?;
     judge(check, head.parts.status, exchange).await
 }

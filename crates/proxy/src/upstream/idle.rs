@@ -46,9 +46,9 @@ const IDLE_LIMIT: Duration = Duration::from_secs(30);
 const FRESH: Duration = Duration::from_secs(1);
 
 impl BackendConnection {
-    pub(crate) fn new(transport: ProxyTransport) -> Self {
-        let now = Instant::now();
-        Self { transport, input: BytesMut::new(), opened: now, idle_since: now }
+    /// `opened` is from before its address was chosen.
+    pub(crate) fn new(opened: Instant, transport: ProxyTransport) -> Self {
+        Self { transport, input: BytesMut::new(), opened, idle_since: opened }
     }
 }
 
@@ -56,6 +56,11 @@ impl IdleConnections {
     pub(crate) fn new(workers: usize) -> Self {
         let workers = (0..workers).map(|_| WorkerConnections::default()).collect();
         Self { workers, created: Instant::now(), closed_at: AtomicU64::new(0) }
+    }
+
+    /// Whether a connection is newer than the last [`Self::close`]. Ask under the lock of its list.
+    fn is_current(&self, opened: Instant) -> bool {
+        self.age_at(opened) >= self.closed_at.load(Ordering::Relaxed)
     }
 
     fn age_at(&self, time: Instant) -> u64 {
@@ -79,14 +84,11 @@ impl IdleConnections {
     }
 
     pub(crate) fn put(&self, worker: usize, mut connection: BackendConnection) {
-        if self.age_at(connection.opened) < self.closed_at.load(Ordering::Relaxed) {
-            return;
-        }
         connection.idle_since = Instant::now();
         // The buffer may be shared with a body that is still being written.
         connection.input = BytesMut::new();
         let mut idle = self.workers[worker].idle.lock();
-        if idle.len() < IDLE_MAX {
+        if idle.len() < IDLE_MAX && self.is_current(connection.opened) {
             idle.push(connection);
         }
     }
@@ -100,8 +102,11 @@ impl IdleConnections {
         Some(connection.clone())
     }
 
-    pub(crate) fn put_http2(&self, worker: usize, connection: Http2Connection) {
-        self.workers[worker].http2.lock().push(connection);
+    pub(crate) fn put_http2(&self, worker: usize, opened: Instant, connection: Http2Connection) {
+        let mut shared = self.workers[worker].http2.lock();
+        if self.is_current(opened) {
+            shared.push(connection);
+        }
     }
 
     /// Uses a connection for HTTP/2 no longer. Requests on it are finished.
@@ -149,7 +154,7 @@ mod tests {
         let (ours, _backend) = tokio::io::duplex(4_096);
         let (sender, _task) = handshake(TokioExecutor::new(), TokioIo::new(ours)).await.unwrap();
         let (pool, start) = (IdleConnections::new(1), Instant::now());
-        pool.put_http2(0, Http2Connection { sender, stream: Arc::default(), last_used: start });
+        pool.put_http2(0, start, Http2Connection { sender, stream: Arc::default(), last_used: start });
         let kept_after = |time| {
             pool.close_old_at(start + time);
             pool.workers[0].http2.lock().len()
@@ -159,5 +164,15 @@ mod tests {
         drop(request);
         assert_eq!(kept_after(2 * IDLE_LIMIT + FRESH), 1);
         assert_eq!(kept_after(3 * IDLE_LIMIT), 0);
+    }
+
+    #[tokio::test]
+    async fn a_connection_that_was_being_opened_when_the_addresses_changed_is_not_kept() {
+        let (pool, opened) = (IdleConnections::new(1), Instant::now());
+        let (ours, _backend) = tokio::io::duplex(4_096);
+        let (sender, _task) = handshake(TokioExecutor::new(), TokioIo::new(ours)).await.unwrap();
+        pool.close();
+        pool.put_http2(0, opened, Http2Connection { sender, stream: Arc::default(), last_used: opened });
+        assert!(pool.http2(0).is_none());
     }
 }

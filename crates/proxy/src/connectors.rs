@@ -31,7 +31,15 @@ pub(crate) fn connectors<'a>(
             }
         };
         match Connector::new(backend).and_then(load) {
-            Ok(connector) => made.push((id.as_str(), connector)),
+            Ok(connector) => {
+                // The name may not be resolvable at the moment.
+                if let Some(former) =
+                    table.endpoints.get(id).filter(|it| it.server.address == backend.address)
+                {
+                    connector.addresses.store(former.connector.addresses.load_full());
+                }
+                made.push((id.as_str(), connector));
+            }
             Err(text) => problems.push(problem(id, text)),
         }
     }

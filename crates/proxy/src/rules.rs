@@ -1,6 +1,7 @@
 //! Which requests a route accepts: address lists, rate limits, https only.
 
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::time::Instant;
 
 use http::HeaderValue;
@@ -19,7 +20,7 @@ pub(crate) struct RouteRules {
     allow: Vec<Cidr>,
     deny: Vec<Cidr>,
     https_only: bool,
-    limit: Option<Limit>,
+    limit: Option<Arc<Limit>>,
 }
 
 /// A rate limit with a token bucket for each client.
@@ -50,8 +51,13 @@ impl RouteRules {
             allow: blocks(&route.allow),
             deny: blocks(&route.deny),
             https_only: route.redirect_to_https,
-            limit,
+            limit: limit.map(Arc::new),
         }
+    }
+
+    /// Continues the buckets of earlier rules that have the same rate limit.
+    pub(crate) fn inherit_limit(&mut self, from: &Self) {
+        self.limit.clone_from(&from.limit);
     }
 
     /// # Errors

@@ -78,7 +78,13 @@ impl RoutingTable {
                 || {
                     let pool =
                         Pool::new(members(route, &config, &endpoints, zone), route.algorithm, generation);
-                    Arc::new(RouteEntry::new(id, route, pool, metrics))
+                    let mut entry = RouteEntry::new(id, route, pool, metrics);
+                    if let Some(former) =
+                        known.get(&**id).filter(|it| it.route.rate_limit == route.rate_limit)
+                    {
+                        entry.rules.inherit_limit(&former.rules);
+                    }
+                    Arc::new(entry)
                 },
                 |entry| Arc::clone(entry),
             ));

@@ -105,6 +105,22 @@ fn names_are_resolved_again_when_they_expire() {
 }
 
 #[test]
+fn a_backend_keeps_its_addresses_if_it_is_changed_while_its_name_does_not_resolve() {
+    let backend = Backend::at("127.0.0.1:0".parse().unwrap(), "found");
+    let (at, hosts) = name_server(&[1], 0);
+    let server = start_with(&ProxyOptions { resolvers: vec![at], ..options() }, &[], Route::default());
+    let mut named = config(&[&backend], Route::default());
+    let mut record = Record::new(format!("app.test:{}", backend.address.port()));
+    for seconds in [1, 2] {
+        record.health.interval = DurationOption::secs(seconds);
+        named.backends.insert("b0".into(), record.clone());
+        server.apply(named.clone());
+        eventually("the backend answers", || server.get("/").body() == "found");
+        hosts.lock().clear();
+    }
+}
+
+#[test]
 fn a_dead_machine_among_the_addresses_of_a_name_fails_no_check_and_no_request() {
     let alive = Backend::at("127.0.0.1:0".parse().unwrap(), "alive");
     let port = alive.address.port();

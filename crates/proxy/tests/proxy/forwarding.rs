@@ -286,8 +286,9 @@ fn rules_decide_who_may_ask() {
     let statuses: Vec<u16> = (0..5).map(|_| server.get("/").status()).collect();
     assert_eq!(statuses, [200, 200, 200, 429, 429]);
     assert_eq!(server.get("/").header("retry-after"), Some("20"));
-    // A configuration that does not change this route does not reset it.
+    // A configuration that does not change this limit does not reset it.
     let mut config = server.proxy.config();
+    config.backends.get_mut("b0").unwrap().weight += 1;
     config.routes.insert("more".into(), Route { path_match: "/x".into(), ..config.routes["all"].clone() });
     server.apply(config);
     assert_eq!(server.get("/").status(), 429);

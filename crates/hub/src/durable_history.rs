@@ -222,10 +222,18 @@ impl Hub {
         let Some(histories) = &self.0.deps.histories else { return };
         for topic in self.0.table.select(|topic| topic.namespace.options().durable) {
             let last = topic.state.lock().history.offset();
-            for (offset, line) in histories.load(&topic.name, last).entries {
+            let stored = histories.load(&topic.name, last);
+            for (offset, line) in stored.entries {
                 let Some(entry) = PublicationRecord::read(&line) else { continue };
                 let fanout = self.fanout_for_publisher(entry.id, None);
                 self.publish_persisted(&topic, offset, entry, &fanout);
+            }
+            // The last ones may have expired, so that no publication reveals the gap.
+            let mut state = topic.state.lock();
+            let missed = stored.offset.saturating_sub(state.history.offset());
+            if missed > 0 && state.loaded && !state.gone {
+                state.history.skip_to(stored.offset);
+                self.notify_gap(&topic, &state, missed, LAGGED);
             }
         }
         self.notify_pattern_gaps();

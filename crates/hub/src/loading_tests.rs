@@ -1,13 +1,15 @@
 use std::pin::pin;
 use std::task::{Context, Waker};
 use std::thread::{self, ThreadId};
+use std::time::Duration;
 
 use parking_lot::Mutex;
+use tokio::sync::Notify;
 
 use super::super::options::{NamespaceOptions, TopicOptions};
 use super::super::{AppendFuture, HistoryStore, HubDeps, NotPersisted, StoredHistory};
 use super::*;
-use crate::{DeliveryError, Frame, Listener, SubscribeRequest};
+use crate::{DeliveryError, Frame, Listener, SubscribeRequest, Subscription};
 use base::Clock;
 use protocol::Dialect;
 use telemetry::Metrics;
@@ -16,6 +18,7 @@ use telemetry::Metrics;
 #[derive(Debug, Default)]
 struct GrowingHistory {
     reads: Mutex<Vec<(ThreadId, u64)>>,
+    expired: Mutex<bool>,
 }
 
 impl HistoryStore for GrowingHistory {
@@ -32,7 +35,8 @@ impl HistoryStore for GrowingHistory {
         reads.push((thread::current().id(), after));
         let offset = 2 + reads.len() as u64;
         let line = |offset| (offset, format!(r#"{{"data":{offset},"at":1}}"#).into_bytes());
-        StoredHistory { offset, entries: (after + 1..=offset).map(line).collect() }
+        let kept = (after + 1..=offset).filter(|_| !*self.expired.lock());
+        StoredHistory { offset, entries: kept.map(line).collect() }
     }
 }
 
@@ -44,7 +48,7 @@ fn hub(histories: &Arc<GrowingHistory>) -> Hub {
         outlet: None,
         clock: Clock::manual(1),
         metrics: Metrics::new().group(),
-        frame: |_, _, _| {},
+        frame: |_, payload, frame| frame.extend_from_slice(payload),
         burst_bytes: 1_000,
         histories: Some(Arc::clone(histories) as _),
     };
@@ -64,10 +68,14 @@ async fn a_history_is_read_beside_the_thread_that_needs_it_and_is_whole() {
     assert!(reads.iter().all(|(thread, _)| *thread != thread::current().id()));
 }
 
-struct Subscriber;
+#[derive(Default)]
+struct Subscriber {
+    delivered: Notify,
+}
 
 impl Listener for Subscriber {
     fn deliver(&self, _: &Frame) -> Result<(), DeliveryError> {
+        self.delivered.notify_one();
         Ok(())
     }
 
@@ -78,17 +86,35 @@ impl Listener for Subscriber {
     fn close_slow(&self) {}
 }
 
+fn subscribe(hub: &Hub, listener: Arc<Subscriber>) -> Subscription {
+    let (session, user, since, filter, about) = Default::default();
+    let (topic, dialect, presence) = ("log:a", Dialect { extensions: true, ..Dialect::LEGACY }, false);
+    let request =
+        SubscribeRequest { topic, session, user, dialect, listener, since, filter, presence, about };
+    let subscription = hub.subscribe(request).unwrap().subscription;
+    subscription.release();
+    subscription
+}
+
+#[test]
+fn missed_publications_that_have_all_expired_are_a_gap() {
+    actix_rt::System::new().block_on(async {
+        let (histories, subscriber) = (Arc::default(), Arc::default());
+        let hub = hub(&histories);
+        let _subscription = subscribe(&hub, Arc::clone(&subscriber));
+        *histories.expired.lock() = true;
+        hub.catch_up();
+        let notified = tokio::time::timeout(Duration::from_secs(10), subscriber.delivered.notified());
+        notified.await.expect("the gap is reported");
+    });
+}
+
 #[test]
 fn persisted_publications_wait_for_a_thread_that_is_behind() {
     actix_rt::System::new().block_on(async {
         let hub = hub(&Arc::default());
-        let (listener, (session, user, since, filter, about)) = (Arc::new(Subscriber), Default::default());
-        let (topic, dialect, presence) = ("log:a", Dialect::LEGACY, false);
-        let request =
-            SubscribeRequest { topic, session, user, dialect, listener, since, filter, presence, about };
-        let subscription = hub.subscribe(request).unwrap().subscription;
-        subscription.release();
-        let deliver = |offset| hub.deliver_persisted(topic, offset, br#"{"data":1,"at":1}"#);
+        let _subscription = subscribe(&hub, Arc::default());
+        let deliver = |offset| hub.deliver_persisted("log:a", offset, br#"{"data":1,"at":1}"#);
         // This thread serves the subscriber, and does not get to it.
         let is_ready =
             |offset: &u64| pin!(deliver(*offset)).poll(&mut Context::from_waker(Waker::noop())).is_ready();

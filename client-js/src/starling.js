@@ -62,8 +62,10 @@ export class Starling {
     this.topics = new Topics();
     /** The topic subscriptions, which outlive connections; null in the core bundle. @type {import('./subscriptions.js').Subscriptions | null} */
     this.subscriptions = Subscriptions ? new Subscriptions(this) : null;
-    /** Messages that are queued until there is a connection. @type {{ send: () => void, keep?: boolean, message?: import('./message.js').Message }[]} */
+    /** Messages that are queued until there is a connection. @type {{ send: () => void, ordinal: number, keep?: boolean, message?: import('./message.js').Message }[]} */
     this.queue = [];
+    /** Numbers the messages, so that one which is queued again keeps its place. @private */
+    this.ordinal = 0;
     /** Aborted when the session is lost: responses to the server's requests can no longer be delivered. */
     this.controller = new AbortController();
     /** @type {Record<'text' | 'json' | 'binary', Set<(value: any) => void>>} */
@@ -149,14 +151,15 @@ export class Starling {
         pending.settle(/** @type {Error} */ (error));
       }
     };
+    const entry = { send, ordinal: this.ordinal++ };
     if (queue === 'wait') {
       pending.retry = () => {
         pending.sent = false;
-        this.enqueue({ send }, pending);
+        this.enqueue(entry, pending);
       };
     }
     if (this.state === 'connected') send();
-    else this.enqueue({ send }, pending);
+    else this.enqueue(entry, pending);
     return pending.promise;
   }
 
@@ -239,7 +242,7 @@ export class Starling {
 
   /**
    * Queues a call until there is a connection. A call that is cancelled or times out leaves the queue.
-   * @param {{ send: () => void }} entry
+   * @param {{ send: () => void, ordinal: number }} entry
    * @param {{ promise: Promise<any> }} pending
    */
   enqueue(entry, pending) {
@@ -276,7 +279,7 @@ export class Starling {
     if (this.state === 'connected') return this.write(message, frame);
     const send = () => signal?.aborted || this.write(message, frame);
     // Responses stay queued after `disconnect()`, because `connect()` resumes the session.
-    this.queue.push({ send: () => void send(), keep: message.type === 'response', message });
+    this.queue.push({ send: () => void send(), ordinal: this.ordinal++, keep: message.type === 'response', message });
   }
 
   /** Drops queued messages, and reports the notifications among them. Requests are rejected separately. @private */
@@ -341,7 +344,7 @@ export class Starling {
 
   /** @param {any} socket */
   start(socket) {
-    for (const { send } of this.queue.splice(0)) send();
+    for (const { send } of this.queue.splice(0).sort((a, b) => a.ordinal - b.ordinal)) send();
     this.keepAlive();
     this.account?.connected();
     if (this.options.extensions) return;

@@ -57,12 +57,15 @@ export class Starling<Own extends import("./builtin.js").MethodTypes = {}, Topic
     topics: Topics;
     /** The topic subscriptions, which outlive connections; null in the core bundle. @type {import('./subscriptions.js').Subscriptions | null} */
     subscriptions: import("./subscriptions.js").Subscriptions | null;
-    /** Messages that are queued until there is a connection. @type {{ send: () => void, keep?: boolean, message?: import('./message.js').Message }[]} */
+    /** Messages that are queued until there is a connection. @type {{ send: () => void, ordinal: number, keep?: boolean, message?: import('./message.js').Message }[]} */
     queue: {
         send: () => void;
+        ordinal: number;
         keep?: boolean;
         message?: import("./message.js").Message;
     }[];
+    /** Numbers the messages, so that one which is queued again keeps its place. @private */
+    private ordinal;
     /** Aborted when the session is lost: responses to the server's requests can no longer be delivered. */
     controller: AbortController;
     /** @type {Record<'text' | 'json' | 'binary', Set<(value: any) => void>>} */
@@ -141,11 +144,12 @@ export class Starling<Own extends import("./builtin.js").MethodTypes = {}, Topic
     private checkQueue;
     /**
      * Queues a call until there is a connection. A call that is cancelled or times out leaves the queue.
-     * @param {{ send: () => void }} entry
+     * @param {{ send: () => void, ordinal: number }} entry
      * @param {{ promise: Promise<any> }} pending
      */
     enqueue(entry: {
         send: () => void;
+        ordinal: number;
     }, pending: {
         promise: Promise<any>;
     }): void;

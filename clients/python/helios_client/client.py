@@ -2,6 +2,7 @@
 
 import asyncio
 import inspect
+import itertools
 import logging
 import random
 import re
@@ -69,10 +70,15 @@ class Call:
         self.notify("progress", {"type": "progress", "progress": percent, "status": status})
 
 
+_ordinals = itertools.count()
+"""Numbers the messages, so that one which is queued again keeps its place."""
+
+
 class PendingRequest:
     def __init__(self, message: Message, frame: str | bytes, idempotent: bool) -> None:
         self.message = message
         self.frame = frame
+        self.ordinal = next(_ordinals)
         self.idempotent = idempotent
         self.future: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
         self.on_progress: Callable[[Any], None] | None = None
@@ -131,7 +137,8 @@ class Starling:
         """Who is logged in; see :meth:`login`."""
         self._greeted = False
         self._pending: dict[str, PendingRequest] = {}
-        self._queue: list[Callable[[], None]] = []
+        self._queue: dict[int, Callable[[], None]] = {}
+        """What waits for a connection, by its ordinal."""
         self._outbox: asyncio.Queue[str | bytes] = asyncio.Queue()
         self._methods: dict[str, Callable[..., Any]] = {}
         self._services: dict[str, Callable[[], Awaitable[None]]] = {}
@@ -334,6 +341,7 @@ class Starling:
             raise RequestTimeout(seconds) from None
         finally:
             self._pending.pop(pending.id, None)
+            self._queue.pop(pending.ordinal, None)
 
     async def send_now(self, method: str, payload: Any) -> Any:
         """Calls a method ahead of all that is queued. For the login of a new session."""
@@ -373,7 +381,7 @@ class Starling:
 
     def _submit(self, pending: PendingRequest) -> None:
         pending.sent = False
-        self._send_or_queue(lambda: self._send_request(pending))
+        self._send_or_queue(lambda: self._send_request(pending), pending.ordinal)
 
     def _send_request(self, pending: PendingRequest) -> None:
         if not pending.sent and not pending.future.done() and pending.id in self._pending:
@@ -397,11 +405,11 @@ class Starling:
         frame = self._encode(message)
         self._send_or_queue(lambda: self._write(message, frame))
 
-    def _send_or_queue(self, send: Callable[[], None]) -> None:
+    def _send_or_queue(self, send: Callable[[], None], ordinal: int | None = None) -> None:
         if self.connected:
             send()
         else:
-            self._queue.append(send)
+            self._queue[next(_ordinals) if ordinal is None else ordinal] = send
 
     def _write(self, message: Message, frame: str | bytes | None = None) -> None:
         frame = frame or self._codec.encode(message)
@@ -574,7 +582,7 @@ class Starling:
         if error["code"] == "SERVER_DRAINING" and not pending.authenticates:
             # It has not run. The next server can take it.
             pending.sent, pending.refused = False, True
-            self._queue.append(lambda: self._send_request(pending))
+            self._queue[pending.ordinal] = lambda: self._send_request(pending)
         else:
             pending.fail(RequestError(error["code"], error["message"], error.get("details")))
 
@@ -668,8 +676,8 @@ class Starling:
         self.connected = True
         keep = [self._refresh_token(), self.account.keep()]
         self._connection_tasks = [asyncio.create_task(work) for work in keep]
-        queue, self._queue = self._queue, []
-        for send in queue:
+        queue, self._queue = self._queue, {}
+        for _, send in sorted(queue.items()):
             send()
         if self._opened and not self._opened.done():
             self._opened.set_result(None)

@@ -7,7 +7,7 @@ import unittest
 from unittest.mock import patch
 
 import uvloop
-from helios_client import HeliosError, RequestError, Starling, Worker
+from helios_client import HeliosError, RequestError, RequestTimeout, Starling, Worker
 
 from .support import Proxy, Server, until
 
@@ -282,3 +282,30 @@ class OutageTest(unittest.IsolatedAsyncioTestCase):
     def test_a_list_of_addresses_must_not_be_empty(self) -> None:
         with self.assertRaisesRegex(ValueError, "no address"):
             Starling([])
+
+    async def test_a_request_that_is_repeated_in_a_new_session_precedes_later_ones(self) -> None:
+        server, proxy = await self.start()
+        client = await self.client(proxy.url)
+        first = client.subscribe("demo:a")
+        await first.ready()
+        proxy.freeze()
+        unsubscribed = asyncio.create_task(first.unsubscribe())
+        await until("it is sent", lambda: client._pending)
+        proxy.target = NOBODY
+        proxy.cut()
+        await until("the connection is lost", lambda: not client.connected)
+        second = client.subscribe("demo:a")
+        await until("it is queued", lambda: client._queue)
+        client._session.token, proxy.target = None, server.port
+        await asyncio.gather(unsubscribed, second.ready())
+        self.assertEqual((await client.publish("demo:a", 1))["delivered"], 1)
+
+    async def test_calls_that_time_out_leave_the_queue(self) -> None:
+        _, proxy = await self.start()
+        client = await self.client(proxy.url, queue_max=3)
+        proxy.target = NOBODY
+        proxy.cut()
+        await until("the connection is lost", lambda: not client.connected)
+        for _ in range(4):
+            with self.assertRaises(RequestTimeout):
+                await client.request("demo:echo", 1, timeout=0.01)

@@ -270,15 +270,15 @@ export class Account {
 
   /**
    * Authenticates a new session before anything else is sent.
-   * @param {() => void} next called in any case
+   * @param {() => void} next called in any case, also once the connection was dropped
    */
   authenticate(next) {
     const { login_: login, refreshing } = this;
     const { apiKey } = this.client.options;
+    const reconnect = this.reconnectIfTemporary();
     if (!login && apiKey) {
       const refused = (/** @type {any} */ error) => {
-        // After a temporary failure, `schedule` does it again.
-        this.identity = error.retryable ? null : {};
+        reconnect(error);
         if (!this.client.events.emit('error', error)) console.error(error);
       };
       return void this.send('auth:authenticate', { apiKey }).then(() => (this.identity = {}), refused).then(next);
@@ -289,13 +289,27 @@ export class Account {
     // Without a refresh token, even an expired access token is the only option.
     const fresh = !login.refreshToken || login.expiresAt - Date.now() > EXPIRY_MARGIN_MS;
     const authenticated = fresh && this.sendAuth('auth:authenticate', { accessToken: login.accessToken });
-    const failed = () => {
-      // A temporary failure: retry soon, unless a logout has followed.
+    const failed = (/** @type {any} */ error) => {
+      // Retry soon, unless a logout has followed.
       if (!this.login_) return;
       this.login_.refreshAt = 0;
       this.identity = null;
+      reconnect(error);
     };
     Promise.resolve(authenticated).then((ok) => ok || !this.login_?.refreshToken || this.refresh()).catch(failed).then(next);
+  }
+
+  /**
+   * Returns an error handler that drops the current connection: without its credentials, queued calls would run
+   * anonymously, and a resume would be refused.
+   * @private
+   */
+  reconnectIfTemporary() {
+    const { connection } = this.client;
+    const { socket } = connection;
+    return (/** @type {any} */ error) => {
+      if (error.retryable && socket && connection.socket === socket) connection.drop(1000, error.code);
+    };
   }
 
   /** The access token to send with the resume request. */
@@ -306,13 +320,13 @@ export class Account {
 
   /**
    * Refreshes expired tokens before a session is resumed.
-   * @returns {Promise<void> | null} settles when the refresh has succeeded or failed; null if none is needed
+   * @returns {Promise<unknown> | null} settles when the refresh has succeeded or failed; null if none is needed
    */
   refreshExpired() {
     const { login_: login } = this;
     // The response to a pending refresh arrives with the resumed session.
     if (this.refreshing || !login?.refreshToken || login.expiresAt - Date.now() > EXPIRY_MARGIN_MS) return null;
-    return this.refresh().then(() => {}, () => {});
+    return this.refresh().catch(this.reconnectIfTemporary());
   }
 
   /** Checks whether the session is authenticated, after the server has refused a request. */
@@ -441,8 +455,6 @@ export class Account {
   schedule() {
     clearTimeout(this.timer);
     const { login_: login, client } = this;
-    // The API key was not accepted yet.
-    if (!login && !this.identity && client.state === 'connected') this.timer = setTimeout(() => this.authenticate(() => this.schedule()), EXPIRY_MARGIN_MS);
     // Without a refresh token, there is only a session to authenticate.
     if (!login || client.state !== 'connected' || (!login.refreshToken && this.identity)) return;
     const renew = () => (login.refreshToken ? this.refresh() : this.sendAuth('auth:authenticate', { accessToken: login.accessToken }));

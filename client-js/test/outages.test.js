@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 
+import { RequestError } from '../src/node.js';
 import { clients } from './clients.js';
 import { startServer } from './helper.js';
 
@@ -22,4 +23,36 @@ test('a request that is repeated in a new session precedes those that were made 
   client.session.forget();
   await Promise.all([unsubscribed, second.ready]);
   assert.equal((await client.publish('demo:order', 1)).delivered, 1);
+});
+
+const later = () => Promise.reject(new RequestError('RATE_LIMIT_EXCEEDED', 'later'));
+
+async function loggedIn(t) {
+  const own = await startServer(['serve'], { HELIOS__AUTH__BCRYPT_COST: '4', HELIOS_ADMIN_USER: 'root', HELIOS_ADMIN_PASSWORD: 'root password' });
+  t.after(() => own.stop());
+  const { client, line } = await wired({}, own);
+  await client.account.login('root', 'root password');
+  return { client, line, own };
+}
+
+test('queued calls wait while a new session cannot be authenticated', async (t) => {
+  const user = await loggedIn(t);
+  const { key: apiKey } = await user.client.request('auth:createKey', { name: 'service', scopes: ['*'] });
+  for (const { client, line } of [user, await wired({ apiKey }, user.own)]) {
+    client.events.on('error', () => {});
+    t.mock.method(client.account, 'send', later, { times: 2 });
+    client.session.forget();
+    line.cut();
+    assert.equal((await client.account.me()).username, 'root');
+  }
+});
+
+test('a resume waits while an expired access token cannot be replaced', async (t) => {
+  const { client, line } = await loggedIn(t);
+  const refresh = t.mock.method(client.account, 'requestSeparately', later, { times: 2 });
+  client.account.login_.expiresAt = 0;
+  const recovered = client.events.once('recovered');
+  line.cut();
+  assert.deepEqual([(await recovered).same, refresh.mock.callCount()], [true, 2]);
+  assert.ok(client.account.login_.expiresAt > Date.now());
 });

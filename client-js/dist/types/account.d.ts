@@ -133,9 +133,15 @@ export class Account {
     private endLogin;
     /**
      * Authenticates a new session before anything else is sent.
-     * @param {() => void} next called in any case
+     * @param {() => void} next called in any case, also once the connection was dropped
      */
     authenticate(next: () => void): void;
+    /**
+     * Returns an error handler that drops the current connection: without its credentials, queued calls would run
+     * anonymously, and a resume would be refused.
+     * @private
+     */
+    private reconnectIfTemporary;
     /** The access token to send with the resume request. */
     credentials(): {
         accessToken: string;
@@ -144,9 +150,9 @@ export class Account {
     };
     /**
      * Refreshes expired tokens before a session is resumed.
-     * @returns {Promise<void> | null} settles when the refresh has succeeded or failed; null if none is needed
+     * @returns {Promise<unknown> | null} settles when the refresh has succeeded or failed; null if none is needed
      */
-    refreshExpired(): Promise<void> | null;
+    refreshExpired(): Promise<unknown> | null;
     /** Checks whether the session is authenticated, after the server has refused a request. */
     isAuthenticated(): Promise<boolean>;
     connected(): void;

@@ -190,18 +190,18 @@ class Starling:
 
     async def close(self) -> None:
         """Ends the session and disconnects."""
-        if self.connected:
-            try:
-                await self.request("starling:end", timeout=2)
-            except HeliosError:
-                pass
-        if self._runner:
-            self._runner.cancel()
-            await asyncio.gather(self._runner, return_exceptions=True)
-            self._runner = None
-        for task in list(self._tasks):
-            task.cancel()
-        self._stop(ConnectionLost("the client was closed"))
+        try:
+            if self.connected:
+                with suppress(HeliosError):
+                    await self.request("starling:end", timeout=2)
+        finally:
+            # Also if this call is cancelled, or the client would reconnect.
+            runner, self._runner = self._runner, None
+            for task in filter(None, [runner, *(self._tasks - {asyncio.current_task()})]):
+                task.cancel()
+            self._stop(ConnectionLost("the client was closed"))
+        if runner:
+            await asyncio.gather(runner, return_exceptions=True)
 
     def _stop(self, error: Exception) -> None:
         self.connected = False

@@ -309,3 +309,24 @@ class OutageTest(unittest.IsolatedAsyncioTestCase):
         for _ in range(4):
             with self.assertRaises(RequestTimeout):
                 await client.request("demo:echo", 1, timeout=0.01)
+
+    async def test_a_handler_can_close_its_client(self) -> None:
+        server, _ = await self.start()
+        client, closed = await self.client(server.url), []
+
+        async def close(*_):
+            closed.append(await client.close())
+
+        client.on("leave")(close)
+        await client.request("demo:topic", {"topic": "leave", "data": 1})
+        await until("the handler goes on", lambda: closed)
+
+    async def test_a_close_that_is_cancelled_still_stops_the_client(self) -> None:
+        _, proxy = await self.start()
+        client = await self.client(proxy.url)
+        proxy.freeze()
+        with self.assertRaises(TimeoutError):
+            await asyncio.wait_for(client.close(), 0.1)
+        proxy.cut()
+        with self.assertRaisesRegex(HeliosError, "call connect"):
+            await client.request("demo:echo", 1)

@@ -34,6 +34,7 @@ class Account:
         self._client = client
         self._login: Login | None = None
         self._renewing: asyncio.Task[None] | None = None
+        self._logouts = 0
 
     @property
     def user(self) -> dict[str, Any] | None:
@@ -50,6 +51,16 @@ class Account:
         user = {name: answer[name] for name in ("userId", "username", "roles") if name in answer}
         tokens = answer["accessToken"], answer.get("refreshToken")
         self._login = Login(*tokens, now + seconds, now + seconds * 0.8, user or (self.user or {}))
+
+    def accept_unless_logged_out(self) -> Callable[[dict[str, Any]], None]:
+        """Returns the handler for the answer to a login that begins now."""
+        logouts = self._logouts
+        return lambda answer: self.accept(answer) if logouts == self._logouts else None
+
+    def log_out(self) -> None:
+        """Forgets the login, and those whose answers are still to come."""
+        self._logouts += 1
+        self.forget()
 
     def forget(self) -> None:
         self._login = None

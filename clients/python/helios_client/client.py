@@ -305,7 +305,9 @@ class Starling:
             raise ConnectionLost(f"the queue is full ({self._queue_max} calls)")
         trace = {"traceparent": traceparent, "tracestate": tracestate}
         trace = {name: text for name, text in trace.items() if text is not None}
-        answer = await self.call(method, payload, timeout, idempotent, on_progress, trace=trace)
+        replaces_login = method == "auth:changePassword" and self.account.user is not None
+        accept = self.account.accept_unless_logged_out() if replaces_login else None
+        answer = await self.call(method, payload, timeout, idempotent, on_progress, accept, trace)
         if method in ("auth:login", "auth:authenticate", "auth:changePassword", "auth:logout", "auth:logoutAll"):
             await self._replace_token()
         return answer
@@ -359,13 +361,14 @@ class Starling:
         """Logs in: this session and all later ones belong to the account, and its tokens are renewed."""
         credentials = {"username": username, "password": password}
         # The tokens are kept at once: if the connection is lost right after the answer, only they resume the session.
-        await self.call("auth:login", credentials, self._timeout, idempotent=False, on_response=self.account.accept)
+        accept = self.account.accept_unless_logged_out()
+        await self.call("auth:login", credentials, self._timeout, idempotent=False, on_response=accept)
         await self._replace_token()
         return self.account.user or {}
 
     async def logout(self) -> None:
         """Revokes the tokens of the login. If that fails it raises, and the client goes on in a new session."""
-        self.account.forget()
+        self.account.log_out()
         session = self._session.id
         try:
             await self.request("auth:logout", {})

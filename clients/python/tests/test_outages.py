@@ -330,3 +330,23 @@ class OutageTest(unittest.IsolatedAsyncioTestCase):
         proxy.cut()
         with self.assertRaisesRegex(HeliosError, "call connect"):
             await client.request("demo:echo", 1)
+
+    async def test_the_login_outlives_a_new_password_and_a_lost_session(self) -> None:
+        _, proxy = await self.start("serve", HELIOS__AUTH__BCRYPT_COST="4", **ADMIN)
+        client = await self.client(proxy.url)
+        await client.login("root", "root password")
+        await client.request("auth:changePassword", {"currentPassword": "root password", "newPassword": "correct horse"})
+        client._session.token = None
+        proxy.cut()
+        self.assertEqual((await client.request("auth:me", idempotent=True))["username"], "root")
+
+    async def test_the_late_answer_to_a_login_does_not_undo_a_logout(self) -> None:
+        server, _ = await self.start("serve", HELIOS__AUTH__BCRYPT_COST="4", **ADMIN)
+        client, held = await self.client(server.url), []
+        with patch.object(client, "_handle_response", held.append):
+            login = asyncio.create_task(client.login("root", "root password"))
+            await until("it is answered", lambda: held)
+        asyncio.get_running_loop().call_soon(client._handle_response, *held)
+        await client.logout()
+        await login
+        self.assertIsNone(client.account.user)

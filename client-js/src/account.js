@@ -321,6 +321,7 @@ export class Account {
   /**
    * Refreshes expired tokens before a session is resumed.
    * @returns {Promise<unknown> | null} settles when the refresh has succeeded or failed; null if none is needed
+   * @internal
    */
   refreshExpired() {
     const { login_: login } = this;
@@ -329,7 +330,7 @@ export class Account {
     return this.refresh().catch(this.reconnectIfTemporary());
   }
 
-  /** Checks whether the session is authenticated, after the server has refused a request. */
+  /** Checks whether the session is authenticated, after the server has refused a request. @internal */
   async isAuthenticated() {
     const options = { timeout: this.client.options.connectTimeout, queue: /** @type {'fail'} */ ('fail') };
     return !this.login_ || this.client.request('auth:me', {}, options).then(() => true, () => false);

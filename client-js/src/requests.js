@@ -89,7 +89,7 @@ class Pending {
     this.sent = false;
     /** The socket that it was sent over. @type {any} */
     this.socket = null;
-    /** The server deduplicates it by id. */
+    /** The server deduplicates it by id. @internal */
     this.tracked = false;
     /** Queues it for the next connection. @type {(() => void) | null} */
     this.retry = null;

@@ -289,7 +289,7 @@ export class Starling {
     this.session?.reportUnconfirmed(queue.flatMap(({ message }) => message ?? []));
   }
 
-  /** @param {import('./message.js').Message} message */
+  /** @param {import('./message.js').Message} message @internal */
   transmit(message) {
     if (this.state !== 'connected') throw new ConnectionError('not connected');
     this.write(message, this.encode(message));
@@ -379,6 +379,7 @@ export class Starling {
    * Discards a session that another client has taken over, so that the next connection starts a new one.
    * @param {number} code
    * @returns {boolean} whether to reconnect
+   * @internal
    */
   replaceSession(code) {
     if (code !== 4011 || !this.session?.token) return false;

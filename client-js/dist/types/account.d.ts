@@ -151,9 +151,10 @@ export class Account {
     /**
      * Refreshes expired tokens before a session is resumed.
      * @returns {Promise<unknown> | null} settles when the refresh has succeeded or failed; null if none is needed
+     * @internal
      */
     refreshExpired(): Promise<unknown> | null;
-    /** Checks whether the session is authenticated, after the server has refused a request. */
+    /** Checks whether the session is authenticated, after the server has refused a request. @internal */
     isAuthenticated(): Promise<boolean>;
     connected(): void;
     /**

@@ -99,7 +99,7 @@ declare class Pending {
     sent: boolean;
     /** The socket that it was sent over. @type {any} */
     socket: any;
-    /** The server deduplicates it by id. */
+    /** The server deduplicates it by id. @internal */
     tracked: boolean;
     /** Queues it for the next connection. @type {(() => void) | null} */
     retry: (() => void) | null;

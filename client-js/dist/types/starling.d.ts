@@ -166,7 +166,7 @@ export class Starling<Own extends import("./builtin.js").MethodTypes = {}, Topic
     private sendOrQueue;
     /** Drops queued messages, and reports the notifications among them. Requests are rejected separately. @private */
     private dropQueued;
-    /** @param {import('./message.js').Message} message */
+    /** @param {import('./message.js').Message} message @internal */
     transmit(message: import("./message.js").Message): void;
     /**
      * Sends a message, even if the connection is not ready for application messages.
@@ -192,6 +192,7 @@ export class Starling<Own extends import("./builtin.js").MethodTypes = {}, Topic
      * Discards a session that another client has taken over, so that the next connection starts a new one.
      * @param {number} code
      * @returns {boolean} whether to reconnect
+     * @internal
      */
     replaceSession(code: number): boolean;
     /** Schedules the next heartbeat: a lost network does not close the socket. @private */

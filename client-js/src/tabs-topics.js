@@ -1,4 +1,5 @@
 // The topics of all tabs: one subscription for each, whatever the number of tabs.
+import { StarlingError } from './errors.js';
 
 /**
  * What a tab wants of a topic. `held` are publications that arrive before the tab has its answer.
@@ -40,7 +41,11 @@ export class TabTopics {
       await subscription.ready;
       const counts = presence && !topic.includes('*') ? await this.client.request('topic:presence', { topic, limit: 0 }, { idempotent: true }).catch(unlessRetryable) : null;
       const position = subscription.seen;
-      const answer = !since || since === position ? { topic, position, ...(since ? { recovered: true, replayed: 0 } : {}) } : await this.replay(topic, since, interest);
+      // The position of a pattern says nothing about what was missed.
+      const isCurrent = !since || (since === position && !topic.includes('*'));
+      const answer = isCurrent ? { topic, position, ...(since ? { recovered: true, replayed: 0 } : {}) } : await this.replay(topic, since, interest);
+      // An answer would release what is held for the later request.
+      if (interests.has(tab) && interests.get(tab) !== interest) throw new StarlingError('METHOD_BUSY', 'the tab has subscribed again');
       return { ...answer, ...(counts && { presence: { ...counts, members: undefined } }) };
     } catch (error) {
       this.remove(tab, topic, interest);

@@ -157,8 +157,8 @@ export class Job {
           if (job.progress) this.handleEvent({ event: 'progress', ...job.progress });
           if (job.status === 'DONE') settle(() => resolve(job.result));
           else if (job.completedAt) settle(() => reject(new JobError('JOB_FAILED', `job ${this.id} is ${job.status}: ${job.error ?? 'no reason'}`, job)));
-        } catch (error) {
-          if (!(/** @type {any} */ (error).retryable)) return settle(() => reject(error));
+        } catch (/** @type {any} */ error) {
+          if (!error.retryable && error.code !== 'REQUEST_CANCELLED') return settle(() => reject(error));
           // No event may follow, because the job is over.
           setTimeout(() => this.jobs.client.state === 'connected' && reload(), RELOAD_MS);
         }

@@ -1,6 +1,5 @@
 // The job worker. A separate module, because most pages only enqueue and follow jobs.
 import { createBatcher } from './batcher.js';
-import { CancelledError } from './errors.js';
 import { newId } from './message.js';
 import { Registration } from './registration.js';
 
@@ -27,8 +26,8 @@ const RELIABLE = { idempotent: true, timeout: 0, queue: /** @type {'wait'} */ ('
 /** The delay before an acknowledgement is repeated, in ms. */
 const ACK_AGAIN_MS = 1_000;
 
-/** Whether the server is busy, or has crashed during a request. That is no failure of the job. */
-const isTemporary = (/** @type {any} */ error) => error.retryable || error.code === 'REQUEST_INTERRUPTED';
+/** Whether the server is busy, or a crash or `disconnect()` has cut a request off. That is no failure of the job. */
+const isTemporary = (/** @type {any} */ error) => error.retryable || error.code === 'REQUEST_INTERRUPTED' || error.code === 'REQUEST_CANCELLED';
 
 /** Leases jobs and runs their handlers until it is stopped. Leases survive reconnects. */
 export class Worker {
@@ -71,8 +70,10 @@ export class Worker {
     if (this.stopped) return;
     this.stopped = true;
     // The requests outlive the wait for them: a session that is resumed later still has the worker.
-    const stopLeasing = async (/** @type {boolean} */ finish) =>
-      this.client.state !== 'disconnected' && this.client.request('jobs:rest', { worker: this.name, finish }, { ...RELIABLE, timeout: 0 }).catch(() => {});
+    const stopLeasing = async (/** @type {boolean} */ finish) => {
+      const stopped = this.client.request('jobs:rest', { worker: this.name, finish }, RELIABLE).catch(() => {});
+      if (this.client.state !== 'disconnected') await stopped;
+    };
     if (graceMs > 0) await within(graceMs, stopLeasing(true).then(() => Promise.all([...this.running.values()].map(({ done }) => done))));
     for (const entry of this.running.values()) entry.abort('stopped');
     await within(5_000, stopLeasing(false));
@@ -166,7 +167,7 @@ export class Worker {
       if (entry.aborted || error?.code === 'LEASE_LOST') return;
       const forget = () => void (this.knowsAllLeases = false);
       // The client disconnected, so the acknowledgement may or may not have arrived. The lease expires.
-      if (error instanceof CancelledError && this.client.state === 'disconnected') return forget();
+      if (error?.code === 'REQUEST_CANCELLED' && this.client.state === 'disconnected') return forget();
       const failure = { reason: String(error?.message ?? error), permanent: error?.permanent === true, delayMs: error?.retryAfterMs };
       // If this fails too, the lease expires.
       await this.report(entry, () => request('jobs:nack', failure)).catch(({ code }) => entry.aborted || code === 'LEASE_LOST' || forget());

@@ -1,13 +1,14 @@
-// What waits for a new connection runs in its order, and as its user.
+// What a client does between two connections, and what it had begun before.
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 
 import { RequestError } from '../src/node.js';
+import { Worker } from '../src/worker.js';
 import { clients } from './clients.js';
-import { startServer } from './helper.js';
+import { startServer, until } from './helper.js';
 
 let server;
-const { wired } = clients(() => server);
+const { connected, wired } = clients(() => server);
 before(async () => (server = await startServer()));
 after(() => server.stop());
 
@@ -55,4 +56,45 @@ test('a resume waits while an expired access token cannot be replaced', async (t
   line.cut();
   assert.deepEqual([(await recovered).same, refresh.mock.callCount()], [true, 2]);
   assert.ok(client.account.login_.expiresAt > Date.now());
+});
+
+test('a worker that was stopped while disconnected gets no jobs in the resumed session', async () => {
+  const client = await connected();
+  const worker = new Worker(client, { ghost: () => 'stopped' });
+  await worker.ready;
+  client.disconnect();
+  await worker.stop();
+  await client.connect();
+  const job = await client.jobs.enqueue('ghost', null, { maxAttempts: 1, visibilityTimeout: 5 });
+  new Worker(client, { ghost: () => 'running' });
+  assert.equal(await job.result(), 'running');
+});
+
+test('a job whose acknowledgement is cancelled by a short disconnect has not failed', async () => {
+  const [{ client, line }, owner] = [await wired(), await connected()];
+  new Worker(client, {
+    async finish() {
+      line.lead(1);
+      line.cut();
+      await client.events.once('disconnected');
+      return 'done';
+    },
+  });
+  const job = await owner.jobs.enqueue('finish', null, { maxAttempts: 1 });
+  await until('the acknowledgement waits', () => client.queue.length > 0);
+  line.lead(server.port);
+  client.disconnect();
+  await client.connect();
+  assert.equal(await job.result(), 'done');
+});
+
+test('the wait for a result outlives a disconnect while the job is being loaded', async () => {
+  const client = await connected();
+  const job = await client.jobs.enqueue('awaited');
+  const result = job.result();
+  await client.subscription(`jobs:${job.id}`).ready;
+  client.disconnect();
+  await client.connect();
+  new Worker(client, { awaited: () => 'done' });
+  assert.equal(await result, 'done');
 });

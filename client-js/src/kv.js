@@ -270,7 +270,9 @@ export class KeyWatch {
     this.entries = loaded;
     for (const key of before.keys()) if (!loaded.has(key)) this.events.emit('change', { key, value: undefined, deleted: true });
     for (const [key, { value, version }] of loaded) {
-      if (before.get(key)?.version !== version) this.events.emit('change', { key, value, deleted: false });
+      // After a restore of the store, a version may stand for another value.
+      const known = before.get(key);
+      if (known?.version !== version || JSON.stringify(known.value) !== JSON.stringify(value)) this.events.emit('change', { key, value, deleted: false });
     }
     const buffered = this.buffer ?? [];
     this.buffer = null;

@@ -2,7 +2,9 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 
+import { KeyValue } from '../src/kv.js';
 import { RequestError } from '../src/node.js';
+import { keyStore } from '../src/stores.js';
 import { Worker } from '../src/worker.js';
 import { clients } from './clients.js';
 import { startServer, until } from './helper.js';
@@ -97,4 +99,17 @@ test('the wait for a result outlives a disconnect while the job is being loaded'
   await client.connect();
   new Worker(client, { awaited: () => 'done' });
   assert.equal(await result, 'done');
+});
+
+test('a watch reports another value of the same version in a store that was replaced', async (t) => {
+  const servers = [await startServer(), await startServer()];
+  t.after(() => Promise.all(servers.map((one) => one.stop())));
+  for (const [value, { url }] of servers.entries()) await new KeyValue(await connected({ session: false }, url)).set('key', value);
+  const { client, line } = await wired({}, servers[0]);
+  const store = keyStore(client, 'key');
+  store.subscribe(() => {});
+  await store.watch.ready;
+  line.lead(servers[1].port);
+  line.cut();
+  await until('the change is reported', () => store.value === 1);
 });

@@ -76,11 +76,14 @@ class Worker:
         # Whether `_running` has each live lease that a worker of this name has received.
         self._knows_all_leases = False
         self._stop_requests: list[asyncio.Task[None]] = []
+        self._stopping = asyncio.Lock()
 
     async def start(self) -> None:
         """Registers the worker. It stays registered over lost connections and restarts of the server."""
-        while self._stop_requests:
-            self._stop_requests.pop().cancel()
+        # The end of a running stop would remove this registration.
+        async with self._stopping:
+            while self._stop_requests:
+                self._stop_requests.pop().cancel()
         self._knows_all_leases = False
         self._client.on("jobs:leases")(self._lease)
         self._client.on("jobs:lost")(self._lost)
@@ -92,6 +95,10 @@ class Worker:
         if self._register not in self._client.registrations:
             return
         self._client.registrations.remove(self._register)
+        async with self._stopping:
+            await self._drain(grace)
+
+    async def _drain(self, grace: float) -> None:
         deadline = time.monotonic() + grace
         await self._rest(finish=True, timeout=grace)
         if self._running:

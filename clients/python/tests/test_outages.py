@@ -350,3 +350,16 @@ class OutageTest(unittest.IsolatedAsyncioTestCase):
         await client.logout()
         await login
         self.assertIsNone(client.account.user)
+
+    async def test_a_worker_that_is_started_during_its_stop_takes_jobs(self) -> None:
+        server, _ = await self.start()
+        client, done = await self.client(server.url), []
+
+        async def work(payload, job):
+            done.append(payload)
+
+        worker = Worker(client, {"again": work})
+        await worker.start()
+        await asyncio.gather(worker.stop(), worker.start())
+        await client.request("jobs:enqueue", {"type": "again"})
+        await until("the job runs", lambda: done)

@@ -63,7 +63,10 @@ async fn a_peer_that_reads_too_slowly_is_closed_and_others_do_not_notice() {
     let mut lazy = RawSocket::open(server.address(), "/").await;
     let mut other = server.peer().await;
     let data = "x".repeat(60_000);
-    until("both are there", || server.starlings().count() == 2).await;
+    until("both are there", || {
+        server.starlings().filter(helios::dispatch::Starling::is_connected).len() == 2
+    })
+    .await;
     // The kernel's buffers take some megabytes first.
     for _ in 0..2_000 {
         server

@@ -86,7 +86,7 @@ async fn a_broadcast_reaches_those_for_whom_the_filter_holds() {
     let mut msgpack = server.connect(&options).await;
     msgpack.receive().await.unwrap();
     let starlings = server.starlings();
-    until("all are there", || starlings.filter(|_| true).len() == 3).await;
+    until("all are there", || starlings.filter(helios::dispatch::Starling::is_connected).len() == 3).await;
     assert_eq!(starlings.broadcast("news", &json!({"n": 1}), |_| true).unwrap(), 3);
     assert_eq!(starlings.broadcast("ours", &json!(2), |starling| starling.dialect().extensions).unwrap(), 2);
     assert!(starlings.broadcast("not a topic", &json!(1), |_| true).is_err());

@@ -195,7 +195,7 @@ export class Account {
     for (const release of this.locks.splice(0)) release();
   }
 
-  /** Opens the channel to duplicated tabs, which have the same refresh token. It works only once. */
+  /** Opens the channel to duplicated tabs, which have the same refresh token. It works only once. @internal */
   openChannel() {
     if (this.channel || !this.storage || !(/** @type {any} */ (globalThis.navigator)?.locks)) return;
     this.channel = new BroadcastChannel(this.key);
@@ -204,7 +204,7 @@ export class Account {
     for (const refreshToken of this.used) this.lock(refreshToken, (lock) => this.holdLock(lock));
   }
 
-  /** Closes the channel, because this page can no longer respond. */
+  /** Closes the channel, because this page can no longer respond. @internal */
   closeChannel() {
     this.channel?.close();
     this.channel = null;
@@ -221,7 +221,8 @@ export class Account {
     this.channel.postMessage({ was: usedToken });
     return new Promise((resolve, reject) => {
       this.resolveTokens = resolve;
-      setTimeout(() => reject(new ConnectionError('no response from the other tab')), this.client.options.connectTimeout / 2);
+      // Not retryable: this tab must connect all the same, or its user could not log in again.
+      setTimeout(() => reject(new StarlingError('CONFLICT', 'no response from the other tab')), this.client.options.connectTimeout / 2);
     });
   }
 

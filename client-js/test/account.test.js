@@ -234,6 +234,17 @@ test('copied tabs that wake together keep their subscriptions', async () => {
   });
 });
 
+test('a tab connects and logs in although a frozen copy holds the lock of its refresh token', { timeout: 30_000 }, async (t) => {
+  await withGlobals({ navigator: { locks: { request: async (_name, _options, work) => work(null) } } }, async () => {
+    const { client, name } = await somebody({ storage: memory(), connectTimeout: 2_000 });
+    t.after(() => client.disconnect());
+    client.disconnect();
+    client.account.login_.expiresAt = 0;
+    await client.connect();
+    assert.equal((await client.account.login(name, PASSWORD)).username, name);
+  });
+});
+
 test('a page that is denied locks refreshes all the same', async () => {
   const request = async () => {
     throw new DOMException('The request was denied.', 'SecurityError');

@@ -109,9 +109,9 @@ export class Account {
     private holdLock;
     /** Releases all locks: the tokens are no longer shared. @private */
     private releaseLocks;
-    /** Opens the channel to duplicated tabs, which have the same refresh token. It works only once. */
+    /** Opens the channel to duplicated tabs, which have the same refresh token. It works only once. @internal */
     openChannel(): void;
-    /** Closes the channel, because this page can no longer respond. */
+    /** Closes the channel, because this page can no longer respond. @internal */
     closeChannel(): void;
     /**
      * Requests the new tokens from the tab that has used the refresh token. Rejects if that tab is frozen.

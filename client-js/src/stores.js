@@ -201,7 +201,8 @@ class TopicStore extends Store {
         this.restart();
       };
       subscription = client.subscribe(topic, add, { since: history.position, presence: true, onGap });
-      subscription.ready.then(() => (isReady = true), fail);
+      subscription.ready.then(() => (isReady = true), () => {});
+      subscription.on('error', fail);
       new Members(subscription).on('change', (members) => ended || this.show({ ...this.value, members }));
     }).catch(fail);
     return () => {
@@ -230,6 +231,8 @@ export class KeyStore extends Store {
 
   /** @param {Starling} client */
   follow(client) {
+    // The data may have been replaced while nobody followed it.
+    this.version = 0;
     const watch = (this.watch = new KeyValue(client).watchKey(this.key));
     watch.on('change', () => this.showStored());
     // A key that does not exist has no change, and an earlier watch may have shown a value.
@@ -289,9 +292,12 @@ class JobStore extends Store {
       show({ error });
     };
     if (this.value.error) show({ error: null });
-    const off = [job.on('status', (status) => show({ status })), job.on('progress', (progress) => show({ progress }))];
+    /** Events may be newer than the loaded job. @type {Partial<JobState>} */
+    const latest = {};
+    const update = (/** @type {Partial<JobState>} */ changes) => show(Object.assign(latest, changes));
+    const off = [job.on('status', (status) => update({ status })), job.on('progress', (progress) => update({ progress }))];
     // Others may have followed the job before: then its events so far are gone.
-    job.load().then(({ status, progress }) => show({ status, progress }), fail);
+    job.load().then(({ status, progress }) => show({ status, progress, ...latest }), fail);
     job.result().then((result) => show({ result }), fail);
     return () => {
       ended = true;

@@ -4,7 +4,7 @@ import { after, before, test } from 'node:test';
 
 import { KeyValue } from '../src/kv.js';
 import { RequestError } from '../src/node.js';
-import { keyStore } from '../src/stores.js';
+import { jobStore, keyStore, topicStore } from '../src/stores.js';
 import { Worker } from '../src/worker.js';
 import { clients } from './clients.js';
 import { startServer, until } from './helper.js';
@@ -30,8 +30,8 @@ test('a request that is repeated in a new session precedes those that were made 
 
 const later = () => Promise.reject(new RequestError('RATE_LIMIT_EXCEEDED', 'later'));
 
-async function loggedIn(t) {
-  const own = await startServer(['serve'], { HELIOS__AUTH__BCRYPT_COST: '4', HELIOS_ADMIN_USER: 'root', HELIOS_ADMIN_PASSWORD: 'root password' });
+async function loggedIn(t, env) {
+  const own = await startServer(['serve'], { HELIOS__AUTH__BCRYPT_COST: '4', HELIOS_ADMIN_USER: 'root', HELIOS_ADMIN_PASSWORD: 'root password', ...env });
   t.after(() => own.stop());
   const { client, line } = await wired({}, own);
   await client.account.login('root', 'root password');
@@ -112,4 +112,53 @@ test('a watch reports another value of the same version in a store that was repl
   line.lead(servers[1].port);
   line.cut();
   await until('the change is reported', () => store.value === 1);
+});
+
+test('the store of a topic reports that its subscription was revoked', async (t) => {
+  const { own, client: root } = await loggedIn(t, { HELIOS__TOPICS__NAMESPACES__STAFF__HISTORY_SIZE: '10', HELIOS__TOPICS__NAMESPACES__STAFF__SUBSCRIBE: 'permission' });
+  const client = await connected({}, own.url);
+  await root.request('users:create', { username: 'ann', password: 'correct horse', roles: ['admin'] });
+  await client.account.login('ann', 'correct horse');
+  const store = topicStore(client, 'staff:news');
+  store.subscribe(() => {});
+  await until('it is subscribed', () => client.subscription('staff:news')?.state === 'subscribed');
+  await root.request('users:unassignRole', { user: 'ann', role: 'admin' });
+  await until('it is revoked', () => !client.subscription('staff:news'));
+  assert.deepEqual([store.value.error?.code, store.failed], ['PERMISSION_DENIED', true]);
+});
+
+test('a key is shown after the data was replaced while nobody followed it', async (t) => {
+  const other = await startServer();
+  t.after(() => other.stop());
+  await (await connected({}, other.url)).request('kv:set', { key: 'title', value: 'restored' });
+  const { client, line } = await wired();
+  const store = keyStore(client, 'title');
+  const off = store.subscribe(() => {});
+  for (const value of [1, 2, 3, 4, 5]) await store.set(value);
+  off();
+  await until('it has stopped', () => !store.stop);
+  line.lead(other.port);
+  line.cut();
+  await client.events.once('connected');
+  store.subscribe(() => {});
+  await store.watch.ready;
+  assert.deepEqual([store.watch.get('title'), store.value], ['restored', 'restored']);
+});
+
+test('the store of a job keeps a status that arrives together with the loaded job', async (t) => {
+  const [client, worker] = [await connected(), await connected()];
+  const job = await client.jobs.enqueue('burst');
+  await new Promise((resolve) => job.on('status', resolve));
+  // Frames of one TCP segment, or of one poll, are handled in one tick.
+  const frames = [];
+  const held = t.mock.method(client, 'handleFrame', (frame) => frames.push(frame));
+  const store = jobStore(client, job.id);
+  store.subscribe(() => {});
+  await until('it is answered', () => frames.join().includes('PENDING'));
+  await worker.request('jobs:lease', { worker: 'one', types: ['burst'] });
+  await until('it is published', () => frames.join().includes('IN_PROGRESS'));
+  held.mock.restore();
+  for (const frame of frames) client.handleFrame(frame);
+  await client.request('system:ping');
+  assert.deepEqual([job.status, store.value.status], ['IN_PROGRESS', 'IN_PROGRESS']);
 });

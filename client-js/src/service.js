@@ -52,8 +52,9 @@ export function serve(client, name, handler, { concurrency, ...method } = {}) {
     async stop() {
       registration?.stop();
       if (client.state === 'disconnected') return remove();
-      const withdrawn = client.request('services:withdraw', { methods: [name] }, { idempotent: true }).catch(() => {}).finally(remove);
+      const withdrawn = client.request('services:withdraw', { methods: [name] }, { idempotent: true }).catch(() => {});
       if (client.state === 'connected') await withdrawn;
+      remove();
     },
   };
 }

@@ -4,6 +4,7 @@ import { after, before, test } from 'node:test';
 
 import { KeyValue } from '../src/kv.js';
 import { RequestError } from '../src/node.js';
+import { serve } from '../src/service.js';
 import { jobStore, keyStore, topicStore } from '../src/stores.js';
 import { Worker } from '../src/worker.js';
 import { clients } from './clients.js';
@@ -161,4 +162,15 @@ test('the store of a job keeps a status that arrives together with the loaded jo
   for (const frame of frames) client.handleFrame(frame);
   await client.request('system:ping');
   assert.deepEqual([job.status, store.value.status], ['IN_PROGRESS', 'IN_PROGRESS']);
+});
+
+test('a service that was stopped during a reconnect can be served again', async () => {
+  const { client, line } = await wired();
+  const service = serve(client, 'again:work', () => 'old');
+  await service.ready;
+  line.cut();
+  await client.events.once('disconnected');
+  await service.stop();
+  await serve(client, 'again:work', () => 'new').ready;
+  assert.equal(await client.request('again:work'), 'new');
 });

@@ -168,3 +168,18 @@ async fn a_revoked_login_changes_no_password() {
     let ((status, answer), ()) = tokio::join!(ann.post("/api/v1/rpc/auth:changePassword", change), release);
     assert_eq!(status, 401, "{answer}");
 }
+
+#[tokio::test]
+async fn a_batch_begins_no_operation_after_a_logout() {
+    let server = server();
+    let mut root = peer_of(&server, &admin(&server).await).await;
+    let universe = ask(&mut root, "universe:create", json!({})).await["universes"][0]["id"].take();
+    let (clone, disk) = (json!({ "universe": universe, "operation": "clone" }), slow_disk(&server).await);
+    let batch =
+        root.send_request("universe:batch", Some(&json!({ "operations": [clone, clone] }))).await.unwrap();
+    root.send_request("auth:logout", None).await.unwrap();
+    refused(&mut root, "auth:me", json!({})).await;
+    drop(disk);
+    let done = root.answer(&batch).await.unwrap();
+    assert_eq!(done["results"][1]["code"], "UNAUTHENTICATED", "{done}");
+}

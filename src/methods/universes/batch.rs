@@ -6,7 +6,7 @@ use serde_json::Value as Json;
 
 use super::operate::operate;
 use super::{UniverseDeps, shapes};
-use crate::api::{BatchOperationResult, UniverseBatchDone, UniverseBatchParams, UniverseOperateParams};
+use crate::api::{BatchOperationResult, UniverseBatchDone, UniverseBatchParams};
 use session::dispatch::{Context, MethodError};
 
 /// The maximum number of operations in one batch.
@@ -25,9 +25,10 @@ pub(super) async fn batch(
     let mut results = Vec::with_capacity(count);
     for operation in params.operations {
         ctx.check_deadline()?;
-        let done = match serde_json::from_value::<UniverseOperateParams>(operation) {
+        let parse = |()| serde_json::from_value(operation).map_err(|error| MethodError::invalid([error]));
+        let done = match ctx.recheck_rights().and_then(parse) {
             Ok(operation) => operate(ctx.clone(), deps.clone(), operation).await,
-            Err(error) => Err(MethodError::invalid([error])),
+            Err(error) => Err(error),
         };
         results.push(match done {
             Ok(data) => BatchOperationResult::Done { success: true, data },

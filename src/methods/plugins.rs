@@ -37,7 +37,7 @@ pub(super) fn add(to: &mut RegistryBuilder, plugins: &Plugins, accounts: Option<
     let text = "Changes several plugins as plugins:set does: all of them, or none if a change is invalid.";
     space.method(api::PLUGINS_SET_EACH, PERMISSION, about(text).idempotent().run_to_completion(), set_each);
     let text = "Enables or disables a plugin, or changes its settings. Enabling grants its permissions.";
-    space.method(api::PLUGINS_SET, PERMISSION, about(text).idempotent(), set);
+    space.method(api::PLUGINS_SET, PERMISSION, about(text).idempotent().run_to_completion(), set);
     let text = "Reads the directory of plugins again, without a restart.";
     space.method(api::PLUGINS_RELOAD, PERMISSION, about(text).idempotent(), reload);
     let text = "Returns what a plugin has recorded, such as the last commands (audit).";

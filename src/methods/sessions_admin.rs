@@ -61,7 +61,7 @@ pub(super) fn add(to: &mut RegistryBuilder, accounts: Option<&Accounts>) {
     });
     let about =
         options("Closes the connection of a session, or ends the session for good.", "admin:sessions");
-    let about = about.with_schema_of::<SessionsDisconnectParams>();
+    let about = about.with_schema_of::<SessionsDisconnectParams>().run_to_completion();
     to.handle(api::SESSIONS_DISCONNECT, about, move |ctx: Context, params: SessionsDisconnectParams| {
         let audited = accounts.clone();
         async move {

@@ -287,8 +287,8 @@ export class Account {
     if (!login) return next();
     // A pending refresh belongs to the previous session.
     if (refreshing) return void refreshing.catch(() => {}).then(() => this.authenticate(next));
-    // Without a refresh token, even an expired access token is the only option.
-    const fresh = !login.refreshToken || login.expiresAt - Date.now() > EXPIRY_MARGIN_MS;
+    // Without a refresh token, even an expired access token is the only option. After a failure, a refresh is tried.
+    const fresh = !login.refreshToken || (this.identity && login.expiresAt - Date.now() > EXPIRY_MARGIN_MS);
     const authenticated = fresh && this.sendAuth('auth:authenticate', { accessToken: login.accessToken });
     const failed = (/** @type {any} */ error) => {
       // Retry soon, unless a logout has followed.

@@ -171,26 +171,29 @@ test('whoever asks for two publications at once gets both', async () => {
   client.disconnect();
 });
 
-test('a subscription that is refused before the server knows who asks is asked for again', async () => {
-  const server = new FakeServer();
-  let known = false;
-  server.method('auth:authenticate', () => {
-    throw { code: 'STORE_UNAVAILABLE', message: 'not now' };
+// The client reconnects after the first error, and goes on without its user after the second.
+for (const code of ['STORE_UNAVAILABLE', 'METHOD_ERROR']) {
+  test(`a subscription that is refused before the server knows who asks is asked for again, after ${code}`, async () => {
+    const server = new FakeServer();
+    let known = false;
+    server.method('auth:authenticate', () => {
+      throw { code, message: 'not now' };
+    });
+    server.method('auth:refresh', () => {
+      known = true;
+      return { accessToken: 'b', refreshToken: 's', expiresIn: 900, userId: '1', username: 'ann' };
+    });
+    const subscribe = server.methods.get('topic:subscribe');
+    server.method('topic:subscribe', (payload, context) => {
+      if (!known) throw { code: 'PERMISSION_DENIED', message: 'for users only' };
+      return subscribe(payload, context);
+    });
+    const login = { accessToken: 'a', refreshToken: 'r', expiresAt: Infinity, refreshAt: Infinity, userId: '1', username: 'ann' };
+    const client = new Starling('ws://fake', { ...fast, random: () => 0, WebSocket: server.WebSocket });
+    client.account.login_ = login;
+    const subscription = client.subscribe('chat:users');
+    await client.connect();
+    await subscription.ready;
+    client.disconnect();
   });
-  server.method('auth:refresh', () => {
-    known = true;
-    return { accessToken: 'b', refreshToken: 's', expiresIn: 900, userId: '1', username: 'ann' };
-  });
-  const subscribe = server.methods.get('topic:subscribe');
-  server.method('topic:subscribe', (payload, context) => {
-    if (!known) throw { code: 'PERMISSION_DENIED', message: 'for users only' };
-    return subscribe(payload, context);
-  });
-  const login = { accessToken: 'a', refreshToken: 'r', expiresAt: Infinity, refreshAt: Infinity, userId: '1', username: 'ann' };
-  const client = new Starling('ws://fake', { ...fast, random: () => 0, WebSocket: server.WebSocket });
-  client.account.login_ = login;
-  const subscription = client.subscribe('chat:users');
-  await client.connect();
-  await subscription.ready;
-  client.disconnect();
-});
+}

@@ -87,7 +87,7 @@ impl Studies {
                 }
             }
             let progress = 100.0 * (number + 1) as f64 / proposals.len() as f64;
-            // Rounded, because the stored number has been a text.
+            // Skips a finished step. Rounded, because JSON may change a float's last digit.
             if study.progress.round() >= progress.round() {
                 continue;
             }
@@ -143,7 +143,7 @@ impl Studies {
                 let result = self.test(hypothesis.id, experiment).await?;
                 study.lessons.push(lesson(experiment, &result));
                 study.results.push(result.clone());
-                // Before its effects: with a budget of time, a second run could contradict them.
+                // Saved before its effects: a second run may give another result.
                 if !self.save(study).await? {
                     return Ok(false);
                 }

@@ -165,7 +165,7 @@ impl Session {
         if let Some(resume) = &mut self.state.lock().resume {
             resume.reserved_at = None;
         }
-        // It is fenced, and would wait for answers forever.
+        // The former client is fenced, and would wait for answers forever.
         self.close_former_link();
     }
 }

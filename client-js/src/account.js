@@ -4,7 +4,7 @@ import { msUntilRefresh, refreshTimes } from './renewal.js';
 
 /**
  * A login, as it is kept in storage.
- * @typedef {{ accessToken: string, expiresAt: number, refreshToken: string | null, refreshAt: number, refreshBy?: number, userId: string, username: string }} Login
+ * @typedef {{ accessToken: string, expiresAt: number, refreshToken: string | null, idempotencyKey?: string, refreshAt: number, refreshBy?: number, userId: string, username: string }} Login
  *
  * @typedef {{ userId: string, username: string, roles: string[], permissions?: string[] }} User
  */
@@ -32,9 +32,9 @@ export class Account {
     this.identity = {};
     /** The latest logout; `pending` resolves with its end. @type {{ pending?: Promise<unknown> | null }} @private */
     this.lastLogout = {};
-    /** @type {any} */
+    /** @type {any} @private */
     this.channel = null;
-    /** Refresh tokens that this tab has used. @type {Set<string>} */
+    /** Refresh tokens that this tab has used. @type {Set<string>} @private */
     this.used = new Set();
     /** Functions that release the locks of these tokens. @type {((value?: any) => void)[]} */
     this.locks = [];
@@ -117,7 +117,13 @@ export class Account {
    * @returns {Promise<boolean>} whether the user is still logged in
    */
   refresh() {
-    const request = () => this.sendAuth('auth:refresh', { refreshToken: this.login_?.refreshToken });
+    const request = () => {
+      const { login_: login } = this;
+      // Made only now, so that a copy of the login from before does not have it.
+      if (login) login.idempotencyKey ??= newId();
+      this.save();
+      return this.sendAuth('auth:refresh', { refreshToken: login?.refreshToken, idempotencyKey: login?.idempotencyKey });
+    };
     this.refreshing ??= (this.channel ? this.refreshLocked(request) : request()).then(() => Boolean(this.login_)).finally(() => {
       this.refreshing = null;
     });
@@ -326,8 +332,11 @@ export class Account {
    */
   refreshExpired() {
     const { login_: login } = this;
-    // The response to a pending refresh arrives with the resumed session.
-    if (this.refreshing || !login?.refreshToken || login.expiresAt - Date.now() > EXPIRY_MARGIN_MS) return null;
+    if (!login?.refreshToken || login.expiresAt - Date.now() > EXPIRY_MARGIN_MS) return null;
+    // The response to a pending refresh waits in the session, which cannot be resumed without it.
+    for (const { message, settle } of this.client.requests.pending.values()) {
+      if (message.method === 'auth:refresh') settle(null, this.requestSeparately(message.method, message.payload));
+    }
     return this.refresh().catch(this.reconnectIfTemporary());
   }
 
@@ -374,6 +383,8 @@ export class Account {
       return true;
     } catch (error) {
       const { code, details } = /** @type {any} */ (error);
+      // Servers up to 0.2.0 refuse the key.
+      if (code === 'VALIDATION_ERROR' && payload.idempotencyKey) return this.sendAuth(method, { refreshToken: payload.refreshToken });
       if (code !== 'UNAUTHENTICATED') throw error;
       // A password change may have revoked the token. Its response came first, maybe in the same tick.
       await new Promise((resolve) => setTimeout(resolve));
@@ -398,7 +409,7 @@ export class Account {
     const client = new constructor(connection.address, { ...options, session: false, storage: null, reconnect: false });
     try {
       await client.connect();
-      return await client.request(method, payload, { timeout: 0 });
+      return await client.request(method, payload, { timeout: options.connectTimeout });
     } finally {
       client.disconnect();
     }
@@ -413,7 +424,7 @@ export class Account {
     const { client } = this;
     const { socket } = client.connection;
     const id = newId();
-    // A refresh has no timeout, because a retry would use the token twice. It fails if the connection is lost.
+    // A refresh has no timeout, because its lock must last until the response. It fails if the session is lost.
     const timeout = method === 'auth:refresh' ? 0 : client.options.connectTimeout;
     const pending = client.requests.add(id, { timeout });
     const message = { type: /** @type {'request'} */ ('request'), id, method, payload };

@@ -41,7 +41,7 @@ export class Connection {
     this.backoff = new Backoff(options);
     /** @type {State} */
     this.state = 'disconnected';
-    /** The delays of the next attempts, in ms, if the server has requested them. @type {number[]} */
+    /** The delays of the next attempts, in ms, if the server has requested them. @type {number[]} @internal */
     this.delays = [];
     /** @type {any} */
     this.socket = null;
@@ -195,7 +195,7 @@ export class Connection {
     this.open(socket);
   }
 
-  /** Detaches the socket, so that its late events are ignored, and ends its move. */
+  /** Detaches the socket, so that its late events are ignored, and ends its move. @internal */
   release() {
     const socket = this.socket;
     if (socket) socket.onopen = socket.onmessage = socket.onclose = null;

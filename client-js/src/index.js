@@ -64,7 +64,7 @@ export class Starling extends Core {
     if (event.retryInMs === null && this.state === 'disconnected') this.suspend();
   }
 
-  /** Stops watching the page and closes the channel to other tabs, until the next `connect()`. */
+  /** Stops watching the page and closes the channel to other tabs, until the next `connect()`. @internal */
   suspend() {
     this.unwatch?.();
     this.unwatch = null;

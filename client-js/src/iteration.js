@@ -31,6 +31,7 @@ export class Iteration {
   /**
    * A generator processes concurrent `next()` calls in order. `return()` also ends a pending one.
    * @returns {AsyncIterableIterator<import('./subscriptions.js').Publication>}
+   * @internal
    */
   iterate() {
     let closed = false;

@@ -81,7 +81,7 @@ export class Job {
     this.events = new Emitter();
     this.sequence = 0;
     this.latest = { at: 0, progress: -1 };
-    /** @type {Promise<any> | null} */
+    /** @type {Promise<any> | null} @private */
     this.finished = null;
   }
 

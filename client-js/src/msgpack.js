@@ -19,7 +19,7 @@ export class Writer {
     return this.bytes.subarray(0, this.at);
   }
 
-  /** @param {number} count */
+  /** @param {number} count @internal */
   reserve(count) {
     if (this.at + count <= this.bytes.length) return;
     const grown = new Uint8Array(Math.max(this.bytes.length * 2, this.at + count));
@@ -39,6 +39,7 @@ export class Writer {
    * @param {number} marker
    * @param {number} width
    * @param {number} number
+   * @internal
    */
   sized(marker, width, number) {
     this.reserve(1 + width);

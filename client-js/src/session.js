@@ -51,14 +51,15 @@ export class Session {
     this.position = this.seen;
     /** The last position that the server was told. @private */
     this.acked = this.seen;
-    /** Handled messages after `position`. @type {Set<number>} */
+    /** Handled messages after `position`. @type {Set<number>} @private */
     this.handled = new Set();
-    /** Incremented when the numbering restarts. */
+    /** Incremented when the numbering restarts. @internal */
     this.epoch = 0;
     /** Sent messages that are not acknowledged. Any response acknowledges them, and the heartbeat requests one. @type {SentMessage[]} @private */
     this.unacked = [];
     /** The number of the last sent message. */
     this.sent = 0;
+    /** @internal */
     this.recovering = false;
     /** Consecutive failed token requests. */
     this.failures = 0;
@@ -295,6 +296,7 @@ export class Session {
    * Records that the application has handled a message.
    * @param {number} number
    * @param {number} epoch the epoch in which it was received
+   * @internal
    */
   complete(number, epoch) {
     if (epoch !== this.epoch) return;

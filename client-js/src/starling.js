@@ -309,6 +309,7 @@ export class Starling {
   /**
    * Returns the address and subprotocols for a new socket.
    * @returns {{ url: string, protocols: string[] }}
+   * @internal
    */
   handshake() {
     const protocols = this.options.extensions ? [this.codec.subprotocol] : [];

@@ -62,7 +62,7 @@ export class Subscriptions {
     return subscription;
   }
 
-  /** The positions from which the server can resume the subscriptions. */
+  /** The positions from which the server can resume the subscriptions. @internal */
   positions() {
     const confirmed = [...this.topics.values()].filter(({ confirmed, seen }) => confirmed && seen);
     return Object.fromEntries(confirmed.map(({ topic, seen }) => [topic, seen]));
@@ -148,6 +148,7 @@ export class Subscription {
   constructor(parent, topic, handler, options) {
     checkNames(options, ['since', 'filter', 'presence', 'about', 'onGap']);
     const { since, filter, presence, about, onGap } = options;
+    /** @internal */
     this.parent = parent;
     this.topic = topic;
     this.matches = topicPattern(topic);
@@ -366,6 +367,7 @@ export class Subscription {
    * @param {string} reason
    * @param {number | null} missed
    * @param {string} [topic]
+   * @internal
    */
   reportGap(reason, missed, topic = this.topic) {
     this.events.emit('gap', { topic, reason, missed, position: this.position });

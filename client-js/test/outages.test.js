@@ -9,6 +9,7 @@ import { jobStore, keyStore, topicStore } from '../src/stores.js';
 import { Worker } from '../src/worker.js';
 import { clients } from './clients.js';
 import { startServer, until } from './helper.js';
+import { memory } from './tabs.js';
 
 let server;
 const { connected, wired } = clients(() => server);
@@ -31,10 +32,10 @@ test('a request that is repeated in a new session precedes those that were made 
 
 const later = () => Promise.reject(new RequestError('RATE_LIMIT_EXCEEDED', 'later'));
 
-async function loggedIn(t, env) {
+async function loggedIn(t, env, options = {}) {
   const own = await startServer(['serve'], { HELIOS__AUTH__BCRYPT_COST: '4', HELIOS_ADMIN_USER: 'root', HELIOS_ADMIN_PASSWORD: 'root password', ...env });
   t.after(() => own.stop());
-  const { client, line } = await wired({}, own);
+  const { client, line } = await wired(options, own);
   await client.account.login('root', 'root password');
   return { client, line, own };
 }
@@ -59,6 +60,42 @@ test('a resume waits while an expired access token cannot be replaced', async (t
   line.cut();
   assert.deepEqual([(await recovered).same, refresh.mock.callCount()], [true, 2]);
   assert.ok(client.account.login_.expiresAt > Date.now());
+});
+
+test('the session outlasts an access token whose refresh has got no response', { timeout: 30_000 }, async (t) => {
+  const { client, line } = await loggedIn(t, { HELIOS__AUTH__ACCESS_LIFETIME: '3s', HELIOS__AUTH__GRACE: '0s' });
+  line.freeze();
+  const refreshed = client.account.refresh();
+  const expiry = Date.now() + 4_000;
+  await until('the new token has expired too', () => Date.now() > expiry);
+  const recovered = client.events.once('recovered');
+  line.cut();
+  assert.deepEqual([(await recovered).same, await refreshed, (await client.account.me()).username], [true, true, 'root']);
+});
+
+test('a refresh is repeated with its idempotency key after a reload, and the next one has another', async (t) => {
+  const storage = memory();
+  const { client, line } = await loggedIn(t, {}, { storage });
+  assert.doesNotMatch(storage.getItem(client.account.key), /idempotencyKey/);
+  const send = t.mock.method(Object.getPrototypeOf(client.account), 'send');
+  line.freeze();
+  const cancelled = assert.rejects(client.account.refresh());
+  await until('it is sent', () => send.mock.callCount());
+  client.disconnect();
+  await cancelled;
+  client.session.forget();
+  const { account } = await connected({ storage }, line.url);
+  assert.deepEqual([await account.refresh(), await account.refresh()], [true, true]);
+  const [lost, repeated, next] = send.mock.calls.flatMap((call) => call.arguments[1].idempotencyKey ?? []);
+  assert.ok(next && lost === repeated && next !== lost);
+});
+
+test('a refresh is repeated without the idempotency key that an older server refuses', async (t) => {
+  const { client: { account } } = await loggedIn(t);
+  const { accessToken } = account;
+  account.login_.idempotencyKey = 'refused';
+  await account.refresh();
+  assert.notEqual(account.accessToken, accessToken);
 });
 
 test('a worker that was stopped while disconnected gets no jobs in the resumed session', async () => {

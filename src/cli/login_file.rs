@@ -9,12 +9,14 @@ use std::time::Duration;
 use anyhow::Context;
 use serde::{Deserialize, Serialize};
 use tokio_tungstenite::tungstenite::http::Uri;
+use uuid::Uuid;
 
 use super::typed::TypedCalls;
 use super::urls;
 use crate::api::{self, AuthRefreshParams, Tokens};
 use base::Clock;
-use client::{Client, ClientOptions, Credential};
+use client::{Client, ClientError, ClientOptions, Credential};
+use protocol::ErrorCode;
 
 /// How long before its expiry an access token is renewed; for short-lived tokens, after two thirds
 /// of their lifetime.
@@ -28,6 +30,9 @@ struct Login {
     refresh_token: String,
     /// When to renew the access token, in milliseconds since the Unix epoch.
     renew_at: u64,
+    /// Of a refresh that has got no answer yet.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    idempotency_key: Option<String>,
 }
 
 impl Login {
@@ -41,6 +46,7 @@ impl Login {
             access_token: tokens.access_token.clone(),
             refresh_token: tokens.refresh_token.clone(),
             renew_at,
+            idempotency_key: None,
         }
     }
 
@@ -104,6 +110,23 @@ impl LockedLoginFile {
         self.0.set_len(text.len() as u64)?;
         self.0.sync_all()
     }
+
+    /// Replaces the tokens. If the answer is lost, the next process repeats the refresh.
+    async fn refresh(&mut self, path: &Path, mut login: Login, peer: &mut Client) -> anyhow::Result<Login> {
+        let unwritable = || format!("{} cannot be written", path.display());
+        login.idempotency_key.get_or_insert_with(|| Uuid::new_v4().to_string());
+        self.write(&login).with_context(unwritable)?;
+        // Other processes wait for the file lock meanwhile.
+        let answer = tokio::time::timeout(ANSWER_MAX, request_tokens(peer, login)).await;
+        let answer = answer.context("the server did not answer in time")?;
+        let problem = match has_code(&answer, ErrorCode::Unauthenticated) {
+            true => "the login has expired: log in again with helios auth login NAME",
+            false => "the login cannot be renewed",
+        };
+        let login = Login::of(&answer.context(problem)?);
+        self.write(&login).with_context(unwritable)?;
+        Ok(login)
+    }
 }
 
 /// Saves the tokens of a login to a file that only its owner can read.
@@ -127,8 +150,7 @@ pub(super) async fn access_token(
     let mut login = file.read(path)?;
     if login.renewal_due_in().is_zero() {
         let mut peer = urls::connect(url, &ClientOptions { credential: None, ..options.clone() }).await?;
-        login = refresh_tokens(&mut peer, &login).await?;
-        file.write(&login).with_context(|| format!("{} cannot be written", path.display()))?;
+        login = file.refresh(path, login, &mut peer).await?;
     }
     Ok(Credential(login.access_token))
 }
@@ -146,9 +168,7 @@ pub(super) async fn mark_expired(path: &Path) -> anyhow::Result<()> {
 pub(super) async fn renew(path: &Path, peer: &mut Client) -> anyhow::Result<Duration> {
     let mut file = LockedLoginFile::open(path).await?;
     let login = file.read(path)?;
-    let login = refresh_tokens(peer, &login).await?;
-    file.write(&login).with_context(|| format!("{} cannot be written", path.display()))?;
-    Ok(login.renewal_due_in())
+    Ok(file.refresh(path, login, peer).await?.renewal_due_in())
 }
 
 /// How long until the access token in a login file must be renewed.
@@ -156,10 +176,17 @@ pub(super) async fn renewal_due_in(path: &Path) -> anyhow::Result<Duration> {
     Ok(LockedLoginFile::open(path).await?.read(path)?.renewal_due_in())
 }
 
-async fn refresh_tokens(peer: &mut Client, login: &Login) -> anyhow::Result<Login> {
-    let params = AuthRefreshParams { refresh_token: login.refresh_token.clone() };
-    // Other processes wait for the file lock meanwhile.
-    let answer = tokio::time::timeout(ANSWER_MAX, peer.call(api::AUTH_REFRESH.with(&params))).await;
-    let answer = answer.context("the server did not answer in time")?;
-    Ok(Login::of(&answer.context("the login has expired: log in again with helios auth login NAME")?))
+async fn request_tokens(peer: &mut Client, login: Login) -> Result<Tokens, ClientError> {
+    let Login { refresh_token, idempotency_key, .. } = login;
+    let params = AuthRefreshParams { refresh_token, idempotency_key };
+    let answer = peer.call(api::AUTH_REFRESH.with(&params)).await;
+    if !has_code(&answer, ErrorCode::ValidationError) {
+        return answer;
+    }
+    // Servers up to 0.2.0 refuse the key.
+    peer.call(api::AUTH_REFRESH.with(&AuthRefreshParams { idempotency_key: None, ..params })).await
+}
+
+fn has_code(answer: &Result<Tokens, ClientError>, code: ErrorCode) -> bool {
+    matches!(answer, Err(ClientError::Failed(failure)) if failure.code == code.as_str())
 }

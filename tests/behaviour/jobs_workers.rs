@@ -128,7 +128,7 @@ async fn a_worker_with_a_login_works_on_when_its_token_ends() {
     for _ in 0..2 {
         before = found("the token is renewed", async || {
             let now = std::fs::read_to_string(&path).unwrap_or_default();
-            (now != before && now.ends_with('}')).then_some(now)
+            (now != before && now.ends_with('}') && !now.contains("idempotencyKey")).then_some(now)
         })
         .await;
     }

@@ -10,6 +10,7 @@
 mod accounts;
 mod accounts_edges;
 mod accounts_races;
+mod accounts_refresh;
 mod accounts_revocation;
 mod accounts_sockets;
 mod accounts_state_tokens;

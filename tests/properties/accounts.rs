@@ -48,7 +48,7 @@ async fn live(seed: u64) {
                 logins.extend(given.map(|given| Login::new(given, &clock)));
             }
             (3..=5, Some(login)) => {
-                let given = accounts.refresh(&caller, &login.given.refresh_token, None).await;
+                let given = accounts.refresh(&caller, &login.given.refresh_token, None, None).await;
                 assert_eq!(given.is_ok(), login.good, "seed {seed}, step {step}: a refresh");
                 if let Ok(given) = given {
                     *login = Login::new(given, &clock);

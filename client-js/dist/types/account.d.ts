@@ -18,10 +18,10 @@ export class Account {
     identity: object | null;
     /** The latest logout; `pending` resolves with its end. @type {{ pending?: Promise<unknown> | null }} @private */
     private lastLogout;
-    /** @type {any} */
-    channel: any;
-    /** Refresh tokens that this tab has used. @type {Set<string>} */
-    used: Set<string>;
+    /** @type {any} @private */
+    private channel;
+    /** Refresh tokens that this tab has used. @type {Set<string>} @private */
+    private used;
     /** Functions that release the locks of these tokens. @type {((value?: any) => void)[]} */
     locks: ((value?: any) => void)[];
     /** Resolves the pending request to the other tabs. @type {(known: Promise<boolean>) => void} @private */
@@ -206,6 +206,7 @@ export type Login = {
     accessToken: string;
     expiresAt: number;
     refreshToken: string | null;
+    idempotencyKey?: string;
     refreshAt: number;
     refreshBy?: number;
     userId: string;

@@ -82,6 +82,8 @@ export interface BuiltinMethods {
   "auth:me": { params: {} | null; answer: Me };
   /** Exchanges a refresh token for new tokens. Each refresh token can be used once. */
   "auth:refresh": { params: {
+    /** A random secret, new for each refresh token. With it, a refresh whose answer was lost can be repeated at any time and from any network. */
+    idempotencyKey?: string | null;
     /** The refresh token of the last login or refresh. */
     refreshToken: string;
   }; answer: Tokens };

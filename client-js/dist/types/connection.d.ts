@@ -18,7 +18,7 @@ export class Connection {
     backoff: Backoff;
     /** @type {State} */
     state: State;
-    /** The delays of the next attempts, in ms, if the server has requested them. @type {number[]} */
+    /** The delays of the next attempts, in ms, if the server has requested them. @type {number[]} @internal */
     delays: number[];
     /** @type {any} */
     socket: any;
@@ -67,7 +67,7 @@ export class Connection {
      * @internal
      */
     retryNow(socket?: any): void;
-    /** Detaches the socket, so that its late events are ignored, and ends its move. */
+    /** Detaches the socket, so that its late events are ignored, and ends its move. @internal */
     release(): any;
     /**
      * @param {number} code

@@ -31,7 +31,7 @@ export class Starling<Own extends import("./builtin.js").MethodTypes = {}, Topic
     jobs: Jobs;
     /** Stops watching for wake-ups. @type {(() => void) | null} */
     unwatch: (() => void) | null;
-    /** Stops watching the page and closes the channel to other tabs, until the next `connect()`. */
+    /** Stops watching the page and closes the channel to other tabs, until the next `connect()`. @internal */
     suspend(): void;
     /**
      * Subscribes to a topic or a pattern of topics. The subscription outlives connections and sessions: it resumes after

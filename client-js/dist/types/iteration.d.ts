@@ -21,6 +21,7 @@ export class Iteration {
     /**
      * A generator processes concurrent `next()` calls in order. `return()` also ends a pending one.
      * @returns {AsyncIterableIterator<import('./subscriptions.js').Publication>}
+     * @internal
      */
     iterate(): AsyncIterableIterator<import("./subscriptions.js").Publication>;
     /**

@@ -43,8 +43,8 @@ export class Job {
         at: number;
         progress: number;
     };
-    /** @type {Promise<any> | null} */
-    finished: Promise<any> | null;
+    /** @type {Promise<any> | null} @private */
+    private finished;
     /**
      * Listens to the progress of the job, from its current state on.
      * @param {(progress: JobProgress) => void} listener

@@ -15,7 +15,7 @@ export class Writer {
     at: number;
     /** @returns {Uint8Array} the encoded bytes */
     done(): Uint8Array;
-    /** @param {number} count */
+    /** @param {number} count @internal */
     reserve(count: number): void;
     /** @param {number} byte */
     byte(byte: number): void;
@@ -24,6 +24,7 @@ export class Writer {
      * @param {number} marker
      * @param {number} width
      * @param {number} number
+     * @internal
      */
     sized(marker: number, width: number, number: number): void;
     /** @param {Uint8Array} bytes */

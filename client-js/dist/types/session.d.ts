@@ -25,14 +25,15 @@ export class Session {
     position: number;
     /** The last position that the server was told. @private */
     private acked;
-    /** Handled messages after `position`. @type {Set<number>} */
-    handled: Set<number>;
-    /** Incremented when the numbering restarts. */
+    /** Handled messages after `position`. @type {Set<number>} @private */
+    private handled;
+    /** Incremented when the numbering restarts. @internal */
     epoch: number;
     /** Sent messages that are not acknowledged. Any response acknowledges them, and the heartbeat requests one. @type {SentMessage[]} @private */
     private unacked;
     /** The number of the last sent message. */
     sent: number;
+    /** @internal */
     recovering: boolean;
     /** Consecutive failed token requests. */
     failures: number;
@@ -111,6 +112,7 @@ export class Session {
      * Records that the application has handled a message.
      * @param {number} number
      * @param {number} epoch the epoch in which it was received
+     * @internal
      */
     complete(number: number, epoch: number): void;
     /** @private */

@@ -177,6 +177,7 @@ export class Starling<Own extends import("./builtin.js").MethodTypes = {}, Topic
     /**
      * Returns the address and subprotocols for a new socket.
      * @returns {{ url: string, protocols: string[] }}
+     * @internal
      */
     handshake(): {
         url: string;

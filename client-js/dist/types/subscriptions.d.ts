@@ -11,7 +11,7 @@ export class Subscriptions {
      * @param {SubscribeOptions} options
      */
     add(topic: string, handler: PublicationHandler | undefined, options: SubscribeOptions): Subscription;
-    /** The positions from which the server can resume the subscriptions. */
+    /** The positions from which the server can resume the subscriptions. @internal */
     positions(): {
         [k: string]: string | null;
     };
@@ -54,6 +54,7 @@ export class Subscription {
      * @param {SubscribeOptions} options
      */
     constructor(parent: Subscriptions, topic: string, handler: PublicationHandler | undefined, options: SubscribeOptions);
+    /** @internal */
     parent: Subscriptions;
     topic: string;
     matches: RegExp;
@@ -168,6 +169,7 @@ export class Subscription {
      * @param {string} reason
      * @param {number | null} missed
      * @param {string} [topic]
+     * @internal
      */
     reportGap(reason: string, missed: number | null, topic?: string): void;
     /**

@@ -1,6 +1,7 @@
 """The login of a client, which outlives sessions."""
 
 import asyncio
+import secrets
 import time
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
@@ -10,6 +11,8 @@ from .errors import ConnectionLost, HeliosError
 
 if TYPE_CHECKING:
     from .client import Starling
+
+Request = Callable[[str, Any], Awaitable[Any]]
 
 MARGIN = 5.0
 """An access token that expires within this time, in seconds, is renewed before it is used."""
@@ -25,6 +28,19 @@ class Login:
     expires_at: float
     renew_at: float
     user: dict[str, Any]
+    idempotency_key: str | None = None
+
+    async def refresh(self, request: Request) -> Any:
+        """Exchanges the refresh token. This can be repeated if the answer is lost."""
+        self.idempotency_key = self.idempotency_key or secrets.token_urlsafe()
+        payload = {"refreshToken": self.refresh_token}
+        try:
+            return await request("auth:refresh", payload | {"idempotencyKey": self.idempotency_key})
+        except HeliosError as error:
+            if error.code != "VALIDATION_ERROR":
+                raise
+        # Servers up to 0.2.0 refuse the key.
+        return await request("auth:refresh", payload)
 
 
 class Account:
@@ -70,18 +86,19 @@ class Account:
         login = self._login
         return {"accessToken": login.access_token} if login and login.expires_at > time.monotonic() else {}
 
-    async def renew_expired(self, request: Callable[[str, Any], Awaitable[Any]]) -> None:
+    async def renew_expired(self, request: Request) -> None:
         """Renews the tokens before a resume if the access token has expired, because it would prove nothing.
 
         ``request`` calls a method outside the session. Raises if that fails for the moment.
         """
         login = self._login
-        # The answer to a running renewal arrives with the resumed session.
-        is_renewing = self._renewing is not None and not self._renewing.done()
-        if login is None or login.refresh_token is None or is_renewing or login.expires_at - MARGIN > time.monotonic():
+        if login is None or login.refresh_token is None or login.expires_at - MARGIN > time.monotonic():
             return
+        if self._renewing is not None:
+            # Its answer waits in the session, which cannot be resumed without it.
+            self._renewing.cancel()
         try:
-            answer = await request("auth:refresh", {"refreshToken": login.refresh_token})
+            answer = await login.refresh(request)
         except HeliosError as error:
             if error.code not in FINAL:
                 raise
@@ -111,7 +128,7 @@ class Account:
         return self._login is not login
 
     async def _renew(self) -> None:
-        # Not cancelled with the connection: the answer has the only valid token, and arrives with the resumed session.
+        # Not cancelled with the connection: the answer arrives with the resumed session.
         if self._renewing is None or self._renewing.done():
             self._renewing = self._client.spawn(self._request_tokens())
         await asyncio.shield(self._renewing)
@@ -121,7 +138,7 @@ class Account:
         if login is None or login.refresh_token is None:
             return
         try:
-            answer = await self._client.send_now("auth:refresh", {"refreshToken": login.refresh_token})
+            answer = await login.refresh(self._client.send_now)
         except HeliosError as error:
             if self._login is login:
                 self._refused(error)

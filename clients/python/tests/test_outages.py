@@ -69,6 +69,27 @@ class OutageTest(unittest.IsolatedAsyncioTestCase):
         self.assertEqual((await client.request("auth:me"))["username"], "root")
         self.assertTrue(recoveries[0].same_session)
 
+    async def test_the_session_outlasts_an_access_token_whose_refresh_has_got_no_answer(self) -> None:
+        lifetime = {"HELIOS__AUTH__ACCESS_LIFETIME": "3s", "HELIOS__AUTH__GRACE": "0s"}
+        _, proxy = await self.start("serve", HELIOS__GATEWAY__TRUSTED_PROXIES='["127.0.0.1"]', **lifetime, **ADMIN)
+        recoveries = []
+        client = await self.client(proxy.url, on_recovery=recoveries.append)
+        await client.login("root", "root password")
+        client._socket.transport.pause_reading()
+        await until("the new token has expired too", lambda: time.monotonic() > client.account._login.expires_at + 4)
+        client._dialer._headers["x-forwarded-for"] = "192.0.2.1"
+        client._socket.transport.abort()
+        self.assertEqual((await client.request("auth:me"))["username"], "root")
+        self.assertTrue(recoveries[0].same_session)
+
+    async def test_a_refresh_is_repeated_without_the_key_that_an_older_server_refuses(self) -> None:
+        _, proxy = await self.start("serve", HELIOS__AUTH__ACCESS_LIFETIME="3s", **ADMIN)
+        client = await self.client(proxy.url)
+        await client.login("root", "root password")
+        login = client.account._login
+        login.idempotency_key = "refused"
+        await until("the tokens are new", lambda: client.account.access_token not in (None, login.access_token))
+
     async def test_the_client_returns_after_more_than_a_thousand_attempts(self) -> None:
         server, proxy = await self.start()
         client = await self.client(proxy.url, backoff=(0.0001, 0.0001))

@@ -137,6 +137,11 @@ pub(crate) struct AuthSetupParams {
 pub(crate) struct AuthRefreshParams {
     /// The refresh token of the last login or refresh.
     pub(crate) refresh_token: String,
+    /// A random secret, new for each refresh token. With it, a refresh whose answer was lost can be
+    /// repeated at any time and from any network.
+    #[schemars(length(min = 16, max = 128))]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) idempotency_key: Option<String>,
 }
 
 /// Parameters of `auth:authenticate`.

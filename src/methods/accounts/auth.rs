@@ -80,7 +80,8 @@ async fn refresh(ctx: Context, deps: AccountDeps, params: AuthRefreshParams) -> 
     let change = begin_change(&ctx, &deps).await?;
     let before = owner(&ctx);
     let mine = before.user().filter(|_| has_session(&ctx));
-    let logged_in = deps.accounts.refresh(&caller_of(&ctx), &params.refresh_token, mine).await?;
+    let key = params.idempotency_key.as_deref();
+    let logged_in = deps.accounts.refresh(&caller_of(&ctx), &params.refresh_token, key, mine).await?;
     check_current(&change)?;
     if mine.is_some() {
         // A session that has logged out meanwhile stays so, or its own logout would close it.

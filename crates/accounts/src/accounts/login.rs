@@ -263,6 +263,7 @@ impl Accounts {
             created_at,
             refreshed: Vec::new(),
             refreshed_from: None,
+            idempotency_hash: None,
         };
         Ok((self.login_result(view, user, sid, refresh_token)?, sid, login))
     }

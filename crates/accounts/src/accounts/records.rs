@@ -75,6 +75,9 @@ pub(super) struct LoginRecord {
     pub(super) refreshed: Vec<u64>,
     #[serde(default)]
     pub(super) refreshed_from: Option<IpAddr>,
+    /// SHA-256 of the idempotency key of the last refresh.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) idempotency_hash: Option<String>,
 }
 
 /// An API key, at `auth:key:{id}`. Only its hash is stored.

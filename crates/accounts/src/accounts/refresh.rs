@@ -38,11 +38,19 @@ fn latest(sid: Uuid, shown: &str, login: &LoginRecord, now_ms: u64) -> Option<St
     None
 }
 
+/// The current token, if this is a retry of the refresh that has issued it.
+fn retried(sid: Uuid, shown: &str, login: &LoginRecord, idempotency_key: Option<&str>) -> Option<String> {
+    let is_same_key = secret::matches_hash(idempotency_key?, login.idempotency_hash.as_deref()?);
+    let (token, hash) = secret::next_refresh_token(sid, shown, &login.mac_key);
+    (is_same_key && hash == login.hash).then_some(token)
+}
+
 impl Accounts {
     /// Exchanges a refresh token for new tokens. If it comes again within a minute from the same
     /// network, it returns the current one. Later or from elsewhere it revokes the login, because
-    /// one of its two holders has stolen it. `owner` is the logged-in caller, if there is one:
-    /// tokens of other users are refused and stay valid.
+    /// one of its two holders has stolen it. A retry with the same `idempotency_key` is exempt
+    /// until the new token is used. `owner` is the logged-in caller, if there is one: tokens of
+    /// other users are refused and stay valid.
     ///
     /// # Errors
     /// If the token is invalid, was revoked or used before.
@@ -50,6 +58,7 @@ impl Accounts {
         &self,
         caller: &AuditCaller,
         token: &str,
+        idempotency_key: Option<&str>,
         owner: Option<UserId>,
     ) -> Result<LoginResult, AccountError> {
         let invalid = AuthenticationError::Token(TokenError::Invalid);
@@ -67,7 +76,7 @@ impl Accounts {
             let (now_ms, from) = (self.now_ms(), caller.address.map(network));
             if !secret::matches_hash(shown, &login.hash) {
                 let again = latest(sid, shown, &login, now_ms).filter(|_| login.refreshed_from == from);
-                if let Some(token) = again {
+                if let Some(token) = again.or_else(|| retried(sid, shown, &login, idempotency_key)) {
                     return self.login_result(&view, user, sid, token);
                 }
                 return match secret::was_issued(shown, &login.mac_key) {
@@ -83,7 +92,8 @@ impl Accounts {
             refreshed.push(now_ms);
             let superfluous = refreshed.len().saturating_sub(REPLACED_MAX);
             refreshed.drain(..superfluous);
-            let next = LoginRecord { hash, refreshed, refreshed_from: from, ..login };
+            let idempotency_hash = idempotency_key.map(secret::hash);
+            let next = LoginRecord { hash, refreshed, refreshed_from: from, idempotency_hash, ..login };
             let check =
                 |key: Vec<u8>, version| Check { key: key.into(), condition: Condition::IfVersion(version) };
             let commit = AtomicCommit {

@@ -1,0 +1,88 @@
+//! A refresh whose answer is lost, and a thief who pretends that.
+
+use std::path::Path;
+use std::process::{Command, Stdio};
+
+use helios::base::Clock;
+use helios::config::Config;
+use helios::testing::TestServer;
+use serde_json::{Value, json};
+
+use crate::accounts::logged_in;
+use crate::rest::call;
+use crate::wait::{slow_disk, until};
+
+const KEY: Option<&str> = Some("the key of the owner");
+const HOUR_MS: u64 = 3_600_000;
+
+fn server() -> (TestServer, Clock) {
+    let clock = Clock::manual(1_795_000_000_000);
+    let configure = |config: &mut Config| {
+        config.auth.bcrypt_cost = 4;
+        config.limits.enabled = false;
+        config.gateway.trusted_proxies = vec!["127.0.0.1".into()];
+    };
+    let hands = clock.clone();
+    (TestServer::start_with(configure, move |builder| builder.clock(clock)), hands)
+}
+
+/// Returns the new refresh token, or the status of the refusal.
+async fn refresh(server: &TestServer, token: &Value, key: Option<&str>, from: &str) -> Result<Value, u16> {
+    let (params, from) =
+        (json!({ "refresh_token": token, "idempotency_key": key }), [("x-forwarded-for", from)]);
+    let answer = call(server, "POST", "/api/v1/auth/refresh", "", Some(&params), &from).await;
+    if answer.status == 200 { Ok(answer.json()["refresh_token"].take()) } else { Err(answer.status) }
+}
+
+#[tokio::test]
+async fn a_refresh_is_repeated_later_and_elsewhere_until_its_token_is_used() {
+    let (server, clock) = server();
+    let first = logged_in(&server, "ann").await["refreshToken"].take();
+    assert_eq!(refresh(&server, &first, Some("guessable"), "192.0.2.1").await, Err(400));
+    let second = refresh(&server, &first, KEY, "192.0.2.1").await.unwrap();
+    clock.advance_ms(HOUR_MS);
+    assert_eq!(refresh(&server, &first, KEY, "198.51.100.1").await.unwrap(), second);
+    let third = refresh(&server, &second, KEY, "192.0.2.1").await.unwrap();
+    assert_eq!(refresh(&server, &first, KEY, "198.51.100.1").await, Err(401));
+    assert_eq!(refresh(&server, &third, KEY, "192.0.2.1").await, Err(401), "the login has ended");
+}
+
+#[tokio::test]
+async fn a_used_token_without_the_key_of_its_refresh_ends_the_login() {
+    let (server, _) = server();
+    for (name, own, stolen) in
+        [("ann", KEY, None), ("bob", KEY, Some("the key of the thief")), ("eve", None, KEY)]
+    {
+        let first = logged_in(&server, name).await["refreshToken"].take();
+        refresh(&server, &first, own, "192.0.2.1").await.unwrap();
+        assert_eq!(refresh(&server, &first, stolen, "198.51.100.1").await, Err(401), "{name}");
+        assert_eq!(refresh(&server, &first, own, "192.0.2.1").await, Err(401), "{name}");
+    }
+}
+
+fn whoami(server: &TestServer, file: &Path) -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_helios"));
+    command.args(["auth", "whoami", "--url", server.ws_url(), "--login"]).arg(file);
+    command.env_remove("HELIOS_KEY").stdout(Stdio::null());
+    command
+}
+
+#[tokio::test]
+async fn a_command_that_is_killed_during_its_refresh_keeps_the_login() {
+    let (server, clock) = server();
+    let mut login = logged_in(&server, "ann").await;
+    login["renewAt"] = json!(0);
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, login.to_string()).unwrap();
+    let running = || server.connection_metrics().in_flight.get();
+    until("nothing runs", || running() == 0).await;
+    let disk = slow_disk(&server).await;
+    let mut killed = whoami(&server, file.path()).spawn().unwrap();
+    until("the refresh waits", || running() > 0).await;
+    killed.kill().unwrap();
+    killed.wait().unwrap();
+    drop(disk);
+    until("the refresh has ended", || running() == 0).await;
+    clock.advance_ms(HOUR_MS);
+    assert!(whoami(&server, file.path()).status().unwrap().success());
+}

@@ -14,6 +14,7 @@ pub(crate) use self::ring::hash;
 use self::selection::Selection;
 use crate::config::BalancingAlgorithm;
 use crate::endpoint::{BackendEndpoint, Generation, Permit};
+use crate::health::Availability;
 use base::Random;
 
 /// The backends of a route.
@@ -93,7 +94,7 @@ impl Pool {
                 // Nobody else takes it.
                 let admit =
                     |index: usize| Some((index, self.members[index].endpoint.admit(selection.desperate)?));
-                return passed_by.into_iter().find_map(admit);
+                return passed_by.into_iter().chain(self.reserve(&selection, choice)).find_map(admit);
             };
             let endpoint = &self.members[index].endpoint;
             // Slow start: most requests pass by one that has just come back, if others are further.
@@ -109,6 +110,17 @@ impl Pool {
             }
             refused.push(index);
         }
+    }
+
+    /// The members to try if no available one takes a request, the best first.
+    fn reserve(&self, selection: &Selection, choice: Choice<'_>) -> Vec<usize> {
+        let endpoint = |index: &usize| &self.members[*index].endpoint;
+        let mut reserve = selection.reserve.clone();
+        reserve.retain(|it| choice.failed.is_none_or(|failed| !Arc::ptr_eq(failed, endpoint(it))));
+        reserve.sort_by_cached_key(|it| {
+            (endpoint(it).availability() != Availability::Ready, endpoint(it).running())
+        });
+        reserve
     }
 
     fn candidate(&self, selection: &Selection, turn: u64, hash: u64, refused: &[usize]) -> Option<usize> {

@@ -9,8 +9,10 @@ use crate::health::Availability;
 pub(super) struct Selection {
     /// The state of all backends that it was made from.
     pub(super) generation: u64,
-    /// The available members.
+    /// The available members, in ascending order.
     pub(super) available: Vec<usize>,
+    /// The others whose checks pass, such as those of other zones.
+    pub(super) reserve: Vec<usize>,
     /// Whether none of them is known to work. Then all are tried.
     pub(super) desperate: bool,
     /// The sum of their weights.
@@ -24,13 +26,17 @@ impl Selection {
             members.iter().map(|member| (!member.draining).then(|| member.endpoint.availability())).collect();
         let local: Vec<bool> = members.iter().map(|member| member.local).collect();
         let (available, desperate) = select(&states, &local);
+        let is_up = |index: &usize| states[*index].is_some_and(|state| state != Availability::Down);
+        let reserve = (0..members.len())
+            .filter(|index| is_up(index) && available.binary_search(index).is_err())
+            .collect();
         let weight_of = |index: &usize| match algorithm {
             BalancingAlgorithm::RoundRobin => 1,
             _ => members[*index].weight,
         };
         let weighted: Vec<(usize, u32)> = available.iter().map(|index| (*index, weight_of(index))).collect();
         let weight = weighted.iter().map(|(_, weight)| weight).sum();
-        Self { generation, rotation: Rotation::new(&weighted), available, desperate, weight }
+        Self { generation, rotation: Rotation::new(&weighted), available, reserve, desperate, weight }
     }
 }
 

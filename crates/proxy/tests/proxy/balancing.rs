@@ -1,11 +1,13 @@
 //! E006–E009: which backend gets a request.
 
 use std::collections::BTreeMap;
+use std::io::Write;
 
-use proxy::{BalancingAlgorithm, ProxyOptions, Route};
+use base::DurationOption;
+use proxy::{BalancingAlgorithm, CircuitState, FailureOptions, ProxyOptions, Route};
 
 use super::backend::Backend;
-use super::setup::{Server, config, options, start, start_with};
+use super::setup::{Server, config, eventually, options, start, start_with};
 
 /// The names of the backends that answer a number of requests.
 fn answers(server: &Server, count: usize, request: impl Fn(usize) -> String) -> Vec<String> {
@@ -52,10 +54,10 @@ fn busy_backends_get_less() {
         answers(&server, 4, plain);
         let busy = std::thread::spawn(move || {
             let mut stream = std::net::TcpStream::connect(address).unwrap();
-            std::io::Write::write_all(&mut stream, b"GET /slow/3000 HTTP/1.0\r\n\r\n").unwrap();
+            stream.write_all(b"GET /slow/3000 HTTP/1.0\r\n\r\n").unwrap();
             super::setup::Answer::read(&mut stream).body().to_owned()
         });
-        super::setup::eventually("it is running", || {
+        eventually("it is running", || {
             server.proxy.status().backends.iter().any(|backend| backend.active_connections == 1)
         });
         let names = answers(&server, 20, plain);
@@ -93,7 +95,7 @@ fn the_same_key_leads_to_the_same_backend() {
     assert_eq!(answers(&server, 30, of), first);
     assert_eq!(counts(&first).len(), 3, "{first:?}");
     two.kill();
-    super::setup::eventually("it gets no requests", || {
+    eventually("it gets no requests", || {
         answers(&server, 10, of);
         server.backend("b1").state != proxy::BackendState::Ready
     });
@@ -120,13 +122,34 @@ fn a_cookie_keeps_a_client_on_its_backend() {
     assert_eq!(server.ask(&with(0)).header("set-cookie"), None);
 }
 
-#[test]
-fn the_own_zone_comes_first() {
+/// A proxy in the zone of the first backend.
+fn zoned() -> (Server, [Backend; 2]) {
     let backends = ["near", "far"].map(Backend::start);
-    let zoned = ProxyOptions { zone: "a".into(), ..options() };
-    let server = start_with(&zoned, &[], Route::default());
+    let failures = FailureOptions { cooldown: DurationOption::millis(100), ..FailureOptions::default() };
+    let server = start_with(&ProxyOptions { zone: "a".into(), failures, ..options() }, &[], Route::default());
     let mut records = config(&[&backends[0], &backends[1]], Route::default());
     records.backends.get_mut("b0").unwrap().zone = "a".into();
     server.apply(records);
+    (server, backends)
+}
+
+#[test]
+fn the_own_zone_comes_first_and_a_retry_may_leave_it() {
+    let (server, [near, _far]) = zoned();
     assert_eq!(counts(&answers(&server, 6, plain)), [("near", 6)].into());
+    near.kill();
+    assert_eq!(server.get("/").body(), "far");
+}
+
+#[test]
+fn another_zone_takes_the_requests_during_a_trial() {
+    let (server, [near, _far]) = zoned();
+    for _ in 0..5 {
+        server.ask("POST /reset HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n");
+    }
+    eventually("it is tried", || server.backend("b0").circuit == CircuitState::HalfOpen);
+    let mut trial = server.connect();
+    trial.write_all(b"GET /slow/20000 HTTP/1.1\r\nHost: a\r\n\r\n").unwrap();
+    eventually("the trial runs", || near.requests() == 6);
+    assert_eq!(server.get("/").body(), "far");
 }

@@ -17,6 +17,9 @@ use crate::upstream::{Connector, IdleConnections};
 /// Counts changes of the availability of any backend, so that pools notice them.
 pub(crate) type Generation = Arc<AtomicU64>;
 
+/// Connections that are lost within this time have one cause.
+const BURST: Duration = Duration::from_millis(100);
+
 /// One server. It lives on when the configuration changes, as long as it is the same server.
 #[derive(Debug)]
 pub(crate) struct BackendEndpoint {
@@ -34,6 +37,8 @@ pub(crate) struct BackendEndpoint {
     /// The last active check.
     pub(crate) last_check: Mutex<Option<CheckResult>>,
     condition: Mutex<HealthCondition>,
+    /// When a lost connection last counted as a failure.
+    last_loss: Mutex<Option<Instant>>,
     /// Whether requests must be admitted by the condition, and their success reported to it. While
     /// all is well nobody takes its lock.
     careful: AtomicBool,
@@ -56,6 +61,8 @@ pub(crate) struct CheckResult {
 pub(crate) enum RequestOutcome {
     /// It has begun to respond after this time, with a server error or without.
     Responded { took: Duration, server_error: bool },
+    /// The connection was lost during a request that had begun at this time.
+    Lost { started: Instant },
     /// There was no usable response.
     Failed,
 }
@@ -93,6 +100,7 @@ impl BackendEndpoint {
             last_check: Mutex::default(),
             share: AtomicU32::new(condition.share(0)),
             condition: Mutex::new(condition),
+            last_loss: Mutex::default(),
             careful: AtomicBool::new(false),
             started: Instant::now(),
             generation: Arc::clone(generation),
@@ -162,6 +170,17 @@ impl BackendEndpoint {
         u32::try_from(self.metrics.running.get()).unwrap_or(0)
     }
 
+    /// Whether a lost connection counts as a failure. Requests that are cut off together count
+    /// once: one event says nothing about the next request.
+    fn counts_loss(&self, started: Instant) -> bool {
+        let mut last_loss = self.last_loss.lock();
+        let counts = last_loss.is_none_or(|last| started >= last || last.elapsed() > BURST);
+        if counts {
+            *last_loss = Some(Instant::now());
+        }
+        counts
+    }
+
     /// Asks to send a request. `None` if a trial is running whose outcome decides, unless nobody
     /// else is left.
     pub(crate) fn admit(self: &Arc<Self>, desperate: bool) -> Option<Permit> {
@@ -188,7 +207,12 @@ impl Permit {
                     endpoint.apply(HealthEvent::RequestSucceeded);
                 }
             }
-            RequestOutcome::Failed => {
+            RequestOutcome::Lost { started } if !endpoint.counts_loss(started) => {
+                endpoint.metrics.errors.inc();
+                // A trial ends without a result.
+                self.trial = trial;
+            }
+            RequestOutcome::Lost { .. } | RequestOutcome::Failed => {
                 endpoint.metrics.errors.inc();
                 endpoint.apply(HealthEvent::RequestFailed);
                 endpoint.check_now.notify_one();

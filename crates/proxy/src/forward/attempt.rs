@@ -67,6 +67,9 @@ impl Attempt<'_> {
                 permit.report(RequestOutcome::Responded { took: started.elapsed(), server_error });
             }
             Err((failure, _)) if !failure.is_of_backend() => {}
+            Err((UpstreamFailure::Closed(_) | UpstreamFailure::Http2(_), _)) => {
+                permit.report(RequestOutcome::Lost { started });
+            }
             Err(_) => permit.report(RequestOutcome::Failed),
         }
         result

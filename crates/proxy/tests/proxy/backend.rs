@@ -112,11 +112,16 @@ impl Backend {
         self.state.stopped.store(true, Ordering::SeqCst);
         // Wakes the thread that accepts, so that it closes the socket.
         drop(TcpStream::connect(self.address));
-        for stream in self.state.open.lock().drain(..) {
-            let _ = stream.shutdown(Shutdown::Both);
-        }
+        self.cut();
         while TcpStream::connect(self.address).is_ok() {
             thread::sleep(Duration::from_millis(1));
+        }
+    }
+
+    /// Closes the connections that are open.
+    pub(super) fn cut(&self) {
+        for stream in self.state.open.lock().drain(..) {
+            let _ = stream.shutdown(Shutdown::Both);
         }
     }
 }

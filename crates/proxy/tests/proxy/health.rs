@@ -1,12 +1,13 @@
 //! E010–E015, E022–E025: checks, the circuit breaker, retries.
 
+use std::io::Write;
 use std::time::{Duration, Instant};
 
 use base::DurationOption;
 use proxy::{BackendState, CircuitState, FailureOptions, ProxyConfig, ProxyOptions, Route};
 
 use super::backend::Backend;
-use super::setup::{config, eventually, options, start, start_with};
+use super::setup::{Answer, config, eventually, options, start, start_with};
 
 /// Checks every 100 ms, so that tests are short.
 fn quick(mut config: ProxyConfig) -> ProxyConfig {
@@ -127,6 +128,20 @@ fn requests_that_fail_open_the_circuit_for_a_while() {
     eventually("two successes close it", || {
         post() == 200 && server.backend("b1").circuit == CircuitState::Closed
     });
+}
+
+#[test]
+fn requests_that_are_cut_off_together_do_not_open_the_circuit() {
+    let backend = Backend::start("one");
+    let server = start(&[&backend]);
+    let mut clients = [(); 8].map(|()| server.connect());
+    for client in &mut clients {
+        client.write_all(b"POST /slow/20000 HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n").unwrap();
+    }
+    eventually("all are running", || backend.requests() == clients.len());
+    backend.cut();
+    assert!(clients.iter_mut().all(|client| Answer::read(client).status() == 502));
+    assert_eq!(server.backend("b0").circuit, CircuitState::Closed);
 }
 
 #[test]

@@ -734,6 +734,8 @@ export interface BuiltinMethods {
       /** The token that proves the lease. */
       leaseToken: string;
     })[];
+    /** Whether the worker registers again if it loses its connection. Then its leases wait 15 seconds for it, also without a session token. */
+    reconnects?: boolean;
     /** Whether the worker has run since its last registration, and `held` has every lease that it has not ended. Then the others never reached it, and do not count as attempts. */
     resumed?: boolean;
     /** Whether several leases may come in one message, as `jobs:leases`. */

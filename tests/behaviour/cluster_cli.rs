@@ -6,7 +6,7 @@ use std::process::{Child, Command, Stdio};
 
 use helios::base::DurationOption;
 use helios::client::Client;
-use helios::testing::TestServer;
+use helios::testing::{TestProxy, TestServer};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -112,6 +112,17 @@ async fn a_worker_keeps_its_leases_through_a_pause_of_its_only_server() {
     let mut log = BufReader::new(worker.0.stderr.take().unwrap()).lines();
     assert!(log.any(|line| line.unwrap().contains("the connection is lost")));
     server.signal("-CONT");
+    drop(running);
+    assert_eq!(attempts_when_done(&mut peer, &id).await, 1);
+}
+
+#[tokio::test]
+async fn a_worker_keeps_its_leases_through_a_restart_of_a_proxy() {
+    let server = TestServer::start();
+    let (proxy, mut peer) = (TestProxy::to(server.address()).await, server.peer().await);
+    let _worker = Running::start(&proxy.ws_url(), &["worker", "--shell"]);
+    let (id, running) = running_job(&mut peer).await;
+    proxy.cut();
     drop(running);
     assert_eq!(attempts_when_done(&mut peer, &id).await, 1);
 }

@@ -118,6 +118,10 @@ pub(crate) struct JobsWorkParams {
     /// has not ended. Then the others never reached it, and do not count as attempts.
     #[serde(default)]
     pub(crate) resumed: bool,
+    /// Whether the worker registers again if it loses its connection. Then its leases wait 15
+    /// seconds for it, also without a session token.
+    #[serde(default)]
+    pub(crate) reconnects: bool,
     /// Whether several leases may come in one message, as `jobs:leases`.
     #[serde(default)]
     pub(crate) together: bool,

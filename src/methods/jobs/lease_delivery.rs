@@ -28,7 +28,7 @@ const MESSAGE_BYTES_MAX: usize = 64 * 1024;
 /// meanwhile, so after that it is a slow consumer, and they are given back.
 const ROOM_WAIT: Duration = Duration::from_secs(10);
 
-/// How long the leases of a worker without a token wait for it, if its node stops or is lost.
+/// How long the leases of a worker without a token wait for it, if it is expected back.
 const RETURN: Duration = Duration::from_secs(15);
 
 /// Delivers leases to one worker.
@@ -38,6 +38,8 @@ pub(super) struct LeaseDelivery {
     pub(super) worker: String,
     /// Whether the worker accepts several leases in one message.
     pub(super) together: bool,
+    /// Whether the worker registers again after any lost connection.
+    pub(super) reconnects: bool,
     /// Cancelled when the page that has registered the worker is gone.
     pub(super) page_ended: CancellationToken,
 }
@@ -74,7 +76,8 @@ impl LeaseDelivery {
             }
         };
         if gone {
-            if client.is_some_and(|it| it.is_sent_away()) && !starling.is_connected() {
+            let is_expected_back = self.reconnects || client.is_some_and(|it| it.is_sent_away());
+            if is_expected_back && !starling.is_connected() {
                 // After a timeout the worker counts as gone.
                 let _ = tokio::time::timeout(RETURN, self.wait_for_takeover(&mut session)).await;
             }

@@ -63,7 +63,7 @@ fn check_name(worker: &str) -> Result<(), MethodError> {
 }
 
 async fn work(ctx: Context, deps: JobDeps, params: JobsWorkParams) -> Result<JobWorker, MethodError> {
-    let JobsWorkParams { worker, types, concurrency, held, resumed, together } = params;
+    let JobsWorkParams { worker, types, concurrency, held, resumed, reconnects, together } = params;
     check_name(&worker)?;
     let page_ended = ctx.starling().page_ended();
     let _lock = lock_registrations(&ctx).await;
@@ -85,7 +85,7 @@ async fn work(ctx: Context, deps: JobDeps, params: JobsWorkParams) -> Result<Job
     let session = answer(deps.queue.register_worker(request).await)?;
     ctx.starling().extensions().with(|workers: &mut WorkerNames| workers.0.insert(worker.clone()));
     let answer = JobWorker { worker: worker.clone(), lost: session.lost().to_vec() };
-    actix_rt::spawn(LeaseDelivery { ctx, deps, worker, together, page_ended }.run(session));
+    actix_rt::spawn(LeaseDelivery { ctx, deps, worker, together, reconnects, page_ended }.run(session));
     Ok(answer)
 }
 

@@ -147,6 +147,7 @@ impl SocketWorker {
             concurrency: self.concurrency,
             held: self.running.iter().map(|(id, it)| HeldLease { id: *id, lease_token: it.token }).collect(),
             resumed: self.knows_all_leases,
+            reconnects: true,
             together: false,
         };
         for id in call(&mut peer, api::JOBS_WORK.with(&params)).await?.lost {

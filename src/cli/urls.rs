@@ -2,13 +2,15 @@
 
 use std::time::Duration;
 
+use tokio::time::timeout;
+
 use client::{Client, ClientOptions, ConnectError};
 
-/// How long each of several nodes may take for the handshake.
+/// How long a handshake may take before another node is tried.
 const DIAL_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// How long the handshake may take if there is only one URL.
-const SINGLE_DIAL_TIMEOUT: Duration = Duration::from_secs(30);
+/// How long the last handshake may take if there is only one URL.
+const LAST_DIAL_TIMEOUT: Duration = Duration::from_secs(24);
 
 fn split(urls: &str) -> impl Iterator<Item = &str> {
     urls.split(',').map(str::trim).filter(|url| !url.is_empty())
@@ -24,11 +26,12 @@ pub(super) fn first(urls: &str) -> &str {
 /// # Errors
 /// With the error of the last node, or of one that rejects the credentials.
 pub(super) async fn connect(urls: &str, options: &ClientOptions) -> Result<Client, ConnectError> {
-    let timeout = if split(urls).count() > 1 { DIAL_TIMEOUT } else { SINGLE_DIAL_TIMEOUT };
+    if split(urls).count() < 2 {
+        return connect_to_only(first(urls), options).await;
+    }
     let (mut url, mut others) = (first(urls), split(urls).skip(1));
     loop {
-        let attempt = tokio::time::timeout(timeout, Client::connect(url, options)).await;
-        match (attempt.unwrap_or(Err(ConnectError::Timeout(timeout))), others.next()) {
+        match (dial(url, options, DIAL_TIMEOUT).await, others.next()) {
             (Err(error), Some(next)) if !is_unauthorized(&error) => {
                 err!("cannot connect to {url}: {}; trying {next}", anyhow::Error::new(error).root_cause());
                 url = next;
@@ -36,6 +39,20 @@ pub(super) async fn connect(urls: &str, options: &ClientOptions) -> Result<Clien
             (decided, _) => return decided,
         }
     }
+}
+
+/// A single URL may be that of a balancer, which leads the next attempt to another node.
+async fn connect_to_only(url: &str, options: &ClientOptions) -> Result<Client, ConnectError> {
+    for _ in 0..2 {
+        if let Ok(decided) = timeout(DIAL_TIMEOUT, Client::connect(url, options)).await {
+            return decided;
+        }
+    }
+    dial(url, options, LAST_DIAL_TIMEOUT).await
+}
+
+async fn dial(url: &str, options: &ClientOptions, limit: Duration) -> Result<Client, ConnectError> {
+    timeout(limit, Client::connect(url, options)).await.unwrap_or(Err(ConnectError::Timeout(limit)))
 }
 
 /// Whether the credentials were rejected, as they would be by every node.

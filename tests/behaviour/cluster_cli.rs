@@ -63,6 +63,16 @@ fn nodes_that_are_down_or_silent_are_passed_over() {
 }
 
 #[tokio::test]
+async fn a_silent_node_behind_a_balancer_is_passed_over() {
+    let (server, silent) = (TestServer::start(), tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap());
+    let balancer = TestProxy::to(&silent.local_addr().unwrap().to_string()).await;
+    let mut call = Running::start(&balancer.ws_url(), &["call", "demo:echo", "7"]);
+    let _unanswered = silent.accept().await.unwrap();
+    balancer.forward_to(server.address());
+    assert!(call.succeeds().await);
+}
+
+#[tokio::test]
 async fn a_subscriber_reconnects_with_a_renewed_login() {
     let server = server_with(|config| {
         (config.auth.access_lifetime, config.auth.grace) = (DurationOption::secs(4), DurationOption::secs(0));

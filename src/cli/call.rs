@@ -7,6 +7,7 @@ use anyhow::{Context, bail};
 use clap::Args;
 use serde_json::Value;
 
+use super::login_renewal::LoginRenewal;
 use super::server::ServerArgs;
 use crate::gateway::ThreadRuntime;
 use base::DurationOption;
@@ -46,9 +47,10 @@ async fn call(args: &CallArgs, payload: Option<Value>) -> anyhow::Result<ExitCod
     let options = args.server.options(args.timeout.get()).await?;
     let options = ClientOptions { msgpack: args.msgpack, ..options };
     let mut peer = super::urls::connect(&args.server.url, &options).await?;
+    let mut renewal = LoginRenewal::new(&args.server).await;
     let asked = peer.send_request(&args.method, payload.as_ref()).await?.to_string();
     let code = loop {
-        match peer.receive().await? {
+        match renewal.receive(&mut peer).await? {
             Received::Response { id, result: Ok(data), .. } if id == asked => {
                 out!("{}", serde_json::to_string_pretty(&data)?);
                 break ExitCode::SUCCESS;

@@ -7,6 +7,7 @@ use anyhow::{Context, bail};
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 
+use super::login_renewal::LoginRenewal;
 use super::server::{GIVE_UP_AFTER, ServerArgs};
 use super::typed::{TypedCalls, print_json, print_json_lines};
 use crate::api::{
@@ -80,7 +81,7 @@ enum Command {
 pub(super) fn run(args: KvArgs) -> anyhow::Result<ExitCode> {
     ThreadRuntime::block_on(async {
         let mut peer = args.server.connect(Duration::from_secs(30)).await?;
-        let code = work(args.command, &mut peer).await?;
+        let code = work(args.command, &args.server, &mut peer).await?;
         // The result is already printed: a server that does not complete the close handshake is no
         // failure.
         let _ = tokio::time::timeout(Duration::from_secs(1), peer.close()).await;
@@ -88,7 +89,7 @@ pub(super) fn run(args: KvArgs) -> anyhow::Result<ExitCode> {
     })?
 }
 
-async fn work(command: Command, peer: &mut Client) -> anyhow::Result<ExitCode> {
+async fn work(command: Command, server: &ServerArgs, peer: &mut Client) -> anyhow::Result<ExitCode> {
     match command {
         Command::Get { key } => {
             let found = peer.call(api::KV_GET.with(&OneKey { key, universe: None })).await?;
@@ -118,7 +119,7 @@ async fn work(command: Command, peer: &mut Client) -> anyhow::Result<ExitCode> {
         Command::Folders { prefix } => {
             folders(peer, KvFoldersParams { prefix, ..Default::default() }).await?
         }
-        Command::Watch { prefix, from } => return watch(peer, prefix, from).await,
+        Command::Watch { prefix, from } => return watch(server, peer, prefix, from).await,
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -155,7 +156,13 @@ async fn scan(peer: &mut Client, mut params: KvScanParams) -> anyhow::Result<()>
     }
 }
 
-async fn watch(peer: &mut Client, prefix: String, from: Option<String>) -> anyhow::Result<ExitCode> {
+async fn watch(
+    server: &ServerArgs,
+    peer: &mut Client,
+    prefix: String,
+    from: Option<String>,
+) -> anyhow::Result<ExitCode> {
+    let mut renewal = LoginRenewal::new(server).await;
     let params = KvWatchParams { prefix: prefix.clone(), key: None, from, limit: PAGE };
     let started = peer.call(api::KV_WATCH.with(&params)).await.context("cannot start the watch")?;
     print_json_lines(&started.entries.unwrap_or_default())?;
@@ -164,7 +171,7 @@ async fn watch(peer: &mut Client, prefix: String, from: Option<String>) -> anyho
     }
     peer.start_heartbeat(GIVE_UP_AFTER);
     loop {
-        match peer.receive().await? {
+        match renewal.receive(peer).await? {
             // Progress notifications without changes are not printed.
             Received::Notification { topic, data, .. }
                 if topic == "kv:changes" && data["changes"] == json!([]) => {}

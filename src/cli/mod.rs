@@ -40,6 +40,7 @@ mod jobs;
 mod kv;
 mod limits;
 mod login_file;
+mod login_renewal;
 mod man;
 mod new;
 mod offline_store;

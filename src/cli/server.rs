@@ -12,6 +12,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tokio_tungstenite::tungstenite::Error as SocketError;
 
+use super::login_renewal::LoginRenewal;
 use super::typed::{TypedCalls, print_json, read};
 use super::{login_file, urls};
 use crate::api::{MethodRequest, PageParams, Signature};
@@ -162,9 +163,12 @@ impl ServerArgs {
     pub(super) fn follow(&self, request: MethodRequest<Value>, topic: &str) -> anyhow::Result<ExitCode> {
         block_on(async {
             let mut peer = self.connect_with_heartbeat(GIVE_UP_AFTER).await?;
+            let mut renewal = LoginRenewal::new(self).await;
             peer.call(request).await?;
             loop {
-                let Received::Notification { topic: of, data, .. } = peer.receive().await? else { continue };
+                let Received::Notification { topic: of, data, .. } = renewal.receive(&mut peer).await? else {
+                    continue;
+                };
                 if of == topic {
                     stream!("{data}");
                     if data["ended"] == true {

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use clap::Args;
 
+use super::login_renewal::LoginRenewal;
 use super::server::ServerArgs;
 use super::typed::{TypedCalls, parse, print_json, print_json_lines};
 use crate::api::{self, LogsListParams, MetricsHistoryParams};
@@ -60,6 +61,7 @@ pub(super) fn run(args: &StatusArgs) -> anyhow::Result<ExitCode> {
 pub(super) fn logs(args: &LogsArgs) -> anyhow::Result<ExitCode> {
     ThreadRuntime::block_on(async {
         let mut peer = args.server.connect(TIMEOUT).await?;
+        let mut renewal = LoginRenewal::new(&args.server).await;
         let mut params =
             LogsListParams { after: 0, contains: args.contains.clone(), limit: Some(args.lines) };
         loop {
@@ -72,7 +74,9 @@ pub(super) fn logs(args: &LogsArgs) -> anyhow::Result<ExitCode> {
             }
             // All that is new.
             params.limit = Some(LINES_MAX);
-            tokio::time::sleep(INTERVAL).await;
+            if tokio::time::timeout(INTERVAL, renewal.due()).await.is_ok() {
+                renewal.renew(&mut peer).await;
+            }
         }
     })?
 }

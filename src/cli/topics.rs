@@ -9,6 +9,7 @@ use anyhow::{Context, bail};
 use clap::Args;
 use serde_json::{Value, json};
 
+use super::login_renewal::LoginRenewal;
 use super::server::{GIVE_UP_AFTER, RECONNECT_AFTER, ServerArgs, is_permanent, is_temporary};
 use super::typed::{TypedCalls, print_json_lines};
 use crate::api::{self, TopicListParams, TopicPublishParams, TopicSubscribe, TopicSubscribeParams};
@@ -134,6 +135,7 @@ enum Ended {
 const CONNECTION_LOST: &str = "the connection is lost";
 
 async fn listen(peer: &mut Client, args: &mut SubArgs) -> anyhow::Result<Ended> {
+    let mut renewal = LoginRenewal::new(&args.server).await;
     let (topic, since, filter) = (Some(args.topic.clone()), args.since.clone(), Some(filter(&args.tags)));
     let params = TopicSubscribeParams { topic, since, filter, ..Default::default() };
     let answer = match peer.call(api::TOPIC_SUBSCRIBE.with(&params)).await {
@@ -154,7 +156,7 @@ async fn listen(peer: &mut Client, args: &mut SubArgs) -> anyhow::Result<Ended> 
         args.since = Some(answer.position);
     }
     while args.count != Some(0) {
-        let (topic, data, published) = match peer.receive().await {
+        let (topic, data, published) = match renewal.receive(peer).await {
             Ok(Received::Notification { topic, data, published, .. }) => (topic, data, published),
             Ok(_) => continue,
             Err(_) => return Ok(Ended::Lost(CONNECTION_LOST.into())),
@@ -213,6 +215,7 @@ async fn publish(args: &PubArgs, data: Option<Value>) -> anyhow::Result<ExitCode
     }
     // The next line of input may take any time.
     peer.start_heartbeat(GIVE_UP_AFTER);
+    let mut renewal = LoginRenewal::new(&args.server).await;
     let (sender, mut lines) = tokio::sync::mpsc::channel(1);
     std::thread::spawn(move || {
         let mut lines = std::io::stdin().lock().lines();
@@ -221,6 +224,10 @@ async fn publish(args: &PubArgs, data: Option<Value>) -> anyhow::Result<ExitCode
     loop {
         let line = tokio::select! {
             line = lines.recv() => line,
+            () = renewal.due() => {
+                renewal.renew(&mut peer).await;
+                continue;
+            }
             // Receiving also answers the heartbeats of the server while there is no input.
             lost = peer.expect(|_| false) => {
                 lost.context("the connection is lost")?;

@@ -3,12 +3,13 @@
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
 use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
 
 use helios::base::DurationOption;
 use helios::client::Client;
 use helios::testing::{TestProxy, TestServer};
 use serde_json::{Value, json};
-use tempfile::TempDir;
+use tempfile::{NamedTempFile, TempDir};
 
 use crate::accounts::{admin, logged_in, peer_of, server_with, text};
 use crate::cli::{Process, helios};
@@ -24,8 +25,8 @@ impl Running {
         Self(helios(arguments).env("HELIOS_URL", url).stdin(Stdio::piped()).spawn().unwrap())
     }
 
-    fn terminate(&self) {
-        assert!(Command::new("kill").arg(self.0.id().to_string()).status().unwrap().success());
+    fn signal(&self, name: &str) {
+        assert!(Command::new("kill").args([name, &self.0.id().to_string()]).status().unwrap().success());
     }
 
     async fn succeeds(&mut self) -> bool {
@@ -72,21 +73,47 @@ async fn a_silent_node_behind_a_balancer_is_passed_over() {
     assert!(call.succeeds().await);
 }
 
-#[tokio::test]
-async fn a_subscriber_reconnects_with_a_renewed_login() {
+/// A server whose access tokens expire soon, and a login file for it.
+async fn short_login() -> (TestServer, NamedTempFile) {
     let server = server_with(|config| {
-        (config.auth.access_lifetime, config.auth.grace) = (DurationOption::secs(4), DurationOption::secs(0));
+        (config.auth.access_lifetime, config.auth.grace) = (DurationOption::secs(4), DurationOption::secs(3));
     });
-    let file = tempfile::NamedTempFile::new().unwrap();
+    let file = NamedTempFile::new().unwrap();
     let path = file.path().to_str().unwrap();
     let mut login = Running::start(server.ws_url(), &["auth", "login", "root", "--save", path]);
     login.0.stdin.take().unwrap().write_all(b"root password\n").unwrap();
     assert!(login.succeeds().await);
-    let mut subscriber = Running::start(server.ws_url(), &["sub", "demo:a", "--count", "1", "--login", path]);
-    for (what, count) in [("it subscribes", 1), ("its token expires", 0)] {
-        until(what, || server.hub().subscribers("demo:a") == count).await;
+    (server, file)
+}
+
+#[tokio::test]
+async fn long_running_commands_outlast_their_access_token() {
+    let (server, file) = short_login().await;
+    let login = ["--login", file.path().to_str().unwrap()];
+    let commands = [&["kv", "watch", "a"][..], &["logs", "--follow"], &["pub", "demo:a"], &["sub", "demo:*"]];
+    let running = commands.map(|arguments| {
+        let mut command = helios(arguments);
+        command.args(login).env("HELIOS_URL", server.ws_url());
+        Running(command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap())
+    });
+    let expiry = Instant::now() + Duration::from_secs(9);
+    until("their first token has expired", || Instant::now() > expiry).await;
+    for mut command in running {
+        command.0.kill().unwrap();
+        assert_eq!(std::io::read_to_string(command.0.stderr.take().unwrap()).unwrap(), "");
     }
+}
+
+#[tokio::test]
+async fn a_subscriber_reconnects_with_a_renewed_login() {
+    let (server, file) = short_login().await;
+    let path = file.path().to_str().unwrap();
+    let mut subscriber = Running::start(server.ws_url(), &["sub", "demo:a", "--count", "1", "--login", path]);
+    until("it subscribes", || server.hub().subscribers("demo:a") == 1).await;
+    subscriber.signal("-STOP");
+    until("its token expires", || server.hub().subscribers("demo:a") == 0).await;
     ask(&mut server.peer().await, "topic:publish", json!({ "topic": "demo:a", "data": 1 })).await;
+    subscriber.signal("-CONT");
     assert!(subscriber.succeeds().await);
 }
 
@@ -99,7 +126,7 @@ async fn a_worker_that_stops_reports_to_another_node_if_its_own_crashes() {
     let mut worker = Running::start(&urls, &["worker", "--shell", "--credential", &token]);
     let mut admin = connect(&cluster, leader, &token).await;
     let (id, running) = running_job(&mut admin).await;
-    worker.terminate();
+    worker.signal("-TERM");
     found("it takes no more", async || {
         (workers(&ask(&mut admin, "jobs:stats", json!({})).await)[0]["concurrency"] == 0).then_some(())
     })
@@ -145,7 +172,7 @@ async fn a_worker_stops_although_the_server_does_not_answer() {
     let _disk = slow_disk(&server).await;
     drop(running);
     until("its outcome waits", || server.connection_metrics().in_flight.get() == 1).await;
-    worker.terminate();
+    worker.signal("-TERM");
     assert!(!worker.succeeds().await);
 }
 

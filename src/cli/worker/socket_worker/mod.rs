@@ -16,16 +16,11 @@ use self::outcome::{may_repeat, send_outcome};
 use super::handlers::{HandlerError, HandlerOutput, Handlers};
 use crate::api::{self, HeldLease, JobShape, JobsExtendParams, JobsWorkParams, MethodRequest};
 use crate::cli::login_file;
+use crate::cli::login_renewal::LoginRenewal;
 use crate::cli::server::{RECONNECT_AFTER, ServerArgs, is_unauthorized};
 use crate::cli::typed::{TypedCalls, read};
 use client::{Client, ClientError, Received};
 use jobs::{JobId, JobType, LeaseToken};
-
-/// The shortest time between two renewals of a login.
-const RENEW_SOONEST: Duration = Duration::from_secs(1);
-
-/// The delay before a retry when a login cannot be renewed.
-const RENEW_AGAIN: Duration = Duration::from_secs(10);
 
 /// The delay before the first attempt to reconnect.
 const AGAIN: Duration = Duration::from_millis(500);
@@ -164,22 +159,12 @@ impl SocketWorker {
 
     /// Runs jobs over one connection until it is lost, or `stopping` is cancelled.
     async fn serve(&mut self, peer: &mut Client, stopping: &CancellationToken) -> Result<(), ClientError> {
-        let login = self.server.login_file();
-        let mut renewal = None;
-        if let Some(file) = &login {
-            renewal = login_file::renewal_due_in(file).await.ok().map(after);
-        }
+        let mut renewal = LoginRenewal::new(&self.server).await;
         loop {
             let due = self.next_extension();
             tokio::select! {
                 received = peer.receive() => self.handle_message(received?),
-                () = tokio::time::sleep_until(renewal.unwrap_or_else(|| after(NEVER))) => {
-                    if let Some(file) = &login {
-                        let lasts = login_file::renew(file, peer).await;
-                        let lasts = lasts.inspect_err(|error| err!("{error:#}"));
-                        renewal = Some(after(lasts.unwrap_or(RENEW_AGAIN).max(RENEW_SOONEST)));
-                    }
-                }
+                () = renewal.due() => renewal.renew(peer).await,
                 Some(ended) = self.ended.1.recv() => self.report(peer, ended).await?,
                 () = tokio::time::sleep_until(due) => self.extend(peer, false).await?,
                 () = stopping.cancelled() => return Ok(()),

@@ -12,13 +12,17 @@ import { chromiumPath } from './chromium.js';
 import { startServer, until } from './helper.js';
 
 const once = (socket, event) => new Promise((resolve) => socket.once(event, resolve));
+const connected = (socket) => new Promise((resolve, reject) => socket.once('connect', () => resolve(socket)).once('connect_error', reject));
+const post = (server, path, body) => fetch(`${server.http}/api/v1/${path}`, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) }).then((it) => it.json());
+
+const ROOT = { username: 'root', password: 'root password' };
+const ADMIN = { HELIOS_ADMIN_USER: ROOT.username, HELIOS_ADMIN_PASSWORD: ROOT.password, HELIOS__AUTH__BCRYPT_COST: '4' };
 
 /** Connects, and closes at the end of the test. */
 async function connect(t, server, options = {}) {
   const socket = io(server.http, { forceNew: true, reconnectionDelay: 20, ...options });
   t.after(() => socket.close());
-  await new Promise((resolve, reject) => socket.once('connect', resolve).once('connect_error', reject));
-  return socket;
+  return connected(socket);
 }
 
 test('clients of Socket.IO', async (t) => {
@@ -219,20 +223,66 @@ test('numbers of a former session mean nothing in the next one', async (t) => {
   assert.deepEqual([socket.recovered, heard], [true, [1, 2, 3]]);
 });
 
-test('a session is not recovered for another user', async (t) => {
-  const server = await startServer(['serve'], { HELIOS__SOCKET_IO__RECOVERY: '30s', HELIOS_ADMIN_USER: 'root', HELIOS_ADMIN_PASSWORD: 'root password' });
+test('the recovery of a session', { timeout: 120_000 }, async (t) => {
+  const server = await startServer(['serve'], { HELIOS__SOCKET_IO__RECOVERY: '30s', HELIOS__LIMITS__ENABLED: 'false', ...ADMIN });
   t.after(() => server.stop());
-  const post = (path, body) => fetch(`${server.http}/api/v1/${path}`, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) }).then((it) => it.json());
-  const credentials = { username: 'ann', password: 'correct horse' };
-  await post('auth/register', credentials);
-  const [root, ann] = [await post('auth/login', { username: 'root', password: 'root password' }), await post('auth/login', credentials)];
-  const socket = await connect(t, server, { auth: { token: root.token }, transports: ['websocket'] });
-  // A client can be recovered once it has had an event.
-  await once(socket.emit('auth:login'), 'exception');
-  socket.auth = { token: ann.token };
-  socket.io.engine.transport.ws.terminate();
-  await once(socket, 'connect');
-  assert.equal((await socket.emitWithAck('auth:me')).username, 'ann');
+  const ann = { username: 'ann', password: 'correct horse' };
+  await post(server, 'auth/register', ann);
+  const login = (credentials = ROOT) => post(server, 'auth/login', credentials);
+  async function recoverable(t, token) {
+    const socket = await connect(t, server, { auth: { token }, transports: ['websocket'] });
+    // A client can be recovered once it has had an event.
+    await once(socket.emit('auth:login'), 'exception');
+    return socket;
+  }
+  function comeBack(socket, token) {
+    socket.auth = { token };
+    socket.io.engine.transport.ws.terminate();
+    return connected(socket);
+  }
+
+  await t.test('is not for another user, another login, an API key or a guest', async (t) => {
+    const { token } = await login();
+    const { key } = await (await recoverable(t, token)).emitWithAck('auth:createKey', { name: 'narrow', scopes: ['kv:get'] });
+    for (const [other, name] of [[(await login(ann)).token, 'ann'], [(await login()).token, 'root'], [key, 'root'], []]) {
+      const socket = await comeBack(await recoverable(t, token), other);
+      assert.deepEqual([socket.recovered, (await socket.emitWithAck('auth:me')).username], [false, name]);
+    }
+  });
+
+  await t.test('waits for valid credentials', async (t) => {
+    const { token } = await login();
+    const socket = await recoverable(t, token);
+    await assert.rejects(comeBack(socket, 'invalid'), { data: { code: 'UNAUTHENTICATED' } });
+    socket.auth = { token };
+    assert.ok((await connected(socket.connect())).recovered);
+  });
+
+  await t.test('keeps the newer access token', async (t) => {
+    const { token, refresh_token } = await login();
+    const socket = await recoverable(t, token);
+    const [{ expiresAt }, loggedInAt] = [await socket.emitWithAck('auth:me'), Date.now()];
+    await until('a token would expire later', () => Date.now() > loggedInAt + 1_100);
+    for (const shown of [(await post(server, 'auth/refresh', { refresh_token })).token, token]) {
+      assert.ok((await comeBack(socket, shown)).recovered);
+      assert.ok((await socket.emitWithAck('auth:me')).expiresAt > expiresAt);
+    }
+  });
+
+  await t.test('outlasts a login over the socket, but not a logout', async (t) => {
+    const socket = await recoverable(t);
+    await socket.emitWithAck('auth:login', ROOT);
+    assert.ok((await comeBack(socket)).recovered);
+    await socket.emitWithAck('auth:logout');
+    const { accessToken } = await socket.emitWithAck('auth:login', ann);
+    assert.ok(!(await comeBack(socket, accessToken)).recovered);
+  });
+
+  await t.test('disconnects the previous socket', async (t) => {
+    const socket = await recoverable(t);
+    await connect(t, server, { auth: { pid: socket._pid } });
+    await until('it is told', () => socket.disconnected);
+  });
 });
 
 const options = { skip: !chromiumPath && !process.env.CI && 'no Chromium found: set CHROMIUM to its path' };

@@ -36,8 +36,8 @@ pub(super) struct ResumedClient {
     pub(super) events: ClientEvents,
     /// The last event that it has seen.
     pub(super) seen: u64,
-    /// The principal of the client, if it shows valid credentials.
-    pub(super) claimant: Option<Principal>,
+    /// The principal of its credentials, or an anonymous one.
+    pub(super) claimant: Principal,
     /// Gets the events back if it cannot go on.
     pub(super) accepted: oneshot::Sender<Result<(), ClientEvents>>,
 }
@@ -82,7 +82,8 @@ async fn resume(
 ) -> Option<ClientEvents> {
     let Some(client) = auth["pid"].as_str().and_then(|id| engine.io.client(id)) else { return Some(events) };
     let seen = auth["offset"].as_str().and_then(|offset| offset.parse().ok()).unwrap_or(0);
-    let claimant = authenticate(engine, auth).ok().filter(|principal| principal.name().is_some());
+    // It will be refused. Its session waits for an attempt with valid credentials.
+    let Ok(claimant) = authenticate(engine, auth) else { return Some(events) };
     let (accepted, answer) = oneshot::channel();
     let own = Arc::clone(&events);
     let (engine, namespace) = (Arc::clone(engine), namespace.to_owned());

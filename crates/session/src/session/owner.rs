@@ -10,7 +10,16 @@ use crate::recovery::ResumeRefusal;
 use identity::{AccountError, AuthenticationError, Principal, TokenError};
 use protocol::{CloseCode, TOPIC_AUTH_CHANGED, TOPIC_AUTH_EXPIRED};
 
+/// Kept among the extensions of a session, which cost nothing until they are used.
+#[derive(Default)]
+struct HasFormerOwner(bool);
+
 impl Session {
+    /// Whether a named owner has logged out or was replaced, since this process has the session.
+    pub fn has_former_owner(&self) -> bool {
+        self.extensions().with(|former: &mut HasFormerOwner| former.0)
+    }
+
     /// Replaces the principal of the session, unless it is no longer `from` (compare-and-swap).
     /// If `client` is given, it must still have the session. Returns whether it was replaced.
     pub(crate) fn exchange_principal(
@@ -51,6 +60,7 @@ impl Session {
         }
         let is_new_owner = !from.is_same(&to);
         if is_new_owner && from.name().is_some() {
+            self.extensions().with(|former: &mut HasFormerOwner| former.0 = true);
             self.drop_owner_data();
         }
         if let Some(hook) = &self.shared.hooks.on_identity {

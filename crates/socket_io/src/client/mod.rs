@@ -1,5 +1,7 @@
 //! One client in one namespace: a session, and the packets between them.
 
+mod recovery;
+
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -29,6 +31,8 @@ pub(super) struct NamespaceClient {
     events: ClientEvents,
     /// The client has reconnected.
     returns: Arc<Mailbox<ResumedClient>>,
+    /// It has connected with credentials, so it needs them to come back.
+    had_credentials: bool,
     /// The place among the connections, while the client has none.
     slot: Option<ConnectionSlot>,
     /// Whether it may be here. Until then, its events are ignored.
@@ -65,6 +69,8 @@ impl NamespaceClient {
         auth: Value,
         events: ClientEvents,
     ) {
+        let session = connection.session_id().and_then(|id| engine.io.shared().session(id));
+        let owner = session.map(|session| session.starling().principal());
         let mut client = Self {
             io: engine.io.clone(),
             namespace: namespace.to_owned(),
@@ -72,6 +78,7 @@ impl NamespaceClient {
             to: OutgoingPackets::new(engine, namespace),
             events,
             returns: Arc::default(),
+            had_credentials: owner.is_some_and(|owner| owner.name().is_some()),
             slot: None,
             admitted: false,
             subscribing: 0,
@@ -189,31 +196,6 @@ impl NamespaceClient {
             });
             self.to.emit("welcome", vec![welcome], None);
         }
-    }
-
-    /// Resumes the connection of a client, and sends the events that it has missed. Returns `false`
-    /// if too much is gone, or it shows the login of another user: then it begins anew.
-    fn accept(&mut self, back: ResumedClient, connection: &VirtualConnection) -> bool {
-        let session = connection.session_id().and_then(|id| self.io.shared().session(id));
-        let owner = session.map(|session| session.starling().principal());
-        let is_owner =
-            back.claimant.as_ref().zip(owner).is_none_or(|(claimant, owner)| owner.is_same(claimant));
-        let is_same = is_owner && back.namespace == self.namespace;
-        let missed = self.to.missed.after(back.seen).filter(|_| is_same);
-        let Some(missed) = missed else {
-            drop(back.accepted.send(Err(back.events)));
-            return false;
-        };
-        drop(back.accepted.send(Ok(())));
-        self.slot = None;
-        let events = std::mem::replace(&mut self.events, back.events);
-        events.abandon();
-        if let Some(before) = self.to.engine.replace(back.engine) {
-            before.leave(&self.namespace, &events);
-        }
-        self.to.send_connected(&self.session);
-        missed.into_iter().for_each(|packet| self.to.transmit(packet));
-        true
     }
 
     fn call(&mut self, connection: &mut VirtualConnection, method: &str, payload: Option<Value>, call: Call) {

@@ -1,0 +1,57 @@
+//! Connection state recovery: a client comes back to its session with its private id.
+
+use std::sync::Arc;
+
+use super::NamespaceClient;
+use crate::connect::ResumedClient;
+use crate::packet::{Packet, PacketKind};
+use identity::Principal;
+use session::{Session, VirtualConnection};
+
+impl NamespaceClient {
+    /// Resumes the connection of a client, and sends the events that it has missed. Returns `false`
+    /// if too much is gone, or it is not the owner: then it begins anew.
+    pub(super) fn accept(&mut self, back: ResumedClient, connection: &VirtualConnection) -> bool {
+        // The previous connection loses the session either way, and may be alive.
+        if self.to.engine.as_ref().is_some_and(|before| !Arc::ptr_eq(before, &back.engine)) {
+            self.to.send(Packet::new(PacketKind::Disconnect, &self.namespace, None, None));
+        }
+        let session = connection.session_id().and_then(|id| self.io.shared().session(id));
+        let session =
+            session.filter(|it| back.namespace == self.namespace && self.is_owner(it, &back.claimant));
+        let Some((session, missed)) = session.zip(self.to.missed.after(back.seen)) else {
+            drop(back.accepted.send(Err(back.events)));
+            return false;
+        };
+        adopt_newer_token(&session, back.claimant);
+        drop(back.accepted.send(Ok(())));
+        self.slot = None;
+        let events = std::mem::replace(&mut self.events, back.events);
+        events.abandon();
+        if let Some(before) = self.to.engine.replace(back.engine) {
+            before.leave(&self.namespace, &events);
+        }
+        self.to.send_connected(&self.session);
+        missed.into_iter().for_each(|packet| self.to.transmit(packet));
+        true
+    }
+
+    /// Clients send their private id unasked, also after the application has changed its user.
+    fn is_owner(&self, session: &Arc<Session>, claimant: &Principal) -> bool {
+        let is_owner = match claimant.name() {
+            Some(_) => session.starling().principal().is_same_login(claimant),
+            None => !self.had_credentials,
+        };
+        // A former owner knows the id, and may have events among the missed ones.
+        is_owner && !session.has_former_owner()
+    }
+}
+
+/// Lets the session last as long as the access token that its client has come back with.
+fn adopt_newer_token(session: &Arc<Session>, claimant: Principal) {
+    let expiry = |principal: &Principal| principal.account()?.proof.expires_at();
+    let owner = session.starling().principal();
+    if owner.is_same_login(&claimant) && expiry(&claimant) > expiry(&owner) {
+        session.starling().replace_principal(&owner, claimant);
+    }
+}

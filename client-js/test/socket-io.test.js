@@ -224,7 +224,7 @@ test('numbers of a former session mean nothing in the next one', async (t) => {
 });
 
 test('the recovery of a session', { timeout: 120_000 }, async (t) => {
-  const server = await startServer(['serve'], { HELIOS__SOCKET_IO__RECOVERY: '30s', HELIOS__LIMITS__ENABLED: 'false', ...ADMIN });
+  const server = await startServer(['serve'], { HELIOS__SOCKET_IO__RECOVERY: '30s', HELIOS__LIMITS__ENABLED: 'false', HELIOS__DEMO__ENABLED: 'true', ...ADMIN });
   t.after(() => server.stop());
   const ann = { username: 'ann', password: 'correct horse' };
   await post(server, 'auth/register', ann);
@@ -276,6 +276,19 @@ test('the recovery of a session', { timeout: 120_000 }, async (t) => {
     await socket.emitWithAck('auth:logout');
     const { accessToken } = await socket.emitWithAck('auth:login', ann);
     assert.ok(!(await comeBack(socket, accessToken)).recovered);
+  });
+
+  await t.test('does not wait for the previous connection to read', async (t) => {
+    const auth = { token: (await login()).token };
+    const [gone, publisher] = [await connect(t, server, { auth, transports: ['polling'] }), await recoverable(t, auth.token)];
+    await gone.emitWithAck('topic:subscribe', { topic: 'demo:long' });
+    gone.io.engine.transport.doPoll = () => {};
+    for (let count = 0; count < 21; count += 1) {
+      assert.equal((await publisher.emitWithAck('topic:publish', { topic: 'demo:long', data: 'x'.repeat(60_000) })).delivered, 1);
+    }
+    const started = Date.now();
+    await connect(t, server, { auth: { ...auth, pid: gone._pid } });
+    assert.ok(Date.now() - started < 5_000);
   });
 
   await t.test('disconnects the previous socket', async (t) => {

@@ -59,6 +59,11 @@ impl<T> Mailbox<T> {
         }
     }
 
+    /// Whether no item waits.
+    pub fn is_empty(&self) -> bool {
+        self.queue.lock().items.is_empty()
+    }
+
     /// Takes no more items. Those that wait are still read.
     pub fn close(&self) {
         self.queue.lock().is_closed = true;

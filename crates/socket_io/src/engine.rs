@@ -20,7 +20,7 @@ use super::transport::{
     PAYLOAD_BYTES_MAX, PAYLOAD_PACKETS_MAX, PacketTransport, PollError, TransportState, write,
 };
 use identity::Principal;
-use session::{Backlog, ConnectionSlot, Link, VirtualConnection, wait_for_room};
+use session::{Backlog, ConnectionSlot, Link, wait_for_room};
 
 /// Sends each message back, as the test suite of Engine.IO wants it: HELIOS_TEST_ENGINE_ECHO. Not
 /// in release builds.
@@ -135,10 +135,10 @@ impl Engine {
     }
 
     /// Waits until the client has read enough that a message of `length` bytes may follow, as long
-    /// as the session is open.
-    pub(super) async fn wait_for_room(&self, length: usize, connection: &VirtualConnection) {
+    /// as that is wanted.
+    pub(super) async fn wait_for_room(&self, length: usize, is_wanted: impl Fn() -> bool) {
         let limit = self.io.queue_bytes_max();
-        wait_for_room(|| self.state.lock().has_room(length, limit) || !connection.is_open()).await;
+        wait_for_room(|| self.state.lock().has_room(length, limit) || !is_wanted()).await;
     }
 
     /// Waits for packets, as the body of a long-polling request. `request` is its number if the

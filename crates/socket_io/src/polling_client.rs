@@ -71,7 +71,7 @@ impl PollingClient {
                 biased;
                 event = connection.next() => match event {
                     VirtualEvent::Message(text) => {
-                        engine.wait_for_room(text.len(), &connection).await;
+                        engine.wait_for_room(text.len(), || connection.is_open()).await;
                         engine.send(EnginePacket::Text(text));
                     }
                     VirtualEvent::Room => {}

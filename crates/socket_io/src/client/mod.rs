@@ -113,7 +113,9 @@ impl NamespaceClient {
                 event = connection.next() => match event {
                     VirtualEvent::Message(text) => {
                         if let Some(engine) = &self.to.engine {
-                            engine.wait_for_room(text.len(), &connection).await;
+                            // A client that has reconnected reads no more from this connection.
+                            let is_wanted = || connection.is_open() && self.returns.is_empty();
+                            engine.wait_for_room(text.len(), is_wanted).await;
                         }
                         if !self.receive_message(&text, &mut connection) {
                             break;

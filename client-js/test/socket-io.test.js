@@ -8,6 +8,8 @@ import { fileURLToPath } from 'node:url';
 import { chromium } from 'playwright-core';
 import { io } from 'socket.io-client';
 import { NodeWebSocket } from '../src/node-websocket.js';
+import { Starling } from '../src/node.js';
+import { serve } from '../src/service.js';
 import { chromiumPath } from './chromium.js';
 import { startServer, until } from './helper.js';
 
@@ -349,4 +351,32 @@ test('a client that is refused can call nothing before', async (t) => {
   ['40{}', '420["demo:echo","secret"]', '41', '40{}'].forEach((packet) => raw.send(packet));
   await until('it is refused', () => heard.some((packet) => packet.startsWith('44')));
   assert.ok(!heard.some((packet) => packet.includes('secret')), `${heard}`);
+});
+
+test('clients try again while the method that admits them has no provider', { timeout: 60_000 }, async (t) => {
+  const server = await startServer(['serve'], {
+    ...ADMIN,
+    HELIOS__SOCKET_IO__CONNECT: 'app:join',
+    HELIOS__SOCKET_IO__EVENTS: '["chat -> publish room:chat"]',
+    HELIOS__TOPICS__NAMESPACES__ROOM__SUBSCRIBE: 'method app:may',
+    HELIOS__TOPICS__NAMESPACES__ROOM__PUBLISH: 'everyone',
+  });
+  const provider = new Starling(server.url);
+  t.after(() => (provider.disconnect(), server.stop()));
+  await provider.connect();
+  await provider.account.login(ROOT.username, ROOT.password);
+  for (const path of ['poll', 'stream', 'stream?presence=true']) {
+    assert.equal((await fetch(`${server.http}/api/v1/topics/room:chat/${path}`)).status, 503, path);
+  }
+  const socket = io(server.http, { forceNew: true, reconnectionDelay: 20 });
+  t.after(() => socket.close());
+  let allowed = true;
+  for (const [method, decide] of [['app:join', () => true], ['app:may', () => allowed]]) {
+    for (let attempt = 0; attempt < 2; attempt += 1) await once(socket.io, 'reconnect_attempt');
+    assert.ok(!socket.connected);
+    await serve(provider, method, decide).ready;
+  }
+  assert.equal(await once(socket.emit('chat', 'heard'), 'chat'), 'heard');
+  allowed = false;
+  assert.equal((await once(socket.disconnect().connect(), 'exception')).code, 'PERMISSION_DENIED');
 });

@@ -113,6 +113,15 @@ error_codes! {
     ConnectionLost "CONNECTION_LOST" Peer retry true http 503 "The connection ended before the answer"
 }
 
+impl ErrorCode {
+    /// Whether a method that should exist could not decide for the moment. One that a client
+    /// provides is not found while that client restarts.
+    pub fn is_unavailable(self) -> bool {
+        let is_temporary = self.retryable() && self.fault() != Fault::Caller;
+        is_temporary || matches!(self, Self::RequestInterrupted | Self::MethodNotFound)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::Value;

@@ -54,6 +54,16 @@ impl RestError {
         Self { status, ..self }
     }
 
+    /// Whether it is temporary: see [`ErrorCode::is_unavailable`].
+    pub(super) fn is_unavailable(&self) -> bool {
+        ErrorCode::named(&self.code).is_some_and(ErrorCode::is_unavailable)
+    }
+
+    /// Makes it a 503 if it is temporary, so that the reader of a stream tries again.
+    pub(super) fn for_stream(self) -> Self {
+        if self.is_unavailable() { self.with_status(503) } else { self }
+    }
+
     /// Builds the response to a request.
     pub(super) fn response(&self, request: &HttpRequest) -> HttpResponse {
         let mut answer = self.head();

@@ -39,7 +39,7 @@ pub(super) enum FollowedEvent {
     Quiet,
     /// The client may not read the topic any more.
     Refused(Json),
-    /// The server stops.
+    /// The server stops, or cannot check the permission now.
     Stopping,
     /// The client is gone.
     Gone,
@@ -100,7 +100,8 @@ impl TopicFollower {
         let since = since.map(str::parse::<Position>).transpose().map_err(invalid)?;
         // Checks the topic and the permission, and says where the topic is now.
         let newest = TopicHistoryParams { topic: topic.clone(), since: None, limit: Some(1) };
-        let now = rest.call(api::TOPIC_HISTORY.with(&newest)).await?.position.parse().ok();
+        let history = rest.call(api::TOPIC_HISTORY.with(&newest)).await.map_err(RestError::for_stream)?;
+        let now = history.position.parse().ok();
         let position = since.or(now).ok_or_else(|| RestError::of(&ErrorCode::InternalError.into(), false))?;
         let long_poll = rest.begin_long_poll()?;
         rest.gateway.shared.hub.preload_since(std::slice::from_ref(&topic), since).await;
@@ -156,6 +157,7 @@ impl TopicFollower {
             {
                 return match self.rest.gateway.shared.drain_phase() {
                     DrainPhase::Refusing => FollowedEvent::Stopping,
+                    _ if error.is_unavailable() => FollowedEvent::Stopping,
                     _ => FollowedEvent::Refused(error.error_json()),
                 };
             }

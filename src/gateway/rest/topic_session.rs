@@ -50,7 +50,7 @@ pub(super) async fn follow(
             }
         }
         Some(Ok(item)) => write(format, &item, is_pattern),
-        Some(Err(error)) => return Err(refused(&error)),
+        Some(Err(error)) => return Err(refused(&error).for_stream()),
         None => return Err(RestError::of(&ErrorCode::ServerDraining.into(), false)),
     };
     // The session lasts as long as its caller.

@@ -142,9 +142,6 @@ pub(super) async fn recheck_one(deps: &TopicDeps, session: &Arc<Session>, topic:
     RecheckOutcome::Ended
 }
 
-/// A method that a client provides is not found while that client restarts.
 fn is_temporary(error: &MethodError) -> bool {
-    ErrorCode::named(error.code()).is_some_and(|code| {
-        code.retryable() || matches!(code, ErrorCode::RequestInterrupted | ErrorCode::MethodNotFound)
-    })
+    ErrorCode::named(error.code()).is_some_and(|code| code.retryable() || code.is_unavailable())
 }

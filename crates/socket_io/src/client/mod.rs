@@ -19,7 +19,9 @@ use super::outgoing::OutgoingPackets;
 use super::packet::{Packet, PacketKind};
 use super::server::SocketIo;
 use base::TimeSlice;
-use protocol::{CloseCode, Decoded, Dialect, Incoming, Notification, RequestId, Response, TOPIC_HELLO};
+use protocol::{
+    CloseCode, Decoded, Dialect, ErrorCode, Incoming, Notification, RequestId, Response, TOPIC_HELLO,
+};
 use session::{ConnectionSlot, Mailbox, VirtualConnection, VirtualEvent};
 
 /// One client in one namespace.
@@ -248,7 +250,17 @@ impl NamespaceClient {
     fn receive_result(&mut self, response: Response<'_>, connection: &mut VirtualConnection) -> bool {
         match (self.calls.remove(&response.id), response.result) {
             (Some(Call::Connect), Ok(_)) => self.subscribe(connection),
-            (Some(Call::Subscribe), _) => {
+            (Some(Call::Connect | Call::Subscribe), Err(failure))
+                if ErrorCode::named(&failure.code).is_some_and(ErrorCode::is_unavailable) =>
+            {
+                tracing::info!(error = %failure.message, "a Socket.IO client cannot be admitted now");
+                self.disconnect(CloseCode::Restart.code());
+                return false;
+            }
+            (Some(Call::Subscribe), result) => {
+                if let Err(failure) = result {
+                    self.to.emit("exception", vec![events::error(&failure)], None);
+                }
                 self.subscribing -= 1;
                 if self.subscribing == 0 {
                     self.greet();

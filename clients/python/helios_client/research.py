@@ -10,6 +10,14 @@ from typing import Any, Self
 from .errors import RequestError
 
 
+def _error_of(body: bytes) -> dict[str, Any]:
+    """The error in a response. That of a proxy may have any other body."""
+    try:
+        return dict(json.loads(body)["error"])
+    except (ValueError, KeyError, TypeError):
+        return {}
+
+
 class HeliosClientSync:
     """Calls the REST API and waits for each answer. Needs no packages."""
 
@@ -30,7 +38,7 @@ class HeliosClientSync:
                 return answer.read()
         except urllib.error.HTTPError as refusal:
             with refusal:
-                error = json.loads(refusal.read() or b"{}").get("error", {})
+                error = _error_of(refusal.read())
             raise RequestError(
                 error.get("code", f"HTTP_{refusal.code}"), error.get("message", refusal.reason), error.get("details")
             ) from None

@@ -54,6 +54,17 @@ class ResearchTest(unittest.IsolatedAsyncioTestCase):
                 await client.get_leaderboard("alchemy")
             self.assertEqual(refusal.exception.code, "NOT_FOUND")
 
+    async def test_the_error_page_of_a_proxy_is_a_request_error(self) -> None:
+        class BadGateway(BaseHTTPRequestHandler):
+            def do_GET(self) -> None:
+                self.send_error(502)
+
+        proxy = self.enterContext(HTTPServer(("127.0.0.1", 0), BadGateway))
+        Thread(target=proxy.handle_request, daemon=True).start()
+        with self.assertRaises(RequestError) as raised:
+            HeliosClientSync(base_url=f"http://127.0.0.1:{proxy.server_port}").get_leaderboard()
+        self.assertEqual(raised.exception.code, "HTTP_502")
+
     async def test_files_open_in_other_programs(self) -> None:
         client = HeliosClientSync(base_url=self.url)
         export = lambda *arguments, **options: asyncio.to_thread(client.export_results, *arguments, **options)

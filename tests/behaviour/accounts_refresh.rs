@@ -8,7 +8,8 @@ use helios::config::Config;
 use helios::testing::TestServer;
 use serde_json::{Value, json};
 
-use crate::accounts::logged_in;
+use crate::accounts::{admin, logged_in, peer_of, server_with};
+use crate::jobs::ask;
 use crate::rest::call;
 use crate::wait::{slow_disk, until};
 
@@ -58,6 +59,25 @@ async fn a_used_token_without_the_key_of_its_refresh_ends_the_login() {
         assert_eq!(refresh(&server, &first, stolen, "198.51.100.1").await, Err(401), "{name}");
         assert_eq!(refresh(&server, &first, own, "192.0.2.1").await, Err(401), "{name}");
     }
+}
+
+#[tokio::test]
+async fn a_used_token_ends_the_login_although_its_call_times_out() {
+    let server = server_with(|config| {
+        config.methods.timeout = "3s".parse().unwrap();
+        config.gateway.trusted_proxies = vec!["127.0.0.1".into()];
+    });
+    let mut root = peer_of(&server, &admin(&server).await).await;
+    let first = logged_in(&server, "ann").await["refreshToken"].take();
+    let stolen = refresh(&server, &first, None, "198.51.100.1").await.unwrap();
+    let (disk, role) = (slow_disk(&server).await, json!({ "name": "staff", "permissions": [] }));
+    // The revocation waits for its turn behind this change.
+    root.send_request("roles:set", Some(&role)).await.unwrap();
+    ask(&mut root, "auth:me", json!({})).await;
+    assert_eq!(refresh(&server, &first, None, "192.0.2.1").await, Err(504));
+    drop(disk);
+    ask(&mut root, "roles:set", role).await;
+    assert_eq!(refresh(&server, &stolen, None, "198.51.100.1").await, Err(401));
 }
 
 fn whoami(server: &TestServer, file: &Path) -> Command {

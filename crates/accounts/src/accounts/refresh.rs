@@ -13,7 +13,7 @@ use crate::error::StoreFailure;
 use base::{UserId, network};
 use identity::TokenError;
 use identity::{AccountError, AuthenticationError};
-use store::{AtomicCommit, Check, Command, CommitOutcome, Condition, Expiry};
+use store::{AtomicCommit, Check, Command, CommitOutcome, Condition, Expiry, View};
 
 /// How often a refresh is tried if concurrent changes conflict.
 const TRIES: usize = 8;
@@ -113,7 +113,7 @@ impl Accounts {
         Err(AccountError::Busy)
     }
 
-    /// Revokes a login whose refresh token was used twice.
+    /// Revokes a login whose refresh token was used twice, even if the caller stops waiting.
     async fn reused(
         &self,
         caller: &AuditCaller,
@@ -121,12 +121,14 @@ impl Accounts {
         user: &User,
     ) -> Result<AuthenticationError, AccountError> {
         let (id, target) = (user.id, target(user));
-        self.change(caller, move |me, _| {
+        let plan = move |me: &Self, _: &View| {
             let commands = vec![Command::delete(login_key(sid)), me.revocation(sid, id)];
             let entry = AuditEntry::failed("auth.refresh.reused", target);
             Ok(PlannedChange { entry, commands, result: () })
-        })
-        .await?;
+        };
+        let (me, caller) = (self.clone(), caller.clone());
+        let revocation = tokio::spawn(async move { me.change(&caller, plan).await });
+        revocation.await.map_err(|_| AccountError::Internal)??;
         tracing::warn!(user = %user.id, "a refresh token was used twice; its login is revoked");
         Ok(AuthenticationError::Reused)
     }

@@ -5,7 +5,7 @@ import { useEffect, useRef } from 'preact/hooks';
 import { nextZone, zone } from './format.js';
 import { Palette, openPalette } from './palette.js';
 import { route, to } from './router.js';
-import { client, connection, me } from './server.js';
+import { client, connection, logouts, me } from './server.js';
 import { texts } from './texts.js';
 import { nextTheme, theme } from './theme.js';
 import { Dialog, confirmed } from './ui/dialog.js';
@@ -52,7 +52,7 @@ export function App() {
         <button type="button" class="quiet" onClick=${nextZone} title=${texts.zone.about}>${texts.zone[zone.value]}</button>
         <${Account} />
       </header>
-      <main id="main" ref=${main}><${View} key=${view} id=${id} query=${query} /></main>
+      <main id="main" ref=${main}><${View} key=${`${view} ${logouts.value}`} id=${id} query=${query} /></main>
     </div>
     <${Palette} /><${Dialog} /><${Notices} />`;
 }

@@ -2,6 +2,7 @@
 import { client } from './server.js';
 
 const PREFIX = 'helios-draft ';
+const OWNER = 'helios-drafts-owner';
 
 /** What must not stay in the browser. */
 const SECRET = /password|secret|token|api_?key|hk_|hrt_/i;
@@ -26,13 +27,12 @@ export function keepDraft(name, draft) {
   }
 }
 
-let last = null;
-
 // The next user of this tab has nothing to do with them. Whose login has expired finds them again.
 client.events.on('account', ({ user, reason }) => {
+  const last = sessionStorage.getItem(OWNER);
   if (reason === 'logout' || (user && last && user.userId !== last)) {
     known.clear();
     Object.keys(sessionStorage).filter((name) => name.startsWith(PREFIX)).forEach((name) => sessionStorage.removeItem(name));
   }
-  last = user?.userId ?? last;
+  if (user) sessionStorage.setItem(OWNER, user.userId);
 });

@@ -16,6 +16,9 @@ export const me = signal(null);
 /** Changes with the identity: what was refused before may be allowed now. */
 export const identity = signal(0);
 
+/** Counts the logins that have ended: nothing of their views may stay. */
+export const logouts = signal(0);
+
 async function identify() {
   me.value = await client.account.me().catch(() => null);
   identity.value += 1;
@@ -23,7 +26,18 @@ async function identify() {
 
 client.events.on('state', (state) => (connection.value = state));
 client.events.on('connected', identify);
-client.events.on('account', identify);
+client.events.on('account', ({ user }) => {
+  identify();
+  if (user) return;
+  me.value = null;
+  logouts.value += 1;
+});
+// A revoked login ends the session for good. The next login needs a new one.
+client.events.on('disconnected', ({ code }) => {
+  if (code !== 4013) return;
+  client.session.forget();
+  client.connect().catch(() => {});
+});
 // An administrator has changed its roles.
 client.on('auth:changed', identify);
 

@@ -5,6 +5,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 
 import { draftOf, keepDraft } from '../drafts.js';
 import { route } from '../router.js';
+import { logouts } from '../server.js';
 import { texts } from '../texts.js';
 import { problem } from './notices.js';
 
@@ -82,7 +83,7 @@ export function Dialog() {
     keep();
     open.value.resolve(undefined);
     open.value = null;
-  }, [route.value.view, route.value.id]);
+  }, [route.value.view, route.value.id, logouts.value]);
   if (!dialog) return null;
   const draft = begun.current?.draft ?? nameOf(dialog);
   const kept = dialog.fields.length ? draftOf(draft) : null;

@@ -2,12 +2,15 @@
 import { signal } from '@preact/signals';
 import { html } from 'htm/preact';
 
+import { logouts } from '../server.js';
 import { texts } from '../texts.js';
 
 const SHOWN_MS = 8_000;
 
 const notices = signal([]);
 let last = 0;
+
+logouts.subscribe(() => (notices.value = []));
 
 const remove = (id) => (notices.value = notices.value.filter((notice) => notice.id !== id));
 

@@ -1,0 +1,61 @@
+// The console without its connection, after the end of its login, and beside a second administrator.
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+
+import { cable } from './cable.js';
+import { clients } from './clients.js';
+import { ADMIN, login, openBrowser, openPage, options, startFor } from './console-browser.js';
+
+const PASSWORD = 'correct horse';
+const { connected, cables } = clients();
+
+let browser;
+before(async () => {
+  browser = options.skip ? null : await openBrowser();
+});
+after(() => browser?.close());
+
+/** The page of Alice behind a cable, and a client of another administrator. */
+async function alice(t) {
+  const server = await startFor(t, ['serve'], { ...ADMIN, HELIOS__AUTH__BCRYPT_COST: '4' });
+  const [root, line] = [await connected({}, server.url), await cable(server.port)];
+  cables.push(line);
+  await root.account.login('root', 'root password');
+  await root.request('users:create', { username: 'alice', password: PASSWORD, roles: ['admin'] });
+  await root.request('kv:set', { key: 'k', value: 'private' });
+  const page = await openPage(browser, `http://${new URL(line.url).host}`);
+  t.after(() => page.context().close());
+  await login(page, 'alice', PASSWORD);
+  const offline = async () => {
+    line.lead(1);
+    line.cut();
+    await page.waitForSelector('.state:not([data-state=connected])');
+  };
+  return { page, root, line, offline };
+}
+
+test('after a revocation another user logs in, and finds no draft', options, async (t) => {
+  const { page, root } = await alice(t);
+  await page.view('keys?key=k');
+  await page.fill('main textarea', '"her draft"');
+  await page.reload();
+  await page.waitForSelector('main textarea');
+  await root.request('users:logout', { user: 'alice' });
+  await page.waitForSelector('main .failure');
+  await login(page);
+  await page.view('keys?key=k');
+  assert.equal(await page.inputValue('main textarea'), '"private"');
+});
+
+test('a logout leaves nothing on the screen, also without a connection', options, async (t) => {
+  const { page, offline } = await alice(t);
+  await page.view('keys?key=k');
+  await page.press('Delete');
+  await page.said('was deleted');
+  await page.view('accounts');
+  await offline();
+  await page.click('.account summary');
+  await page.getByRole('button', { name: 'Log out', exact: true }).click();
+  await page.waitForSelector('.account', { state: 'detached' });
+  assert.doesNotMatch(await page.textContent('body'), /alice|was deleted/);
+});

@@ -59,3 +59,32 @@ test('a logout leaves nothing on the screen, also without a connection', options
   await page.waitForSelector('.account', { state: 'detached' });
   assert.doesNotMatch(await page.textContent('body'), /alice|was deleted/);
 });
+
+test('a change is not queued without a connection, and one that was sent is reported', options, async (t) => {
+  const { page, line, offline } = await alice(t);
+  await page.view('keys');
+  const create = async (key) => {
+    await page.press('New key');
+    await page.fill('dialog [name=key]', key);
+    await page.answer('Save');
+  };
+  line.freeze();
+  await create('sent');
+  await page.answer('Cancel');
+  line.cut();
+  await page.said('had been sent already');
+  await offline();
+  await create('unsent');
+  await page.locator('dialog .problem', { hasText: 'nothing was sent' }).waitFor();
+});
+
+test('the shortcut does not call a method again while it runs', options, async (t) => {
+  const { page, root, line } = await alice(t);
+  await page.view('methods/kv%3Aincrement');
+  await page.fill('main textarea', '{"key":"n"}');
+  line.freeze();
+  for (let count = 0; count < 3; count += 1) await page.keyboard.press('Control+Enter');
+  line.cut();
+  await page.locator('main h3', { hasText: 'Answer' }).waitFor();
+  assert.equal((await root.request('kv:get', { key: 'n' })).value, 1);
+});

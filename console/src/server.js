@@ -3,6 +3,7 @@ import { signal } from '@preact/signals';
 import { useCallback, useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 
 import { Starling } from '../../client-js/src/index.js';
+import { texts } from './texts.js';
 
 /** The page may stand behind a path prefix of a proxy. */
 export const client = new Starling(new URL('ws', location.href), { storage: sessionStorage });
@@ -45,8 +46,11 @@ client.on('auth:changed', identify);
 const BYTES_PER_MS = 4;
 const LONGEST_MS = 15_000;
 
-/** Calls a method that changes something. */
-export const call = (method, params) => client.request(method, params ?? null);
+/** Calls a method that changes something. It does not wait for a connection: by then, its user may have given up. */
+export async function call(method, params, options) {
+  if (client.state !== 'connected') throw new Error(texts.notSent);
+  return client.request(method, params ?? null, options);
+}
 
 /** Calls a method that only reads: it is sent again if the connection was lost. */
 export const query = (method, params) => client.request(method, params ?? null, { idempotent: true });

@@ -7,7 +7,7 @@ import { draftOf, keepDraft } from '../drafts.js';
 import { route } from '../router.js';
 import { logouts } from '../server.js';
 import { texts } from '../texts.js';
-import { problem } from './notices.js';
+import { problem, tell } from './notices.js';
 
 /** The open dialog: `{ title, text, fields, action, danger, send, resolve }`. */
 const open = signal(null);
@@ -106,9 +106,11 @@ export function Dialog() {
       const values = Object.fromEntries(dialog.fields.map((field) => [field.name, read(field, event.target)]));
       const answer = await dialog.send(values);
       keepDraft(draft, null);
+      if (open.value !== dialog) tell(texts.doneLate(dialog.title));
       end(answer);
     } catch (failure) {
-      setError(failure);
+      if (open.value === dialog) setError(failure);
+      else tell(problem(failure), { bad: true });
     } finally {
       sending.current = null;
     }

@@ -13,7 +13,7 @@ import { Table } from '../ui/table.js';
 
 const t = texts.accounts;
 
-const listRoles = () => call('roles:list').then(({ roles }) => roles, () => []);
+const listRoles = () => read('roles:list').then(({ roles }) => roles, () => []);
 
 const create = (roles) => fill({
   title: t.create,

@@ -3,7 +3,7 @@ import { html } from 'htm/preact';
 import { useState } from 'preact/hooks';
 
 import { go } from '../router.js';
-import { call, client } from '../server.js';
+import { client } from '../server.js';
 import { texts } from '../texts.js';
 import { Field } from '../ui/dialog.js';
 import { problem } from '../ui/notices.js';
@@ -44,6 +44,6 @@ export const Login = () => html`<${Credentials} title=${texts.titles.login} abou
 /** `id` is the code that the server has printed; without it, there is a field. */
 export const Setup = ({ id }) => html`<${Credentials} title=${texts.titles.setup} about=${texts.account.setup} action=${texts.account.create}
   autocomplete="new-password" fields=${!id && html`<${Field} name="code" label=${texts.account.code} />`} send=${async (username, password, code) => {
-    await call('auth:setup', { code: id ?? code, username, password });
+    await client.request('auth:setup', { code: id ?? code, username, password });
     await client.account.login(username, password);
   }} />`;

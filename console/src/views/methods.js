@@ -5,7 +5,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { draftOf, keepDraft } from '../drafts.js';
 import { duration } from '../format.js';
 import { refine, route, to } from '../router.js';
-import { client, useQuery } from '../server.js';
+import { call, useQuery } from '../server.js';
 import { texts } from '../texts.js';
 import { problem } from '../ui/notices.js';
 import { Answer, Badge, Copy, Filter, Json, Page, Panel } from '../ui/parts.js';
@@ -83,12 +83,13 @@ function Call({ method }) {
   const [language, setLanguage] = useState('JavaScript');
   const run = async (event) => {
     event?.preventDefault();
+    if (result?.busy) return;
     const began = performance.now();
     const controller = new AbortController();
     setResult({ busy: true, stop: () => controller.abort() });
     try {
       const onProgress = (progress) => setResult((before) => ({ ...before, progress }));
-      const answer = await client.request(method.name, JSON.parse(text || 'null'), { signal: controller.signal, onProgress });
+      const answer = await call(method.name, JSON.parse(text || 'null'), { signal: controller.signal, onProgress });
       setResult({ answer, took: performance.now() - began });
     } catch (error) {
       setResult({ error, took: performance.now() - began });

@@ -22,7 +22,7 @@ export function SessionFrames({ id }) {
     ];
     return () => {
       for (const stop of stops) stop();
-      call('sessions:endFrames').catch(() => {});
+      client.request('sessions:endFrames', null).catch(() => {});
     };
   }, [id]);
   const watch = async () => {

@@ -4,7 +4,7 @@ import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 
 import { bytes, clock, number } from '../format.js';
 import { go, refine, route, to } from '../router.js';
-import { client, me, query, usePages, useQuery } from '../server.js';
+import { call, client, me, query, usePages, useQuery } from '../server.js';
 import { texts } from '../texts.js';
 import { fill } from '../ui/dialog.js';
 import { problem } from '../ui/notices.js';
@@ -50,7 +50,7 @@ const publish = (topic) => fill({
   title: t.publishTo(topic),
   action: t.publish,
   fields: [{ name: 'data', label: t.data, type: 'json', value: { text: 'hello' } }],
-  send: ({ data }) => client.publish(topic, data),
+  send: ({ data }) => call('topic:publish', { topic, data }),
 });
 
 /** How many publications each topic had per second since the last look. */

@@ -164,6 +164,7 @@ test('a cluster is seen, grows, gets another leader, and shrinks', options, asyn
   await other.view('cluster');
   await second.kill();
   await other.waitForSelector('.state:not([data-state=connected])');
+  await other.locator('.verdict.bad', { hasText: 'does not answer' }).waitFor();
   second.restart();
   await other.waitForSelector('.state[data-state=connected]');
   await other.locator('.verdict', { hasText: 'node-2 leads, and a majority follows' }).waitFor();

@@ -2,7 +2,7 @@
 import { html } from 'htm/preact';
 
 import { duration, number } from '../format.js';
-import { call, useQuery } from '../server.js';
+import { call, connection, useQuery } from '../server.js';
 import { texts } from '../texts.js';
 import { confirmed, fill } from '../ui/dialog.js';
 import { Answer, Badge, Button, Facts, Page, Panel } from '../ui/parts.js';
@@ -27,11 +27,12 @@ export function Cluster() {
     send: ({ node }) => call('cluster:transfer', node ? { node } : {}),
   }).then((answer) => answer ?? false);
   const remove = async ({ name }) => (await confirmed(t.removeTitle(name), t.removeText, texts.delete)) && call('cluster:removeNode', { node: name });
+  const away = connection.value !== 'connected' || status.error;
   const alone = ['CLUSTER_OFF', 'METHOD_NOT_FOUND'].includes(status.error?.code);
   if (alone) return html`<${Page} title=${texts.titles.cluster}><p class="empty">${t.alone}</p><//>`;
   return html`<${Page} title=${texts.titles.cluster} about=${t.about} actions=${status.data && html`<${Button} run=${add}>${t.add}<//><${Button} danger run=${transfer} done=${t.transferred}>${t.transfer}<//>`}>
     <${Answer} of=${status}>${({ node, leader, majority, peers, indices }) => html`
-      <p class=${`verdict ${majority ? 'good' : 'bad'}`} role="status">${majority ? t.well(leader?.name) : t.noMajority}</p>
+      <p class=${`verdict ${majority && !away ? 'good' : 'bad'}`} role="status">${away ? texts.overview.away : majority ? t.well(leader?.name) : t.noMajority}</p>
       ${peers.filter((one) => one.differs_in?.length).map((one) => html`<p key=${one.id} class="verdict bad">${t.differs(one.name, one.differs_in)}</p>`)}
       <${Facts} of=${{ [t.node]: node.name, [t.term]: number(node.term), [t.log]: number(indices.last_log), [t.committed]: number(indices.commit_index) }} />
       <${Panel} title=${t.nodes}><${Table} label=${t.nodes} rows=${peers} columns=${[

@@ -88,3 +88,43 @@ test('the shortcut does not call a method again while it runs', options, async (
   await page.locator('main h3', { hasText: 'Answer' }).waitFor();
   assert.equal((await root.request('kv:get', { key: 'n' })).value, 1);
 });
+
+test('a save does not undo what somebody else has changed meanwhile', options, async (t) => {
+  const { page, root } = await alice(t);
+  const [{ id: universe }] = (await root.request('universe:create', { name: 'u' })).universes;
+  const changes = {
+    'accounts?tab=roles': (text) => root.request('roles:set', { name: 'aaa', permissions: [text] }),
+    [`universes/${universe}?tab=files&file=f`]: (text) => root.request('universe:write', { universe, files: [{ path: 'f', text }] }),
+  };
+  for (const [view, change] of Object.entries(changes)) {
+    await change('kv:*');
+    await page.view(view);
+    await page.locator('tr:has-text("aaa"), main .actions').getByRole('button', { name: 'Change' }).click();
+    await change('kv:get');
+    await page.answer('Save');
+    await page.locator('dialog .problem', { hasText: 'Somebody else' }).waitFor();
+    await page.answer('Cancel');
+  }
+  await page.view('keys?key=k');
+  await page.fill('main textarea', '"mine"');
+  await root.request('kv:set', { key: 'k', value: 'theirs' });
+  await page.waitForSelector('main .problem');
+  await page.press('Expiry');
+  await page.fill('dialog [name=ttlMs]', '900000');
+  await page.answer('Save');
+  await page.said('Saved');
+  await page.locator('main .facts', { hasText: 'min' }).waitFor();
+  assert.ok(await page.getByRole('button', { name: 'Save' }).isDisabled());
+});
+
+test('nothing is typed into a text that is being saved', options, async (t) => {
+  const { page, line } = await alice(t);
+  await page.view('keys?key=k');
+  await page.fill('main textarea', '"mine"');
+  line.freeze();
+  await page.press('Save');
+  assert.ok(!(await page.isEditable('main textarea')));
+  line.cut();
+  await page.said('Saved');
+  assert.ok(await page.isEditable('main textarea'));
+});

@@ -10,6 +10,7 @@ export const texts = {
   connection: { connected: 'connected', connecting: 'reconnecting', disconnected: 'disconnected' },
   theme: { about: 'Colours', system: 'Auto', light: 'Light', dark: 'Dark' },
   zone: { about: 'Times', local: 'Local', utc: 'UTC' }, now: 'now', ago: (time) => `${time} ago`, ahead: (time) => `in ${time}`, unknown: 'unknown', stale: 'This is how it was before. Now:', held: 'These rows stay as they are while you read on.', latest: 'Show the latest',
+  outdated: 'Somebody else has changed it meanwhile. Copy what you need, cancel, and open it again.',
   notSent: 'There is no connection to the server, so nothing was sent. Try again when it is back.', doneLate: (title) => `${title}: this had been sent already, and is done.`,
   views: 'Views', actions: 'Actions', exists: (name) => `${name} exists already.`, parts: 'Parts', skip: 'Skip to the content', search: 'Search', loading: 'Loading', empty: 'Nothing here.', more: 'More', never: 'never', value: 'Value',
   save: 'Save', saved: 'Saved.', change: 'Change', delete: 'Delete', deleted: 'Deleted.', cancel: 'Cancel', discard: 'Discard', discarded: 'Discarded.', close: 'Close', copy: 'Copy', copied: 'Copied.', notCopied: 'The browser does not allow it: select the text instead.', retry: 'Try again', request: 'request', undo: 'Undo', undone: 'Undone.',

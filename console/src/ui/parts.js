@@ -24,18 +24,22 @@ export const Panel = ({ title, actions, children, ...rest }) => html`
     ${children}
   </section>`;
 
+/** Returns whether an action runs, and the function that starts it. */
+export function useBusy(action) {
+  const [busy, setBusy] = useState(false);
+  return [busy, () => {
+    setBusy(true);
+    return action().finally(() => setBusy(false));
+  }];
+}
+
 /**
  * A button that runs an action, once at a time. The action's error is shown. It is not disabled meanwhile: it would lose the
  * focus, which a dialog returns to it.
  */
 export function Button({ run, done, danger, primary, children, disabled, ...rest }) {
-  const [busy, setBusy] = useState(false);
-  const click = async () => {
-    if (busy) return;
-    setBusy(true);
-    await act(run, done);
-    setBusy(false);
-  };
+  const [busy, start] = useBusy(() => act(run, done));
+  const click = () => busy || start();
   const kind = danger ? 'danger' : primary ? 'primary' : '';
   return html`<button type="button" class=${kind} disabled=${disabled} aria-busy=${busy} onClick=${click} ...${rest}>${children}</button>`;
 }

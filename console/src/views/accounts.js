@@ -86,7 +86,7 @@ function User({ name, roles, reloadAll }) {
   <//>`}<//>`;
 }
 
-const role = (known, names) => fill({
+const role = (known) => fill({
   title: known ? known.name : t.newRole,
   action: texts.save,
   fields: [
@@ -95,7 +95,8 @@ const role = (known, names) => fill({
     { name: 'permissions', label: t.permissions, type: 'textarea', value: known?.permissions.join('\n') ?? '', help: t.permissionsHelp, optional: true },
   ],
   send: async ({ permissions = '', ...values }) => {
-    if (!known && names.includes(values.name)) throw new Error(texts.exists(values.name));
+    const now = (await call('roles:list')).roles.find(({ name }) => name === values.name) ?? null;
+    if (JSON.stringify(now) !== JSON.stringify(known)) throw new Error(known ? texts.outdated : texts.exists(values.name));
     return call('roles:set', { ...values, permissions: permissions.split(/\s+/).filter(Boolean) });
   },
 });
@@ -103,7 +104,7 @@ const role = (known, names) => fill({
 /** All permissions that a role has, with the roles that have them. */
 function Roles({ roles, reload }) {
   const permissions = [...new Set(roles.flatMap((one) => one.permissions))].sort();
-  const change = (known) => role(known, roles.map((one) => one.name)).then((answer) => { reload(); return answer ?? false; });
+  const change = (known) => role(known).then((answer) => { reload(); return answer ?? false; });
   const remove = async ({ name }) => {
     if (!(await confirmed(t.deleteRole(name), t.deleteRoleText, texts.delete))) return false;
     await call('roles:delete', { name });

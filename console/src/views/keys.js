@@ -10,7 +10,7 @@ import { call, client, identity, query, usePages } from '../server.js';
 import { texts } from '../texts.js';
 import { confirmed, fill } from '../ui/dialog.js';
 import { tell } from '../ui/notices.js';
-import { Answer, Button, Copy, Facts, Filter, Page, Panel } from '../ui/parts.js';
+import { Answer, Button, Copy, Facts, Filter, Page, Panel, useBusy } from '../ui/parts.js';
 import { Table } from '../ui/table.js';
 import { exportKeys, importKeys } from './keys-transfer.js';
 
@@ -66,18 +66,18 @@ function Editor({ name }) {
     keepDraft(`key ${name}`, next);
     keep(next);
   };
-  if (!entry) return html`<${Answer} of=${{ data: entry, error }}>${() => html`<${Panel} title=${name}><p class="empty">${t.gone}</p><//>`}<//>`;
-  const text = draft?.text ?? shown(entry);
-  const isOld = draft && draft.version !== entry.version;
-  const save = async () => {
-    const value = kind(entry) === 'json' ? JSON.parse(text) : text;
-    const { done } = await call('kv:set', { key: name, value, encoding: kind(entry), keepTtl: true, ifVersion: draft?.version ?? entry.version });
+  const [saving, save] = useBusy(async () => {
+    const value = kind(entry) === 'json' ? JSON.parse(draft.text) : draft.text;
+    const { done } = await call('kv:set', { key: name, value, encoding: kind(entry), keepTtl: true, ifVersion: draft.version });
     if (!done) {
       reload();
       throw new Error(t.changed);
     }
     setDraft(null);
-  };
+  });
+  if (!entry) return html`<${Answer} of=${{ data: entry, error }}>${() => html`<${Panel} title=${name}><p class="empty">${t.gone}</p><//>`}<//>`;
+  const text = draft?.text ?? shown(entry);
+  const isOld = draft && draft.version !== entry.version;
   const limit = () => fill({
     title: t.ttl,
     action: t.save,
@@ -85,10 +85,10 @@ function Editor({ name }) {
     send: async ({ ttlMs }) => {
       const { committed } = await call('kv:commit', { checks: [{ key: name, version: entry.version }], operations: [{ op: 'expire', key: name, ttlMs }] });
       if (!committed) throw new Error(t.changed);
-      // The value is as it was, so an unsaved text still fits.
+      // An unsaved text still fits if only the expiry has changed since it was begun.
       const now = await store.entry(name);
       const text = draftOf(`key ${name}`);
-      if (text && now) setDraft({ ...text, version: now.version });
+      if (text?.version === entry.version && now && shown(now) === shown(entry)) setDraft({ ...text, version: now.version });
       reload();
       return true;
     },
@@ -109,7 +109,7 @@ function Editor({ name }) {
   return html`<${Panel} title=${name} actions=${html`<${Copy} text=${name} label=${t.copyKey} /><${Button} run=${() => limit().then((done) => done ?? false)} done=${t.saved}>${t.expiry}<//><${Button} danger run=${remove}>${t.delete}<//>`}>
     <${Facts} of=${{ [t.version]: number(entry.version), [t.ttl]: entry.ttlMs ? duration(entry.ttlMs) : t.forever, [t.encoding]: t.encodings[kind(entry)] }} />
     ${isOld && html`<p class="problem" role="alert">${t.newer} <button type="button" onClick=${discard}>${t.reload}</button></p>`}
-    <label class="field">${t.value}<textarea class="code" rows="14" spellcheck="false" value=${text}
+    <label class="field">${t.value}<textarea class="code" rows="14" spellcheck="false" value=${text} readonly=${saving}
       onInput=${(event) => setDraft({ text: event.target.value, version: draft?.version ?? entry.version })}></textarea></label>
     <div class="actions">
       ${draft && html`<button type="button" onClick=${discard}>${t.discard}</button>`}

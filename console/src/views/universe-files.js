@@ -35,6 +35,7 @@ const edit = (universe, path = '', text = '') => fill({
   fields: [{ name: 'path', label: t.path, value: path, readonly: Boolean(path) }, { name: 'text', label: t.text, type: 'textarea', rows: 14, value: text, optional: true }],
   send: async (file) => {
     if (!path && await exists(universe, file.path)) throw new Error(texts.exists(file.path));
+    if (path && (await call('universe:read', { universe, path })).text !== text) throw new Error(texts.outdated);
     return call('universe:write', { universe, files: [file] });
   },
 });

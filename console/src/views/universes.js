@@ -9,7 +9,7 @@ import { call, query, usePages, useQuery } from '../server.js';
 import { texts } from '../texts.js';
 import { confirmed, fill } from '../ui/dialog.js';
 import { tell } from '../ui/notices.js';
-import { Answer, Badge, Button, Choice, Facts, Page, Panel, Tabs, Time } from '../ui/parts.js';
+import { Answer, Badge, Button, Choice, Facts, Page, Panel, Tabs, Time, useBusy } from '../ui/parts.js';
 import { Table } from '../ui/table.js';
 import { Files } from './universe-files.js';
 
@@ -55,13 +55,13 @@ function State({ id, state, operations, reload }) {
     keepDraft(name, text === null ? null : { text, operations: draftOf(name)?.operations ?? operations });
     setDraft(text);
   };
-  const save = async () => {
+  const [saving, save] = useBusy(async () => {
     const { metadata } = await query('universe:get', { universe: id, withoutState: true });
     if (metadata.operations !== draftOf(name).operations) throw new Error(t.changedMeanwhile);
     await call('universe:update', { universe: id, updates: JSON.parse(draft), merge: false });
     edit(null);
     reload();
-  };
+  });
   const discard = () => {
     // With the state that it was based on: somebody else may have changed it.
     const kept = draftOf(name);
@@ -69,7 +69,7 @@ function State({ id, state, operations, reload }) {
     edit(null);
     reload();
   };
-  return html`<label class="field">${t.state}<textarea class="code" rows="16" spellcheck="false" value=${draft ?? JSON.stringify(state, null, 2)} onInput=${(event) => edit(event.target.value)}></textarea></label>
+  return html`<label class="field">${t.state}<textarea class="code" rows="16" spellcheck="false" value=${draft ?? JSON.stringify(state, null, 2)} readonly=${saving} onInput=${(event) => edit(event.target.value)}></textarea></label>
     <div class="actions">${draft !== null && html`<button type="button" onClick=${discard}>${texts.discard}</button>`}
     <${Button} primary run=${save} done=${texts.saved} disabled=${draft === null}>${texts.save}<//></div>`;
 }

@@ -1,6 +1,7 @@
 // The client of Socket.IO, unchanged, with this server.
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'node:test';
@@ -231,8 +232,8 @@ test('the recovery of a session', { timeout: 120_000 }, async (t) => {
   const ann = { username: 'ann', password: 'correct horse' };
   await post(server, 'auth/register', ann);
   const login = (credentials = ROOT) => post(server, 'auth/login', credentials);
-  async function recoverable(t, token) {
-    const socket = await connect(t, server, { auth: { token }, transports: ['websocket'] });
+  async function recoverable(t, token, to = server) {
+    const socket = await connect(t, to, { auth: { token }, transports: ['websocket'] });
     // A client can be recovered once it has had an event.
     await once(socket.emit('auth:login'), 'exception');
     return socket;
@@ -250,6 +251,31 @@ test('the recovery of a session', { timeout: 120_000 }, async (t) => {
       const socket = await comeBack(await recoverable(t, token), other);
       assert.deepEqual([socket.recovered, (await socket.emitWithAck('auth:me')).username], [false, name]);
     }
+  });
+
+  await t.test('needs credentials once they were shown', async (t) => {
+    const socket = await recoverable(t);
+    const { accessToken } = await socket.emitWithAck('auth:login', ROOT);
+    assert.ok((await comeBack(socket, accessToken)).recovered);
+    assert.ok(!(await comeBack(socket)).recovered);
+  });
+
+  await t.test('is not for a client that a hook gives other permissions', async (t) => {
+    const data = { name: 'ann', permissions: ['kv:*'] };
+    const hook = createServer((_, response) => response.end(JSON.stringify({ data })));
+    await once(hook.listen(0, '127.0.0.1'), 'listening');
+    t.after(() => hook.close());
+    const hooked = await startServer(['serve'], {
+      HELIOS__SOCKET_IO__RECOVERY: '30s',
+      HELIOS__HOOKS__URL: `http://127.0.0.1:${hook.address().port}/`,
+      HELIOS__HOOKS__CONNECT: 'true',
+      HELIOS__HOOKS__SECRET: `whsec_${'A'.repeat(32)}`,
+    });
+    t.after(() => hooked.stop());
+    const socket = await recoverable(t, undefined, hooked);
+    assert.ok((await comeBack(socket)).recovered);
+    data.permissions = [];
+    assert.ok(!(await comeBack(socket)).recovered);
   });
 
   await t.test('waits for valid credentials', async (t) => {

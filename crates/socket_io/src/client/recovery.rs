@@ -23,6 +23,7 @@ impl NamespaceClient {
             drop(back.accepted.send(Err(back.events)));
             return false;
         };
+        self.had_credentials |= back.claimant.name().is_some();
         adopt_newer_token(&session, back.claimant);
         drop(back.accepted.send(Ok(())));
         self.slot = None;
@@ -38,8 +39,11 @@ impl NamespaceClient {
 
     /// Clients send their private id unasked, also after the application has changed its user.
     fn is_owner(&self, session: &Arc<Session>, claimant: &Principal) -> bool {
+        let owner = session.starling().principal();
         let is_owner = match claimant.name() {
-            Some(_) => session.starling().principal().is_same_login(claimant),
+            Some(_) if claimant.account().is_some() => owner.is_same_login(claimant),
+            // A hook may have given it other permissions this time.
+            Some(_) => *owner == *claimant,
             None => !self.had_credentials,
         };
         // A former owner knows the id, and may have events among the missed ones.

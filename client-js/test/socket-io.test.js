@@ -379,7 +379,7 @@ test('a client that is refused can call nothing before', async (t) => {
   assert.ok(!heard.some((packet) => packet.includes('secret')), `${heard}`);
 });
 
-test('clients try again while the method that admits them has no provider', { timeout: 60_000 }, async (t) => {
+test('clients are not refused for good while the method that admits them has no provider', { timeout: 60_000 }, async (t) => {
   const server = await startServer(['serve'], {
     ...ADMIN,
     HELIOS__SOCKET_IO__CONNECT: 'app:join',
@@ -394,15 +394,16 @@ test('clients try again while the method that admits them has no provider', { ti
   for (const path of ['poll', 'stream', 'stream?presence=true']) {
     assert.equal((await fetch(`${server.http}/api/v1/topics/room:chat/${path}`)).status, 503, path);
   }
-  const socket = io(server.http, { forceNew: true, reconnectionDelay: 20 });
+  const socket = io(server.http, { forceNew: true, reconnection: false });
   t.after(() => socket.close());
+  await until('it waits', async () => (await provider.request('logs:list', { contains: 'Socket.IO client waits' })).lines.length > 0);
+  assert.ok(!socket.connected);
+  serve(provider, 'app:join', () => true);
+  const { code, event } = await once(socket, 'exception');
+  assert.deepEqual([code, event], ['METHOD_NOT_FOUND', 'chat']);
   let allowed = true;
-  for (const [method, decide] of [['app:join', () => true], ['app:may', () => allowed]]) {
-    for (let attempt = 0; attempt < 2; attempt += 1) await once(socket.io, 'reconnect_attempt');
-    assert.ok(!socket.connected);
-    await serve(provider, method, decide).ready;
-  }
-  assert.equal(await once(socket.emit('chat', 'heard'), 'chat'), 'heard');
+  serve(provider, 'app:may', () => allowed);
+  await until('it is subscribed', async () => (await provider.publish('room:chat', 1)).delivered === 1);
   allowed = false;
   assert.equal((await once(socket.disconnect().connect(), 'exception')).code, 'PERMISSION_DENIED');
 });

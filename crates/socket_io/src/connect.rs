@@ -68,7 +68,7 @@ pub(super) async fn connect(
     let Some(events) = resume(&engine, &namespace, &auth, events).await else { return };
     match open(&engine, is_first, &auth).await {
         // A task of its own takes less memory than the rest of this one.
-        Ok(connection) => NamespaceClient::start(&engine, &namespace, connection, auth, events),
+        Ok(connection) => NamespaceClient::start(&engine, &namespace, connection, &auth, events),
         // After a refusal, it would not try the next server.
         Err(error) if error["data"]["code"] == "SERVER_DRAINING" => {
             engine.end(Some(EnginePacket::Close(String::new())));

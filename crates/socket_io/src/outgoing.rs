@@ -52,6 +52,11 @@ impl OutgoingPackets {
         }
     }
 
+    /// Forgets the events for a client that is not connected yet.
+    pub(super) fn discard_waiting(&mut self) {
+        (self.waiting, self.missed) = Default::default();
+    }
+
     /// Sends an event. With an acknowledgement it is not repeated to a client that reconnects.
     pub(super) fn emit(&mut self, event: &str, mut arguments: Vec<Value>, ack: Option<u64>) {
         if is_reserved(event) {

@@ -1,5 +1,6 @@
 //! One client in one namespace: a session, and the packets between them.
 
+mod admission;
 mod recovery;
 
 use std::collections::HashMap;
@@ -10,6 +11,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep_until};
 
+use self::admission::{AdmissionRetries, AdmissionStep};
 use super::asked_calls::AskedCalls;
 use super::connect::{ClientEvent, ClientEvents, ResumedClient};
 use super::engine::Engine;
@@ -19,9 +21,7 @@ use super::outgoing::OutgoingPackets;
 use super::packet::{Packet, PacketKind};
 use super::server::SocketIo;
 use base::TimeSlice;
-use protocol::{
-    CloseCode, Decoded, Dialect, ErrorCode, Incoming, Notification, RequestId, Response, TOPIC_HELLO,
-};
+use protocol::{CloseCode, Decoded, Dialect, Incoming, Notification, RequestId, Response, TOPIC_HELLO};
 use session::{ConnectionSlot, Mailbox, VirtualConnection, VirtualEvent};
 
 /// One client in one namespace.
@@ -41,6 +41,7 @@ pub(super) struct NamespaceClient {
     admitted: bool,
     /// How many subscriptions it waits for.
     subscribing: usize,
+    retries: Option<Box<AdmissionRetries>>,
     /// When it gets the first event.
     begins_at: Option<Instant>,
     calls: HashMap<RequestId, Call>,
@@ -56,10 +57,7 @@ const SETTLE: Duration = Duration::from_millis(5);
 enum Call {
     /// An event, with the number of its acknowledgement if the client wants one.
     Event(String, Option<u64>),
-    /// It decides whether the client may connect.
-    Connect,
-    /// It subscribes to a topic of the rules.
-    Subscribe,
+    Admission(AdmissionStep),
 }
 
 impl NamespaceClient {
@@ -68,7 +66,7 @@ impl NamespaceClient {
         engine: &Arc<Engine>,
         namespace: &str,
         mut connection: VirtualConnection,
-        auth: Value,
+        auth: &Value,
         events: ClientEvents,
     ) {
         let session = connection.session_id().and_then(|id| engine.io.shared().session(id));
@@ -84,6 +82,7 @@ impl NamespaceClient {
             slot: None,
             admitted: false,
             subscribing: 0,
+            retries: None,
             begins_at: None,
             calls: HashMap::new(),
             asked: AskedCalls::default(),
@@ -91,13 +90,7 @@ impl NamespaceClient {
         if !client.io.options().recovery.is_zero() {
             client.to.private_id = Some(client.io.register_resumable(Arc::clone(&client.returns)));
         }
-        match client.io.options().connect.clone() {
-            method if method.is_empty() => client.subscribe(&mut connection),
-            method => {
-                let payload = json!({ "namespace": namespace, "auth": auth });
-                client.call(&mut connection, &method, Some(payload), Call::Connect);
-            }
-        }
+        client.admit(auth, &mut connection);
         actix_rt::spawn(Box::new(client).run(Box::new(connection)));
     }
 
@@ -143,6 +136,7 @@ impl NamespaceClient {
                     true => patience = None,
                     false => break,
                 },
+                () = due(self.retries.as_ref().and_then(|retries| retries.at)) => self.retry(&mut connection),
                 () = due(self.begins_at.or(patience)) => match self.begins_at {
                     Some(_) => self.begin(),
                     None => break,
@@ -167,19 +161,6 @@ impl NamespaceClient {
 
     fn has_left(&self) -> bool {
         self.to.engine.as_ref().is_some_and(|engine| engine.has_left())
-    }
-
-    /// Subscribes the client to the topics of the rules. It is connected once it hears all of them.
-    fn subscribe(&mut self, connection: &mut VirtualConnection) {
-        self.admitted = true;
-        let topics: Vec<String> = self.io.topics().cloned().collect();
-        self.subscribing = topics.len();
-        if topics.is_empty() {
-            self.greet();
-        }
-        for topic in topics {
-            self.call(connection, "topic:subscribe", Some(json!({ "topic": topic })), Call::Subscribe);
-        }
     }
 
     /// Tells the client that it is connected.
@@ -249,28 +230,7 @@ impl NamespaceClient {
 
     fn receive_result(&mut self, response: Response<'_>, connection: &mut VirtualConnection) -> bool {
         match (self.calls.remove(&response.id), response.result) {
-            (Some(Call::Connect), Ok(_)) => self.subscribe(connection),
-            (Some(Call::Connect | Call::Subscribe), Err(failure))
-                if ErrorCode::named(&failure.code).is_some_and(ErrorCode::is_unavailable) =>
-            {
-                tracing::info!(error = %failure.message, "a Socket.IO client cannot be admitted now");
-                self.disconnect(CloseCode::Restart.code());
-                return false;
-            }
-            (Some(Call::Subscribe), result) => {
-                if let Err(failure) = result {
-                    self.to.emit("exception", vec![events::error(&failure)], None);
-                }
-                self.subscribing -= 1;
-                if self.subscribing == 0 {
-                    self.greet();
-                }
-            }
-            (Some(Call::Connect), Err(failure)) => {
-                let error = json!({ "message": failure.message, "data": events::error(&failure) });
-                self.to.send(Packet::new(PacketKind::ConnectError, &self.namespace, None, Some(error)));
-                return false;
-            }
+            (Some(Call::Admission(step)), result) => return self.step_ended(step, result.err(), connection),
             (Some(Call::Event(_, Some(ack))), result) => {
                 let arguments = match result {
                     Ok(data) => events::arguments_of(data),

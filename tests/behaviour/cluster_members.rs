@@ -30,6 +30,28 @@ fn a_follower_that_returns_at_another_address_gets_the_log_from_the_same_leader(
 }
 
 #[test]
+fn a_leader_that_has_crashed_returns_at_another_address_without_peers() {
+    let mut cluster = Cluster::start("atlas", "");
+    let moving = cluster.leader();
+    cluster.kill(moving);
+    cluster.ask(cluster.leader(), "SET moved yes");
+    let ([address], member) = (addresses(), &mut cluster.members[moving]);
+    (member.address, member.advertised) = (address.clone(), address);
+    cluster.run_with(moving, &[]);
+    catches_up(&cluster, moving, (moving + 1) % 3);
+}
+
+#[test]
+fn a_leader_that_was_removed_does_not_return_by_itself() {
+    let mut cluster = Cluster::start("atlas", "cluster.election_timeout = \"2s\"");
+    let removed = cluster.leader();
+    cluster.admin(removed, &["remove", &cluster.members[removed].name]).unwrap();
+    cluster.stop(removed);
+    cluster.run_with(removed, &[]);
+    wait_for("it asks nobody", || cluster.log(removed).contains("let it join one").then_some(()));
+}
+
+#[test]
 fn the_first_node_of_a_grown_cluster_begins_no_second_one_on_an_empty_disk() {
     let mut cluster = Cluster::planned("atlas", "");
     let (first, other) = (cluster.members[0].address.clone(), cluster.members[1].address.clone());

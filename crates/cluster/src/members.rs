@@ -78,11 +78,7 @@ impl RaftNode {
             };
         }
         let peers = self.options.peers();
-        let others = peers.iter().filter(|(name, _)| *name != self.member.name).map(|(_, address)| address);
-        let leader = self.leader().filter(|(id, _)| *id != self.id()).map(|(_, leader)| leader.address);
-        let known =
-            others.chain(&self.options.join).cloned().chain(self.invited.lock().clone()).chain(leader);
-        let (known, mut missing, mut new) = (known.collect::<Vec<_>>(), Vec::new(), vec![self.describe()]);
+        let (known, mut missing, mut new) = (self.known_addresses(), Vec::new(), vec![self.describe()]);
         for address in &known {
             match self.ask(address, NodeRequest::Describe).await {
                 Ok(NodeResponse::Description(found)) if found.belongs => {
@@ -123,6 +119,25 @@ impl RaftNode {
         }
         // All nodes are new: one begins, and the others join it.
         self.begin().await.err()
+    }
+
+    /// The other nodes: those of the options and of an invitation, then those that it remembers.
+    fn known_addresses(&self) -> Vec<String> {
+        let peers = self.options.peers().into_iter().filter(|(name, _)| *name != self.member.name);
+        let mut known = Vec::from_iter(peers.map(|(_, address)| address));
+        known.extend(self.options.join.iter().chain(&*self.invited.lock()).cloned());
+        let now = self.server_metrics();
+        let members = now.membership_config.membership();
+        if members.get_node(&self.id()).is_none() {
+            // It was removed, and must not ask for its place again.
+            return known;
+        }
+        for (id, member) in members.nodes() {
+            if *id != self.id() && !known.contains(&member.address) {
+                known.push(member.address.clone());
+            }
+        }
+        known
     }
 
     /// Why this node may be the replacement of a member of a running cluster. If it knows no others

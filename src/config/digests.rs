@@ -39,6 +39,9 @@ impl Config {
             }
         }
         let mut values = leaves(&tree);
+        // The files may differ, but not whether there is TLS.
+        values.insert("gateway.tls.cert".to_owned(), self.gateway.tls.enabled().into());
+        values.insert("atlas.tls.cert".to_owned(), self.atlas.tls.enabled().into());
         // The keys of an entry that a node lacks are not compared.
         for [section, name] in user_sections::paths() {
             let entries = tree[section][name].as_object().into_iter().flatten();

@@ -21,14 +21,17 @@ fn expect_differences(cluster: &Cluster, node: usize, wanted: &Value) {
 fn options_that_differ_are_named_without_their_values_until_they_are_the_same() {
     let mut cluster =
         Cluster::planned("serve", "topics.namespaces.news = { durable = true, history_size = 5 }");
+    let (cert, key) = crate::tls::files("drift");
     cluster.members[2].environment = vec![
+        ("HELIOS__GATEWAY__TLS__CERT", cert.display().to_string()),
+        ("HELIOS__GATEWAY__TLS__KEY", key.display().to_string()),
         ("HELIOS__ATLAS__PASSWORD", "only this node knows it".into()),
         ("HELIOS__TOPICS__NAMESPACES__NEWS__DURABLE", "false".into()),
         ("HELIOS__KV__NAMESPACES__OWN__READ", "everyone".into()),
         ("HELIOS__GATEWAY__WORKERS", "1".into()),
     ];
     (0..3).for_each(|node| cluster.run(node));
-    let keys = ["atlas.password", "kv.namespaces", "topics.namespaces.news.durable"];
+    let keys = ["atlas.password", "gateway.tls.cert", "kv.namespaces", "topics.namespaces.news.durable"];
     expect_differences(&cluster, 0, &json!([[], [], keys]));
     expect_differences(&cluster, 2, &json!([keys, keys, []]));
     let page = |path| {

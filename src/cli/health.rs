@@ -64,7 +64,10 @@ fn ask((url, is_own): (&str, bool), timeout: Duration) -> anyhow::Result<()> {
 /// Asks a server. The certificate of the one that the configuration is for is not checked: it has
 /// the name that others call it by.
 pub(super) fn agent(is_own: bool, timeout: Duration) -> ureq::Agent {
-    let tls = ureq::tls::TlsConfig::builder().disable_verification(is_own).build();
+    let tls = match is_own {
+        true => ureq::tls::TlsConfig::builder().disable_verification(true).build(),
+        false => telemetry::system_tls(),
+    };
     let config = ureq::Agent::config_builder().timeout_global(Some(timeout)).http_status_as_error(false);
     config.tls_config(tls).build().into()
 }

@@ -43,7 +43,11 @@ pub(super) struct MetricsReading {
 
 pub(super) fn run(args: &TopArgs) -> anyhow::Result<ExitCode> {
     let url = format!("{}/metrics", http_url(&args.url));
-    let agent: ureq::Agent = ureq::Agent::config_builder().timeout_global(Some(INTERVAL * 5)).build().into();
+    let agent: ureq::Agent = ureq::Agent::config_builder()
+        .tls_config(telemetry::system_tls())
+        .timeout_global(Some(INTERVAL * 5))
+        .build()
+        .into();
     let read = || -> anyhow::Result<MetricsReading> {
         let text = agent.get(&url).call().and_then(|mut answer| answer.body_mut().read_to_string());
         Ok(MetricsReading {

@@ -120,3 +120,17 @@ fn http2_is_not_offered() {
     let output = curl.arg(format!("https://{}/health", server.address())).output().unwrap();
     assert_eq!(String::from_utf8_lossy(&output.stdout), "1.1 200");
 }
+
+#[test]
+fn commands_trust_a_private_authority() {
+    let (cert, key) = files("private");
+    let server = crate::accounts::server_with(|config| {
+        (config.gateway.tls.cert, config.gateway.tls.key) = (cert.clone(), key);
+    });
+    for arguments in [&["health"][..], &["top", "--count", "1"]] {
+        let mut command = crate::cli::helios(arguments);
+        assert!(!command.args(["--url", server.ws_url()]).output().unwrap().status.success());
+        let output = command.env("SSL_CERT_FILE", &cert).output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+    }
+}

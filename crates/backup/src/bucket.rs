@@ -45,6 +45,7 @@ impl BucketClient {
             credentials: Credentials::new(&*options.access_key, options.secret_key.reveal()),
             prefix,
             agent: ureq::Agent::config_builder()
+                .tls_config(telemetry::system_tls())
                 .timeout_global(Some(TIMEOUT))
                 .http_status_as_error(false)
                 .build()

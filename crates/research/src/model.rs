@@ -75,8 +75,11 @@ impl LanguageModel for HttpModel {
 
     fn ask(&self, question: &str) -> Result<String, String> {
         let ModelOptions { url, name, key, timeout } = &self.0;
-        let config =
-            ureq::Agent::config_builder().timeout_global(Some(timeout.get())).max_redirects(0).build();
+        let config = ureq::Agent::config_builder()
+            .tls_config(telemetry::system_tls())
+            .timeout_global(Some(timeout.get()))
+            .max_redirects(0)
+            .build();
         let mut request = ureq::Agent::new_with_config(config).post(url);
         if !key.is_empty() {
             request = request.header("authorization", format!("Bearer {}", key.reveal()));

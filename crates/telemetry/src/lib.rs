@@ -22,6 +22,7 @@ pub mod register;
 mod request_scope;
 mod time_buckets;
 mod trace;
+mod trust_store;
 mod writer;
 
 pub use call_metrics::CallMetrics;
@@ -45,4 +46,5 @@ pub use trace::{
     AttributeValue, EndedSpan, Span, SpanKind, TraceContext, TraceOptions, TraceProtocol, is_trace_state,
     remember_trace_state, trace_state_of,
 };
+pub use trust_store::system_tls;
 pub use writer::log_lines_dropped;

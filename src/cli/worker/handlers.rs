@@ -177,8 +177,10 @@ impl Handlers {
         let request =
             request.body(body).map_err(|error| HandlerError::permanent(format!("/headers: {error}")))?;
         let sent = tokio::task::spawn_blocking(move || {
-            let config =
-                ureq::Agent::config_builder().http_status_as_error(false).timeout_global(Some(HTTP_TIMEOUT));
+            let config = ureq::Agent::config_builder()
+                .tls_config(telemetry::system_tls())
+                .http_status_as_error(false)
+                .timeout_global(Some(HTTP_TIMEOUT));
             // A redirect could lead to a host that is not allowed.
             let agent: ureq::Agent = config.max_redirects(0).max_redirects_will_error(false).build().into();
             let mut answer = agent.run(request)?;

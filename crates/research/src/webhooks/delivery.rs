@@ -98,6 +98,7 @@ fn post(
         standard = format!("{standard} {}", signatures(old, &id, seconds, body).0);
     }
     let config = ureq::Agent::config_builder()
+        .tls_config(telemetry::system_tls())
         .timeout_global(Some(TIMEOUT))
         .http_status_as_error(false)
         // A redirect could lead anywhere.

@@ -156,7 +156,10 @@ impl Target {
         let place = match options.file() {
             Some(path) => Place::File(OpenOptions::new().create(true).append(true).open(path)?),
             None => {
-                let config = ureq::Agent::config_builder().timeout_global(Some(TIMEOUT)).build();
+                let config = ureq::Agent::config_builder()
+                    .tls_config(crate::system_tls())
+                    .timeout_global(Some(TIMEOUT))
+                    .build();
                 Place::Collector(config.into())
             }
         };

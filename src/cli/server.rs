@@ -33,6 +33,13 @@ pub(super) struct ServerArgs {
         global = true
     )]
     pub(super) url: String,
+    #[command(flatten)]
+    pub(super) access: AccessArgs,
+}
+
+/// Whom to trust, and how to authenticate.
+#[derive(Args, Debug)]
+pub(super) struct AccessArgs {
     /// PEM file with the certificate authority to trust, instead of those of the system.
     #[arg(long, value_name = "FILE", global = true)]
     ca: Option<PathBuf>,
@@ -67,13 +74,14 @@ impl ServerArgs {
     /// given.
     pub(super) fn login_file(&self) -> Option<PathBuf> {
         let saved = || login_file::default_path(&self.url).filter(|path| path.exists());
-        self.login.clone().or_else(|| self.credential().is_none().then(saved).flatten())
+        self.access.login.clone().or_else(|| self.credential().is_none().then(saved).flatten())
     }
 
     /// The given credential. An empty one counts as none: `export HELIOS_KEY=$(…)` leaves an empty
     /// variable if its command fails.
     fn credential(&self) -> Option<Credential> {
-        self.credential
+        self.access
+            .credential
             .clone()
             .filter(|SecretKey(text)| !text.is_empty())
             .map(|SecretKey(text)| Credential(text))
@@ -105,7 +113,7 @@ impl ServerArgs {
     }
 
     fn anonymous_options(&self, timeout: Duration) -> ClientOptions {
-        ClientOptions { ca: self.ca.clone(), timeout, ..ClientOptions::default() }
+        ClientOptions { ca: self.access.ca.clone(), timeout, ..ClientOptions::default() }
     }
 
     /// Connects, calls a method once and disconnects. An error includes the details of the server.

@@ -8,11 +8,11 @@ use anyhow::Context;
 use clap::{Args, Subcommand};
 
 use super::offline_store;
+use super::server::{AccessArgs, ServerArgs};
 use super::typed::{TypedCalls, print_json, time};
 use crate::api::{self, TokenKeys};
 use crate::gateway::ThreadRuntime;
 use accounts::KeyRing;
-use client::{ClientOptions, Credential};
 
 /// Lists and rotates the keys that sign state tokens (the tokens for session resumption).
 ///
@@ -53,9 +53,8 @@ struct Target {
     /// token:keys.
     #[arg(long, value_name = "URL", conflicts_with_all = ["data_dir", "config"])]
     url: Option<String>,
-    /// The API key or access token to authenticate with.
-    #[arg(long, value_name = "KEY", env = "HELIOS_KEY", hide_env_values = true)]
-    credential: Option<String>,
+    #[command(flatten)]
+    access: AccessArgs,
     /// Prints the output as JSON.
     #[arg(long)]
     json: bool,
@@ -83,11 +82,8 @@ pub(super) fn run(args: TokenArgs) -> anyhow::Result<ExitCode> {
 
 /// Rotates the key if requested and returns the keys.
 async fn keys(target: Target, rotate: bool) -> anyhow::Result<TokenKeys> {
-    if let Some(url) = &target.url {
-        let credential = target.credential.clone().map(Credential);
-        let options =
-            ClientOptions { timeout: Duration::from_secs(10), credential, ..ClientOptions::default() };
-        let mut peer = super::urls::connect(url, &options).await?;
+    if let Some(url) = target.url {
+        let mut peer = ServerArgs { url, access: target.access }.connect(Duration::from_secs(10)).await?;
         if rotate {
             peer.call(api::TOKEN_ROTATE.without_params().untyped()).await?;
         }

@@ -133,4 +133,7 @@ fn commands_trust_a_private_authority() {
         let output = command.env("SSL_CERT_FILE", &cert).output().unwrap();
         assert!(output.status.success(), "{output:?}");
     }
+    let mut keys = crate::cli::helios(&["token", "key", "list", "--url", server.ws_url(), "--ca"]);
+    let refusal = keys.arg(&cert).output().unwrap().stderr;
+    assert!(String::from_utf8_lossy(&refusal).contains("token:keys"), "it has reached the server");
 }

@@ -4,10 +4,10 @@ use std::process::ExitCode;
 
 use anyhow::Context;
 
-use super::serve::SIGNALS;
+use super::serve::{SIGNALS, redis_scheme};
 use super::service_manager;
 use crate::app::{ClusterServer, Helios, Signaled, Signals};
-use crate::config::{ConfigSources, FileWatcher};
+use crate::config::{Config, ConfigSources, FileWatcher};
 use crate::telemetry;
 
 /// Runs a node. `watch` also applies changes of the configuration file when it is saved.
@@ -24,31 +24,36 @@ pub(super) fn run(sources: ConfigSources, watch: bool) -> anyhow::Result<ExitCod
         if sources.file.is_some() {
             signals = signals.with_reload().context(SIGNALS)?;
         }
-        let name = config.cluster.node.clone();
-        let server = ClusterServer::start(config, move || Helios::builder().sources(sources.clone())).await?;
-        announce(&server, &name);
+        let server =
+            ClusterServer::start(config.clone(), move || Helios::builder().sources(sources.clone())).await?;
+        announce(&server, &config);
         service_manager::ready();
         serve(server, signals, watch.then_some(file)).await
     })
 }
 
-fn announce(server: &ClusterServer, name: &str) {
-    let (http, node) = (server.address(), server.node_address());
+fn announce(server: &ClusterServer, config: &Config) {
+    let (gateway, node, name) = (server.address(), server.node_address(), &config.cluster.node);
+    let (http, ws) = if config.gateway.tls.enabled() { ("https", "wss") } else { ("http", "ws") };
     err!("Helios {} is ready.", env!("CARGO_PKG_VERSION"));
-    err!("  Console     http://{http}/console");
-    err!("  HTTP API    http://{http}/docs");
-    err!("  WebSocket   ws://{http}/ws");
+    if config.console.enabled {
+        err!("  Console     {http}://{}/console", config.console.listen.parse().unwrap_or(gateway));
+    }
+    err!("  HTTP API    {http}://{gateway}/docs");
+    err!("  WebSocket   {ws}://{gateway}/ws");
     if let Some(address) = server.atlas_address() {
-        err!("  Store       redis://{address}");
+        err!("  Store       {}://{address}", redis_scheme(config));
     }
     if let Some(address) = server.read_address() {
-        err!("  Read port   http://{address}/api/universes");
+        err!("  Read port   {http}://{address}/api/universes");
     }
     if let Some(address) = server.metrics_address() {
         err!("  Metrics     http://{address}/metrics");
     }
-    err!("  Health      http://{http}/health  http://{http}/ready");
-    err!("  Node        {name} at {node}; helios cluster status --address {node}");
+    err!("  Health      {http}://{gateway}/health  {http}://{gateway}/ready");
+    let certs =
+        if config.cluster.tls.enabled() { format!(" --certs DIR --identity {name}") } else { String::new() };
+    err!("  Node        {name} at {node}; helios cluster status --address {node}{certs}");
 }
 
 async fn serve(

@@ -144,16 +144,13 @@ pub(super) fn run(args: ServeArgs, profile: ServeProfile) -> anyhow::Result<Exit
     if config.cluster.raft {
         return super::cluster_node::run(sources, watch);
     }
-    let demo = config.demo.enabled;
-    let pages = Pages::of(&config.gateway);
-    let console = config.console.enabled;
     // Before the file is read for the server, so that a change during its start is not missed.
     let watcher = sources.file.clone().filter(|_| watch).map(FileWatcher::new);
     serve(sources, move |server| {
         if let Some(watcher) = watcher {
             actix_rt::spawn(server.config().clone().follow(watcher));
         }
-        announce(server, pages, (console, demo));
+        announce(server, &config);
     })
 }
 
@@ -183,15 +180,15 @@ pub(super) fn serve(
 
 /// Prints the addresses of the server for the user at the terminal. Logs have them in structured
 /// form.
-fn announce(server: &RunningServer, pages: Pages, (console, demo): (bool, bool)) {
+fn announce(server: &RunningServer, config: &Config) {
     let http = server.http_url();
     err!("Helios {} is ready.", env!("CARGO_PKG_VERSION"));
-    match pages {
+    match Pages::of(&config.gateway) {
         Pages::Public => err!("  Pages       {http}/"),
         Pages::Playground => {}
         Pages::None => err!("  Pages       none: --public DIR serves those of your application"),
     }
-    if console {
+    if config.console.enabled {
         let own = server
             .console_address()
             .map(|address| http.replace(&server.address().to_string(), &address.to_string()));
@@ -208,7 +205,7 @@ fn announce(server: &RunningServer, pages: Pages, (console, demo): (bool, bool))
     err!("  WebSocket   {}", server.ws_url());
     err!("  Client      {http}/helios.js");
     if let Some(address) = server.atlas_address() {
-        err!("  Store       redis://{address}");
+        err!("  Store       {}://{address}", redis_scheme(config));
     }
     for (address, scheme) in server.proxy_addresses().iter().zip(["http", "https"]) {
         err!("  Proxy       {scheme}://{address}/");
@@ -217,9 +214,13 @@ fn announce(server: &RunningServer, pages: Pages, (console, demo): (bool, bool))
         err!("  Metrics     http://{address}/metrics");
     }
     err!("  Health      {http}/health  {http}/ready  {http}/metrics");
-    if demo {
+    if config.demo.enabled {
         err!("  Try         helios call demo:echo '{{\"hello\":\"world\"}}' --url {}", server.ws_url());
     }
+}
+
+pub(super) fn redis_scheme(config: &Config) -> &'static str {
+    if config.atlas.tls.enabled() { "rediss" } else { "redis" }
 }
 
 /// What a browser finds at `/`.

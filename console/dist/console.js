@@ -1,5 +1,5 @@
 /* Helios console, MIT licence; with Preact and htm. Built from console/src by `make client`. */
-import{A as at,C as nt,D as k,J as rt,K,L as it,M as lt,O as T,P as ct,Q as C,R as D,V as B,W as _,a as Q,aa as ut,b as n,c as v,ca as V,d as Z,e as J,f as O,h as x,i as X,j as o,k as S,l as $,m as q,n as Y,o as tt,p as U,q as c,r as et,s as ot,t as st,w as g,x as M,y as I}from"./chunk.js";function $t({title:t,about:e,action:s,autocomplete:r,send:l,fields:u,children:f}){let[h,j]=v(null),[p,w]=v(!1);return n`<${C} title=${t} about=${e}>
+import{A as at,D as nt,E as k,K as rt,L as K,M as it,N as lt,P as T,Q as ct,R as C,S as D,W as B,X as _,a as Q,b as n,ba as ut,c as v,d as Z,da as V,e as J,f as O,h as x,i as X,j as o,k as S,l as $,m as q,n as Y,o as tt,p as U,q as c,r as et,s as ot,t as st,w as g,x as M,y as I}from"./chunk.js";function $t({title:t,about:e,action:s,autocomplete:r,send:l,fields:u,children:f}){let[h,j]=v(null),[p,w]=v(!1);return n`<${C} title=${t} about=${e}>
     <form class="panel narrow" onSubmit=${async y=>{y.preventDefault();let{username:i,password:d,code:N}=y.target.elements;w(!0);try{await l(i.value,d.value,N?.value),ot("overview")}catch(Ct){j(Ct),w(!1)}}}>
       ${u}
       <${T} name="username" label=${o.account.name} autocomplete="username" />

@@ -46,9 +46,14 @@ client.on('auth:changed', identify);
 const BYTES_PER_MS = 4;
 const LONGEST_MS = 15_000;
 
-/** Calls a method that changes something. It does not wait for a connection: by then, its user may have given up. */
-export async function call(method, params, options) {
+/** A change does not wait for a connection: by then, its user may have given up. */
+export function checkConnection() {
   if (client.state !== 'connected') throw new Error(texts.notSent);
+}
+
+/** Calls a method that changes something. */
+export async function call(method, params, options) {
+  checkConnection();
   return client.request(method, params ?? null, options);
 }
 

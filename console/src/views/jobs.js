@@ -127,7 +127,7 @@ const schedule = (known) => fill({
   ],
   // What the form does not show stays as it is.
   send: async (values) => {
-    if (!known && (await query('jobs:schedules', { name: values.name })).schedules.length) throw new Error(texts.exists(values.name));
+    if (!known && (await call('jobs:schedules', { name: values.name })).schedules.length) throw new Error(texts.exists(values.name));
     return call('jobs:schedule', { priority: known?.priority, maxAttempts: known?.maxAttempts, missed: known?.missed, ...values });
   },
 });

@@ -2,7 +2,7 @@
 import { html } from 'htm/preact';
 import { useState } from 'preact/hooks';
 
-import { call, client, me, useQuery } from '../server.js';
+import { call, checkConnection, client, me, useQuery } from '../server.js';
 import { texts } from '../texts.js';
 import { confirmed, fill } from '../ui/dialog.js';
 import { Answer, Button, Copy, Page, Panel, Time } from '../ui/parts.js';
@@ -19,6 +19,7 @@ const change = () => fill({
     { name: 'after', label: t.newPassword, type: 'password', autocomplete: 'new-password' },
   ],
   send: async ({ before, after }) => {
+    checkConnection();
     await client.account.changePassword(before, after);
     return true;
   },

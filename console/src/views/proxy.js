@@ -16,7 +16,7 @@ const KINDS = { ready: 'good', draining: 'warn', trial: 'warn' };
 
 /** Refuses the name of a new record if there is one of that name, which it would replace. */
 async function free(method, id) {
-  const taken = await query(method, { id }).then(() => true, (error) => {
+  const taken = await call(method, { id }).then(() => true, (error) => {
     if (error.code === 'NOT_FOUND') return false;
     throw error;
   });

@@ -24,7 +24,7 @@ async function contents(universe, path) {
 }
 
 /** Whether there is a file, which a new one of this name would replace. */
-const exists = (universe, path) => query('universe:read', { universe, path }).then(() => true, (error) => {
+const exists = (universe, path) => call('universe:read', { universe, path }).then(() => true, (error) => {
   if (error.code === 'UNIVERSE_NOT_FOUND') return false;
   throw error;
 });

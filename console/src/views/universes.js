@@ -56,7 +56,7 @@ function State({ id, state, operations, reload }) {
     setDraft(text);
   };
   const [saving, save] = useBusy(async () => {
-    const { metadata } = await query('universe:get', { universe: id, withoutState: true });
+    const { metadata } = await call('universe:get', { universe: id, withoutState: true });
     if (metadata.operations !== draftOf(name).operations) throw new Error(t.changedMeanwhile);
     await call('universe:update', { universe: id, updates: JSON.parse(draft), merge: false });
     edit(null);
@@ -79,7 +79,7 @@ function History({ id, reload }) {
   const restore = async (one) => {
     if (!(await confirmed(t.restoreTitle(one.message || one.alias), t.restoreText, t.restore))) return false;
     // What was not committed would be lost.
-    const { metadata } = await query('universe:get', { universe: id, withoutState: true });
+    const { metadata } = await call('universe:get', { universe: id, withoutState: true });
     if (!metadata.committed) await call('universe:commit', { universe: id, message: t.beforeRestore });
     await call('universe:restore', { universe: id, to: one.commitId });
     log.reload();
@@ -91,7 +91,7 @@ function History({ id, reload }) {
     title: t.tag, text: t.tagText, action: t.tag,
     fields: [{ name: 'name', label: t.name }],
     send: async ({ name }) => {
-      if ((await query('universe:tags', { name })).total) throw new Error(texts.exists(name));
+      if ((await call('universe:tags', { name })).total) throw new Error(texts.exists(name));
       return call('universe:tag', { name, at: commitId });
     },
   }).then((answer) => { tags.reload(); return answer ?? false; });

@@ -24,7 +24,7 @@
 //! | crate | purpose | independent of |
 //! |---|---|---|
 //! | [`base`] | time, ids, sizes, durations, randomness | everything else |
-//! | [`telemetry`] | metrics, logs and traces | what the other crates do |
+//! | [`telemetry`] | metrics, logs and traces; the trust store for outgoing HTTPS | what the other crates do |
 //! | [`protocol`] | messages, names, codes, JSON and MessagePack | sockets, sessions |
 //! | [`hub`] | pub/sub topics: subscribers, fan-out, history, presence | sockets, sessions, keys |
 //! | [`trie`] | the persistent, content-addressed map (a Merkle tree) that state is made of | disks, clocks, threads |

@@ -30,7 +30,7 @@ struct Login {
     refresh_token: String,
     /// When to renew the access token, in milliseconds since the Unix epoch.
     renew_at: u64,
-    /// Of a refresh that has got no answer yet.
+    /// The key of a refresh that has not been answered yet.
     #[serde(skip_serializing_if = "Option::is_none")]
     idempotency_key: Option<String>,
 }

@@ -114,8 +114,8 @@ error_codes! {
 }
 
 impl ErrorCode {
-    /// Whether a method that should exist could not decide for the moment. One that a client
-    /// provides is not found while that client restarts.
+    /// Whether the error means that a configured method is temporarily unavailable. That includes
+    /// `METHOD_NOT_FOUND`, because the client that provides the method may be restarting.
     pub fn is_unavailable(self) -> bool {
         let is_temporary = self.retryable() && self.fault() != Fault::Caller;
         is_temporary || matches!(self, Self::RequestInterrupted | Self::MethodNotFound)

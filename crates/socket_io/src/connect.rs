@@ -69,7 +69,7 @@ pub(super) async fn connect(
     match open(&engine, is_first, &auth).await {
         // A task of its own takes less memory than the rest of this one.
         Ok(connection) => NamespaceClient::start(&engine, &namespace, connection, &auth, events),
-        // After a refusal, it would not try the next server.
+        // After a refusal, the client would not try the next server.
         Err(error) if error["data"]["code"] == "SERVER_DRAINING" => {
             engine.end(Some(EnginePacket::Close(String::new())));
             engine.leave(&namespace, &own);
@@ -87,7 +87,7 @@ async fn resume(
 ) -> Option<ClientEvents> {
     let Some(client) = auth["pid"].as_str().and_then(|id| engine.io.client(id)) else { return Some(events) };
     let seen = auth["offset"].as_str().and_then(|offset| offset.parse().ok()).unwrap_or(0);
-    // It will be refused. Its session waits for an attempt with valid credentials.
+    // `open` refuses the client. Its session waits for an attempt with valid credentials.
     let Ok(claimant) = authenticate(engine, auth) else { return Some(events) };
     let (accepted, answer) = oneshot::channel();
     let own = Arc::clone(&events);

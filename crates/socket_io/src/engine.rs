@@ -135,7 +135,7 @@ impl Engine {
     }
 
     /// Waits until the client has read enough that a message of `length` bytes may follow, as long
-    /// as that is wanted.
+    /// as `is_wanted` returns true.
     pub(super) async fn wait_for_room(&self, length: usize, is_wanted: impl Fn() -> bool) {
         let limit = self.io.queue_bytes_max();
         wait_for_room(|| self.state.lock().has_room(length, limit) || !is_wanted()).await;

@@ -1,5 +1,5 @@
 //! Telemetry: metrics, log lines and traces of the process, the request that they belong to, and
-//! the resources that the process uses.
+//! the resources that the process uses. [`system_tls`] has the trust store for outgoing HTTPS.
 //!
 //! Each crate defines its own metrics as a [`MetricGroup`]. Labels come from closed sets, never
 //! from ids or from what a client has sent.

@@ -1,7 +1,7 @@
 //! Admits a new client: asks the method `connect`, then subscribes to the topics of the rules.
 //!
-//! A method may be unavailable, as after a fail-over. The server asks again, because a client does
-//! not after a refusal, and does without any backoff after a close.
+//! A method may be unavailable, as after a fail-over. The server retries it, because a refused
+//! client gives up, and a disconnected one reconnects without backoff.
 
 use std::time::Duration;
 
@@ -76,7 +76,7 @@ impl NamespaceClient {
             }
             (_, None) => self.subscribe(connection),
             (step, Some(failure)) if is_unavailable(&failure) => {
-                // Broadcasts would pile up for it.
+                // Broadcasts would pile up while the client waits.
                 self.to.discard_waiting();
                 self.retry_later(step, &failure);
             }

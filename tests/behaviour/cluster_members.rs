@@ -46,9 +46,60 @@ fn a_leader_that_was_removed_does_not_return_by_itself() {
     let mut cluster = Cluster::start("atlas", "cluster.election_timeout = \"2s\"");
     let removed = cluster.leader();
     cluster.admin(removed, &["remove", &cluster.members[removed].name]).unwrap();
+    cluster.kill(removed);
+    cluster.run(removed);
+    learns_of_its_removal(&cluster, removed);
+    assert_eq!(member_ids(&cluster, (removed + 1) % 3).len(), 2);
+}
+
+#[test]
+fn a_node_that_was_removed_while_it_was_down_is_told_and_joins_with_an_empty_directory() {
+    let mut cluster = Cluster::start("atlas", "cluster.election_timeout = \"2s\"");
+    let leader = cluster.leader();
+    let removed = (leader + 1) % 3;
     cluster.stop(removed);
+    cluster.admin(leader, &["remove", &cluster.members[removed].name]).unwrap();
     cluster.run_with(removed, &[]);
-    wait_for("it asks nobody", || cluster.log(removed).contains("let it join one").then_some(()));
+    learns_of_its_removal(&cluster, removed);
+    assert_eq!(cluster.admin(leader, &["add", &cluster.members[removed].address]), None);
+    cluster.stop(removed);
+    std::fs::remove_dir_all(&cluster.members[removed].directory).unwrap();
+    cluster.run(removed);
+    catches_up(&cluster, removed, leader);
+}
+
+#[test]
+fn a_node_that_was_replaced_does_not_evict_its_replacement_even_after_a_snapshot() {
+    let mut cluster = Cluster::start("atlas", "");
+    cluster.ask(cluster.leader(), "SET used yes");
+    let (before, old) = (member_ids(&cluster, 0), cluster.members[2].directory.clone());
+    cluster.stop(2);
+    cluster.members[2].directory = old.with_extension("new");
+    cluster.run(2);
+    let replaced = |node| Some(member_ids(&cluster, node)).filter(|ids| ids.len() == 3 && *ids != before);
+    let [after, _] = [0, 1].map(|node| wait_for("it is replaced", || replaced(node)));
+    cluster.stop(2);
+    for node in 0..2 {
+        cluster.admin(node, &["snapshot"]).unwrap();
+        cluster.stop(node);
+        cluster.run(node);
+        cluster.ask(node, "SET restarted yes");
+    }
+    // At another address, it has to ask the leader for its place.
+    let ([address], member) = (addresses(), &mut cluster.members[2]);
+    (member.address, member.advertised, member.directory) = (address.clone(), address, old);
+    cluster.run(2);
+    learns_of_its_removal(&cluster, 2);
+    assert_eq!(member_ids(&cluster, 0), after);
+}
+
+fn learns_of_its_removal(cluster: &Cluster, node: usize) {
+    wait_for("it is told", || cluster.log(node).contains("was removed from its cluster").then_some(()));
+}
+
+fn member_ids(cluster: &Cluster, node: usize) -> Vec<Value> {
+    let status = cluster.admin(node, &["status"]).unwrap();
+    status["peers"].as_array().unwrap().iter().map(|peer| peer["id"].clone()).collect()
 }
 
 #[test]

@@ -75,10 +75,17 @@ impl RaftNode {
         if let Some(name) = name.filter(|name| *name != known) {
             return Err(format!("the node at {address} is named {known}, not {name}"));
         }
-        if self.find(&found.node.to_string()).is_err() {
-            let invitation = NodeRequest::Invite { join: self.member.address.clone() };
-            if let NodeResponse::Error { text, .. } = self.ask(address, invitation).await.map_err(silent)? {
-                return Err(text);
+        self.check_not_removed(found.node).await?;
+        match self.find(&found.node.to_string()) {
+            Ok(peer) if peer.address == found.member.address => {}
+            Ok(peer) => return Err(format!("{known} is a member already, at {}", peer.address)),
+            Err(_) => {
+                let invitation = NodeRequest::Invite { join: self.member.address.clone() };
+                if let NodeResponse::Error { text, .. } =
+                    self.ask(address, invitation).await.map_err(silent)?
+                {
+                    return Err(text);
+                }
             }
         }
         Ok(NodeAdded { added: known, address: address.to_owned() })

@@ -56,6 +56,7 @@ impl RaftNode {
     }
 
     async fn next_step(&self, node: u64, member: &Member) -> Result<Option<(Change, bool)>, String> {
+        self.check_not_removed(node).await?;
         if self.log.state().purged.is_none() {
             // With a snapshot a new node gets the id of the history, and data from before the
             // cluster.

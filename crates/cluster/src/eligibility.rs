@@ -7,9 +7,10 @@ use std::sync::atomic::Ordering;
 use futures_util::future::join_all;
 use tokio::time::timeout;
 
+use crate::description::Description;
 use crate::node::RaftNode;
 use crate::reports::ClusterPeer;
-use crate::wire::{Description, NodeRequest, NodeResponse};
+use crate::wire::{NodeRequest, NodeResponse};
 
 impl RaftNode {
     /// What is wrong with this node although it answers. Heartbeats do not tell the leader.

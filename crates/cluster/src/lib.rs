@@ -6,10 +6,10 @@
 //!
 //! Reading order: `options`, `raft_types`, `log_storage`, `state_machine` (what the consensus works
 //! on), `wire`, `append_stream`, `network`, `handler`, `validation`, `snapshot_transfer` (between
-//! nodes), `node`, `lease`, `proposer`, `members`, `admission`, `admin`, `transfer`, `maintenance`,
-//! `clock_skew`, `disk_stall`, `replication_stall`, `reachability`, `drift`, `statistics`; `tcp`,
-//! `resolver`, `server`, `relay`, `uplink`, `multiplex`, `departure`, `rpc`, `leader_channel`,
-//! `read_index`, `cluster_node` (sockets and threads).
+//! nodes), `node`, `lease`, `proposer`, `members`, `admission`, `removal`, `admin`, `transfer`,
+//! `maintenance`, `clock_skew`, `disk_stall`, `replication_stall`, `reachability`, `drift`,
+//! `statistics`; `tcp`, `resolver`, `server`, `relay`, `uplink`, `multiplex`, `departure`, `rpc`,
+//! `leader_channel`, `read_index`, `cluster_node` (sockets and threads).
 
 mod admin;
 mod admin_request;
@@ -20,6 +20,7 @@ mod certificates;
 mod clock_skew;
 mod cluster_node;
 mod departure;
+mod description;
 mod disk_stall;
 mod drift;
 mod duplicate;
@@ -44,6 +45,7 @@ mod raft_types;
 mod reachability;
 mod read_index;
 mod relay;
+mod removal;
 mod replication_stall;
 pub mod reports;
 mod resolver;

@@ -11,12 +11,13 @@ use futures_util::future::BoxFuture;
 use openraft::Membership;
 
 use crate::admin_request::AdminRequest;
+use crate::description::Description;
 use crate::error::ClusterError;
 use crate::handler::error;
 use crate::network::{Dial, NodeLink};
 use crate::node::RaftNode;
 use crate::raft_types::Member;
-use crate::wire::{Description, NodeRequest, NodeResponse};
+use crate::wire::{NodeRequest, NodeResponse};
 
 /// Time between attempts to find the others.
 const RETRY: Duration = Duration::from_millis(250);
@@ -45,7 +46,7 @@ pub(crate) fn ask_anyone<D: Dial>(dial: &Arc<D>) -> AskAnyone {
 
 impl RaftNode {
     /// Begins a cluster or joins one, until this node has its place in it. Harmless at every start.
-    pub(crate) async fn find_cluster(self: Arc<Self>) {
+    pub(crate) async fn find_cluster(&self) {
         let mut reported = String::new();
         loop {
             let waiting_for = self.try_to_belong().await;
@@ -122,7 +123,7 @@ impl RaftNode {
     }
 
     /// The other nodes: those of the options and of an invitation, then those that it remembers.
-    fn known_addresses(&self) -> Vec<String> {
+    pub(crate) fn known_addresses(&self) -> Vec<String> {
         let peers = self.options.peers().into_iter().filter(|(name, _)| *name != self.member.name);
         let mut known = Vec::from_iter(peers.map(|(_, address)| address));
         known.extend(self.options.join.iter().chain(&*self.invited.lock()).cloned());
@@ -234,21 +235,6 @@ impl RaftNode {
         let membership = now.committed_membership_config.membership();
         membership.voter_ids().any(|id| id == self.id())
             && membership.get_node(&self.id()) == Some(&self.member)
-    }
-
-    pub(crate) fn describe(&self) -> Description {
-        let leader = self.leader().map(|(_, member)| member.address);
-        Description {
-            node: self.id(),
-            member: self.member.clone(),
-            belongs: self.belongs(),
-            leader,
-            client_url: self.client_url(),
-            clock_ms: Some(self.store().clock().unguarded_ms()),
-            history: self.replica.history(),
-            imported: Some(self.replica.imported()),
-            problem: self.problem().map(str::to_owned),
-        }
     }
 
     pub(crate) fn leader(&self) -> Option<(u64, Member)> {

@@ -182,7 +182,7 @@ impl RaftNode {
         node.spawn(Arc::clone(&node).watch_disk());
         node.spawn(Arc::clone(&node).watch_replication(health));
         node.spawn(Arc::clone(&node).watch_reachability());
-        node.spawn(Arc::clone(&node).find_cluster());
+        node.spawn(Arc::clone(&node).watch_membership());
         node.spawn(Arc::clone(&node).watch_clock());
         Ok(node)
     }

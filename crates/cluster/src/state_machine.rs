@@ -8,10 +8,11 @@ use futures_util::{Stream, StreamExt};
 use openraft::OptionalSend;
 use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
 use openraft::type_config::alias::{LogIdOf, SnapshotMetaOf, SnapshotOf, StoredMembershipOf};
-use store::{FlushMode, Replica, SnapshotFile};
+use store::{FlushMode, LogEntry, LogPayload, Replica, SnapshotFile};
 use tokio::time::Instant;
 
 use crate::raft_types::{RaftTypes, entry, log_id, raft_meta, stored_membership};
+use crate::removal::add_tombstones;
 use crate::statistics::{SnapshotKind, Statistics};
 
 /// Time until the next attempt after a snapshot has failed: the disk may be full.
@@ -38,6 +39,17 @@ impl StateMachine {
         let of = file.map(|file| (&file.meta, file.length().unwrap_or(0)));
         let kind = if of.is_some() { kind } else { SnapshotKind::Failed };
         self.statistics.snapshot(kind, of, began.elapsed());
+    }
+
+    /// Adds the tombstones to each change of the members.
+    fn record_removals(&self, entries: &mut [LogEntry]) {
+        let mut previous = None;
+        for entry in entries {
+            if let LogPayload::Members(next) = &mut entry.payload {
+                add_tombstones(&previous.unwrap_or_else(|| self.replica.applied().2), next);
+                previous = Some(next.clone());
+            }
+        }
     }
 }
 
@@ -102,6 +114,7 @@ impl RaftStateMachine<RaftTypes> for StateMachine {
                 entries.push(entry(raft_entry));
                 responders.extend(responder);
             }
+            self.record_removals(&mut entries);
             self.replica.apply(&entries)?;
             responders.into_iter().for_each(|responder| responder.send(()));
         }

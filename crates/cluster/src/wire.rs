@@ -16,6 +16,7 @@ use store::{LogPosition, SnapshotMeta, Vote};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
 use crate::admin_request::AdminRequest;
+use crate::description::Description;
 use crate::raft_types::Member;
 
 /// The version of this protocol. A node answers those of older ones.
@@ -130,6 +131,11 @@ pub enum NodeRequest {
     /// Asks whether the node can connect to a majority, but not to its leader. Older versions close
     /// the connection.
     ProbeLeader,
+    /// Asks whether a node was removed from the cluster. Older versions close the connection.
+    WasRemoved {
+        /// Its id.
+        node: u64,
+    },
 }
 
 /// A node that stops. It keeps the connections of its clients until they have moved.
@@ -238,34 +244,6 @@ pub enum Appended {
     Conflict,
     /// There is a newer leader or candidate.
     HigherVote(Vote),
-}
-
-/// Who a node is.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Description {
-    /// Its id.
-    pub node: u64,
-    /// Its name and addresses.
-    pub member: Member,
-    /// Whether it belongs to a cluster.
-    pub belongs: bool,
-    /// Where the leader is, if it knows one.
-    pub leader: Option<String>,
-    /// Its `cluster.client_url`, while it can take clients.
-    #[serde(default)]
-    pub client_url: Option<String>,
-    /// Its system clock, in milliseconds since the Unix epoch. Older versions do not say it.
-    #[serde(default)]
-    pub clock_ms: Option<u64>,
-    /// Why it must not lead or count for a quorum now.
-    #[serde(default)]
-    pub problem: Option<String>,
-    /// The id of the history of its cluster, if it has one.
-    #[serde(default)]
-    pub history: Option<u64>,
-    /// Whether it has the data of a store without a cluster. Older versions do not say it.
-    #[serde(default)]
-    pub imported: Option<bool>,
 }
 
 /// Writes a message.

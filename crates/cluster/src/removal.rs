@@ -1,0 +1,81 @@
+//! Tombstones of removed members. A node that was removed or replaced may start again with its old
+//! directory: it is refused, as in etcd, or it would vote again and evict its replacement.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::{join, join_all, pending};
+use serde::Deserialize;
+use store::Members;
+
+use crate::node::RaftNode;
+use crate::raft_types::{members, membership};
+use crate::wire::{NodeRequest, NodeResponse};
+
+/// What a removed node is told.
+const REMOVED: &str =
+    "this node was removed from its cluster or replaced: to add it again, start it with an empty directory";
+
+/// The field of the applied members with the ids of all former ones. It is in snapshots, but not in
+/// the log: each node derives it. Older versions ignore and forget it.
+const TOMBSTONES: &str = "removed";
+
+/// Time between the questions of a node that hears no leader.
+const INTERVAL: Duration = Duration::from_secs(2);
+
+/// Adds to the `next` members the ids that were removed before, or are removed by them.
+pub(crate) fn add_tombstones(previous: &Members, next: &mut Members) {
+    let (before, after) = (membership(previous), membership(next));
+    let mut removed = tombstones(previous);
+    removed.extend(before.nodes().map(|(id, _)| *id));
+    removed.retain(|id| after.get_node(id).is_none());
+    if let Some(fields) = next.as_object_mut().filter(|_| !removed.is_empty()) {
+        fields.insert(TOMBSTONES.to_owned(), removed.into_iter().collect());
+    }
+}
+
+fn tombstones(members: &Members) -> BTreeSet<u64> {
+    BTreeSet::deserialize(&members[TOMBSTONES]).unwrap_or_default()
+}
+
+impl RaftNode {
+    /// Whether this node has applied the removal of `node`.
+    pub(crate) fn was_removed(&self, node: u64) -> bool {
+        tombstones(&self.replica.applied().2).contains(&node)
+    }
+
+    /// On the leader: refuses a node whose removal is in the log, applied or not.
+    pub(crate) async fn check_not_removed(&self, node: u64) -> Result<(), String> {
+        let (_, _, applied) = self.replica.applied();
+        let mut newest = members(&self.newest_members().await.map_err(|error| error.to_string())?);
+        add_tombstones(&applied, &mut newest);
+        if tombstones(&newest).contains(&node) { Err(REMOVED.to_owned()) } else { Ok(()) }
+    }
+
+    /// Finds the cluster of this node, and reports if the node is removed from it.
+    pub(crate) async fn watch_membership(self: Arc<Self>) {
+        tokio::select! {
+            biased;
+            () = self.removal() => tracing::error!("{REMOVED}"),
+            _ = join(self.find_cluster(), pending::<()>()) => {}
+        }
+    }
+
+    /// A leader sends nothing to a node that it has removed, not even the removal, so the node asks.
+    async fn removal(&self) {
+        while !self.was_removed(self.id()) {
+            tokio::time::sleep(INTERVAL).await;
+            if self.belongs() && !self.has_majority() && self.others_have_removed_it().await {
+                return;
+            }
+        }
+    }
+
+    async fn others_have_removed_it(&self) -> bool {
+        let (known, request) = (self.known_addresses(), NodeRequest::WasRemoved { node: self.id() });
+        let answers =
+            join_all(Vec::from_iter(known.iter().map(|address| self.ask(address, request.clone()))));
+        answers.await.into_iter().flatten().any(|answer| answer == NodeResponse::Done(true.into()))
+    }
+}

@@ -6,15 +6,12 @@ use base::Live;
 use session::ConnectionOptions;
 use session::dispatch::RateLimiter;
 use store::Store;
-use telemetry::TelemetryOptions;
 
 /// Reads the configuration again for a process that does not serve clients by it: only its log and
-/// its traces change. Returns their options, if they are in effect now.
-pub(crate) fn reload_telemetry(sources: Option<ConfigSources>) -> Option<TelemetryOptions> {
+/// its traces change. Returns what was read, if they have.
+pub(crate) fn reload_telemetry(sources: Option<ConfigSources>) -> Option<Config> {
     let applied = sources?.load().map_err(|problems| problems.to_string()).and_then(|config| {
-        telemetry::reconfigure(&config.telemetry)
-            .map(|()| config.telemetry)
-            .map_err(|error| error.to_string())
+        telemetry::reconfigure(&config.telemetry).map(|()| config).map_err(|error| error.to_string())
     });
     match &applied {
         Ok(_) => tracing::info!("the options of the log were read again"),

@@ -84,3 +84,30 @@ fn a_live_change_that_the_next_leader_would_lack_does_not_take_effect() {
     wait_for("its lease ends", || cluster.log(leader).contains("does not lead any more").then_some(()));
     assert!(!cluster.log(leader).contains("an option was changed"));
 }
+
+#[test]
+fn a_fail_over_keeps_an_option_that_the_leader_got_by_a_restart_and_the_others_by_a_signal() {
+    let mut cluster = Cluster::start("serve", LATE_ELECTIONS);
+    let restarted = (cluster.leader() + 1) % 3;
+    let others = [(restarted + 1) % 3, (restarted + 2) % 3];
+    cluster.configure(&format!("{LATE_ELECTIONS}connections.max = 777"));
+    cluster.stop(restarted);
+    cluster.run(restarted);
+    wait_for("it leads", || cluster.admin(others[0], &["transfer", &cluster.members[restarted].name]));
+    for node in others {
+        cluster.serves(node);
+        cluster.signal(node, "-HUP");
+    }
+    expect_differences(&cluster, restarted, &json!([[], [], []]));
+
+    // What a leader would refuse, a follower does too.
+    cluster.configure(&format!("{LATE_ELECTIONS}connections.max = 5\nuniverses.enabled = false"));
+    for node in others {
+        cluster.signal(node, "-HUP");
+        wait_for("it is refused", || cluster.log(node).contains("universes.enabled").then_some(()));
+    }
+    cluster.stop(restarted);
+    let token = cluster.login(others[0]);
+    let (_, config) = cluster.http(others[0], "POST /api/v1/rpc/config:get", &token, &json!({})).unwrap();
+    assert_eq!(config["data"]["connections"]["max"], 777, "{config}");
+}

@@ -8,6 +8,7 @@ mod backup_turns;
 mod client_ports;
 mod connection_limit;
 mod leading;
+mod node_config;
 mod port_relay;
 mod read_port;
 mod read_replica;
@@ -25,6 +26,7 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::backup_turns::run_backup_turns;
+use self::node_config::NodeConfig;
 pub(crate) use self::port_relay::PortRelay;
 use self::read_port::ReadPort;
 use self::read_replica::ReadReplica;
@@ -106,7 +108,6 @@ impl ClusterServer {
             ClusterNode::start_with_leases(&config.cluster, &config.store, deps, &clients).await?;
         drop(starting);
         tokio::spawn(run_topic_standby(node.calls()));
-        watch_drift(&node, config.clone());
         let open = |listener| {
             MetricsPort::open(listener, &config.gateway, &node.store(), Some(node.administrator()))
         };
@@ -117,6 +118,8 @@ impl ClusterServer {
             node.administrator(),
             config.cluster.peers.len(),
         ));
+        let config = NodeConfig::new(config, &node);
+        config.watch_drift();
         let (store, node_address, stop) = (node.store(), node.address(), CancellationToken::new());
         let (reload, reloads) = watch::channel("start");
         let make: Arc<MakeBuilder> = Arc::new(make);
@@ -168,8 +171,8 @@ impl ClusterServer {
         &self.store
     }
 
-    /// Makes the server read its configuration again if this node leads; otherwise that of the
-    /// leader counts. `source` is why, such as "signal".
+    /// Makes the node read its configuration again. That of a follower takes effect when it leads.
+    /// `source` is why, such as "signal".
     pub(crate) fn reload(&self, source: &'static str) {
         self.reload.send_replace(source);
     }
@@ -207,13 +210,4 @@ fn check_options(config: &Config) -> Result<(), ClusterServerError> {
         return Err(ClusterServerError::Option { key: "cluster.read_listen", text });
     }
     Ok(())
-}
-
-/// Makes a node compare the configuration with which it would lead.
-fn watch_drift(node: &ClusterNode, own: Config) {
-    let (administrator, store) = (node.administrator(), node.store());
-    node.administrator().watch_drift(move |salt| {
-        let changed = own.try_as_changed_since(administrator.started_ms(), &store);
-        changed.as_ref().unwrap_or(&own).digests("serve", salt)
-    });
 }

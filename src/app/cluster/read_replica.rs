@@ -5,7 +5,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ::cluster::{Administrator, ClusterNode, LeaderChannel, ReadIndex, Relay};
+use ::cluster::{ClusterNode, LeaderChannel, ReadIndex, Relay};
 use accounts::{Accounts, KeyRing};
 use actix_rt::task::spawn_blocking;
 use base::Live;
@@ -17,9 +17,9 @@ use store::Store;
 use telemetry::Metrics;
 use universes::UniverseReplica;
 
+use super::node_config::{ConfigInputs, NodeConfig};
 use crate::adapters::take_on_leader;
 use crate::app::start::StartError;
-use crate::config::Config;
 use crate::gateway::{GatewayOptions, GatewayState, LeaderRounds, LiveGateway, ReadBarrier};
 use crate::methods;
 
@@ -29,25 +29,23 @@ const MAINTENANCE: Duration = Duration::from_secs(1);
 /// What a read replica keeps current.
 #[derive(Clone)]
 pub(super) struct ReadReplica {
-    config: Arc<Config>,
+    config: NodeConfig,
     store: Store,
     relay: Relay,
-    cluster: Administrator,
     universes: UniverseReplica,
     tokens: KeyRing,
     limits: RateLimiter,
     options: LiveGateway,
-    /// The revision of the configuration behind `limits` and `options`.
-    configured: Arc<Mutex<Option<u64>>>,
+    /// The configuration behind `limits` and `options`.
+    configured: Arc<Mutex<Option<ConfigInputs>>>,
 }
 
 impl ReadReplica {
-    pub(super) fn new(config: &Config, node: &ClusterNode) -> Self {
-        let store = node.store();
+    pub(super) fn new(node_config: &NodeConfig, node: &ClusterNode) -> Self {
+        let (store, config) = (node.store(), node_config.own());
         Self {
-            config: Arc::new(config.clone()),
+            config: node_config.clone(),
             relay: node.relay(),
-            cluster: node.administrator(),
             universes: UniverseReplica::new(&store, &config.universes),
             tokens: KeyRing::read_only(&store, &config.tokens),
             limits: RateLimiter::new(&config.rate_limits(), store.clock(), store.metrics()),
@@ -61,7 +59,7 @@ impl ReadReplica {
     /// those of the application.
     pub(super) fn start(self, hooks: Hooks) -> Result<GatewayState, StartError> {
         let shared = Arc::new(self.server_state(hooks)?);
-        let (starlings, config) = (Starlings::start(&shared), &self.config);
+        let (starlings, config) = (Starlings::start(&shared), self.config.own());
         let faces = (&config.socket_io, &config.graphql, &config.console);
         let mut gateway =
             GatewayState::new(shared, starlings, self.store.clone(), &self.options, false, None, faces);
@@ -80,7 +78,7 @@ impl ReadReplica {
     }
 
     fn server_state(&self, mut hooks: Hooks) -> Result<ServerState, StartError> {
-        let Self { config, store, tokens, .. } = self;
+        let (config, Self { store, tokens, .. }) = (self.config.own(), self);
         let (clock, metrics) = (store.clock().clone(), Arc::clone(store.metrics()));
         let mut registry =
             RegistryBuilder::new(config.methods.clone(), Arc::clone(&metrics)).with_limits(&self.limits);
@@ -148,11 +146,12 @@ impl ReadReplica {
 
     /// Applies the options with which this node would lead.
     fn reconfigure(&self) {
-        let now = Config::last_stored_at(&self.store);
-        if self.configured.lock().replace(now) == Some(now) {
+        let (mut configured, now) = (self.configured.lock(), Some(self.config.inputs()));
+        if *configured == now {
             return;
         }
-        let config = self.config.as_changed_since(self.cluster.started_ms(), &self.store);
+        *configured = now;
+        let config = self.config.effective();
         self.limits.reconfigure(&config.rate_limits());
         let listen = config.cluster.read_address().unwrap_or(config.gateway.listen);
         self.options.set(&GatewayOptions { listen, ..config.gateway }, &config.connections.origins);

@@ -16,13 +16,12 @@ use super::arriving::Arriving;
 use super::client_ports::{ClientPortListener, Clients};
 use super::connection_limit::ConnectionLimit;
 use super::leading::{HandoverCause, LOOK, Leading, Preparation};
+use super::node_config::NodeConfig;
 use super::read_port::ReadPort;
 use super::serving::{Serving, end_of, step_down};
 use super::{ClusterServerError, MakeBuilder, PortRelay};
 use crate::adapters::LeaderTenure;
-use crate::app::live_options::reload_telemetry;
 use crate::app::start::{ClusterPlace, ServerSockets};
-use crate::config::Config;
 
 /// Attempts to start the server. The first ones can fail because the leader has changed meanwhile.
 const STARTS_MAX: u32 = 5;
@@ -34,7 +33,7 @@ pub(super) struct Supervisor {
     pub(super) node: ClusterNode,
     pub(super) sockets: ServerSockets,
     pub(super) read_port: Option<ReadPort>,
-    pub(super) config: Config,
+    pub(super) config: NodeConfig,
     pub(super) make: Arc<MakeBuilder>,
     /// Why the configuration is to be read again.
     pub(super) reloads: watch::Receiver<&'static str>,
@@ -60,7 +59,7 @@ struct BetweenRoles {
 }
 
 impl Supervisor {
-    pub(super) async fn run(mut self, others: mpsc::Receiver<Forwarded>) -> Result<(), ClusterServerError> {
+    pub(super) async fn run(self, others: mpsc::Receiver<Forwarded>) -> Result<(), ClusterServerError> {
         let (arriving, transfers) = (Arriving::new(others), self.node.transfer_requests());
         let mut state = BetweenRoles { arriving, transfers, former: None };
         let ended = self.serve(&mut state).await;
@@ -69,7 +68,7 @@ impl Supervisor {
         drop((state.arriving, state.transfers, self.sockets));
         let ended = match ended {
             Ok(serving) => {
-                serving.drain(&self.node, self.config.gateway).await;
+                serving.drain(&self.node, self.config.own().gateway.clone()).await;
                 Ok(())
             }
             Err(error) => Err(error),
@@ -86,7 +85,7 @@ impl Supervisor {
     }
 
     /// Follows and leads until this node is asked to stop.
-    async fn serve(&mut self, state: &mut BetweenRoles) -> Result<Serving, ClusterServerError> {
+    async fn serve(&self, state: &mut BetweenRoles) -> Result<Serving, ClusterServerError> {
         let mut next = Next::Follow;
         loop {
             next = match next {
@@ -98,7 +97,7 @@ impl Supervisor {
     }
 
     /// Forwards clients to the leader until this node is the one.
-    async fn follow(&mut self, state: &mut BetweenRoles) -> Result<Next, ClusterServerError> {
+    async fn follow(&self, state: &mut BetweenRoles) -> Result<Next, ClusterServerError> {
         let BetweenRoles { arriving, transfers, .. } = state;
         let (relay, store, mut reloads) = (self.node.relay(), self.node.store(), self.reloads());
         let (clients, _open) = self.forward_clients(arriving)?;
@@ -115,14 +114,7 @@ impl Supervisor {
                 client = arriving.next() => if relay.leads() {
                     return Ok(Next::Lead(Some(client)));
                 },
-                Ok(()) = reloads.changed() => {
-                    info!("this node follows: except for the log, the configuration counts that the leader has read");
-                    if let Some(read) = reload_telemetry((self.make)().sources) {
-                        // They stay in effect when this node leads.
-                        let own = &mut self.config.telemetry;
-                        (own.log_level, own.traces.ratio) = (read.log_level, read.traces.ratio);
-                    }
-                }
+                Ok(()) = reloads.changed() => self.config.reload((self.make)().sources),
                 () = store.ended() => return Err(self.stopped()),
                 () = self.stop.cancelled() => break,
             }
@@ -238,12 +230,11 @@ impl Supervisor {
 
     /// What the server needs while this node leads.
     fn place(&self, tenure: &Arc<LeaderTenure>) -> Result<ClusterPlace, ClusterServerError> {
-        let store = self.node.store_of(tenure.tenure);
         Ok(ClusterPlace {
             sockets: self.sockets.try_clone()?,
-            config: self.config.as_changed_since(self.node.administrator().started_ms(), &store),
-            store,
-            relay: PortRelay::new(&self.node, &self.config.atlas),
+            config: self.config.effective(),
+            store: self.node.store_of(tenure.tenure),
+            relay: PortRelay::new(&self.node, &self.config.own().atlas),
             administrator: self.node.administrator(),
             leadership: Arc::clone(tenure) as _,
         })
@@ -272,9 +263,9 @@ impl Supervisor {
     }
 
     fn limit_of(&self, port: ClientPort) -> ConnectionLimit {
-        let (config, node, store) = (self.config.clone(), self.node.administrator(), self.node.store());
+        let config = self.config.clone();
         ConnectionLimit::new(move || {
-            let config = config.as_changed_since(node.started_ms(), &store);
+            let config = config.effective();
             // Long polls, and as many connections that wait for a slot on the leader.
             let waiting = config.gateway.http_waiting_max.saturating_mul(2);
             let web = config

@@ -53,6 +53,7 @@ mod cluster_mistakes;
 mod cluster_nodes;
 mod cluster_port;
 mod cluster_reads;
+mod cluster_recovery;
 mod cluster_roles;
 mod cluster_serve;
 mod cluster_standby;

@@ -80,6 +80,12 @@ pub(super) fn recover(
 /// The least number of revisions that are skipped when a new history begins.
 pub(super) const JUMP: u64 = 1 << 20;
 
+/// The revision at which a new history begins. It is beyond all that clients may know: the time
+/// allows for 16 commits a millisecond.
+pub(super) fn first_revision_after(revision: u64, now_ms: u64) -> u64 {
+    (revision + JUMP).max(now_ms << 4)
+}
+
 impl RecoveredStore {
     /// Marks the store as open. If replies may have preceded the flush, commits may be lost: then a
     /// new history begins, so that neither old positions nor old versions of keys are mistaken for
@@ -98,9 +104,7 @@ impl RecoveredStore {
         manifest.boot = boot;
         if manifest.anew {
             manifest.epoch = random.next_u64();
-            // Beyond all revisions that clients may know: the time allows for 16 commits a
-            // millisecond.
-            self.state.revision = (self.state.revision + JUMP).max(now_ms << 4);
+            self.state.revision = first_revision_after(self.state.revision, now_ms);
         }
         (manifest.clean, manifest.synced) = (false, mode == SyncMode::Every);
     }

@@ -70,7 +70,7 @@ pub fn open_replica(
     let lock = data_directory::lock_and_clean(&*disk, options)?;
     events::restricted_to_owner(directory, disk.restrict_to_owner(directory));
     super::recover::finish(&*disk, directory).map_err(OpenError::io(directory, "written to"))?;
-    let manifest = read_manifest(&*disk, options, &atlas)?;
+    let manifest = read_manifest(&*disk, options, &atlas, clock.now_ms())?;
     let (state, snapshot) = load(&*disk, directory, &manifest)?;
     let mut content = LogContent::read(&*disk, directory)?;
     snapshot.iter().for_each(|snapshot| content.begin_after(snapshot.at));
@@ -91,6 +91,7 @@ fn read_manifest(
     disk: &dyn Disk,
     options: &StoreOptions,
     metrics: &AtlasMetrics,
+    now_ms: u64,
 ) -> Result<ReplicaManifest, OpenError> {
     let directory = &options.data_dir;
     let path = directory.join(manifest::NAME);
@@ -98,8 +99,10 @@ fn read_manifest(
         return Ok(manifest);
     }
     let mut created = ReplicaManifest::new();
-    let recovered = recovery::recover(disk, options, metrics)?;
+    let mut recovered = recovery::recover(disk, options, metrics)?;
     if recovered.state.revision > 0 {
+        // Like any start, this skips revisions if writes may have been lost, as in a backup.
+        recovered.mark_open(options.sync_mode, disk.boot(), now_ms, &mut Random::from_system());
         let state = recovered.state;
         let view = View::new(state.clone(), state.at);
         snapshot::write(disk, directory, &view).map_err(OpenError::io(directory, "written to"))?;

@@ -12,6 +12,7 @@ use crate::deps::StoreDeps;
 use crate::disk::{self, Disk};
 use crate::error::OpenError;
 use crate::options::StoreOptions;
+use crate::recovery::first_revision_after;
 use crate::state::View;
 use crate::{manifest, snapshot};
 
@@ -58,6 +59,10 @@ pub fn begin_again(directory: &Path, write: bool) -> Result<Salvage, OpenError> 
 /// Writes the data as that of a store without a cluster, under a new node id.
 fn replace(disk: &dyn Disk, directory: &Path, view: &View) -> Result<(), OpenError> {
     let (path, io) = (directory.join(manifest::NAME), || OpenError::io(directory, "written to"));
+    // Clients may know versions of keys that only the other nodes had.
+    let mut state = view.clone().into_state();
+    state.revision = first_revision_after(state.revision, view.now_ms());
+    let view = &View::new(state, view.now_ms());
     snapshot::write(disk, directory, view).map_err(io())?;
     let old = disk::read(disk, &path).map_err(OpenError::io(&path, "read"))?;
     disk::replace(disk, &directory.join("manifest-before-recovery.json"), &old).map_err(io())?;

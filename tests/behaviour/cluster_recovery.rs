@@ -1,0 +1,65 @@
+//! Disaster recovery rolls the store back. Clients know a later state, and old nodes may return.
+
+use serde_json::{Value, json};
+
+use crate::backups::run;
+use crate::cluster_members::catches_up;
+use crate::cluster_nodes::Cluster;
+
+#[derive(Clone, Copy, Debug)]
+enum Recovery {
+    Forced,
+    FromBackup,
+}
+
+fn helios(arguments: &[&str]) {
+    let (done, said) = run(arguments, "");
+    assert!(done, "{arguments:?}: {said}");
+}
+
+/// Stops node 0 once it has all writes so far.
+fn leave_behind(cluster: &mut Cluster) {
+    catches_up(cluster, 0, cluster.leader());
+    cluster.stop(0);
+    cluster.ask(1, "SET cluster old");
+}
+
+/// Kills the others, and begins a new cluster with what node 0 has.
+fn recover(cluster: &mut Cluster, recovery: Recovery) {
+    (1..3).for_each(|node| cluster.kill(node));
+    let data = cluster.members[0].directory.to_str().unwrap();
+    match recovery {
+        Recovery::Forced => helios(&["cluster", "recover", "--data-dir", data, "--force"]),
+        Recovery::FromBackup => {
+            let backup = format!("{data}-backup");
+            helios(&["backup", "create", "--data-dir", data, &backup]);
+            std::fs::remove_dir_all(data).unwrap();
+            helios(&["backup", "restore", &backup, "--data-dir", data]);
+        }
+    }
+    cluster.run_with(0, &["--raft-peers", &format!("node-1:{}", cluster.members[0].address)]);
+    cluster.ask(0, "SET cluster new");
+}
+
+/// Calls a method as the administrator.
+fn call(cluster: &Cluster, node: usize, method: &str, params: &Value) -> Value {
+    let (request, token) = (format!("POST /api/v1/rpc/{method}"), cluster.login(node));
+    let (status, mut answer) = cluster.http(node, &request, &token, params).unwrap();
+    assert_eq!(status, 200, "{answer}");
+    answer["data"].take()
+}
+
+#[test]
+fn no_version_of_a_key_is_assigned_again() {
+    for recovery in [Recovery::Forced, Recovery::FromBackup] {
+        let mut cluster = Cluster::start("serve", "");
+        cluster.login(0);
+        leave_behind(&mut cluster);
+        (0..50).for_each(|_| drop(cluster.ask(1, "INCR lost")));
+        let write = json!({ "key": "a", "value": 1 });
+        let lost = call(&cluster, 1, "kv:set", &write)["version"].as_u64().unwrap();
+        recover(&mut cluster, recovery);
+        let new = call(&cluster, 0, "kv:set", &write)["version"].as_u64().unwrap();
+        assert!(new > lost, "{recovery:?}: {new} after {lost}");
+    }
+}

@@ -141,6 +141,10 @@ impl SessionStorage for SessionArchive {
         self.0.check_headroom(Headroom::Sessions).is_ok()
     }
 
+    fn history(&self) -> u64 {
+        self.0.history()
+    }
+
     fn sessions(&self) -> Vec<(StarlingId, SessionRecord)> {
         let view = self.0.view();
         let record = |(key, entry): (&[u8], &StoreEntry)| {

@@ -1,5 +1,6 @@
 //! Disaster recovery rolls the store back. Clients know a later state, and old nodes may return.
 
+use helios::testing::MockStarling;
 use serde_json::{Value, json};
 
 use crate::backups::run;
@@ -62,4 +63,20 @@ fn no_version_of_a_key_is_assigned_again() {
         let new = call(&cluster, 0, "kv:set", &write)["version"].as_u64().unwrap();
         assert!(new > lost, "{recovery:?}: {new} after {lost}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_session_that_was_rolled_back_is_not_resumed() {
+    let mut cluster = Cluster::start("serve", "");
+    cluster.serves(1);
+    let [first, second] = [0, 1].map(|node| format!("ws://{}/ws", cluster.members[node].web));
+    let mut ann = MockStarling::connect(&second).await;
+    ann.cut();
+    leave_behind(&mut cluster);
+    assert!(ann.resume().await.same_session, "a fail-over is no rollback");
+    ann.request("starling:set", json!({ "name": "cart", "value": "lost" })).await.unwrap();
+    ann.cut();
+    recover(&mut cluster, Recovery::Forced);
+    ann.set_url(&first);
+    assert_eq!(ann.resume().await.reason.as_deref(), Some("session_ended"));
 }

@@ -62,6 +62,8 @@ impl Machine {
         let next = tempfile::tempdir().unwrap();
         copy_files(self.directory.path(), next.path());
         drop(self.server);
+        // By a new one, the store would recognise a copy and end all sessions.
+        std::fs::rename(self.directory.path().join("LOCK"), next.path().join("LOCK")).unwrap();
         self.clock.advance_ms(down_ms);
         Self::start_on(next, self.clock, self.configure)
     }

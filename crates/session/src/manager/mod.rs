@@ -89,15 +89,20 @@ impl Starlings {
         self.gone.cancelled().await;
     }
 
-    /// Loads the sessions of the previous process. They wait for their peers to reconnect.
+    /// Loads the sessions of the previous process. They wait for their peers to reconnect, unless
+    /// the storage was rolled back: then they may lack messages, and would run requests twice.
     fn load_stored_sessions(&self) {
         let Some(storage) = self.shared.journal.storage() else { return };
-        let mut sessions = Vec::new();
+        let (mut sessions, history) = (Vec::new(), storage.history());
         for (id, record) in storage.sessions() {
+            let is_rolled_back = record.history.is_some_and(|written_in| written_in != history);
             let session = Session::from_record(&self.shared, id, record);
             self.shared.table.write().insert(Arc::clone(&session));
             session.wait_for_resume();
-            sessions.push(session);
+            match is_rolled_back {
+                true => session.end(SessionEndReason::Closed),
+                false => sessions.push(session),
+            }
         }
         for (id, topic, written) in storage.subscriptions() {
             if let Some(session) = self.get(id) {

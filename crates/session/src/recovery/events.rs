@@ -74,7 +74,7 @@ pub enum SessionEndReason {
     Left,
     /// It was not resumed in time.
     TimedOut,
-    /// It was ended by the application, its peer or an administrator.
+    /// It was ended by the application, its peer, an administrator, or a rollback of the store.
     Closed,
     /// Too many disconnected sessions wait for a resume.
     Crowded,

@@ -21,6 +21,8 @@ pub trait SessionStorage: Send + Sync + Debug + 'static {
     fn write(&self, entries: Arc<[JournalEntry]>) -> BoxFuture<Result<Vec<usize>, SessionStorageError>>;
     /// Whether it has room for another session, and for its first requests.
     fn has_room(&self) -> bool;
+    /// An id that changes whenever written records may have been lost, as by a restore.
+    fn history(&self) -> u64;
     /// All stored sessions that have not ended.
     fn sessions(&self) -> Vec<(StarlingId, SessionRecord)>;
     /// The subscriptions of all sessions: the topic, and the stored subscription.
@@ -155,6 +157,9 @@ pub struct SessionRecord {
     /// Since when it has had no connection. Missing in the first seconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disconnected: Option<DisconnectTime>,
+    /// The [`SessionStorage::history`] in which it was written. Older versions have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub history: Option<u64>,
 }
 
 /// When a session lost its connection.

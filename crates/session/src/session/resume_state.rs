@@ -209,6 +209,7 @@ impl Session {
             rest,
             lost: resume.lost,
             disconnected: resume.disconnected,
+            history: self.shared.journal.storage().map(|storage| storage.history()),
         }
     }
 

@@ -114,6 +114,9 @@ async fn open_accounts(
     options.registration &= !config.hooks.connect;
     let accounts = Accounts::open(store, ring, &options).await?;
     tasks.spawn(accounts.audit().clone().run_maintenance());
+    if let Err(error) = accounts.audit().record_new_history().await {
+        tracing::error!(%error, "the history of the store was not recorded in the audit log");
+    }
     if let Err(error) = accounts.audit().record_config_change(config.audited()).await {
         tracing::error!(%error, "the configuration was not recorded in the audit log");
     }

@@ -80,3 +80,17 @@ async fn a_session_that_was_rolled_back_is_not_resumed() {
     ann.set_url(&first);
     assert_eq!(ann.resume().await.reason.as_deref(), Some("session_ended"));
 }
+
+#[test]
+fn the_rollback_is_audited_and_a_later_revocation_ends_the_tokens_of_the_lost_time() {
+    let mut cluster = Cluster::start("serve", "");
+    cluster.login(0);
+    leave_behind(&mut cluster);
+    call(&cluster, 1, "auth:logoutAll", &json!({}));
+    let token = cluster.login(1);
+    recover(&mut cluster, Recovery::Forced);
+    call(&cluster, 0, "auth:logoutAll", &json!({}));
+    assert_eq!(cluster.http(0, "POST /api/v1/rpc/auth:me", &token, &json!({})).unwrap().0, 401);
+    let records = call(&cluster, 0, "audit:list", &json!({})).to_string();
+    assert_eq!(records.matches("store.new_history").count(), 1, "{records}");
+}

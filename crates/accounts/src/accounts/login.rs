@@ -177,7 +177,7 @@ impl Accounts {
         self.change(caller, move |me, view| {
             let mut user = me.reload_user(view, &checked)?;
             user.password_hash = password_hash;
-            user.generation += 1;
+            user.revoke_tokens(me.now_ms());
             let record = put(user_key(user.id), &user);
             let entry = AuditEntry::done("user.password", target(&user));
             let (login_result, sid, login) = me.new_login(view, user)?;

@@ -35,8 +35,9 @@ impl Accounts {
     /// # Errors
     /// If there is no such user, or it cannot be written.
     pub async fn logout_everywhere(&self, caller: &AuditCaller, user: UserId) -> Result<(), AccountError> {
-        self.edit_user(caller, user, |user| {
-            user.generation += 1;
+        let now_ms = self.now_ms();
+        self.edit_user(caller, user, move |user| {
+            user.revoke_tokens(now_ms);
             Ok(AuditEntry::done("auth.logout_everywhere", target(user)))
         })
         .await

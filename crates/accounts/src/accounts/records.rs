@@ -40,6 +40,13 @@ pub struct User {
     pub disabled: bool,
 }
 
+impl User {
+    /// Begins the next token generation. A counter would repeat one that a restore has lost.
+    pub(super) fn revoke_tokens(&mut self, now_ms: u64) {
+        self.generation = self.generation.saturating_add(1).max(now_ms);
+    }
+}
+
 impl fmt::Debug for User {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("User").field("id", &self.id).field("username", &self.username).finish_non_exhaustive()

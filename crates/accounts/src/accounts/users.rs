@@ -191,7 +191,7 @@ impl Accounts {
             };
             // Earlier tokens stay revoked, even if the user is enabled again.
             if hash.is_some() || user.disabled != was_disabled {
-                user.generation += 1;
+                user.revoke_tokens(me.now_ms());
             }
             if let Some(hash) = hash {
                 user.password_hash = hash;

@@ -12,6 +12,7 @@
 mod chain;
 mod maintenance;
 mod record;
+mod rollback;
 mod segments;
 mod verify;
 

@@ -38,7 +38,7 @@ export class Jobs {
   /** @param {import('./starling.js').Starling} client */
   constructor(client) {
     this.client = /** @type {import('./index.js').Starling} */ (client);
-    /** The handles that follow their jobs. @type {Map<string, Job>} */
+    /** The handles that follow their jobs. @type {Map<string, Job>} @internal */
     this.byId = new Map();
     this.batch = createBatcher(this.client, 'jobs:enqueue', 'jobs');
   }
@@ -79,8 +79,10 @@ export class Job {
     this.status = null;
     /** @type {Emitter<JobEvents>} */
     this.events = new Emitter();
-    this.sequence = 0;
-    this.latest = { at: 0, progress: -1 };
+    /** @private */
+    this.lastSequence = 0;
+    /** @private */
+    this.lastProgress = { at: 0, progress: -1 };
     /** @type {Promise<any> | null} @private */
     this.finished = null;
   }
@@ -102,8 +104,8 @@ export class Job {
    * @returns {() => void} removes the listener
    */
   on(name, listener) {
-    const { active } = this;
-    active.follow();
+    const active = this.activeHandle();
+    active.watchEvents();
     return active.events.on(name, listener);
   }
 
@@ -113,7 +115,7 @@ export class Job {
    * @returns {Promise<any>}
    */
   result() {
-    return this.active.follow();
+    return this.activeHandle().watchEvents();
   }
 
   /**
@@ -135,12 +137,13 @@ export class Job {
 
   // Internal
 
-  /** The handle that follows the job: the first one with a listener. @type {Job} */
-  get active() {
+  /** The handle that follows the job: the first one with a listener. @returns {Job} @private */
+  activeHandle() {
     return this.jobs.byId.get(this.id) ?? this;
   }
 
-  follow() {
+  /** @private */
+  watchEvents() {
     this.finished ??= new Promise((resolve, reject) => {
       this.jobs.byId.set(this.id, this);
       const subscription = this.jobs.client.subscribe(`jobs:${this.id}`, (event) => this.handleEvent(event, reload));
@@ -168,7 +171,11 @@ export class Job {
         // The subscription has failed or is no longer permitted. It has no error if it was ended here.
         else if (subscription.error) settle(() => reject(subscription.error));
       });
-      subscription.on('gap', reload);
+      subscription.on('gap', () => {
+        // The server may have been restored from a backup, and counts on from there.
+        this.lastSequence = 0;
+        reload();
+      });
     });
     this.finished.catch(() => {});
     return this.finished;
@@ -177,17 +184,18 @@ export class Job {
   /**
    * @param {any} event
    * @param {() => void} [reload] called if the job has ended
+   * @private
    */
   handleEvent(event, reload) {
     if (event.event === 'progress') {
       const { progress, message, data, attempt, at } = event;
       // Progress can be both loaded and received.
-      if (at < this.latest.at || (at === this.latest.at && progress === this.latest.progress)) return;
-      this.latest = { at, progress };
+      if (at < this.lastProgress.at || (at === this.lastProgress.at && progress === this.lastProgress.progress)) return;
+      this.lastProgress = { at, progress };
       return this.events.emit('progress', { progress, message, data, attempt, at });
     }
-    if (event.sequence <= this.sequence) return;
-    this.sequence = event.sequence;
+    if (event.sequence <= this.lastSequence) return;
+    this.lastSequence = event.sequence;
     if (this.status !== event.status) this.events.emit('status', (this.status = event.status));
     if (!['PENDING', 'IN_PROGRESS'].includes(event.status)) reload?.();
   }

@@ -10,7 +10,7 @@ import { promisify } from 'node:util';
 import { RequestError } from '../src/index.js';
 import { Worker } from '../src/worker.js';
 import { clients } from './clients.js';
-import { root, startServer, until } from './helper.js';
+import { binary, root, startServer, until } from './helper.js';
 
 let server;
 const { open, connected, wired } = clients(() => server);
@@ -382,4 +382,32 @@ test('a job does not fail because the server cannot take its log or its progress
   client.request = (method, ...rest) => (refusals[method] ? Promise.reject(new RequestError(refusals[method], 'later')) : request(method, ...rest));
   await new Worker(client, { [type]: (_, { log, progress }) => Promise.all([log('a line'), progress(50)]).then(() => 7) }).ready;
   assert.equal(await (await client.jobs.enqueue(type, null, { maxAttempts: 1 })).result(), 7);
+});
+
+test('a handle gets the result of a job whose events a restored server counts again', async (t) => {
+  const home = mkdtempSync(join(tmpdir(), 'helios-jobs-'));
+  const [data, backup, restored] = ['data', 'backup', 'restored'].map((name) => join(home, name));
+  let own = await startServer(['--data-dir', data]);
+  t.after(() => own.stop().then(() => rmSync(home, { recursive: true })));
+  const { line, client } = await wired({}, own);
+  const job = await client.jobs.enqueue('again', null, { maxAttempts: 5 });
+  await promisify(execFile)(binary, ['backup', 'create', '--data-dir', data, backup]);
+  let [result, progress] = [];
+  job.result().then((value) => (result = value));
+  job.onProgress((event) => (progress = event));
+  await until('it is followed', () => job.status === 'PENDING');
+  const again = async (_, { attempt, progress: report }) => {
+    if (attempt < 3) throw Object.assign(new Error('not yet'), { retryAfterMs: 1 });
+    await Promise.all([report(1), new Promise(() => {})]);
+  };
+  new Worker(await connected({}, own.url), { again });
+  await until('the third attempt runs', () => progress);
+
+  await own.stop();
+  await promisify(execFile)(binary, ['backup', 'restore', backup, '--data-dir', restored]);
+  own = await startServer(['--data-dir', restored]);
+  line.lead(own.port);
+  await until('it waits again', () => job.status === 'PENDING');
+  new Worker(await connected({}, own.url), { again: () => 'done' });
+  await until('it has its result', () => result === 'done');
 });

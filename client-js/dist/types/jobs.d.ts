@@ -6,7 +6,7 @@ export class Jobs {
     /** @param {import('./starling.js').Starling} client */
     constructor(client: import("./starling.js").Starling);
     client: import("./index.js").Starling<any, any>;
-    /** The handles that follow their jobs. @type {Map<string, Job>} */
+    /** The handles that follow their jobs. @type {Map<string, Job>} @internal */
     byId: Map<string, Job>;
     batch: (item: object) => Promise<any>;
     /**
@@ -38,11 +38,10 @@ export class Job {
     status: JobStatus | null;
     /** @type {Emitter<JobEvents>} */
     events: Emitter<JobEvents>;
-    sequence: number;
-    latest: {
-        at: number;
-        progress: number;
-    };
+    /** @private */
+    private lastSequence;
+    /** @private */
+    private lastProgress;
     /** @type {Promise<any> | null} @private */
     private finished;
     /**
@@ -76,14 +75,16 @@ export class Job {
      * @returns {Promise<void>}
      */
     cancel(reason?: string): Promise<void>;
-    /** The handle that follows the job: the first one with a listener. @type {Job} */
-    get active(): Job;
-    follow(): Promise<any>;
+    /** The handle that follows the job: the first one with a listener. @returns {Job} @private */
+    private activeHandle;
+    /** @private */
+    private watchEvents;
     /**
      * @param {any} event
      * @param {() => void} [reload] called if the job has ended
+     * @private
      */
-    handleEvent(event: any, reload?: () => void): boolean | undefined;
+    private handleEvent;
 }
 export type EnqueueOptions = {
     /**

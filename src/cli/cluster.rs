@@ -139,7 +139,8 @@ fn recover(data_dir: &Path, force: bool) -> anyhow::Result<ExitCode> {
     }
     match force {
         true => out!(
-            "Start the node with itself as the only peer: it begins a new cluster. Let others join it with empty directories."
+            "Make sure that the other nodes never start with their old directories: they would be a second cluster.\n\
+            Then start this node with itself as the only peer, and let others join it with empty directories."
         ),
         false => out!(
             "Nothing was changed. Compare the other nodes that are left, and use --force on the one with the last entry."

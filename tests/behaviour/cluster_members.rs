@@ -78,6 +78,7 @@ fn a_node_that_was_replaced_does_not_evict_its_replacement_even_after_a_snapshot
     cluster.run(2);
     let replaced = |node| Some(member_ids(&cluster, node)).filter(|ids| ids.len() == 3 && *ids != before);
     let [after, _] = [0, 1].map(|node| wait_for("it is replaced", || replaced(node)));
+    assert!(!cluster.log(2).contains("split brain"), "calls for the node that it replaces are expected");
     cluster.stop(2);
     for node in 0..2 {
         cluster.admin(node, &["snapshot"]).unwrap();

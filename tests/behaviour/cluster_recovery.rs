@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use crate::backups::run;
 use crate::cluster_members::catches_up;
-use crate::cluster_nodes::Cluster;
+use crate::cluster_nodes::{Cluster, wait_for};
 
 #[derive(Clone, Copy, Debug)]
 enum Recovery {
@@ -93,4 +93,31 @@ fn the_rollback_is_audited_and_a_later_revocation_ends_the_tokens_of_the_lost_ti
     assert_eq!(cluster.http(0, "POST /api/v1/rpc/auth:me", &token, &json!({})).unwrap().0, 401);
     let records = call(&cluster, 0, "audit:list", &json!({})).to_string();
     assert_eq!(records.matches("store.new_history").count(), 1, "{records}");
+}
+
+#[test]
+fn old_nodes_that_return_are_reported_and_a_new_node_joins_the_cluster_that_it_names() {
+    let mut cluster = Cluster::start("atlas", "");
+    leave_behind(&mut cluster);
+    recover(&mut cluster, Recovery::Forced);
+    (1..3).for_each(|node| cluster.run(node));
+    assert_eq!(cluster.ask(1, "GET cluster"), "$3 old");
+    wait_for("it is reported", || cluster.log(0).contains("split brain").then_some(()));
+
+    cluster.add_member();
+    let [new, old, own] = [0, 1, 3].map(|node| cluster.members[node].address.clone());
+    cluster.run_with(3, &["--join", &new, "--raft-peers", &format!("node-2:{old},node-4:{own}")]);
+    assert_eq!(cluster.ask(3, "GET cluster"), "$3 new");
+}
+
+#[test]
+fn an_old_node_without_a_majority_keeps_nobody_from_joining() {
+    let mut cluster = Cluster::start("atlas", "");
+    leave_behind(&mut cluster);
+    recover(&mut cluster, Recovery::Forced);
+    cluster.run(1);
+    cluster.add_member();
+    let [new, old, own] = [0, 1, 3].map(|node| cluster.members[node].address.clone());
+    cluster.run_with(3, &["--raft-peers", &format!("node-2:{old},node-1:{new},node-4:{own}")]);
+    assert_eq!(cluster.ask(3, "GET cluster"), "$3 new");
 }

@@ -1,7 +1,5 @@
 //! Answers the requests of other nodes.
 
-use std::sync::atomic::Ordering;
-
 use bytes::Bytes;
 use openraft::errors::RaftError;
 use openraft::raft::{
@@ -40,8 +38,8 @@ impl RaftNode {
     /// Executes a request.
     pub(crate) async fn handle(&self, request: NodeRequest, bytes: Bytes) -> NodeResponse {
         match request {
-            NodeRequest::Hello { node, .. } if node.is_some_and(|node| node != self.id()) => {
-                self.has_predecessor.store(true, Ordering::Relaxed);
+            NodeRequest::Hello { node: Some(node), .. } if node != self.id() => {
+                self.note_call_for(node);
                 error("this is a new node: the one that had its address has lost its data")
             }
             NodeRequest::Hello { version, .. } => NodeResponse::Hello { version: version.min(VERSION) },

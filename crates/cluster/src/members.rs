@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_util::FutureExt;
@@ -78,21 +77,11 @@ impl RaftNode {
                 _ => None,
             };
         }
-        let peers = self.options.peers();
-        let (known, mut missing, mut new) = (self.known_addresses(), Vec::new(), vec![self.describe()]);
-        for address in &known {
-            match self.ask(address, NodeRequest::Describe).await {
-                Ok(NodeResponse::Description(found)) if found.belongs => {
-                    return self.join(address, found).await;
-                }
-                Ok(NodeResponse::Description(found)) => new.push(found),
-                Ok(_) => {}
-                Err(_) => missing.push(address.as_str()),
-            }
-        }
-        if !missing.is_empty() {
-            return Some(format!("no answer from {}", missing.join(", ")));
-        }
+        let (peers, known) = (self.options.peers(), self.known_addresses());
+        let new = match self.discover(&known).await {
+            Ok(new) => new,
+            Err(reason) => return Some(reason),
+        };
         if known.is_empty() && peers.is_empty() {
             return Some(
                 "it is new: name all nodes of a new cluster (cluster.peers), let it join one (cluster.join), or \
@@ -122,11 +111,44 @@ impl RaftNode {
         self.begin().await.err()
     }
 
-    /// The other nodes: those of the options and of an invitation, then those that it remembers.
+    /// Returns all nodes if they are new. If some belong to a cluster, it asks there for a place
+    /// instead. The error is what this node waits for.
+    async fn discover(&self, known: &[String]) -> Result<Vec<Description>, String> {
+        let (mut missing, mut new) = (Vec::new(), vec![self.describe()]);
+        // After a recovery, old nodes may answer too. A cluster that was named excludes others.
+        let (mut named_history, mut refusal) = (None, None);
+        for address in known {
+            match self.ask(address, NodeRequest::Describe).await {
+                Ok(NodeResponse::Description(found)) if !found.belongs => new.push(found),
+                Ok(NodeResponse::Description(found))
+                    if named_history.is_none_or(|it| it == found.history) =>
+                {
+                    if self.join_addresses().contains(address) {
+                        named_history = Some(found.history);
+                    }
+                    match self.join(address, found).await {
+                        Ok(()) => return Err("it receives the data".to_owned()),
+                        Err(reason) => refusal = refusal.or(Some(reason)),
+                    }
+                }
+                Ok(_) => {}
+                Err(_) => missing.push(address.as_str()),
+            }
+        }
+        let silence = || (!missing.is_empty()).then(|| format!("no answer from {}", missing.join(", ")));
+        refusal.or_else(silence).map_or(Ok(new), Err)
+    }
+
+    /// The nodes whose cluster this one was told to join.
+    fn join_addresses(&self) -> Vec<String> {
+        self.invited.lock().iter().chain(&self.options.join).cloned().collect()
+    }
+
+    /// The other nodes: those to join, its peers, then those that it remembers.
     pub(crate) fn known_addresses(&self) -> Vec<String> {
         let peers = self.options.peers().into_iter().filter(|(name, _)| *name != self.member.name);
-        let mut known = Vec::from_iter(peers.map(|(_, address)| address));
-        known.extend(self.options.join.iter().chain(&*self.invited.lock()).cloned());
+        let mut known = self.join_addresses();
+        known.extend(peers.map(|(_, address)| address));
         let now = self.server_metrics();
         let members = now.membership_config.membership();
         if members.get_node(&self.id()).is_none() {
@@ -144,7 +166,7 @@ impl RaftNode {
     /// Why this node may be the replacement of a member of a running cluster. If it knows no others
     /// to ask, it gives them the time of an election to call.
     fn risk_of_split_brain(&self, knows_nobody: bool) -> Option<&'static str> {
-        if self.has_predecessor.load(Ordering::Relaxed) {
+        if self.predecessor.lock().is_called {
             return Some(
                 "a cluster calls the node that had this address before: start this one with --join ADDRESS, \
                 or start it again when that cluster has stopped",
@@ -167,14 +189,14 @@ impl RaftNode {
     }
 
     /// Asks the leader for a place. It gives this node the data first.
-    async fn join(&self, address: &str, found: Description) -> Option<String> {
+    async fn join(&self, address: &str, found: Description) -> Result<(), String> {
         if self.replica.imported() {
-            return Some(format!(
+            return Err(format!(
                 "its directory holds a store, which joining would replace: {UNUSED_STORE_ADVICE}"
             ));
         }
         if self.replica.history().zip(found.history).is_some_and(|(own, other)| own != other) {
-            return Some(format!(
+            return Err(format!(
                 "its data directory belongs to another cluster than the node at {address}: check the address, or \
                 start it with an empty directory"
             ));
@@ -182,9 +204,9 @@ impl RaftNode {
         let leader = found.leader.as_deref().unwrap_or(address);
         let request = NodeRequest::Join { node: self.id(), member: self.member.clone() };
         match self.ask(leader, request).await {
-            Ok(NodeResponse::Done(_)) => Some("it receives the data".to_owned()),
-            Ok(NodeResponse::Error { text, .. }) => Some(text),
-            Ok(_) | Err(_) => Some(format!("no answer from {leader}")),
+            Ok(NodeResponse::Done(_)) => Ok(()),
+            Ok(NodeResponse::Error { text, .. }) => Err(text),
+            Ok(_) | Err(_) => Err(format!("no answer from {leader}")),
         }
     }
 
@@ -230,7 +252,7 @@ impl RaftNode {
         self.server_metrics().membership_config.membership().get_node(&self.id()) == Some(&self.member)
     }
 
-    fn is_voter(&self) -> bool {
+    pub(crate) fn is_voter(&self) -> bool {
         let now = self.server_metrics();
         let membership = now.committed_membership_config.membership();
         membership.voter_ids().any(|id| id == self.id())

@@ -25,6 +25,7 @@ use crate::maintenance::STATISTICS;
 use crate::members::{AskAnyone, ask_anyone};
 use crate::network::{CurrentMembers, Dial, Network};
 use crate::options::{ClusterOptions, FollowerWrites, ReadConsistency};
+use crate::predecessor::Predecessor;
 use crate::raft_types::{Member, RaftTypes};
 use crate::rpc::CallQueue;
 use crate::snapshot_transfer::ArrivingSnapshot;
@@ -51,7 +52,7 @@ pub(crate) struct RaftNode {
     /// When the leader was last heard.
     pub(crate) heard: Mutex<Option<Instant>>,
     /// Whether a caller has expected another node at this address.
-    pub(crate) has_predecessor: AtomicBool,
+    pub(crate) predecessor: Mutex<Predecessor>,
     /// Whether attempts to open a link to the current leader have failed for a while.
     pub(crate) lacks_link: AtomicBool,
     /// When the consensus of this node started.
@@ -151,7 +152,7 @@ impl RaftNode {
             lagging,
             changing,
             heard: Mutex::default(),
-            has_predecessor: AtomicBool::new(false),
+            predecessor: Mutex::default(),
             lacks_link: AtomicBool::new(false),
             started: Instant::now(),
             opened,

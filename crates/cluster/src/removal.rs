@@ -45,6 +45,11 @@ impl RaftNode {
         tombstones(&self.replica.applied().2).contains(&node)
     }
 
+    /// Whether the applied members name `node`, or have ever.
+    pub(crate) fn is_or_was_member(&self, node: u64) -> bool {
+        membership(&self.replica.applied().2).get_node(&node).is_some() || self.was_removed(node)
+    }
+
     /// On the leader: refuses a node whose removal is in the log, applied or not.
     pub(crate) async fn check_not_removed(&self, node: u64) -> Result<(), String> {
         let (_, _, applied) = self.replica.applied();
@@ -62,7 +67,7 @@ impl RaftNode {
         }
     }
 
-    /// A leader sends nothing to a node that it has removed, not even the removal, so the node asks.
+    /// A leader sends nothing to a node that it has removed, not even the removal, so it asks.
     async fn removal(&self) {
         while !self.was_removed(self.id()) {
             tokio::time::sleep(INTERVAL).await;

@@ -72,8 +72,11 @@ impl ResumeTimeouts {
         if let (None, Some(unrecorded)) = (waited_ms, &self.unrecorded) {
             unrecorded.lock().push_back(Disconnect { session, number, uptime_ms: self.uptime_ms() });
         }
-        // Some time is always left: the last process may have ended just after a resume.
-        let left_ms = self.ttl_ms.saturating_sub(waited_ms.unwrap_or(0)).max(self.ttl_ms / 10);
+        // Some time is left, because the last process may have ended just after a resume. Not for
+        // ever: each process may end sooner than that.
+        let waited_ms = waited_ms.unwrap_or(0);
+        let least_ms = if waited_ms / 2 < self.ttl_ms { self.ttl_ms / 10 } else { 0 };
+        let left_ms = self.ttl_ms.saturating_sub(waited_ms).max(least_ms);
         // One tick more, because the current one has already begun.
         let due = self.tick() + left_ms.div_ceil(TICK.as_millis() as u64) + 1;
         self.wheel.lock().insert(due, ResumeTimeout { session, number, due });
@@ -107,7 +110,9 @@ mod tests {
 
     #[test]
     fn a_timeout_goes_on_with_what_was_left_and_at_least_a_tenth() {
-        for (since_ms, left_s) in [(None, 300), (Some(900_000), 200), (Some(0), 30), (Some(1_000_001), 300)] {
+        for (since_ms, left_s) in
+            [(None, 300), (Some(900_000), 200), (Some(500_000), 30), (Some(1_000_001), 300)]
+        {
             let mut timeouts = ResumeTimeouts::new(DurationOption::secs(300), None);
             timeouts.earlier_ms = 1_000_000;
             timeouts.begin(StarlingId::generate(), 1, since_ms);
@@ -116,5 +121,14 @@ mod tests {
             timeouts.started -= Duration::from_secs(10);
             assert_eq!(timeouts.expired().len(), 1, "{since_ms:?}");
         }
+    }
+
+    #[test]
+    fn no_time_is_left_after_twice_the_ttl() {
+        let mut timeouts = ResumeTimeouts::new(DurationOption::secs(300), None);
+        timeouts.earlier_ms = 600_000;
+        timeouts.begin(StarlingId::generate(), 1, Some(0));
+        timeouts.started -= 2 * TICK;
+        assert_eq!(timeouts.expired().len(), 1);
     }
 }

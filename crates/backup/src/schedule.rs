@@ -82,11 +82,10 @@ pub async fn run_schedule<Patience: Future<Output = Duration>>(
             wait = left.min(RETRY);
             continue;
         }
-        let every = every + patience;
-        let source = BackupSource::Store(store.clone());
+        let (due, source) = (every + patience, BackupSource::Store(store.clone()));
         let (options, clock, staging) = (Arc::clone(&options), store.clock().clone(), staging.clone());
         let (done, result) = oneshot::channel();
-        let work = move || drop(done.send(back_up_if_due((&options, every), &clock, &source, &staging)));
+        let work = move || drop(done.send(back_up_if_due((&options, due), &clock, &source, &staging)));
         // A thread of its own: the end of the process does not wait for a slow bucket.
         let thread = std::thread::Builder::new().name("backup".into()).spawn(work);
         let result = tokio::select! {
@@ -105,21 +104,28 @@ pub async fn run_schedule<Patience: Future<Output = Duration>>(
                     }
                 }
                 let age = Duration::try_from(time_by(store.clock()).duration_since(at)).unwrap_or_default();
-                every.saturating_sub(age).max(Duration::from_millis(100))
+                until_next_check(age, every, patience)
             }
             Ok(Err(error)) => {
                 metrics.failed.inc();
                 let error: &dyn std::error::Error = &error;
                 tracing::error!(error, "no backup was made");
-                every.min(RETRY)
+                due.min(RETRY)
             }
             Err(_) => {
                 metrics.failed.inc();
                 tracing::error!(error = ?thread.err(), "no backup was made: its thread has ended");
-                every.min(RETRY)
+                due.min(RETRY)
             }
         };
     }
+}
+
+/// How long to sleep if the last backup has this age. The patience of a node may end early: nodes
+/// that slept through all of it would wake together, and each make a backup.
+fn until_next_check(age: Duration, every: Duration, patience: Duration) -> Duration {
+    let while_overdue = (every + patience).saturating_sub(age).min(every / 16);
+    every.saturating_sub(age).max(while_overdue).max(Duration::from_millis(100))
 }
 
 /// The time of the last backup, and the backup itself if it is new.
@@ -183,4 +189,12 @@ fn an_old_leftover_is_deleted_although_the_next_backup_fails() {
     let missing = BackupSource::Files(home.path().join("missing"));
     assert!(back_up_if_due((&options, RETRY), &Clock::default(), &missing, Path::new("unused")).is_err());
     assert!(!leftover.exists());
+}
+
+#[test]
+fn a_node_that_waits_for_others_checks_its_turn_again_once_a_backup_is_due() {
+    let minutes = Duration::from_mins;
+    for (age, patience, sleep) in [(0, 0, 160), (155, 0, 5), (0, 80, 160), (160, 80, 10), (235, 80, 5)] {
+        assert_eq!(until_next_check(minutes(age), minutes(160), minutes(patience)), minutes(sleep));
+    }
 }

@@ -1,6 +1,7 @@
 //! Backups on a cluster: a follower makes them, so that the leader has time for clients. If it is
 //! lost, the next one does.
 
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use ::cluster::Administrator;
@@ -17,7 +18,10 @@ pub(crate) async fn run_backup_turns(
     nodes: usize,
 ) {
     let step = options.every.get() / 4;
-    let patience = || async { step * wait_for_place(&administrator, nodes).await };
+    // Only at the first check: the cluster may have shrunk for good.
+    let expected = AtomicUsize::new(nodes);
+    let patience =
+        || async { step * wait_for_place(&administrator, expected.swap(0, Ordering::Relaxed)).await };
     backup::run_schedule(options, store, patience).await;
 }
 

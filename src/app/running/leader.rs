@@ -37,6 +37,10 @@ const LONG_POLL_RETRY: Duration = Duration::from_millis(250);
 /// [`Context::unless_draining`](session::dispatch::Context::unless_draining).
 const STUCK_DRAIN: Duration = Duration::from_millis(2_500);
 
+/// Time for the accept thread of actix to pause, which it does not confirm. If its listener is shut
+/// down before, it logs two harmless errors.
+const ACCEPTOR_PAUSE: Duration = Duration::from_millis(2);
+
 /// How long all clients wait for the connections of those that cannot move to end.
 const CLOSING_WAIT: Duration = Duration::from_millis(100);
 
@@ -133,6 +137,9 @@ impl RunningServer {
         }
         self.stop_work().await;
         self.handle.pause().await;
+        if closing.is_some() {
+            tokio::time::sleep(ACCEPTOR_PAUSE).await;
+        }
         let starlings = &self.gateway.starlings;
         let mut moving = starlings.hand_over(self.move_window(), urls);
         // The HTTP server has its socket until it ends. Where that cannot be shut down, as on

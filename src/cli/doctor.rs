@@ -7,6 +7,7 @@ use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use clap::Args;
+use listener::{CertificateExpiry, TlsOptions};
 use rustix::process::{Resource, getrlimit};
 use serde::Serialize;
 
@@ -14,8 +15,9 @@ use super::health::{agent, http_url, own_url};
 use super::serve::{ServeArgs, ServeProfile};
 use crate::config::Config;
 
-/// Checks this machine and a configuration: limits, memory, the disk and its speed, the clock, and
-/// whether a server runs and which version it has. The exit code is 1 if something has to change.
+/// Checks this machine and a configuration: limits, memory, the disk and its speed, the clock,
+/// certificates, and whether a server runs and which version it has. The exit code is 1 if
+/// something has to change.
 #[derive(Args, Debug)]
 pub(super) struct DoctorArgs {
     /// The configuration file of the server.
@@ -65,6 +67,7 @@ pub(super) fn run(args: &DoctorArgs) -> anyhow::Result<ExitCode> {
         findings.push(ok("configuration", text));
     }
     findings.extend([files(&config), memory(), clock()]);
+    findings.extend(certificates(&config));
     if !config.store.in_memory {
         findings.extend(disk(&config.store.data_dir));
     }
@@ -118,6 +121,27 @@ fn clock() -> Finding {
         false => {
             warning(CHECK, "nothing seems to synchronize it (NTP): tokens, schedules and clusters rely on it")
         }
+    }
+}
+
+/// A certificate should be renewed so many days before it expires.
+const RENEWAL_DAYS: u64 = 14;
+
+fn certificates(config: &Config) -> Vec<Finding> {
+    let node = TlsOptions { cert: config.cluster.tls.cert.clone(), key: config.cluster.tls.key.clone() };
+    let all = [&config.gateway.tls, &config.atlas.tls, &node].into_iter().chain(&config.proxy.certificates);
+    all.filter(|tls| tls.enabled()).map(certificate).collect()
+}
+
+fn certificate(tls: &TlsOptions) -> Finding {
+    const CHECK: &str = "certificate";
+    let file = tls.cert.display();
+    match tls.certified_key().map(|key| CertificateExpiry::of(&key)) {
+        Ok(Some(expiry @ CertificateExpiry::In(RENEWAL_DAYS..))) => ok(CHECK, format!("{file} {expiry}")),
+        Ok(Some(expiry @ CertificateExpiry::In(_))) => warning(CHECK, format!("{file} {expiry}: renew it")),
+        Ok(Some(expiry)) => error(CHECK, format!("{file} {expiry}: renew it")),
+        Ok(None) => warning(CHECK, format!("the expiry date of {file} cannot be read")),
+        Err(problem) => error(CHECK, format!("{file} cannot be used: {:#}", anyhow::Error::new(problem))),
     }
 }
 

@@ -137,3 +137,25 @@ fn commands_trust_a_private_authority() {
     let refusal = keys.arg(&cert).output().unwrap().stderr;
     assert!(String::from_utf8_lossy(&refusal).contains("token:keys"), "it has reached the server");
 }
+
+#[test]
+fn the_doctor_tells_when_a_certificate_expires() {
+    let home = tempfile::tempdir().unwrap();
+    let [config, cert, key] = ["helios.toml", "cert.pem", "key.pem"].map(|name| home.path().join(name));
+    let tls = format!("store.in_memory = true\ngateway.tls = {{ cert = {cert:?}, key = {key:?} }}");
+    fs::write(&config, tls).unwrap();
+    let (now, hours) = (fs::metadata(&config).unwrap().modified().unwrap(), std::time::Duration::from_hours);
+    for (not_after, result, text) in [
+        (now + hours(90 * 24 + 1), "ok", "expires in 90 days"),
+        (now + hours(3 * 24 + 1), "warning", "expires in 3 days"),
+        (now - hours(1), "error", "has expired"),
+    ] {
+        let (mut params, pair) = (rcgen::CertificateParams::default(), rcgen::KeyPair::generate().unwrap());
+        params.not_after = not_after.into();
+        fs::write(&cert, params.self_signed(&pair).unwrap().pem()).unwrap();
+        fs::write(&key, pair.serialize_pem()).unwrap();
+        let doctor = ["doctor", "--config", config.to_str().unwrap(), "--url", "http://127.0.0.1:1"];
+        let (_, said) = crate::backups::run(&doctor, "");
+        assert!(said.lines().any(|line| line.starts_with(result) && line.contains(text)), "{said}");
+    }
+}

@@ -3,6 +3,7 @@
 
 mod certificates;
 mod descriptors;
+mod expiry;
 mod pending;
 mod proxy_protocol;
 mod reloading;
@@ -21,6 +22,7 @@ pub use certificates::CertificateStore;
 pub use descriptors::{
     client_descriptors, leaves_descriptors, leaves_descriptors_to_files, probe_leaves_descriptors,
 };
+pub use expiry::CertificateExpiry;
 pub use pending::PendingConnections;
 pub use proxy_protocol::ProxyProtocol;
 pub use reloading::ReloadingTls;

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::certificates::CertificateStore;
+use super::expiry::CertificateExpiry;
 
 /// TLS. Set both files or neither.
 #[derive(Clone, Default, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
@@ -46,7 +47,7 @@ impl TlsOptions {
             .map(|store| Arc::new(store).server_config())
     }
 
-    /// Loads the certificate chain with its key.
+    /// Loads the certificate chain with its key, and warns if it has expired.
     ///
     /// # Errors
     /// If they cannot be read, or do not work together.
@@ -62,7 +63,12 @@ impl TlsOptions {
             return Err(TlsError::Empty(self.cert.clone()));
         }
         let key = PrivateKeyDer::from_pem_file(&self.key).map_err(wrong(&self.key, "private key"))?;
-        CertifiedKey::from_der(certificates, key, &ring::default_provider()).map_err(TlsError::Pair)
+        let key =
+            CertifiedKey::from_der(certificates, key, &ring::default_provider()).map_err(TlsError::Pair)?;
+        if let Some(CertificateExpiry::Since(days)) = CertificateExpiry::of(&key) {
+            tracing::warn!(file = %self.cert.display(), days, "a certificate has expired: clients will refuse it");
+        }
+        Ok(key)
     }
 }
 

@@ -9,6 +9,8 @@ use helios::testing::TestServer;
 use serde_json::{Value, json};
 
 use crate::accounts::{admin, logged_in, peer_of, server_with};
+use crate::cluster_nodes::{ADMIN_PASSWORD, Cluster, wait_for};
+use crate::http::agent;
 use crate::jobs::ask;
 use crate::rest::call;
 use crate::wait::{slow_disk, until};
@@ -105,4 +107,25 @@ async fn a_command_that_is_killed_during_its_refresh_keeps_the_login() {
     until("the refresh has ended", || running() == 0).await;
     clock.advance_ms(HOUR_MS);
     assert!(whoami(&server, file.path()).status().unwrap().success());
+}
+
+#[test]
+fn a_refresh_is_repeated_elsewhere_at_the_next_leader() {
+    let mut cluster = Cluster::start("serve", "gateway.trusted_proxies = [\"127.0.0.1\"]");
+    let leader = cluster.leader();
+    let follower = cluster.members[(leader + 1) % 3].web.clone();
+    let post = |action: &str, params: &Value, from: &str| {
+        let mut answer = wait_for(action, || {
+            let request = agent().post(format!("http://{follower}/api/v1/auth/{action}"));
+            let request = request.header("x-forwarded-for", from).content_type("application/json");
+            request.send(params.to_string()).ok().filter(|answer| answer.status() != 503)
+        });
+        assert_eq!(answer.status(), 200, "{action} from {from}");
+        serde_json::from_reader::<_, Value>(answer.body_mut().as_reader()).unwrap()["refresh_token"].take()
+    };
+    let first = post("login", &json!({ "username": "admin", "password": ADMIN_PASSWORD }), "192.0.2.1");
+    let keyed = json!({ "refresh_token": first, "idempotency_key": KEY });
+    let lost = post("refresh", &keyed, "192.0.2.1");
+    cluster.kill(leader);
+    assert_eq!(post("refresh", &keyed, "198.51.100.1"), lost);
 }

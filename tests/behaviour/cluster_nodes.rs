@@ -52,7 +52,7 @@ pub(crate) struct Cluster {
 }
 
 /// The password of the user admin.
-const ADMIN_PASSWORD: &str = "the password of the cluster";
+pub(crate) const ADMIN_PASSWORD: &str = "the password of the cluster";
 
 /// While a node does not run, the system may offer its ports again, also to another test.
 static GIVEN_ADDRESSES: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());

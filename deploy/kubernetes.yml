@@ -5,6 +5,8 @@
 #   kubectl create secret generic helios-certificates --from-file=certs
 #   kubectl create secret generic helios-administrator --from-literal=password=…
 #   kubectl apply -f deploy/kubernetes.yml
+#
+# After `helios cluster remove`, delete the volume claim of that pod: its data cannot join again.
 apiVersion: v1
 kind: ConfigMap
 metadata: { name: helios }

@@ -145,7 +145,7 @@ export interface BuiltinMethods {
     /** Its name or id. */
     node: string;
   }; answer: NodePromoted };
-  /** Removes a node. Stop it first, or it may join again. */
+  /** Removes a node. Stop it first, unless there are only two. */
   "cluster:removeNode": { params: {
     /** Its name or id. */
     node: string;

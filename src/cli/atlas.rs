@@ -177,7 +177,7 @@ async fn node(
                 Signaled::Stop(signal) => break tracing::info!(signal, "stopping"),
                 Signaled::Reload => drop(reload_telemetry(Some(sources.clone()))),
             },
-            () = store.ended() => bail!("the node has stopped: {}", store.health().check().err().map_or_else(String::new, |error| error.to_string())),
+            () = store.ended() => bail!("the node has stopped: {}", node.failure().unwrap_or_default()),
         }
     }
     // Other nodes keep their clients until there is another leader.

@@ -58,7 +58,7 @@ enum ClusterCommand {
         /// Its name or id.
         node: String,
     },
-    /// Removes a node from the cluster. Stop it first, or it may join again.
+    /// Removes a node from the cluster. Stop it first, unless there are only two.
     Remove {
         /// Its name or id.
         node: String,

@@ -54,7 +54,7 @@ pub(super) fn add(
     space.method(api::CLUSTER_ADD_NODE, PERMISSION, about(text), add_node);
     let text = "Lets a learner vote.";
     space.method(api::CLUSTER_PROMOTE_NODE, PERMISSION, about(text), promote_node);
-    let text = "Removes a node. Stop it first, or it may join again.";
+    let text = "Removes a node. Stop it first, unless there are only two.";
     space.method(api::CLUSTER_REMOVE_NODE, PERMISSION, about(text), remove_node);
     let text = "Begins to transfer leadership, and returns the node that takes over. All clients move there.";
     space.method(api::CLUSTER_TRANSFER, PERMISSION, MethodOptions::described(text), transfer);

@@ -48,7 +48,7 @@ fn a_leader_that_was_removed_does_not_return_by_itself() {
     cluster.admin(removed, &["remove", &cluster.members[removed].name]).unwrap();
     cluster.kill(removed);
     cluster.run(removed);
-    learns_of_its_removal(&cluster, removed);
+    stops_as_removed(&mut cluster, removed);
     assert_eq!(member_ids(&cluster, (removed + 1) % 3).len(), 2);
 }
 
@@ -60,9 +60,7 @@ fn a_node_that_was_removed_while_it_was_down_is_told_and_joins_with_an_empty_dir
     cluster.stop(removed);
     cluster.admin(leader, &["remove", &cluster.members[removed].name]).unwrap();
     cluster.run_with(removed, &[]);
-    learns_of_its_removal(&cluster, removed);
-    assert_eq!(cluster.admin(leader, &["add", &cluster.members[removed].address]), None);
-    cluster.stop(removed);
+    stops_as_removed(&mut cluster, removed);
     std::fs::remove_dir_all(&cluster.members[removed].directory).unwrap();
     cluster.run(removed);
     catches_up(&cluster, removed, leader);
@@ -90,12 +88,13 @@ fn a_node_that_was_replaced_does_not_evict_its_replacement_even_after_a_snapshot
     let ([address], member) = (addresses(), &mut cluster.members[2]);
     (member.address, member.advertised, member.directory) = (address.clone(), address, old);
     cluster.run(2);
-    learns_of_its_removal(&cluster, 2);
+    stops_as_removed(&mut cluster, 2);
     assert_eq!(member_ids(&cluster, 0), after);
 }
 
-fn learns_of_its_removal(cluster: &Cluster, node: usize) {
+fn stops_as_removed(cluster: &mut Cluster, node: usize) {
     wait_for("it is told", || cluster.log(node).contains("was removed from its cluster").then_some(()));
+    cluster.wait_for_failure(node);
 }
 
 fn member_ids(cluster: &Cluster, node: usize) -> Vec<Value> {
@@ -124,13 +123,13 @@ fn the_first_node_of_a_grown_cluster_begins_no_second_one_on_an_empty_disk() {
 }
 
 #[test]
-fn a_node_that_is_removed_while_it_runs_refuses_clients() {
-    let cluster = Cluster::start("serve", "cluster.election_timeout = \"2s\"");
+fn a_node_that_is_removed_while_it_runs_stops() {
+    let mut cluster = Cluster::start("serve", "cluster.election_timeout = \"2s\"");
     let leader = cluster.leader();
     let removed = (leader + 1) % 3;
     cluster.serves(removed);
     cluster.admin(leader, &["remove", &cluster.members[removed].name]).unwrap();
-    wait_for("it refuses", || cluster.http(removed, "GET /ready", "", &Value::Null).filter(|it| it.0 == 503));
+    stops_as_removed(&mut cluster, removed);
 }
 
 /// The names of the complete backups in a directory, the oldest first.

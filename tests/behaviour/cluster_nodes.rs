@@ -196,6 +196,13 @@ impl Cluster {
         assert!(child.wait().unwrap().success());
     }
 
+    /// Waits until a node has ended with an error.
+    pub(crate) fn wait_for_failure(&mut self, number: usize) {
+        let child = &mut self.members[number].child;
+        assert_eq!(wait_for("it exits", || child.as_mut()?.try_wait().unwrap()).code(), Some(1));
+        *child = None;
+    }
+
     /// Sends a signal such as "-HUP" to a node.
     pub(crate) fn signal(&self, number: usize, name: &str) {
         let process = self.members[number].child.as_ref().unwrap().id().to_string();

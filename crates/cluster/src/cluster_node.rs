@@ -135,6 +135,12 @@ impl ClusterNode {
         self.node.replica.store_of(tenure)
     }
 
+    /// Returns why the node cannot go on, once its store has [ended](Store::ended): its disk has
+    /// failed, or it was removed from the cluster.
+    pub fn failure(&self) -> Option<String> {
+        self.node.removal_reason().or_else(|| Some(self.store().health().check().err()?.to_string()))
+    }
+
     /// Returns the address on which it listens for other nodes.
     pub fn address(&self) -> SocketAddr {
         self.address

@@ -42,6 +42,7 @@ mod options;
 mod pipe;
 mod predecessor;
 mod proposer;
+mod raft_config;
 mod raft_types;
 mod reachability;
 mod read_index;

@@ -6,10 +6,10 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures_util::TryFutureExt;
+use openraft::Raft;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::metrics::{RaftMetrics, RaftServerMetrics};
 use openraft::raft::ReadPolicy;
-use openraft::{Config, Raft, SnapshotPolicy};
 use parking_lot::Mutex;
 use store::{FlushMode, Replica, ReplicaStart, ReplicatedLog, Store, StoreError};
 use tokio::sync::broadcast;
@@ -26,6 +26,7 @@ use crate::members::{AskAnyone, ask_anyone};
 use crate::network::{CurrentMembers, Dial, Network};
 use crate::options::{ClusterOptions, FollowerWrites, ReadConsistency};
 use crate::predecessor::Predecessor;
+use crate::raft_config::raft_config;
 use crate::raft_types::{Member, RaftTypes};
 use crate::rpc::CallQueue;
 use crate::snapshot_transfer::ArrivingSnapshot;
@@ -62,6 +63,8 @@ pub(crate) struct RaftNode {
     pub(crate) agreed_start_ms: OnceLock<u64>,
     /// Whether it has closed its ports for clients, because it stops.
     pub(crate) draining: AtomicBool,
+    /// Whether it has ended because it was removed from the cluster.
+    pub(crate) is_removed: AtomicBool,
     /// Nodes that have said that they stop.
     pub(crate) departures: broadcast::Sender<Departure>,
     /// The last term whose leader has said so, and when.
@@ -84,30 +87,6 @@ pub(crate) struct RaftNode {
     pub(crate) mode: FlushMode,
 }
 
-fn config(options: &ClusterOptions) -> Result<Arc<Config>, ClusterError> {
-    let election = options.election_timeout.as_ms();
-    let config = Config {
-        cluster_name: "helios".to_owned(),
-        heartbeat_interval: options.heartbeat.as_ms(),
-        election_timeout_min: election,
-        election_timeout_max: 2 * election,
-        // A snapshot may take long; each piece has its own time limit.
-        install_snapshot_timeout: Duration::from_secs(3_600).as_millis() as u64,
-        max_payload_entries: 100,
-        // By size instead: entries differ by a factor of a million.
-        snapshot_policy: SnapshotPolicy::Never,
-        max_in_snapshot_log_to_keep: u64::MAX,
-        enable_pre_vote: Some(true),
-        quorum_loss_probe_interval: Some(4 * election),
-        // A follower that was started from an old copy would never be repaired, and look healthy.
-        allow_log_reversion: Some(true),
-        enable_leader_restore: Some(false),
-        backoff: "50ms 100ms 200ms ...1s".to_owned(),
-        ..Config::default()
-    };
-    config.validate().map(Arc::new).map_err(|error| ClusterError::Raft(error.to_string()))
-}
-
 impl RaftNode {
     /// Starts the consensus and the tasks of a node.
     pub(crate) async fn start<D: Dial>(
@@ -117,7 +96,7 @@ impl RaftNode {
         dial: Arc<D>,
         mode: FlushMode,
     ) -> Result<Arc<Self>, ClusterError> {
-        let (id, config) = (replica.node(), config(&options)?);
+        let (id, config) = (replica.node(), raft_config(&options)?);
         let store = replica.store();
         let (registry, clock) = (store.metrics().registry(), store.clock().clone());
         let statistics = Statistics::new(&member.name, registry, clock, replica.read_note(STATISTICS));
@@ -158,6 +137,7 @@ impl RaftNode {
             opened,
             agreed_start_ms: OnceLock::new(),
             draining: AtomicBool::new(false),
+            is_removed: AtomicBool::new(false),
             departures: broadcast::Sender::new(16),
             ending_term: Mutex::default(),
             transfers: Transfers::default(),

@@ -3,19 +3,20 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_util::future::{join, join_all, pending};
 use serde::Deserialize;
 use store::Members;
 
-use crate::node::RaftNode;
+use crate::node::{HOUSEKEEPING, RaftNode};
 use crate::raft_types::{members, membership};
 use crate::wire::{NodeRequest, NodeResponse};
 
 /// What a removed node is told.
-const REMOVED: &str =
-    "this node was removed from its cluster or replaced: to add it again, start it with an empty directory";
+const REMOVED: &str = "this node was removed from its cluster or replaced: to add it again, start it with an \
+    empty directory and --join ADDRESS";
 
 /// The field of the applied members with the ids of all former ones. It is in snapshots, but not in
 /// the log: each node derives it. Older versions ignore and forget it.
@@ -58,13 +59,22 @@ impl RaftNode {
         if tombstones(&newest).contains(&node) { Err(REMOVED.to_owned()) } else { Ok(()) }
     }
 
-    /// Finds the cluster of this node, and reports if the node is removed from it.
+    /// Finds the cluster of this node, and stops the node if it is removed from there.
     pub(crate) async fn watch_membership(self: Arc<Self>) {
         tokio::select! {
             biased;
             () = self.removal() => tracing::error!("{REMOVED}"),
             _ = join(self.find_cluster(), pending::<()>()) => {}
         }
+        // A leader that has removed itself still has to answer that request.
+        tokio::time::sleep(HOUSEKEEPING).await;
+        self.is_removed.store(true, Ordering::Relaxed);
+        self.replica.close();
+    }
+
+    /// Why this node has ended, if that is its removal.
+    pub(crate) fn removal_reason(&self) -> Option<String> {
+        self.is_removed.load(Ordering::Relaxed).then(|| REMOVED.to_owned())
     }
 
     /// A leader sends nothing to a node that it has removed, not even the removal, so it asks.
@@ -78,7 +88,9 @@ impl RaftNode {
     }
 
     async fn others_have_removed_it(&self) -> bool {
-        let (known, request) = (self.known_addresses(), NodeRequest::WasRemoved { node: self.id() });
+        let members = self.peers().into_iter().map(|peer| peer.address);
+        let known = BTreeSet::from_iter(members.chain(self.known_addresses()));
+        let request = NodeRequest::WasRemoved { node: self.id() };
         let answers =
             join_all(Vec::from_iter(known.iter().map(|address| self.ask(address, request.clone()))));
         answers.await.into_iter().flatten().any(|answer| answer == NodeResponse::Done(true.into()))

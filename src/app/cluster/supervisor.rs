@@ -223,9 +223,7 @@ impl Supervisor {
     }
 
     fn stopped(&self) -> ClusterServerError {
-        let reason = self.node.store().health().check().err();
-        let reason = reason.map_or_else(|| "the server has failed".to_owned(), |error| error.to_string());
-        ClusterServerError::Stopped(reason)
+        ClusterServerError::Stopped(self.node.failure().unwrap_or_else(|| "the server has failed".to_owned()))
     }
 
     /// What the server needs while this node leads.

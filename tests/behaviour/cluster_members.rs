@@ -128,6 +128,11 @@ fn a_node_that_is_removed_while_it_runs_stops() {
     let leader = cluster.leader();
     let removed = (leader + 1) % 3;
     cluster.serves(removed);
+    assert_eq!(
+        cluster.admin(leader, &["remove", &cluster.members[leader].name]),
+        None,
+        "it has to hand over"
+    );
     cluster.admin(leader, &["remove", &cluster.members[removed].name]).unwrap();
     stops_as_removed(&mut cluster, removed);
 }

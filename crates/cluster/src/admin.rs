@@ -102,19 +102,14 @@ impl RaftNode {
     }
 
     async fn remove(&self, name: &str) -> Result<NodeRemoved, String> {
-        let ClusterPeer { id, name, .. } = self.find(name).map_err(|error| error.to_string())?;
+        let peer = self.find(name).map_err(|error| error.to_string())?;
         let _changing = self.changing.lock().await;
         let voters = BTreeSet::from_iter(self.metrics().membership_config.voter_ids());
-        let votes = voters.contains(&id);
-        if votes && voters.len() == 1 {
-            return Err(format!("{name} is the last node that votes: it cannot be removed"));
-        }
+        let votes = voters.contains(&peer.id);
         if votes {
-            let rest = self.peers().into_iter().filter(|peer| peer.id != id && voters.contains(&peer.id));
-            self.check_quorum(&Vec::from_iter(rest)).await.map_err(|problems| {
-                format!("without {name} there would be no majority: remove or repair the others first ({problems})")
-            })?;
+            self.check_removable(&peer, &voters).await?;
         }
+        let ClusterPeer { id, name, .. } = peer;
         let change = match votes {
             true => ChangeMembers::RemoveVoters(BTreeSet::from([id])),
             false => ChangeMembers::RemoveNodes(BTreeSet::from([id])),

@@ -2,6 +2,7 @@
 //! reconfiguration check of etcd). Raft itself takes any change of leader or members, and then
 //! waits for nodes that may never answer.
 
+use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 
 use futures_util::future::join_all;
@@ -59,12 +60,48 @@ impl RaftNode {
         }
     }
 
-    /// On the leader: checks that a majority of these voters is eligible.
-    pub(crate) async fn check_quorum(&self, voters: &[ClusterPeer]) -> Result<(), String> {
+    /// On the leader: checks that one of the `voters` can be removed. That takes a majority both
+    /// with it and without it (joint consensus).
+    pub(crate) async fn check_removable(
+        &self,
+        peer: &ClusterPeer,
+        voters: &BTreeSet<u64>,
+    ) -> Result<(), String> {
+        let name = &peer.name;
+        if voters.len() == 1 {
+            return Err(format!("{name} is the last node that votes: it cannot be removed"));
+        }
+        // For its clients that would be a crash. It cannot hand over here: it would wait for this
+        // request to end.
+        if peer.id == self.id() && self.transfers.has_server() {
+            return Err(format!(
+                "{name} serves all clients: let another node lead first (helios cluster transfer)"
+            ));
+        }
+        let rest = self.peers().into_iter().filter(|other| other.id != peer.id && voters.contains(&other.id));
+        let eligible = self.check_quorum(&Vec::from_iter(rest)).await.map_err(|problems| {
+            format!(
+                "without {name} there would be no majority: remove or repair the others first ({problems})"
+            )
+        })?;
+        if eligible > voters.len() / 2 {
+            return Ok(());
+        }
+        self.check_eligible(peer).await.map_err(|problem| {
+            format!("the majority for this change needs {name}, but {problem}: remove it while it runs")
+        })
+    }
+
+    /// Checks that a majority of these voters is eligible, and returns how many are.
+    async fn check_quorum(&self, voters: &[ClusterPeer]) -> Result<usize, String> {
         let checks = voters.iter().map(async |peer| {
             self.check_eligible(peer).await.err().map(|problem| format!("{}: {problem}", peer.name))
         });
         let problems = Vec::from_iter(join_all(checks).await.into_iter().flatten());
-        if 2 * problems.len() < voters.len() { Ok(()) } else { Err(problems.join("; ")) }
+        if 2 * problems.len() < voters.len() {
+            Ok(voters.len() - problems.len())
+        } else {
+            Err(problems.join("; "))
+        }
     }
 }

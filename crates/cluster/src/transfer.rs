@@ -77,6 +77,11 @@ impl Transfers {
         Ok(end)
     }
 
+    /// Whether the node has a server, whose clients a transfer hands over.
+    pub(crate) fn has_server(&self) -> bool {
+        self.server.get().is_some()
+    }
+
     /// Whether a transfer has begun and not ended.
     pub(crate) fn is_running(&self) -> bool {
         self.turn.available_permits() == 0

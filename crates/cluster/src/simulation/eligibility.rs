@@ -49,6 +49,18 @@ fn a_node_is_not_removed_if_the_rest_would_have_no_majority() {
 }
 
 #[test]
+fn one_of_two_nodes_is_not_removed_while_it_is_down() {
+    in_simulated_time(async {
+        let (world, leader, followers) = whole(2, 1).await;
+        world.power_off(followers[0]);
+        let remove = leader.administer(AdminRequest::Remove { node: format!("node-{}", followers[0]) });
+        let answer = tokio::time::timeout(Duration::from_secs(60), remove).await.unwrap();
+        assert!(answer.into_error().to_string().contains("remove it while it runs"));
+        world.stop().await;
+    });
+}
+
+#[test]
 fn a_leader_that_stops_does_not_count_for_the_majority_after_a_removal() {
     in_simulated_time(async {
         let (world, leader, followers) = whole(3, 1).await;

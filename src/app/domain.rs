@@ -55,7 +55,7 @@ impl ServerDomain {
             storage.tasks.spawn(methods::publish_cluster_events(
                 administrator,
                 hub.clone(),
-                storage.clock.clone(),
+                storage.store.clone(),
             ));
         }
         let universes = match config.universes.enabled {

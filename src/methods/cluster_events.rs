@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use ::cluster::Administrator;
 use ::cluster::reports::{ClusterPeer, ClusterStatus, LatencyReport};
+use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
 use super::cluster::PERMISSION;
@@ -14,10 +15,14 @@ use base::{Clock, DurationOption};
 use hub::{Access, Hub, NamespaceOptions, PublishRequest, TopicOptions};
 use protocol::Payload;
 use session::dispatch::{Context, MethodError, MethodOptions, RegistryBuilder};
+use store::{Command, Store, Value};
 
 const CLUSTER_EVENTS: &str = "cluster:events";
 
 pub(super) const MAY_SUBSCRIBE: &str = "cluster:maySubscribe";
+
+/// The store key of the members as they were published. The next leader goes on from there.
+const PUBLISHED_MEMBERS: &[u8] = b"cluster:published-members";
 
 /// The time between looks at the cluster, and the looks from one `status_update` to the next.
 const LOOK: Duration = Duration::from_millis(250);
@@ -42,15 +47,27 @@ pub(super) fn add_access_rule(to: &mut RegistryBuilder) {
 }
 
 /// Publishes the events until the hub is closed.
-pub async fn publish_cluster_events(administrator: Administrator, hub: Hub, clock: Clock) {
-    let mut before = None;
+pub async fn publish_cluster_events(administrator: Administrator, hub: Hub, store: Store) {
+    let (mut before, clock) = (None, store.clock());
+    let mut published: Option<Vec<PublishedMember>> =
+        store.view().value(PUBLISHED_MEMBERS).and_then(|it| serde_json::from_slice(it.as_bytes()).ok());
     for look in (1_u64..).take_while(|_| !hub.is_closed()) {
         let now = ClusterState { status: administrator.status(), latency: administrator.latency() };
-        for (kind, data) in now.changes_since(before.as_ref()) {
-            publish(&hub, &clock, kind, &data).await;
+        let members = Vec::from_iter(now.status.peers.iter().map(PublishedMember::of));
+        let mut events = now.changes_since(before.as_ref());
+        events.extend(member_changes(published.as_ref().unwrap_or(&members), &members));
+        let mut are_published = true;
+        for (kind, data) in events {
+            are_published &= publish(&hub, clock, kind, &data).await;
         }
+        if are_published && published.as_ref() != Some(&members) {
+            let value = Value::json(json!(members).to_string().into_bytes());
+            // If this fails, the next leader repeats the events.
+            drop(store.run(Command::set(PUBLISHED_MEMBERS, value)).await);
+        }
+        published = Some(members);
         if look.is_multiple_of(LOOKS_PER_UPDATE) {
-            publish(&hub, &clock, STATUS_UPDATE, &json!(now.status)).await;
+            publish(&hub, clock, STATUS_UPDATE, &json!(now.status)).await;
         }
         before = Some(now);
         tokio::time::sleep(LOOK).await;
@@ -59,15 +76,50 @@ pub async fn publish_cluster_events(administrator: Administrator, hub: Hub, cloc
 
 const STATUS_UPDATE: &str = "status_update";
 
-async fn publish(hub: &Hub, clock: &Clock, kind: &str, data: &Json) {
+/// Returns whether the event was published.
+async fn publish(hub: &Hub, clock: &Clock, kind: &str, data: &Json) -> bool {
     let Ok(event) = Payload::json(&json!({ "type": kind, "timestamp": clock.now_ms(), "data": data })) else {
-        return;
+        return false;
     };
     let (tags, ephemeral) = ([("type".to_owned(), kind.to_owned())].into(), kind == STATUS_UPDATE);
     let request = PublishRequest { tags, ephemeral, ..PublishRequest::new(CLUSTER_EVENTS, event) };
-    if let Err(error) = hub.start_publication(request).await {
-        tracing::debug!(%error, kind, "an event of the cluster was not published");
+    let published = hub.start_publication(request).await;
+    published
+        .inspect_err(|error| tracing::debug!(%error, kind, "an event of the cluster was not published"))
+        .is_ok()
+}
+
+/// The type of an event, and its data.
+type ClusterEvent = (&'static str, Json);
+
+/// What the events say about a member.
+#[derive(PartialEq, Serialize, Deserialize)]
+struct PublishedMember {
+    id: u64,
+    name: String,
+    address: String,
+    votes: bool,
+}
+
+impl PublishedMember {
+    fn of(peer: &ClusterPeer) -> Self {
+        Self { id: peer.id, name: peer.name.clone(), address: peer.address.clone(), votes: peer.votes }
     }
+
+    fn event(&self, change: &str) -> ClusterEvent {
+        ("peer_change", json!({ "change": change, "name": self.name, "address": self.address }))
+    }
+}
+
+fn member_changes(before: &[PublishedMember], now: &[PublishedMember]) -> Vec<ClusterEvent> {
+    let removed = before.iter().filter(|known| now.iter().all(|member| member.id != known.id));
+    let mut events = Vec::from_iter(removed.map(|member| member.event("removed")));
+    for member in now {
+        let voted = before.iter().find(|known| known.id == member.id).map(|known| known.votes);
+        events.extend(voted.is_none().then(|| member.event("added")));
+        events.extend((member.votes && voted != Some(true)).then(|| member.event("promoted")));
+    }
+    events
 }
 
 /// The answers of `cluster:status` and `cluster:latency` at one moment.
@@ -77,45 +129,28 @@ struct ClusterState {
 }
 
 impl ClusterState {
-    fn peer(&self, id: u64) -> Option<&ClusterPeer> {
-        self.status.peers.iter().find(|peer| peer.id == id)
+    fn is_unreachable(&self, name: &str) -> bool {
+        self.latency.peers.get(name).is_some_and(|latency| !latency.reachable)
     }
 
-    fn is_unreachable(&self, peer: &ClusterPeer) -> bool {
-        self.latency.peers.get(&peer.name).is_some_and(|latency| !latency.reachable)
-    }
-
-    /// The events, each with its type. Without an earlier state, this node has just begun to lead.
-    fn changes_since(&self, before: Option<&Self>) -> Vec<(&'static str, Json)> {
-        let peer_change = |peer: &ClusterPeer, change: &str| {
-            ("peer_change", json!({ "change": change, "name": peer.name, "address": peer.address }))
-        };
-        let Some(before) = before else {
-            let unreachable = self.status.peers.iter().filter(|peer| self.is_unreachable(peer));
-            let unreachable = unreachable.map(|peer| peer_change(peer, "unreachable"));
-            return [("state_change", json!(self.status.node))].into_iter().chain(unreachable).collect();
-        };
-        let removed = before.status.peers.iter().filter(|peer| self.peer(peer.id).is_none());
-        let mut events: Vec<_> = removed.map(|peer| peer_change(peer, "removed")).collect();
-        for peer in &self.status.peers {
-            events.extend(self.changes_of(peer, before).map(|change| peer_change(peer, change)));
+    /// The events that do not change the members. Without an earlier state, this node has just
+    /// begun to lead.
+    fn changes_since(&self, before: Option<&Self>) -> Vec<ClusterEvent> {
+        let mut events = Vec::from_iter(before.is_none().then(|| ("state_change", json!(self.status.node))));
+        for name in self.latency.peers.keys() {
+            let change = match (before.is_some_and(|it| it.is_unreachable(name)), self.is_unreachable(name)) {
+                (false, true) => "unreachable",
+                (true, false) => "reachable",
+                _ => continue,
+            };
+            // A replacement has the name of the dead node before it.
+            let named = self.status.peers.iter().filter(|peer| peer.name == *name);
+            let last_heard = named.min_by_key(|peer| peer.contact_ms.unwrap_or(u64::MAX));
+            events.extend(last_heard.map(|peer| PublishedMember::of(peer).event(change)));
         }
-        if self.status.snapshot != before.status.snapshot {
+        if before.is_some_and(|before| before.status.snapshot != self.status.snapshot) {
             events.push(("snapshot", json!(self.status.snapshot)));
         }
         events
-    }
-
-    fn changes_of(&self, peer: &ClusterPeer, before: &Self) -> impl Iterator<Item = &'static str> {
-        let known = before.peer(peer.id);
-        let voted = known.is_some_and(|known| known.votes);
-        let (was_unreachable, is_unreachable) = (before.is_unreachable(peer), self.is_unreachable(peer));
-        let changes = [
-            (known.is_none(), "added"),
-            (peer.votes && !voted, "promoted"),
-            (is_unreachable && !was_unreachable, "unreachable"),
-            (was_unreachable && !is_unreachable, "reachable"),
-        ];
-        changes.into_iter().filter_map(|(holds, change)| holds.then_some(change))
     }
 }

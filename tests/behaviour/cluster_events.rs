@@ -130,3 +130,22 @@ async fn a_dashboard_is_closed_to_foreign_pages_and_ends_with_the_permission() {
     }
     panic!("the events go on");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_removal_right_after_a_transfer_is_published() {
+    let cluster = Cluster::start("serve", "");
+    let leader = cluster.leader();
+    let (next, removed) = ((leader + 1) % 3, &cluster.members[leader].name);
+    let mut admin =
+        MockStarling::connect(&format!("{}?token={}", cluster.url(next), cluster.login(next))).await;
+    admin.subscribe("cluster:events").await;
+    // By then, this leader has published its members.
+    event(&mut admin, "status_update").await;
+    admin.cut();
+    cluster.admin(leader, &["transfer", &cluster.members[next].name]).unwrap();
+    cluster.admin(next, &["remove", removed]).unwrap();
+    cluster.serves(next);
+    assert!(admin.resume().await.recovered);
+    let published = async { while event(&mut admin, "peer_change").await["change"] != "removed" {} };
+    tokio::time::timeout(std::time::Duration::from_secs(30), published).await.unwrap();
+}

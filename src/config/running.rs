@@ -268,11 +268,11 @@ impl Config {
     pub(crate) fn try_as_changed_since(&self, read_ms: u64, store: &Store) -> Result<Self, ConfigProblems> {
         let versions = versions_in(store);
         let is_change = |it: &ConfigVersion| it.source != "start" && it.at >= read_ms;
-        let Some(last) = versions.last().filter(|_| versions.iter().any(is_change)) else {
+        // A version that was deleted may have changed any option.
+        let is_incomplete = versions.first().is_some_and(|first| first.version > 1 && first.at >= read_ms);
+        let Some(last) = versions.last().filter(|_| is_incomplete || versions.iter().any(is_change)) else {
             return Ok(self.clone());
         };
-        // A version that was deleted may have changed any option.
-        let is_incomplete = versions[0].version > 1 && versions[0].at >= read_ms;
         let was_changed = |key: &String| {
             versions
                 .array_windows()

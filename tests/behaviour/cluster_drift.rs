@@ -5,6 +5,7 @@ use std::process::Command;
 use serde_json::{Value, json};
 
 use crate::cluster_nodes::{Cluster, LATE_ELECTIONS, wait_for};
+use crate::cluster_recovery::call;
 use crate::http::agent;
 
 /// Waits until a node reports these differences for each member.
@@ -107,7 +108,21 @@ fn a_fail_over_keeps_an_option_that_the_leader_got_by_a_restart_and_the_others_b
         wait_for("it is refused", || cluster.log(node).contains("universes.enabled").then_some(()));
     }
     cluster.stop(restarted);
-    let token = cluster.login(others[0]);
-    let (_, config) = cluster.http(others[0], "POST /api/v1/rpc/config:get", &token, &json!({})).unwrap();
-    assert_eq!(config["data"]["connections"]["max"], 777, "{config}");
+    assert_eq!(call(&cluster, others[0], "config:get", &json!({}))["connections"]["max"], 777);
+}
+
+#[test]
+fn a_live_change_outlasts_the_purge_of_its_version() {
+    let cluster = Cluster::start("serve", LATE_ELECTIONS);
+    let first = cluster.leader();
+    let [second, third] = [1, 2].map(|after| (first + after) % 3);
+    call(&cluster, first, "config:apply", &json!({ "values": { "connections.max": 777 } }));
+    // With another option of its own, the next leader stores a version of its start.
+    cluster.configure(&format!("{LATE_ELECTIONS}connections.requests_max = 77"));
+    cluster.signal(second, "-HUP");
+    wait_for("it is read", || cluster.log(second).contains("connections.requests_max").then_some(()));
+    cluster.admin(first, &["transfer", &cluster.members[second].name]).unwrap();
+    assert_eq!(call(&cluster, second, "config:purge", &json!({ "keep": 1 }))["deleted"], 2);
+    cluster.admin(second, &["transfer", &cluster.members[third].name]).unwrap();
+    assert_eq!(call(&cluster, third, "config:get", &json!({}))["connections"]["max"], 777);
 }

@@ -43,7 +43,7 @@ fn recover(cluster: &mut Cluster, recovery: Recovery) {
 }
 
 /// Calls a method as the administrator.
-fn call(cluster: &Cluster, node: usize, method: &str, params: &Value) -> Value {
+pub(crate) fn call(cluster: &Cluster, node: usize, method: &str, params: &Value) -> Value {
     let (request, token) = (format!("POST /api/v1/rpc/{method}"), cluster.login(node));
     let (status, mut answer) = cluster.http(node, &request, &token, params).unwrap();
     assert_eq!(status, 200, "{answer}");

@@ -130,7 +130,7 @@ impl RateLimiter {
         self.0.enabled.store(options.enabled, Ordering::Relaxed);
         for policy in &self.0.policies {
             if let Some(options) = options.policies.get(policy.name()) {
-                policy.reconfigure(options);
+                policy.reconfigure(options, self.0.clock.now_ms());
             }
         }
     }

@@ -138,3 +138,21 @@ fn a_bucket_is_overdue_once_a_crash_would_refund_a_tenth_of_it() {
     clock.advance_ms(10_000);
     assert_eq!(overdue_after(10), Some(0), "the saved bucket has been refilled too");
 }
+
+#[test]
+fn the_checkpoint_of_an_empty_bucket_is_replaced_after_a_reset_and_deleted_by_a_new_policy() {
+    let (clock, client) = (Clock::manual(0), RateLimitKey::Everybody);
+    let limits = limits(&clock, &[("api", policy(LimitBy::Principal, 3, 1))]);
+    let saved_early = || Some(futures_util::FutureExt::now_or_never(limits.overdue())?.first()?.2?.tokens);
+    limits.allow("api", &client, 3).unwrap();
+    assert_eq!(saved_early(), Some(0));
+    limits.reset("api", &client);
+    assert_eq!(saved_early(), Some(3));
+
+    for capacity in [1_000, 0] {
+        limits.allow("api", &client, 3).unwrap();
+        let policies = [("api".to_owned(), policy(LimitBy::Principal, capacity, 1))].into();
+        limits.reconfigure(&LimitOptions { policies, ..LimitOptions::default() });
+        assert_eq!(limits.changed(), [("api", client.clone(), None)]);
+    }
+}

@@ -81,12 +81,19 @@ impl Policy {
     }
 
     /// Replaces capacity, rate and cost. All buckets begin anew.
-    pub(super) fn reconfigure(&self, options: &PolicyOptions) {
+    pub(super) fn reconfigure(&self, options: &PolicyOptions, now_ms: u64) {
         if **self.options.get() == *options {
             return;
         }
         self.options.set(options.clone());
-        self.shards.iter().for_each(|shard| *shard.lock() = Table::new(BUCKETS_MAX));
+        for shard in &self.shards {
+            let mut table = shard.lock();
+            // Each client keeps an entry, so that the next checkpoint deletes its saved bucket.
+            std::mem::replace(&mut *table, Table::new(BUCKETS_MAX)).retain(|client, _| {
+                table.insert(client.clone(), ClientBucket::saved(self.full(now_ms)));
+                false
+            });
+        }
     }
 
     pub(super) fn name(&self) -> &str {
@@ -194,14 +201,18 @@ impl Policy {
         entry.changed = true;
         entry.bucket.take_many(tokens, now_ms).map_err(|wait_ms| self.exceeded(wait_ms))?;
         if entry.count_taken(tokens) {
-            let mut overdue = self.overdue.lock();
-            // The others wait for the regular checkpoint.
-            if overdue.len() < BUCKETS_MAX {
-                overdue.push(client.clone());
-                self.has_overdue.notify_one();
-            }
+            self.save_early(client);
         }
         Ok(read(&mut entry.bucket))
+    }
+
+    fn save_early(&self, client: &RateLimitKey) {
+        let mut overdue = self.overdue.lock();
+        // The others wait for the regular checkpoint.
+        if overdue.len() < BUCKETS_MAX {
+            overdue.push(client.clone());
+            self.has_overdue.notify_one();
+        }
     }
 
     fn window_s(&self) -> u64 {
@@ -242,6 +253,7 @@ impl Policy {
         if let Some(entry) = self.shard(client).lock().find_mut(client) {
             entry.bucket.give_back(self.options.get().capacity);
             entry.changed = true;
+            self.save_early(client);
         }
     }
 

@@ -450,7 +450,6 @@ fn set_rule(config: &mut Config, namespace: &str, rule: &str) {
 async fn stricter_rules_end_restored_subscriptions() {
     let mut machine = Machine::start(|config| {
         ["open", "users", "asks", "gone"].iter().for_each(|name| set_rule(config, name, "everyone"));
-        set_rule(config, "same", "method app:may");
         set_rule(config, "needs", "permission");
         config.auth.anonymous.push("topic:subscribe:needs".into());
         config.jobs.everyone = true;
@@ -460,19 +459,14 @@ async fn stricter_rules_end_restored_subscriptions() {
         let options = ClientOptions { plain, ..ClientOptions::default() };
         clients.push(MockStarling::connect_with(machine.server.ws_url(), options).await);
     }
-    let (kept, ended) = (["open:a", "same:a"], ["asks:a", "gone:a", "jobs:events", "needs:a", "users:a"]);
+    let (kept, ended) = (["open:a"], ["asks:a", "gone:a", "jobs:events", "needs:a", "users:a"]);
     for client in &mut clients {
         let topics = [&kept[..], &ended].concat();
         client.request("topic:subscribe", json!({ "topics": topics })).await.unwrap();
     }
     machine.configure = |config| {
-        let rules = [
-            ("open", "everyone"),
-            ("users", "users"),
-            ("needs", "permission"),
-            ("asks", "method app:may"),
-            ("same", "method app:may"),
-        ];
+        let rules =
+            [("open", "everyone"), ("users", "users"), ("needs", "permission"), ("asks", "method app:may")];
         rules.iter().for_each(|(name, rule)| set_rule(config, name, rule));
         (config.jobs.everyone, config.auth.anonymous) = (false, Vec::new());
     };
@@ -489,6 +483,23 @@ async fn stricter_rules_end_restored_subscriptions() {
             assert_eq!(client.expect_notification("topic:ended").await["topic"], *topic);
         }
     }
+}
+
+#[tokio::test]
+async fn the_application_is_not_asked_again_if_rule_and_owner_are_the_same() {
+    let mut machine = Machine::start(|config| set_rule(config, "same", "method app:may"));
+    let mut ann = MockStarling::connect(machine.server.ws_url()).await;
+    ann.subscribe("same:a").await;
+    machine = machine.crash(0);
+    // The rule would refuse her now, because she is away.
+    machine
+        .server
+        .peer()
+        .await
+        .request("topic:publish", &json!({ "topic": "same:a", "data": 1 }))
+        .await
+        .unwrap();
+    assert_eq!(subscriptions(&machine, &ann), ["same:a"]);
 }
 
 #[tokio::test]

@@ -8,7 +8,7 @@ use session::dispatch::RateLimiter;
 use store::Store;
 
 /// Reads the configuration again for a process that does not serve clients by it: only its log and
-/// its traces change. Returns what was read, if they have.
+/// its traces change. Returns the configuration, unless it is invalid.
 pub(crate) fn reload_telemetry(sources: Option<ConfigSources>) -> Option<Config> {
     let applied = sources?.load().map_err(|problems| problems.to_string()).and_then(|config| {
         telemetry::reconfigure(&config.telemetry).map(|()| config).map_err(|error| error.to_string())

@@ -62,7 +62,7 @@ impl Machine {
         let next = tempfile::tempdir().unwrap();
         copy_files(self.directory.path(), next.path());
         drop(self.server);
-        // By a new one, the store would recognise a copy and end all sessions.
+        // With a new lock file, the store would recognise a copy and end all sessions.
         std::fs::rename(self.directory.path().join("LOCK"), next.path().join("LOCK")).unwrap();
         self.clock.advance_ms(down_ms);
         Self::start_on(next, self.clock, self.configure)

@@ -71,7 +71,7 @@ impl RaftNode {
             NodeRequest::Leaving(departure) => NodeResponse::Done(self.note_departure(departure).into()),
             NodeRequest::ReadIndex => self.read_index().await.map_or_else(error, done),
             NodeRequest::ProbeLeader => done(self.reaches_majority_but_not_leader().await),
-            // A node without a leader may have missed that an older version let it join again.
+            // Without a leader, the tombstone may be stale: older versions readmit removed nodes.
             NodeRequest::WasRemoved { node } => done(self.has_majority() && self.was_removed(node)),
             NodeRequest::Call | NodeRequest::CallLeader => error("this node has no program"),
             NodeRequest::Client { .. } | NodeRequest::Link { .. } | NodeRequest::ResumeLink { .. } => {

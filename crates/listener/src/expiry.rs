@@ -24,7 +24,7 @@ impl CertificateExpiry {
     /// Reads the first certificate of a chain. `None` if it cannot be parsed.
     pub fn of(key: &CertifiedKey) -> Option<Self> {
         let certificate = key.end_entity_cert().and_then(ParsedCertificate::try_from).ok()?;
-        // rustls tells the date only in the error of a verification after it.
+        // rustls exposes `notAfter` only in the error for an expired certificate.
         let (roots, never) = (RootCertStore::empty(), UnixTime::since_unix_epoch(Duration::MAX));
         let verified = verify_server_cert_signed_by_trust_anchor(&certificate, &roots, &[], never, &[]);
         let Err(Error::InvalidCertificate(CertificateError::ExpiredContext { not_after, .. })) = verified

@@ -18,7 +18,7 @@ pub(crate) async fn run_backup_turns(
     nodes: usize,
 ) {
     let step = options.every.get() / 4;
-    // Only at the first check: the cluster may have shrunk for good.
+    // Only the first check waits for all nodes: the cluster may have shrunk for good.
     let expected = AtomicUsize::new(nodes);
     let patience =
         || async { step * wait_for_place(&administrator, expected.swap(0, Ordering::Relaxed)).await };

@@ -171,8 +171,8 @@ impl ClusterServer {
         &self.store
     }
 
-    /// Makes the node read its configuration again. That of a follower takes effect when it leads.
-    /// `source` is why, such as "signal".
+    /// Makes the node read its configuration again. That of a follower counts on its read port and
+    /// when it leads. `source` is why, such as "signal".
     pub(crate) fn reload(&self, source: &'static str) {
         self.reload.send_replace(source);
     }

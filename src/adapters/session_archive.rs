@@ -30,7 +30,11 @@ use store::{
 
 /// A session archive in the key-value store.
 #[derive(Clone, Debug)]
-pub(crate) struct SessionArchive(Store);
+pub(crate) struct SessionArchive {
+    store: Store,
+    /// Read once: [`Store::history`] takes a lock that each commit needs.
+    history: u64,
+}
 
 /// Commands and bytes in one commit. Only the changes of its last session may exceed them.
 const COMMANDS_MAX: usize = 4_000;
@@ -45,7 +49,7 @@ const PARTS: [&str; 4] = ["session:out:", "session:call:", "session:data:", "ses
 impl SessionArchive {
     /// Creates an archive in `store`.
     pub(crate) fn new(store: &Store) -> Self {
-        Self(store.clone())
+        Self { store: store.clone(), history: store.history() }
     }
 
     /// Stores `entries` in commits of limited size. Returns the refused entries.
@@ -65,7 +69,7 @@ impl SessionArchive {
                 bytes += write.1.as_ref().map_or(0, |(value, _)| value.len());
                 part.push((index, write));
             }
-            if !matches!(self.0.commit(commit_of(&part)).await?, CommitOutcome::Done { .. }) {
+            if !matches!(self.store.commit(commit_of(&part)).await?, CommitOutcome::Done { .. }) {
                 refused.extend(self.commit_separately(&part, entries).await?);
             }
         }
@@ -82,7 +86,7 @@ impl SessionArchive {
         let groups = || writes.chunk_by(|(a, _), (b, _)| entries[*a].is_atomic_with(&entries[*b]));
         let work = groups().map(|group| StoreWork::Commit(commit_of(group))).collect();
         let mut refused = Vec::new();
-        for (done, group) in self.0.run_all(work).await?.into_iter().zip(groups()) {
+        for (done, group) in self.store.run_all(work).await?.into_iter().zip(groups()) {
             match done {
                 WorkResult::Commit(CommitOutcome::Refused { refusal, .. }) => {
                     let session = entries[group[0].0].session;
@@ -124,7 +128,7 @@ impl SessionStorage for SessionArchive {
     fn write(&self, entries: Arc<[JournalEntry]>) -> BoxFuture<Result<Vec<usize>, SessionStorageError>> {
         let archive = self.clone();
         Box::pin(async move {
-            let (view, mut writes, mut of_entry) = (archive.0.view(), Vec::new(), Vec::new());
+            let (view, mut writes, mut of_entry) = (archive.store.view(), Vec::new(), Vec::new());
             for (index, entry) in entries.iter().enumerate() {
                 add_writes(&view, entry, &mut of_entry);
                 writes.extend(of_entry.drain(..).map(|write| (index, write)));
@@ -138,15 +142,15 @@ impl SessionStorage for SessionArchive {
     }
 
     fn has_room(&self) -> bool {
-        self.0.check_headroom(Headroom::Sessions).is_ok()
+        self.store.check_headroom(Headroom::Sessions).is_ok()
     }
 
     fn history(&self) -> u64 {
-        self.0.history()
+        self.history
     }
 
     fn sessions(&self) -> Vec<(StarlingId, SessionRecord)> {
-        let view = self.0.view();
+        let view = self.store.view();
         let record = |(key, entry): (&[u8], &StoreEntry)| {
             let id = std::str::from_utf8(&key[RECORDS.len()..]).ok()?.parse().ok()?;
             match serde_json::from_slice(entry.value.as_bytes()) {
@@ -161,7 +165,7 @@ impl SessionStorage for SessionArchive {
     }
 
     fn subscriptions(&self) -> Vec<(StarlingId, String, Json)> {
-        let view = self.0.view();
+        let view = self.store.view();
         let one = |(key, entry): (&[u8], &StoreEntry)| {
             let (id, topic) = std::str::from_utf8(&key[PARTS[3].len()..]).ok()?.split_once(':')?;
             let written = serde_json::from_slice(entry.value.as_bytes()).ok()?;
@@ -171,7 +175,7 @@ impl SessionStorage for SessionArchive {
     }
 
     fn contents(&self, id: StarlingId) -> StoredContents {
-        let view = self.0.view();
+        let view = self.store.view();
         let mut contents = StoredContents::default();
         for (tail, entry) in entries_of(&view, PARTS[0], id) {
             if let Ok(number) = tail.parse() {
@@ -193,17 +197,17 @@ impl SessionStorage for SessionArchive {
     }
 
     fn last_message(&self, id: StarlingId) -> u64 {
-        let (view, prefix) = (self.0.view(), format!("{}{id}:", PARTS[0]));
+        let (view, prefix) = (self.store.view(), format!("{}{id}:", PARTS[0]));
         let last = view.prefix(prefix.as_bytes()).last();
         last.and_then(|(key, _)| std::str::from_utf8(&key[prefix.len()..]).ok()?.parse().ok()).unwrap_or(0)
     }
 
     fn is_revoked(&self, id: StarlingId) -> bool {
-        self.0.view().get(&revoked(id)).is_some()
+        self.store.view().get(&revoked(id)).is_some()
     }
 
     fn uptime_ms(&self) -> Option<u64> {
-        serde_json::from_slice(self.0.view().get(UPTIME)?.value.as_bytes()).ok()
+        serde_json::from_slice(self.store.view().get(UPTIME)?.value.as_bytes()).ok()
     }
 
     fn write_uptime(&self, uptime_ms: Option<u64>) -> BoxFuture<Result<(), SessionStorageError>> {
@@ -211,7 +215,7 @@ impl SessionStorage for SessionArchive {
             Some(ms) => set(UPTIME.into(), Value::json(ms.to_string().into_bytes()), Expiry::Never),
             None => delete(UPTIME.into()),
         };
-        let store = self.0.clone();
+        let store = self.store.clone();
         Box::pin(async move {
             let done = store.run(write.command()).await.map_err(|_| SessionStorageError::Unavailable)?;
             done.map(drop).map_err(|_| SessionStorageError::Refused)

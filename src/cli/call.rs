@@ -44,9 +44,8 @@ pub(super) fn run(args: &CallArgs) -> anyhow::Result<ExitCode> {
 }
 
 async fn call(args: &CallArgs, payload: Option<Value>) -> anyhow::Result<ExitCode> {
-    let options = args.server.options(args.timeout.get()).await?;
-    let options = ClientOptions { msgpack: args.msgpack, ..options };
-    let mut peer = super::urls::connect(&args.server.url, &options).await?;
+    let options = args.server.anonymous_options(args.timeout.get());
+    let mut peer = args.server.connect_with(ClientOptions { msgpack: args.msgpack, ..options }).await?;
     let mut renewal = LoginRenewal::new(&args.server).await;
     let asked = peer.send_request(&args.method, payload.as_ref()).await?.to_string();
     let code = loop {

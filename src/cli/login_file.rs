@@ -140,27 +140,21 @@ pub(super) fn save(path: &Path, tokens: &Tokens) -> anyhow::Result<()> {
     written.with_context(|| format!("{} cannot be written", path.display()))
 }
 
-/// Returns the access token of a login file, renewed first if it is about to expire.
+/// Returns the access token of a login file, renewed first if it is about to expire, or is the one
+/// that the server has `refused`.
 pub(super) async fn access_token(
     path: &Path,
     url: &str,
     options: &ClientOptions,
+    refused: Option<Credential>,
 ) -> anyhow::Result<Credential> {
     let mut file = LockedLoginFile::open(path).await?;
     let mut login = file.read(path)?;
-    if login.renewal_due_in().is_zero() {
+    if login.renewal_due_in().is_zero() || refused.is_some_and(|token| token.0 == login.access_token) {
         let mut peer = urls::connect(url, &ClientOptions { credential: None, ..options.clone() }).await?;
         login = file.refresh(path, login, &mut peer).await?;
     }
     Ok(Credential(login.access_token))
-}
-
-/// Marks the access token of a login file as expired, after the server has refused it: the next use
-/// renews it.
-pub(super) async fn mark_expired(path: &Path) -> anyhow::Result<()> {
-    let mut file = LockedLoginFile::open(path).await?;
-    let login = file.read(path)?;
-    Ok(file.write(&Login { renew_at: 0, ..login })?)
 }
 
 /// Renews the login over an existing connection, which continues with the new token. Returns how

@@ -87,22 +87,30 @@ impl ServerArgs {
             .map(|SecretKey(text)| Credential(text))
     }
 
-    /// Returns the options to connect with; `timeout` is the longest wait for an answer.
-    ///
-    /// # Errors
-    /// If the login file cannot be read or its token cannot be renewed.
-    pub(super) async fn options(&self, timeout: Duration) -> anyhow::Result<ClientOptions> {
-        let mut options = ClientOptions { credential: self.credential(), ..self.anonymous_options(timeout) };
-        if let Some(file) = self.login_file() {
-            let refresh_options = self.anonymous_options(ANSWER_TIMEOUT);
-            options.credential = Some(login_file::access_token(&file, &self.url, &refresh_options).await?);
-        }
-        Ok(options)
-    }
-
     /// Connects with the current credentials; `timeout` is the longest wait for an answer.
     pub(super) async fn connect(&self, timeout: Duration) -> anyhow::Result<Client> {
-        Ok(urls::connect(&self.url, &self.options(timeout).await?).await?)
+        self.connect_with(self.anonymous_options(timeout)).await
+    }
+
+    /// Adds the current credentials to `options`, and connects. A saved login is renewed once if
+    /// its access token is refused: it may have expired early, or the signing keys have changed.
+    pub(super) async fn connect_with(&self, options: ClientOptions) -> anyhow::Result<Client> {
+        let connect = async |credential| {
+            urls::connect(&self.url, &ClientOptions { credential, ..options.clone() }).await
+        };
+        let Some(file) = self.login_file() else { return Ok(connect(self.credential()).await?) };
+        let anonymous = self.anonymous_options(ANSWER_TIMEOUT);
+        let token = login_file::access_token(&file, &self.url, &anonymous, None).await?;
+        match connect(Some(token.clone())).await {
+            Err(error) if urls::is_unauthorized(&error) => {
+                let renewed = login_file::access_token(&file, &self.url, &anonymous, Some(token)).await;
+                // For a revoked login, the first refusal has the better advice.
+                let renewed =
+                    renewed.map_err(|other| if is_permanent(&other) { error.into() } else { other })?;
+                Ok(connect(Some(renewed)).await?)
+            }
+            connected => Ok(connected?),
+        }
     }
 
     /// Connects for a command that waits for any time, unless the server is silent for `silence`.
@@ -112,7 +120,8 @@ impl ServerArgs {
         Ok(peer)
     }
 
-    fn anonymous_options(&self, timeout: Duration) -> ClientOptions {
+    /// The options without credentials; `timeout` is the longest wait for an answer.
+    pub(super) fn anonymous_options(&self, timeout: Duration) -> ClientOptions {
         ClientOptions { ca: self.access.ca.clone(), timeout, ..ClientOptions::default() }
     }
 
@@ -189,11 +198,10 @@ impl ServerArgs {
 
     fn call_once(&self, request: MethodRequest<Value>, anonymously: bool) -> anyhow::Result<Value> {
         block_on(async {
-            let options = match anonymously {
-                true => self.anonymous_options(ANSWER_TIMEOUT),
-                false => self.options(ANSWER_TIMEOUT).await?,
+            let mut peer = match anonymously {
+                true => urls::connect(&self.url, &self.anonymous_options(ANSWER_TIMEOUT)).await?,
+                false => self.connect(ANSWER_TIMEOUT).await?,
             };
-            let mut peer = urls::connect(&self.url, &options).await?;
             let answer = peer.call(request).await;
             let _ = tokio::time::timeout(Duration::from_secs(1), peer.close()).await;
             match answer {

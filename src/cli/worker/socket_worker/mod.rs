@@ -15,7 +15,6 @@ use tokio_util::sync::CancellationToken;
 use self::outcome::{may_repeat, send_outcome};
 use super::handlers::{HandlerError, HandlerOutput, Handlers};
 use crate::api::{self, HeldLease, JobShape, JobsExtendParams, JobsWorkParams, MethodRequest};
-use crate::cli::login_file;
 use crate::cli::login_renewal::LoginRenewal;
 use crate::cli::server::{RECONNECT_AFTER, ServerArgs, is_unauthorized};
 use crate::cli::typed::{TypedCalls, read};
@@ -102,31 +101,21 @@ impl SocketWorker {
 
     /// Runs jobs until `stopping` is cancelled. Returns the connection, if there is one then.
     async fn run(&mut self, retry: Duration, stopping: &CancellationToken) -> anyhow::Result<Option<Client>> {
-        let mut refused = false;
         loop {
             let Some(connected) = stopping.run_until_cancelled(self.connect()).await else { return Ok(None) };
             let delay = if connected.is_ok() { retry.min(AGAIN) } else { retry };
             match connected {
-                Ok(mut peer) => {
-                    refused = false;
-                    match self.serve(&mut peer, stopping).await {
-                        Ok(()) => return Ok(Some(peer)),
-                        Err(error) => self.leave(peer, &error),
-                    }
-                }
+                Ok(mut peer) => match self.serve(&mut peer, stopping).await {
+                    Ok(()) => return Ok(Some(peer)),
+                    Err(error) => self.leave(peer, &error),
+                },
                 Err(error) => match error.downcast::<ClientError>() {
                     // A retry would fail too.
                     Ok(ClientError::Failed(failure)) if !may_repeat(&failure.code) => {
                         return Err(ClientError::Failed(failure)).context("the server rejects this worker");
                     }
                     Ok(error) => err!("the server cannot be reached: {error}"),
-                    Err(error) if is_unauthorized(&error) => match self.server.login_file() {
-                        // The access token may have expired early: tries once with a new one.
-                        Some(file) if !std::mem::replace(&mut refused, true) => {
-                            login_file::mark_expired(&file).await?
-                        }
-                        _ => return Err(error).context(UNAUTHORIZED),
-                    },
+                    Err(error) if is_unauthorized(&error) => return Err(error).context(UNAUTHORIZED),
                     Err(error) => err!("the server cannot be reached: {error:#}"),
                 },
             }

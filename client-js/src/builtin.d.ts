@@ -2039,10 +2039,12 @@ export interface BuiltinMethods {
   } | null; answer: ProcessorProfile };
   /** Returns the health of the server and the size of its data. */
   "system:status": { params: {} | null; answer: ServerStatus };
-  /** Lists the signing keys of state tokens, the current one first. Secrets are not included. */
-  "token:keys": { params: unknown; answer: TokenKeys };
-  /** Rotates the signing key of state tokens. Existing tokens stay valid until they expire. */
-  "token:rotate": { params: unknown; answer: TokenRotated };
+  /** Lists the signing keys of tokens, the current one first. Secrets are not included. */
+  "token:keys": { params: {} | null; answer: TokenKeys };
+  /** Replaces all signing keys after a leak. All sessions end, and all access tokens are invalid; refresh tokens and API keys stay valid. */
+  "token:revokeKeys": { params: {} | null; answer: TokenRotated };
+  /** Rotates the signing key of tokens. Existing tokens stay valid until they expire. */
+  "token:rotate": { params: {} | null; answer: TokenRotated };
   /** Returns the latest publications of a topic, or those after a position. */
   "topic:history": { params: {
     /** The maximum number of publications: 100 by default, at most 1000. */

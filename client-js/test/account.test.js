@@ -294,3 +294,20 @@ test('whoever logs out without a network is logged out, and hears that the serve
   client.disconnect();
   await line.close();
 });
+
+test('after the signing keys are revoked, a user has a new session with its login and its subscriptions', async () => {
+  const { client, name } = await somebody();
+  try {
+    const got = [];
+    await client.subscribe('room:keys', (data) => got.push(data)).ready;
+    const { accessToken } = client.account;
+    const { id } = client.session;
+    assert.equal((await asAdmin(server, 'POST', '/api/v1/rpc/token:revokeKeys', {})).status, 200);
+    await until('it is back', () => client.session.id !== id && client.account.accessToken !== accessToken);
+    assert.equal((await client.account.me()).username, name);
+    await client.publish('room:keys', 'again');
+    await until('it is subscribed', () => got.includes('again'));
+  } finally {
+    await client.disconnect();
+  }
+});

@@ -235,8 +235,9 @@ signatures! {
     SYSTEM_PROFILE = "system:profile": Option<SystemProfileParams> => ProcessorProfile;
     SYSTEM_STATUS = "system:status": Option<EmptyParams> => ServerStatus;
 
-    TOKEN_KEYS = "token:keys": AnyParams => TokenKeys;
-    TOKEN_ROTATE = "token:rotate": AnyParams => TokenRotated;
+    TOKEN_KEYS = "token:keys": Option<EmptyParams> => TokenKeys;
+    TOKEN_REVOKE_KEYS = "token:revokeKeys": Option<EmptyParams> => TokenRotated;
+    TOKEN_ROTATE = "token:rotate": Option<EmptyParams> => TokenRotated;
 
     TOPIC_HISTORY = "topic:history": TopicHistoryParams => TopicHistory;
     TOPIC_LIST = "topic:list": TopicListParams => TopicList;

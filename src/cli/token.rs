@@ -1,4 +1,4 @@
-//! `helios token`: manages the signing keys of state tokens.
+//! `helios token`: manages the signing keys of tokens.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -14,10 +14,10 @@ use crate::api::{self, TokenKeys};
 use crate::gateway::ThreadRuntime;
 use accounts::KeyRing;
 
-/// Lists and rotates the keys that sign state tokens (the tokens for session resumption).
+/// Lists, rotates and revokes the keys that sign state tokens and access tokens.
 ///
 /// A server rotates its key by itself, at the interval tokens.key_rotation. Rotating it manually
-/// does not invalidate tokens: they are valid until they expire.
+/// does not invalidate tokens: they are valid until they expire. After a leak, revoke the keys.
 #[derive(Args, Debug)]
 pub(super) struct TokenArgs {
     #[command(subcommand)]
@@ -26,7 +26,7 @@ pub(super) struct TokenArgs {
 
 #[derive(Subcommand, Debug)]
 enum Command {
-    /// The signing keys of state tokens.
+    /// The signing keys of tokens.
     Key {
         #[command(subcommand)]
         command: KeyCommand,
@@ -39,6 +39,18 @@ enum KeyCommand {
     List(Target),
     /// Creates a new key and signs with it from now on.
     Rotate(Target),
+    /// Replaces all keys after a leak, and ends all sessions.
+    ///
+    /// All access tokens and state tokens are invalid at once. Refresh tokens and API keys stay
+    /// valid, so clients come back with new sessions, and users stay logged in.
+    Revoke(Target),
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Action {
+    List,
+    Rotate,
+    Revoke,
 }
 
 #[derive(Args, Debug)]
@@ -62,12 +74,13 @@ struct Target {
 
 pub(super) fn run(args: TokenArgs) -> anyhow::Result<ExitCode> {
     let Command::Key { command } = args.command;
-    let (target, rotate) = match command {
-        KeyCommand::List(target) => (target, false),
-        KeyCommand::Rotate(target) => (target, true),
+    let (target, action) = match command {
+        KeyCommand::List(target) => (target, Action::List),
+        KeyCommand::Rotate(target) => (target, Action::Rotate),
+        KeyCommand::Revoke(target) => (target, Action::Revoke),
     };
     let json = target.json;
-    let keys = ThreadRuntime::block_on(keys(target, rotate))??;
+    let keys = ThreadRuntime::block_on(keys(target, action))??;
     if json {
         print_json(&keys)?;
         return Ok(ExitCode::SUCCESS);
@@ -80,19 +93,27 @@ pub(super) fn run(args: TokenArgs) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Rotates the key if requested and returns the keys.
-async fn keys(target: Target, rotate: bool) -> anyhow::Result<TokenKeys> {
+/// Performs the action, and returns the keys after it.
+async fn keys(target: Target, action: Action) -> anyhow::Result<TokenKeys> {
     if let Some(url) = target.url {
         let mut peer = ServerArgs { url, access: target.access }.connect(Duration::from_secs(10)).await?;
-        if rotate {
-            peer.call(api::TOKEN_ROTATE.without_params().untyped()).await?;
+        match action {
+            Action::List => {}
+            Action::Rotate => drop(peer.call(api::TOKEN_ROTATE.without_params()).await?),
+            Action::Revoke => {
+                // The session ends after this answer.
+                let answer = peer.call(api::TOKEN_REVOKE_KEYS.without_params()).await?;
+                return Ok(TokenKeys { keys: vec![answer.key] });
+            }
         }
         return Ok(peer.call(api::TOKEN_KEYS.without_params()).await?);
     }
     let (config, store) = offline_store::open(target.config, target.data_dir)?;
     let ring = KeyRing::open(&store, &config.tokens).await?;
-    if rotate {
-        ring.rotate().await?;
+    match action {
+        Action::List => {}
+        Action::Rotate => drop(ring.rotate().await?),
+        Action::Revoke => drop(ring.revoke().await?),
     }
     let keys = TokenKeys { keys: ring.about() };
     store.close().await.context("the store was not closed cleanly")?;

@@ -4,6 +4,7 @@
 use serde_json::json;
 
 use super::config::ConfigError;
+use accounts::KeyRingError;
 use hub::{PublishError, SubscribeError};
 use jobs::QueueError;
 use protocol::ErrorCode;
@@ -41,6 +42,18 @@ pub(super) fn refusal(place: &str, refusal: &CommandError) -> MethodError {
         CommandError::Quota { limit } => MethodError::of(ErrorCode::QuotaExceeded, refusal.to_string())
             .with_details(&json!({ "limit": limit })),
         CommandError::Declined => ErrorCode::Conflict.into(),
+    }
+}
+
+/// Maps a failed change of the signing keys.
+pub(super) fn key_ring(error: &KeyRingError) -> MethodError {
+    match error {
+        KeyRingError::Configured => MethodError::of(ErrorCode::Conflict, error.to_string()),
+        KeyRingError::Store(error) => store(error),
+        KeyRingError::Damaged(_) | KeyRingError::Refused(_) | KeyRingError::Random => {
+            tracing::error!(%error, "cannot change the signing key of tokens");
+            ErrorCode::StoreUnavailable.into()
+        }
     }
 }
 

@@ -126,6 +126,7 @@ mod slow_handlers;
 mod subscription_rechecks;
 mod time_slices;
 mod tls;
+mod token_keys;
 mod topic_stream;
 mod topics;
 mod topics_carried;

@@ -17,6 +17,9 @@ pub enum KeyRingError {
     /// The store refused the commit, or concurrent rotations kept conflicting.
     #[error("the token keys cannot be written: {0}")]
     Refused(String),
+    /// The signing key comes from `tokens.key`.
+    #[error("the signing key is set by the configuration: change tokens.key and restart the server")]
+    Configured,
     /// The operating system returns no random bytes.
     #[error("the operating system returned no random bytes for a new key")]
     Random,

@@ -4,14 +4,15 @@
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
+use parking_lot::Mutex;
 
 use super::accounts::ACCESS_HONOURED_MAX;
 use super::error::KeyRingError;
 use super::options::TokenOptions;
 use base::{Clock, DurationOption, Secret};
 use identity::{
-    AccessClaims, IssuedToken, StateClaims, StateToken, StateTokens, TokenError, TokenIssueError, TokenKey,
-    TokenKeySet, TokenKeySummary,
+    AccessClaims, IssuedToken, KeyEpoch, StateClaims, StateToken, StateTokens, TokenError, TokenIssueError,
+    TokenKey, TokenKeySet, TokenKeySummary,
 };
 use store::{AtomicCommit, Check, Command, CommitOutcome, Condition, Expiry, Key, Store, Value, View};
 
@@ -29,6 +30,8 @@ const TRIES: usize = 8;
 pub struct KeyRing {
     store: Store,
     keys: Arc<ArcSwap<TokenKeySet>>,
+    /// Held from reading the keys to replacing `keys`, so that revoked ones cannot come back.
+    reloading: Arc<Mutex<()>>,
     /// The version of the stored keys at the last [`KeyRing::catch_up`].
     version: u64,
     options: TokenOptions,
@@ -69,7 +72,7 @@ impl KeyRing {
             secrets.into_iter().filter(|secret| !secret.is_empty()).map(TokenKey::shared).collect();
         let keys = Arc::new(ArcSwap::from_pointee(keys.behind(&shared)));
         let (options, clock) = (options.clone(), store.clock().clone());
-        Self { store: store.clone(), keys, version, options, shared, clock }
+        Self { store: store.clone(), keys, reloading: Arc::default(), version, options, shared, clock }
     }
 
     /// Reads the stored keys again if they have changed, for all clones.
@@ -94,14 +97,16 @@ impl KeyRing {
         Ok(())
     }
 
-    /// Issues an access token.
-    pub(super) fn issue_access(&self, claims: &AccessClaims) -> Option<String> {
-        self.keys.load().issue_access(claims)
+    /// Issues an access token, and returns it with the epoch of its key.
+    pub(super) fn issue_access(&self, claims: &AccessClaims) -> Option<(String, KeyEpoch)> {
+        let keys = self.keys.load();
+        Some((keys.issue_access(claims)?, keys.epoch()))
     }
 
-    /// Verifies an access token and returns its claims.
-    pub(super) fn verify_access(&self, token: &str) -> Result<AccessClaims, TokenError> {
-        self.keys.load().verify_access(token, self.clock.now_ms())
+    /// Verifies an access token, and returns its claims with the epoch of its key.
+    pub(super) fn verify_access(&self, token: &str) -> Result<(AccessClaims, KeyEpoch), TokenError> {
+        let keys = self.keys.load();
+        Ok((keys.verify_access(token, self.clock.now_ms())?, keys.epoch()))
     }
 
     /// How long a replaced key stays valid: as long as any token that it has signed.
@@ -117,25 +122,46 @@ impl KeyRing {
     /// Rotates the signing key. The previous keys stay valid for the tokens that they have signed.
     ///
     /// # Errors
-    /// If the store cannot write the new key.
+    /// If `tokens.key` is set, or the store cannot write the new key.
     pub async fn rotate(&self) -> Result<TokenKeySummary, KeyRingError> {
+        let key = self.add_key(|keys, key| keys.rotate(key, self.clock.now_ms(), self.grace_ms())).await?;
+        tracing::info!(kid = key.kid, "the signing key of tokens was rotated");
+        Ok(key)
+    }
+
+    /// Replaces all keys by a new one, after a leak: their tokens are invalid at once. Sessions end
+    /// at the next start; on a running server, call `Session::end_if_keys_revoked` for each, as the
+    /// method `token:revokeKeys` does.
+    ///
+    /// # Errors
+    /// As [`KeyRing::rotate`].
+    pub async fn revoke(&self) -> Result<TokenKeySummary, KeyRingError> {
+        let key = self.add_key(TokenKeySet::revoke).await?;
+        tracing::warn!(kid = key.kid, "the signing keys of tokens were revoked and replaced");
+        Ok(key)
+    }
+
+    /// Generates a key, lets `add` make it the signing key, and stores the result.
+    async fn add_key(
+        &self,
+        add: impl Fn(&mut TokenKeySet, TokenKey),
+    ) -> Result<TokenKeySummary, KeyRingError> {
         if !self.shared.is_empty() {
-            return Err(KeyRingError::Refused(
-                "the key is set by the configuration: change tokens.key".into(),
-            ));
+            return Err(KeyRingError::Configured);
         }
         for _ in 0..TRIES {
-            let now_ms = self.clock.now_ms();
             let (mut keys, version) = read(&self.store.view())?;
+            if version == 0 {
+                // The store was cleared. The epoch must not begin again.
+                keys = TokenKeySet::clone(&self.keys.load());
+            }
             let mut secret = [0; 32];
             getrandom::fill(&mut secret).map_err(|_| KeyRingError::Random)?;
-            keys.rotate(TokenKey::new(secret, now_ms), now_ms, self.grace_ms());
+            add(&mut keys, TokenKey::new(secret, self.clock.now_ms()));
             match self.store.commit(replacing(&keys, version)?).await? {
                 CommitOutcome::Done { .. } => {
-                    let made = keys.about().swap_remove(0);
-                    tracing::info!(kid = made.kid, "the signing key of tokens was rotated");
-                    self.keys.store(Arc::new(keys));
-                    return Ok(made);
+                    self.reload();
+                    return Ok(keys.about().swap_remove(0));
                 }
                 CommitOutcome::Conflict { .. } => {}
                 CommitOutcome::Refused { refusal, .. } => {
@@ -166,6 +192,7 @@ impl KeyRing {
     }
 
     fn reload(&self) {
+        let _reloading = self.reloading.lock();
         match read(&self.store.view()) {
             // The store was cleared: issued tokens stay valid while this process lives.
             Ok((keys, _)) if keys.signing().is_none() => {}
@@ -227,6 +254,10 @@ impl StateTokens for KeyRing {
 
     fn lifetime_ms(&self) -> u64 {
         self.grace_ms()
+    }
+
+    fn key_epoch(&self) -> KeyEpoch {
+        self.keys.load().epoch()
     }
 }
 

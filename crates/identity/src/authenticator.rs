@@ -5,6 +5,7 @@ use std::future::Future;
 use std::pin::Pin;
 
 use super::error::{AccountError, TokenError, TokenIssueError};
+use super::keys::KeyEpoch;
 use super::principal::Principal;
 use super::state_token::{IssuedToken, StateClaims, StateToken};
 use base::UserId;
@@ -79,4 +80,7 @@ pub trait StateTokens: Send + Sync + Debug {
 
     /// The lifetime of a state token, in milliseconds.
     fn lifetime_ms(&self) -> u64;
+
+    /// The epoch of the signing keys.
+    fn key_epoch(&self) -> KeyEpoch;
 }

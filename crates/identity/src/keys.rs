@@ -46,6 +46,20 @@ pub struct TokenKeySummary {
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct TokenKeySet {
     keys: Vec<TokenKey>,
+    #[serde(default)]
+    epoch: KeyEpoch,
+}
+
+/// Changes when the signing keys are revoked. Sessions and principals outlive the tokens that they
+/// came from, so they note it: those of another epoch may come from a forged token.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct KeyEpoch(u32);
+
+impl KeyEpoch {
+    /// Whether the keys have never been revoked.
+    pub fn is_first(&self) -> bool {
+        self.0 == 0
+    }
 }
 
 impl TokenKey {
@@ -135,6 +149,16 @@ impl TokenKeySet {
     pub fn rotate(&mut self, key: TokenKey, now_ms: u64, grace_ms: u64) {
         self.retire(now_ms, grace_ms);
         self.keys.insert(0, key);
+    }
+
+    /// Makes `key` the only key, and begins the next epoch.
+    pub fn revoke(&mut self, key: TokenKey) {
+        *self = Self { keys: vec![key], epoch: KeyEpoch(self.epoch.0.wrapping_add(1)) };
+    }
+
+    /// The epoch of these keys. A rotation keeps it.
+    pub fn epoch(&self) -> KeyEpoch {
+        self.epoch
     }
 
     /// Lets all keys expire after `grace_ms`, and removes those that have.

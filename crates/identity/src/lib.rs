@@ -19,7 +19,7 @@ mod token_header;
 pub use access_token::{AccessClaims, is_access_token};
 pub use authenticator::{AccountChange, Authenticator, LocalBoxFuture, StateTokens};
 pub use error::{AccountError, AuthenticationError, TokenError, TokenIssueError};
-pub use keys::{TokenKey, TokenKeySet, TokenKeySummary};
+pub use keys::{KeyEpoch, TokenKey, TokenKeySet, TokenKeySummary};
 pub use permission::{EVERYTHING, grants, is_grant};
 pub use principal::{Account, Principal, Proof};
 pub use signing::install as install_signatures;

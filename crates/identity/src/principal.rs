@@ -5,6 +5,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use super::keys::KeyEpoch;
 use super::permission::{covers, grants};
 use base::UserId;
 
@@ -42,6 +43,9 @@ pub enum Proof {
         sid: Uuid,
         /// The user's token generation when it was issued. Logging out everywhere starts a new one.
         generation: u64,
+        /// The epoch of the key that has signed it.
+        #[serde(default, skip_serializing_if = "KeyEpoch::is_first")]
+        key_epoch: KeyEpoch,
         /// Expiry time of the token, in milliseconds since the Unix epoch.
         expires_at: u64,
     },
@@ -244,7 +248,13 @@ mod tests {
             user: UserId::generate(),
             roles: ["user".to_owned()].into(),
             scopes: None,
-            proof: Proof::Token { jti: Uuid::nil(), sid: Uuid::nil(), generation: 3, expires_at: 9 },
+            proof: Proof::Token {
+                jti: Uuid::nil(),
+                sid: Uuid::nil(),
+                generation: 3,
+                key_epoch: KeyEpoch::default(),
+                expires_at: 9,
+            },
         };
         let ann = Principal::of_account("ann", ["kv:get".to_owned()].into(), account);
         for principal in [ann, Principal::anonymous()] {

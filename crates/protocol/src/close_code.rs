@@ -25,7 +25,7 @@ pub enum CloseCode {
     IdleTimeout,
     /// Another connection has resumed the session.
     TakenOver,
-    /// The access token has expired and was not renewed.
+    /// The access token has expired and was not renewed, or the signing keys were revoked.
     CredentialsExpired,
     /// The credentials of the peer were revoked.
     CredentialsRevoked,

@@ -85,6 +85,7 @@ answers! {
     TokenKeys {
         keys: Vec<TokenKeySummary>,
     }
+    #[derive(Deserialize)]
     TokenRotated {
         key: TokenKeySummary,
     }

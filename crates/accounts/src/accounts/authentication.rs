@@ -12,7 +12,7 @@ use base::UserId;
 use identity::TokenError;
 use identity::{
     Account, AccountChange, AccountError, AuthenticationError, Authenticator, LocalBoxFuture, Principal,
-    Proof,
+    Proof, StateTokens,
 };
 use store::View;
 
@@ -22,10 +22,10 @@ impl Accounts {
     /// # Errors
     /// If it is invalid, was revoked or has expired.
     pub fn authenticate_token(&self, token: &str) -> Result<Principal, AccountError> {
-        let claims = self.0.ring.verify_access(token).map_err(AuthenticationError::Token)?;
-        let expires_at = claims.exp * 1_000;
+        let (claims, key_epoch) = self.0.ring.verify_access(token).map_err(AuthenticationError::Token)?;
+        let expires_at = claims.exp.saturating_mul(1_000);
         let (jti, sid, generation) = (claims.jti, claims.sid, claims.generation);
-        self.resolve_principal(claims.sub, Proof::Token { jti, sid, generation, expires_at }, 0)
+        self.resolve_principal(claims.sub, Proof::Token { jti, sid, generation, key_epoch, expires_at }, 0)
     }
 
     /// Authenticates an API key.
@@ -67,12 +67,15 @@ impl Accounts {
         let ended = proof.expires_at().is_some_and(|at| at.saturating_add(grace_ms) <= self.now_ms());
         let mut scopes = None;
         match proof {
-            Proof::Token { jti, sid, generation, .. } => {
+            Proof::Token { jti, sid, generation, key_epoch, .. } => {
                 let void = |id: Uuid| view.get(&revoked_key(id)).is_some();
                 // A later generation belongs to a change of the password that is just being
                 // committed.
                 if generation < user.generation || void(sid) || void(jti) {
                     return Err(AuthenticationError::Revoked.into());
+                }
+                if key_epoch != self.0.ring.key_epoch() {
+                    return Err(AuthenticationError::Token(TokenError::UnknownKey).into());
                 }
                 if ended {
                     return Err(AuthenticationError::Token(TokenError::Expired).into());

@@ -288,11 +288,12 @@ impl Accounts {
             iat: now_s,
             exp: now_s + expires_in_s,
         };
-        let access_token = self.0.ring.issue_access(&claims).ok_or(AccountError::Internal)?;
+        let (access_token, key_epoch) = self.0.ring.issue_access(&claims).ok_or(AccountError::Internal)?;
         let proof = Proof::Token {
             jti: claims.jti,
             sid,
             generation: claims.generation,
+            key_epoch,
             expires_at: claims.exp * 1_000,
         };
         let principal = self.build_principal(view, &user, roles, proof, None)?;

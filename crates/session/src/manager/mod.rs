@@ -91,6 +91,7 @@ impl Starlings {
 
     /// Loads the sessions of the previous process. They wait for their peers to reconnect, unless
     /// the storage was rolled back: then they may lack messages, and would run requests twice.
+    /// Those from before a revocation of the signing keys end too.
     fn load_stored_sessions(&self) {
         let Some(storage) = self.shared.journal.storage() else { return };
         let (mut sessions, history) = (Vec::new(), storage.history());
@@ -99,7 +100,7 @@ impl Starlings {
             let session = Session::from_record(&self.shared, id, record);
             self.shared.table.write().insert(Arc::clone(&session));
             session.wait_for_resume();
-            match is_rolled_back {
+            match is_rolled_back || session.has_revoked_keys() {
                 true => session.end(SessionEndReason::Closed),
                 false => sessions.push(session),
             }

@@ -9,7 +9,7 @@ use thiserror::Error;
 
 use crate::dispatch::BoxFuture;
 use base::StarlingId;
-use identity::Principal;
+use identity::{KeyEpoch, Principal};
 use protocol::{Codec, Dialect, RequestId};
 
 /// Stores sessions. `methods/sessions` implements it on the store; this crate only relies on
@@ -160,6 +160,9 @@ pub struct SessionRecord {
     /// The [`SessionStorage::history`] in which it was written. Older versions have none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub history: Option<u64>,
+    /// The epoch of the signing keys at its creation.
+    #[serde(default, skip_serializing_if = "KeyEpoch::is_first")]
+    pub key_epoch: KeyEpoch,
 }
 
 /// When a session lost its connection.

@@ -17,6 +17,24 @@ impl Session {
         self.end_if_disconnected();
     }
 
+    /// Ends the session if the signing keys were revoked since its creation. Whoever owns it, its
+    /// client may have taken it with a forged state token.
+    pub fn end_if_keys_revoked(&self) {
+        if self.has_revoked_keys() {
+            self.end_for_revoked_keys();
+        }
+    }
+
+    pub(crate) fn has_revoked_keys(&self) -> bool {
+        self.key_epoch != self.shared.tokens.key_epoch()
+    }
+
+    /// The close code lets clients reconnect: their refresh tokens and API keys are still valid.
+    pub(super) fn end_for_revoked_keys(&self) {
+        self.fence_connection();
+        self.revoke_and_close(CloseCode::CredentialsExpired, "the signing keys were revoked");
+    }
+
     /// Revokes the tokens of the session, for the next process too.
     pub(super) fn revoke_tokens(&self) {
         if self.tokens.revoke() && self.is_persisted() {

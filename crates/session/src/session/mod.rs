@@ -64,7 +64,7 @@ use super::request_sequencer::{HandlingGuard, RequestBacklog, RequestSequencer};
 use super::shared::ServerState;
 use crate::dispatch::{Extensions, Peer, RunningCalls, SendError, SessionData, Starling};
 use base::{Random, StarlingId};
-use identity::Principal;
+use identity::{KeyEpoch, Principal};
 use protocol::{Dialect, EncodeError, Outgoing, TOPIC_DRAINING};
 
 /// The session of one peer.
@@ -75,6 +75,8 @@ pub struct Session {
     /// Read by every request without a lock; replaced under that of `state`.
     principal: ArcSwap<Principal>,
     created_at: u64,
+    /// The epoch of the signing keys at its creation.
+    key_epoch: KeyEpoch,
     me: Weak<Self>,
     state: Mutex<SessionState>,
     subscriptions: Subscriptions,
@@ -109,8 +111,8 @@ pub struct SessionLoad {
 impl Session {
     /// Creates a session without a connection.
     pub(super) fn new(shared: &Arc<ServerState>, dialect: Dialect, principal: Principal) -> Arc<Self> {
-        let session =
-            Self::with_id(StarlingId::generate(), shared, dialect, principal, shared.clock.now_ms());
+        let (now_ms, key_epoch) = (shared.clock.now_ms(), shared.tokens.key_epoch());
+        let session = Self::with_id(StarlingId::generate(), shared, dialect, principal, now_ms, key_epoch);
         // Nothing of it is in the storage.
         session.data_loading.call_once(|| ());
         session
@@ -122,12 +124,14 @@ impl Session {
         dialect: Dialect,
         principal: Principal,
         created_at: u64,
+        key_epoch: KeyEpoch,
     ) -> Arc<Self> {
         Arc::new_cyclic(|me| Self {
             id,
             dialect,
             principal: ArcSwap::from_pointee(principal),
             created_at,
+            key_epoch,
             me: me.clone(),
             state: Mutex::default(),
             subscriptions: Subscriptions::default(),

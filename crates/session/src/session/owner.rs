@@ -113,6 +113,9 @@ impl Session {
                         self.notify_credentials(TOPIC_AUTH_CHANGED, &data);
                     }
                 }
+                Err(AccountError::Refused(AuthenticationError::Token(TokenError::UnknownKey))) => {
+                    return self.end_for_revoked_keys();
+                }
                 Err(error) => return self.end_revoked(&error.to_string()),
             }
         }

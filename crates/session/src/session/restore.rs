@@ -39,7 +39,7 @@ impl Session {
     /// Creates a session of the previous process from its record. Its contents stay in the storage.
     pub(crate) fn from_record(shared: &Arc<ServerState>, id: StarlingId, record: SessionRecord) -> Arc<Self> {
         let (dialect, principal) = (record.dialect(), record.principal.clone());
-        let session = Self::with_id(id, shared, dialect, principal, record.created_at);
+        let session = Self::with_id(id, shared, dialect, principal, record.created_at, record.key_epoch);
         session.tokens.issue();
         let SessionRecord { used, lost, disconnected, .. } = record;
         let resume = ResumeState { used, lost, disconnected, ..ResumeState::default() };

@@ -210,6 +210,7 @@ impl Session {
             lost: resume.lost,
             disconnected: resume.disconnected,
             history: self.shared.journal.storage().map(|storage| storage.history()),
+            key_epoch: self.key_epoch,
         }
     }
 

@@ -142,3 +142,11 @@ async fn a_key_of_the_configuration_is_changed_there() {
         assert!(status == 409 && answer.to_string().contains("change tokens.key"), "{answer}");
     }
 }
+
+#[tokio::test]
+async fn no_token_authenticates_a_socket_for_more_than_25_hours() {
+    let server = server();
+    let mut thief = peer_of(&server, &forge(&leak(&server), &admin(&server).await)).await;
+    let expires_at = thief.request("auth:me", &json!({})).await.unwrap()["expiresAt"].as_u64().unwrap();
+    assert!(expires_at <= server.store().now_ms() + 25 * 3_600_000);
+}

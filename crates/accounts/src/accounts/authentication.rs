@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use uuid::Uuid;
 
-use super::Accounts;
 use super::records::{ApiKey, User, api_key_key, read, revoked_key, user_key};
 use super::secret;
+use super::{ACCESS_HONOURED_MAX, Accounts};
 use base::UserId;
 use identity::TokenError;
 use identity::{
@@ -23,7 +23,8 @@ impl Accounts {
     /// If it is invalid, was revoked or has expired.
     pub fn authenticate_token(&self, token: &str) -> Result<Principal, AccountError> {
         let (claims, key_epoch) = self.0.ring.verify_access(token).map_err(AuthenticationError::Token)?;
-        let expires_at = claims.exp.saturating_mul(1_000);
+        // A forged token may claim any lifetime, and its session would outlive each rotation.
+        let expires_at = claims.exp.saturating_mul(1_000).min(self.now_ms() + ACCESS_HONOURED_MAX.as_ms());
         let (jti, sid, generation) = (claims.jti, claims.sid, claims.generation);
         self.resolve_principal(claims.sub, Proof::Token { jti, sid, generation, key_epoch, expires_at }, 0)
     }

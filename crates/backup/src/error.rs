@@ -30,6 +30,9 @@ pub enum BackupError {
     /// A part cannot be decrypted.
     #[error("{0} cannot be decrypted: it is damaged, or the key is another one")]
     Sealed(String),
+    /// A key is set, and the backup was made without one.
+    #[error("{0} is not encrypted: read it without backup.key (HELIOS__BACKUP__KEY)")]
+    NotEncrypted(String),
     /// There is no such backup.
     #[error("there is no backup {0}")]
     Unknown(String),

@@ -65,6 +65,10 @@ impl PartStore {
     /// Writes the files of a backup into a new directory.
     pub(super) fn download(&self, name: &str, to: &Path) -> Result<(), BackupError> {
         let mut parts = self.names(&format!("{name}/"))?;
+        // It is not read instead: whoever can write to the place could have made it.
+        if self.key.is_some() && parts.contains(&format!("{name}/{LIST}")) {
+            return Err(BackupError::NotEncrypted(name.to_owned()));
+        }
         if !parts.contains(&format!("{name}/{LIST}/00000")) {
             return Err(BackupError::Unknown(name.to_owned()));
         }
@@ -86,10 +90,14 @@ impl PartStore {
         Ok(())
     }
 
-    /// Returns the names of all complete backups.
+    /// Returns the names of all complete backups, also of plain ones from before the key was set.
     pub(super) fn list(&self) -> Result<Vec<String>, BackupError> {
-        let end = format!("/{LIST}/00000");
-        Ok(self.names("")?.iter().filter_map(|name| name.strip_suffix(&end)).map(str::to_owned).collect())
+        let complete = |name: &String| {
+            let backup = name.strip_suffix("/00000").unwrap_or(name).strip_suffix(LIST)?.strip_suffix('/')?;
+            // A plain one is hidden until it is complete.
+            (!backup.starts_with('.')).then(|| backup.to_owned())
+        };
+        Ok(self.names("")?.iter().filter_map(complete).collect())
     }
 
     /// Returns the names of backups that have parts but no list.
@@ -109,8 +117,8 @@ impl PartStore {
             PartPlace::Bucket(bucket) => parts.iter().try_for_each(|part| bucket.delete(part)),
             PartPlace::Directory(directory) => {
                 let (list, whole) = (directory.join(name).join(LIST), directory.join(name));
-                // An incomplete backup has no list.
-                let _ = fs::remove_dir_all(&list);
+                // An incomplete backup has no list, and that of a plain one is a file.
+                let _ = fs::remove_dir_all(&list).or_else(|_| fs::remove_file(&list));
                 fs::remove_dir_all(&whole).map_err(BackupError::file(&whole))
             }
         }

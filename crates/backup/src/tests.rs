@@ -75,3 +75,27 @@ fn a_failed_backup_leaves_nothing() {
     backups.create(&nothing, home.path(), &Clock::default()).unwrap_err();
     assert_eq!(fs::read_dir(home.path().join("backups")).unwrap().count(), 0);
 }
+
+#[test]
+fn backups_from_before_the_key_was_set_or_removed_are_kept_like_others() {
+    const KEY: &str = "a long secret of mine";
+    for (keys, advice) in [(["", KEY], "without backup.key"), ([KEY, ""], "set backup.key")] {
+        let home = tempfile::tempdir().unwrap();
+        let options = store::StoreOptions { data_dir: home.path().join("data"), ..Default::default() };
+        let source = BackupSource::Store(Store::open(&options, store::StoreDeps::default()).unwrap());
+        let (clock, staging) = (Clock::manual(1_795_000_000_000), home.path().join("staging"));
+        let [before, after] = keys.map(|key| {
+            let to = home.path().join("backups").display().to_string();
+            Backups::open(&BackupOptions { to, key: key.into(), ..Default::default() }).unwrap()
+        });
+        let names = [&before, &before, &after].map(|backups| {
+            clock.advance_ms(2 * 86_400_000);
+            backups.create(&source, &staging, &clock).unwrap().name
+        });
+        after.keep_newest(2, time_by(&clock)).unwrap();
+        before.verify(&names[1], &staging).unwrap();
+        assert_eq!(after.list().unwrap(), names[1..]);
+        let error = after.verify(&names[1], &staging).unwrap_err().to_string();
+        assert!(error.contains(advice), "{error}");
+    }
+}

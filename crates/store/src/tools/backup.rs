@@ -291,6 +291,10 @@ fn read_manifest(directory: &Path) -> Result<StoreManifest, ToolError> {
 
 pub(super) fn read_list(directory: &Path) -> Result<Backup, ToolError> {
     let path = directory.join(LIST);
+    if path.is_dir() {
+        let reason = "it is encrypted: set backup.key (HELIOS__BACKUP__KEY)";
+        return Err(ToolError::invalid(directory, reason));
+    }
     let bytes = fs::read(&path).map_err(ToolError::io(&path, "read"))?;
     let backup: Backup =
         serde_json::from_slice(&bytes).map_err(|error| ToolError::invalid(&path, error.to_string()))?;

@@ -12,6 +12,14 @@ pub(super) struct RemoteTopics(#[cfg(feature = "nats")] Option<Arc<nats::NatsBri
 
 #[cfg(feature = "nats")]
 impl RemoteTopics {
+    /// Fails if [`RemoteTopics::connect`] would.
+    pub(super) fn check(options: &TopicOptions) -> Result<(), StartError> {
+        if !options.enabled || !options.nats.enabled() {
+            return Ok(());
+        }
+        nats::check_options(&options.nats).map_err(|error| StartError::Nats(error.into()))
+    }
+
     pub(super) async fn connect(options: &TopicOptions, metrics: &Metrics) -> Result<Self, StartError> {
         if !options.enabled || !options.nats.enabled() {
             return Ok(Self::default());
@@ -37,11 +45,15 @@ impl RemoteTopics {
 
 #[cfg(not(feature = "nats"))]
 impl RemoteTopics {
-    pub(super) async fn connect(options: &TopicOptions, _: &Metrics) -> Result<Self, StartError> {
+    pub(super) fn check(options: &TopicOptions) -> Result<(), StartError> {
         match options.nats.enabled() {
             true => Err(StartError::Nats("this program was built without the feature \"nats\"".into())),
-            false => Ok(Self::default()),
+            false => Ok(()),
         }
+    }
+
+    pub(super) async fn connect(options: &TopicOptions, _: &Metrics) -> Result<Self, StartError> {
+        Self::check(options).map(|()| Self::default())
     }
 
     pub(super) fn outlet(&self) -> Option<Arc<dyn Outlet>> {

@@ -262,7 +262,7 @@ fn gateway_state(
 }
 
 /// Checks that the types of job handlers are valid and the job queue is enabled.
-fn check_jobs(config: &Config, jobs: &[JobHandler]) -> Result<(), StartError> {
+pub(super) fn check_jobs(config: &Config, jobs: &[JobHandler]) -> Result<(), StartError> {
     for job in jobs {
         let kind = job.kind.parse::<JobType>().map_err(|error| StartError::Job(error.to_string()))?;
         if !config.jobs.enabled {

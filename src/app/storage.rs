@@ -65,6 +65,15 @@ impl Storage {
                 (store, None, port)
             }
         };
+        Ok(Self { administrator, metrics_port, ..Self::on_store(config, store, plugins).await? })
+    }
+
+    /// Opens what is in a store.
+    pub(super) async fn on_store(
+        config: &Config,
+        store: Store,
+        plugins: Vec<Arc<dyn Plugin>>,
+    ) -> Result<Self, StartError> {
         let (clock, metrics) = (store.clock().clone(), Arc::clone(store.metrics()));
         // With zeros from the start, whatever is enabled: alerts need them.
         drop((metrics.group::<SessionMetrics>(), metrics.group::<TopicMetrics>()));
@@ -90,8 +99,8 @@ impl Storage {
             tokens,
             accounts,
             audit,
-            administrator,
-            metrics_port,
+            administrator: None,
+            metrics_port: None,
             plugins,
             tasks,
         })

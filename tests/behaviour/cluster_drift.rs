@@ -1,10 +1,11 @@
 //! Nodes report configuration drift before a fail-over makes it count.
 
-use std::process::Command;
+use std::io::{BufRead, BufReader};
+use std::process::{Command, Stdio};
 
 use serde_json::{Value, json};
 
-use crate::cluster_nodes::{Cluster, LATE_ELECTIONS, wait_for};
+use crate::cluster_nodes::{Cluster, LATE_ELECTIONS, addresses, wait_for};
 use crate::cluster_recovery::call;
 use crate::http::agent;
 
@@ -125,4 +126,30 @@ fn a_live_change_outlasts_the_purge_of_its_version() {
     assert_eq!(call(&cluster, second, "config:purge", &json!({ "keep": 1 }))["deleted"], 2);
     cluster.admin(second, &["transfer", &cluster.members[third].name]).unwrap();
     assert_eq!(call(&cluster, third, "config:get", &json!({}))["connections"]["max"], 777);
+}
+
+#[test]
+fn a_node_does_not_start_with_options_that_it_could_not_lead_with() {
+    let nats =
+        "topics.namespaces.chat = {}\n[topics.nats]\nexport = ['chat']\nservers = ['nats://127.0.0.1:1']";
+    for (config, problem) in [
+        (format!("{nats}\nca = 'typo.pem'").as_str(), "cannot use NATS"),
+        ("hooks = { url = 'http://127.0.0.1:1', methods = ['kv:get'] }", "twice"),
+        ("atlas = { listen = '127.0.0.1:0', topics = ['cluster:events', 'typo:a'] }", "typo"),
+        ("atlas = { listen = '127.0.0.1:0', topics = ['cluster:*'] }", "patterns"),
+    ] {
+        let home = tempfile::tempdir().unwrap();
+        let [address] = addresses();
+        let cluster = format!("cluster = {{ raft = true, node = 'a', listen = '{address}' }}");
+        let config = format!("gateway.listen = '127.0.0.1:0'\n{cluster}\n{config}");
+        std::fs::write(home.path().join("helios.toml"), config).unwrap();
+        let mut command = Command::new(env!("CARGO_BIN_EXE_helios"));
+        command.args(["serve", "--config", "helios.toml"]).current_dir(&home).stderr(Stdio::piped());
+        let mut node = command.spawn().unwrap();
+        let lines = BufReader::new(node.stderr.take().unwrap()).lines().map_while(Result::ok);
+        let said: String = lines.take_while(|line| !line.contains("is ready")).collect();
+        node.kill().and_then(|()| node.wait()).unwrap();
+        assert!(said.contains("cannot start on this node") && said.contains(problem), "{problem}: {said}");
+        assert!(!home.path().join("data").exists());
+    }
 }

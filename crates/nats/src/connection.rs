@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use async_nats::connection::State;
-use async_nats::{Client, ConnectError, ConnectOptions, Event, Subscriber};
+use async_nats::{Client, ConnectError, ConnectOptions, Event, Subscriber, ToServerAddrs};
 use parking_lot::Mutex;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -166,6 +166,15 @@ impl NatsConnection {
         }
         let _ = self.client.drain().await;
     }
+}
+
+/// Checks the options of the connection without connecting.
+///
+/// # Errors
+/// If an address is invalid, or the file of the certificate authority cannot be opened.
+pub fn check_options(options: &NatsOptions) -> Result<(), NatsError> {
+    drop(options.servers.to_server_addrs().map_err(ConnectError::from)?);
+    credentials(options).map(drop)
 }
 
 fn credentials(options: &NatsOptions) -> Result<ConnectOptions, NatsError> {

@@ -29,7 +29,7 @@ use std::time::Duration;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-pub use connection::NatsError;
+pub use connection::{NatsError, check_options};
 
 use self::connection::NatsConnection;
 use self::exporter::Exporter;

@@ -7,6 +7,7 @@ mod arriving;
 mod backup_turns;
 mod client_ports;
 mod connection_limit;
+mod dry_run;
 mod leading;
 mod node_config;
 mod port_relay;
@@ -26,6 +27,7 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::backup_turns::run_backup_turns;
+use self::dry_run::dry_run;
 use self::node_config::NodeConfig;
 pub(crate) use self::port_relay::PortRelay;
 use self::read_port::ReadPort;
@@ -85,16 +87,18 @@ pub struct ClusterServer {
 impl ClusterServer {
     /// Joins the cluster that the configuration names, and serves clients: here while this node
     /// leads, otherwise through the leader. `make` builds the server whenever this node becomes the
-    /// leader, and once for the `identify` hook of a read port. The reverse proxy does not run on a
-    /// cluster.
+    /// leader, once now to check it, and once for the `identify` hook of a read port. The reverse
+    /// proxy does not run on a cluster.
     ///
     /// # Errors
-    /// If an option is invalid, an address is in use, or files are damaged.
+    /// If an option or a handler is invalid, an address is in use, or files are damaged.
     pub async fn start(
         config: Config,
         make: impl Fn() -> HeliosBuilder + Send + Sync + 'static,
     ) -> Result<Self, ClusterServerError> {
         check_options(&config)?;
+        let make: Arc<MakeBuilder> = Arc::new(make);
+        dry_run(&config, Arc::clone(&make)).await?;
         let sockets = ServerSockets::bind(&config)?;
         let (address, atlas_address) = sockets.addresses()?;
         let read_socket = ReadPort::bind(&config)?;
@@ -122,7 +126,6 @@ impl ClusterServer {
         config.watch_drift();
         let (store, node_address, stop) = (node.store(), node.address(), CancellationToken::new());
         let (reload, reloads) = watch::channel("start");
-        let make: Arc<MakeBuilder> = Arc::new(make);
         let open =
             |socket| ReadPort::open(socket, ReadReplica::new(&config, &node), Arc::clone(&make), &stop);
         let read_port = OptionFuture::from(read_socket.map(open)).await.transpose()?;

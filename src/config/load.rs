@@ -93,7 +93,7 @@ impl ConfigSources {
             value: flag.value,
         });
         from_environment.into_iter().chain(from_flags).for_each(|assignment| merge.assign(assignment));
-        merge.finish().map(|config| (config, merge))
+        merge.finish(&[]).map(|config| (config, merge))
     }
 }
 
@@ -112,7 +112,8 @@ impl Config {
                 None => merge.problem("the new value", &key, "must not be null".into()),
             }
         }
-        merge.finish()
+        // The new values are not to blame for a directory that has vanished since the start.
+        merge.finish(&self.problems())
     }
 }
 
@@ -225,10 +226,10 @@ impl Merge {
         Err("is a section, not a value".to_owned())
     }
 
-    fn finish(&mut self) -> Result<Config, ConfigProblems> {
+    fn finish(&mut self, ignored: &[(String, String)]) -> Result<Config, ConfigProblems> {
         match Config::deserialize(Value::Table(self.tree.clone())) {
             Ok(config) => {
-                for (key, text) in config.problems() {
+                for (key, text) in config.problems().into_iter().filter(|it| !ignored.contains(it)) {
                     self.problem("configuration", &key, text);
                 }
                 if self.wants_tls && !config.gateway.tls.enabled() {

@@ -153,3 +153,18 @@ fn a_node_does_not_start_with_options_that_it_could_not_lead_with() {
         assert!(!home.path().join("data").exists());
     }
 }
+
+#[test]
+fn a_new_leader_whose_public_directory_is_gone_keeps_the_live_changes() {
+    let public = tempfile::tempdir().unwrap();
+    let mut cluster = Cluster::start("serve", &format!("gateway.public_dir = {:?}", public.path()));
+    let leader = cluster.leader();
+    let apply = |cluster: &Cluster, max: u32| {
+        call(cluster, (leader + 1) % 3, "config:apply", &json!({ "values": { "connections.max": max } }))
+    };
+    apply(&cluster, 777);
+    drop(public);
+    cluster.kill(leader);
+    let version = apply(&cluster, 778).to_string();
+    assert!(version.contains(r#""before":777"#), "{version}");
+}

@@ -5,10 +5,13 @@
 //! of one page make up their paths themselves. Symbolic links and hidden files
 //! other than `.well-known` are not served.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use actix_files::{Files, NamedFile};
-use actix_web::dev::{HttpServiceFactory, ServiceRequest, ServiceResponse, fn_service};
+use actix_web::dev::{
+    HttpServiceFactory, Service, ServiceFactory, ServiceRequest, ServiceResponse, fn_service,
+};
+use actix_web::error::ErrorInternalServerError;
 use actix_web::http::header::{ACCEPT, CACHE_CONTROL, CONTENT_SECURITY_POLICY};
 use actix_web::middleware::DefaultHeaders;
 use actix_web::{HttpRequest, guard, web};
@@ -22,7 +25,23 @@ const RULES: &str = "object-src 'none'; base-uri 'self'; frame-ancestors 'self'"
 
 /// Serves a directory below `/`. To be registered last: it takes every path that is left.
 pub(super) fn files(directory: &Path) -> impl HttpServiceFactory + use<> {
+    let directory = directory.to_owned();
+    // Browsers ask each time whether a file has changed; the answer is short if it has not.
+    let headers =
+        DefaultHeaders::new().add((CACHE_CONTROL, "no-cache")).add((CONTENT_SECURITY_POLICY, RULES));
+    web::scope("")
+        .guard(guard::Any(guard::Get()).or(guard::Head()))
+        .wrap(headers)
+        .default_service(fn_service(move |request| serve(request, directory.clone())))
+}
+
+/// `Files` resolves its directory once, and a deployment may swap a symbolic link to it. So each
+/// request gets its own.
+async fn serve(request: ServiceRequest, directory: PathBuf) -> actix_web::Result<ServiceResponse> {
     let index = directory.join(INDEX);
+    if !directory.is_dir() {
+        return Ok(missing(request, &index));
+    }
     let files = Files::new("/", directory)
         .index_file(INDEX)
         .redirect_to_slash_directory()
@@ -30,15 +49,12 @@ pub(super) fn files(directory: &Path) -> impl HttpServiceFactory + use<> {
         .disable_content_disposition()
         .follow_symlinks(false)
         .try_compressed()
-        .guard(guard::Any(guard::Get()).or(guard::Head()))
         .default_handler(fn_service(move |request: ServiceRequest| {
             let index = index.clone();
             async move { Ok(missing(request, &index)) }
         }));
-    // Browsers ask each time whether a file has changed; the answer is short if it has not.
-    let headers =
-        DefaultHeaders::new().add((CACHE_CONTROL, "no-cache")).add((CONTENT_SECURITY_POLICY, RULES));
-    web::scope("").wrap(headers).service(files)
+    let service = files.new_service(()).await.map_err(|()| ErrorInternalServerError("no file service"))?;
+    service.call(request).await
 }
 
 /// Answers a request for a file that does not exist.

@@ -97,3 +97,18 @@ fn a_directory_that_cannot_be_served_is_named() {
     let text = problem(public, &format!("{public}/data"));
     assert!(text.contains("store.data_dir") && text.contains("public"), "{text}");
 }
+
+#[tokio::test]
+async fn a_deployment_may_swap_a_link_to_the_directory() {
+    let (home, old, new) = (tempfile::tempdir().unwrap(), application(), application());
+    fs::write(new.path().join("app.js"), "new").unwrap();
+    let current = home.path().join("current");
+    std::os::unix::fs::symlink(&old, &current).unwrap();
+    let server =
+        TestServer::start_with(|config| config.gateway.public_dir = current.clone(), |builder| builder);
+    assert_eq!(get(&server, "/app.js").await.0, 200);
+    fs::remove_file(&current).unwrap();
+    assert_eq!(get(&server, "/Cargo.toml").await.0, 404, "the working directory is not served instead");
+    std::os::unix::fs::symlink(&new, &current).unwrap();
+    assert_eq!(get(&server, "/app.js").await.2, "new");
+}

@@ -20,7 +20,7 @@ use tokio::sync::Semaphore;
 use crate::accounts::{logged_in, peer_of, server_of, text};
 use crate::cluster_nodes::Cluster;
 use crate::rest::with;
-use crate::wait::until;
+use crate::wait::{found, until};
 
 pub(crate) type Seen = Arc<Mutex<Vec<(String, Value)>>>;
 
@@ -308,4 +308,33 @@ async fn a_leader_that_hands_over_reports_the_end_of_each_session() {
     cluster.serves(leader);
     stop_with_crowd(&cluster.url(leader), || cluster.stop(leader)).await;
     assert_eq!(seen.lock().len(), CROWD);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_deposed_leader_does_not_post_the_calls_that_have_waited() {
+    static OPEN: OnceLock<()> = OnceLock::new();
+    static POSTED: AtomicUsize = AtomicUsize::new(0);
+    let (address, _) = application(|_| {
+        POSTED.fetch_add(1, Ordering::SeqCst);
+        (200, json!({ "data": OPEN.wait() }))
+    });
+    let hooks = format!("hooks = {{ url = 'http://{address}', methods = ['chat:send'], timeout = '25s' }}");
+    let cluster = Cluster::start("serve", &format!("cluster.election_timeout = '2s'\n{hooks}"));
+    let leader = cluster.leader();
+    cluster.serves(leader);
+    // A deposed server refuses clients until it has ended.
+    let (url, options) = (cluster.url(leader), ClientOptions::default());
+    let connect = || found("it admits a client", async || Client::connect(&url, &options).await.ok());
+    let mut peer = connect().await;
+    for _ in 0..CROWD {
+        peer.send_request("chat:send", Some(&json!({}))).await.unwrap();
+    }
+    until("the others wait", || POSTED.load(Ordering::SeqCst) == 128).await;
+    cluster.signal(leader, "-STOP");
+    cluster.login((leader + 1) % 3);
+    OPEN.set(()).unwrap();
+    cluster.signal(leader, "-CONT");
+    until("it follows", || cluster.log(leader).contains("does not lead any more")).await;
+    connect().await.request("chat:send", &json!({})).await.unwrap();
+    assert_eq!(POSTED.load(Ordering::SeqCst), 128 + 1);
 }

@@ -131,7 +131,8 @@ impl HttpCaller {
     }
 
     /// Posts JSON and returns the status and the body of the response. Once `cancelled`, the call
-    /// no longer waits for its turn; one that has begun goes on.
+    /// no longer waits for its turn; one that has begun goes on. It is not sent either if
+    /// `is_fenced` says so at its turn.
     ///
     /// # Errors
     /// If there is no response in time.
@@ -141,8 +142,9 @@ impl HttpCaller {
         headers: Vec<(HeaderName, HeaderValue)>,
         timeout: Duration,
         cancelled: CancellationToken,
+        is_fenced: Box<dyn FnOnce() -> bool + Send>,
     ) -> Result<(u16, Vec<u8>), HttpCallError> {
-        let call = self.spawn(body, headers, timeout, cancelled);
+        let call = self.spawn(body, headers, timeout, cancelled, is_fenced);
         call.await.unwrap_or_else(|error| Err(HttpCallError::Failed(error.to_string())))
     }
 
@@ -154,6 +156,7 @@ impl HttpCaller {
         headers: Vec<(HeaderName, HeaderValue)>,
         timeout: Duration,
         cancelled: CancellationToken,
+        is_fenced: Box<dyn FnOnce() -> bool + Send>,
     ) -> JoinHandle<Result<(u16, Vec<u8>), HttpCallError>> {
         let caller = Arc::clone(&self.0);
         self.0.background.spawn(async move {
@@ -162,6 +165,9 @@ impl HttpCaller {
                 turn = caller.turns.acquire() => turn,
                 () = cancelled.cancelled() => return Err(HttpCallError::Cancelled),
             };
+            if is_fenced() {
+                return Err(HttpCallError::Cancelled);
+            }
             caller.call(body, headers, timeout).await
         })
     }

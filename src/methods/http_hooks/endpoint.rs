@@ -1,5 +1,6 @@
 //! Requests to the application's endpoint, and what its responses mean.
 
+use std::sync::Arc;
 use std::time::Instant;
 
 use ::proxy::{HttpCallError, HttpCaller};
@@ -13,6 +14,7 @@ use tokio_util::sync::CancellationToken;
 use super::HookOptions;
 use base::Clock;
 use protocol::ErrorCode;
+use session::Leadership;
 use session::dispatch::MethodError;
 use telemetry::{EndedSpan, Span, SpanKind};
 
@@ -57,13 +59,15 @@ impl HookEndpoint {
     }
 
     /// Posts an event and returns the data of the response. All events but calls of methods, which
-    /// may have done their work, are retried once. A `cancelled` event leaves the queue unsent.
+    /// may have done their work, are retried once. A `cancelled` event leaves the queue unsent,
+    /// and so does one whose `leadership` is lost: the next leader has answered its caller.
     pub(super) async fn ask(
         &self,
         event: &str,
         caller: &Json,
         mut about: Json,
         cancelled: CancellationToken,
+        leadership: Option<Arc<dyn Leadership>>,
     ) -> Result<Json, MethodError> {
         (about["event"], about["caller"]) = (event.into(), caller.clone());
         let body = about.to_string();
@@ -72,7 +76,11 @@ impl HookEndpoint {
         let timeout = self.options.timeout.get();
         let (http, safe) = if event == "method" { (&self.methods, false) } else { (&self.decisions, true) };
         let (span, started) = (Span::begin(telemetry::current_trace()), Instant::now());
-        let post = || http.post(body.clone().into(), self.headers(&body, span), timeout, cancelled.clone());
+        let post = || {
+            let leadership = leadership.clone();
+            let is_fenced = Box::new(move || leadership.is_some_and(|it| it.is_lost()));
+            http.post(body.clone().into(), self.headers(&body, span), timeout, cancelled.clone(), is_fenced)
+        };
         let mut response = post().await;
         if safe && !matches!(response, Ok((..500, _)) | Err(HttpCallError::Unavailable)) {
             response = post().await;

@@ -50,8 +50,8 @@ pub fn add_http_hooks(
         to.built_in(&format!("hooks:{action}"), options, move |ctx: Context, question: TopicQuestion| {
             let mine = Arc::clone(&mine);
             async move {
-                mine.ask(action, &caller_of(&ctx), json!({ "topic": question.topic }), ctx.cancellation())
-                    .await
+                let about = json!({ "topic": question.topic });
+                mine.ask(action, &caller_of(&ctx), about, ctx.cancellation(), None).await
             }
         });
     }
@@ -85,7 +85,8 @@ async fn call(
     let mut question = json!({ "method": ctx.method() });
     question["payload"] = payload.unwrap_or_default();
     let (caller, unwanted) = (caller_of(&ctx), ctx.cancellation().child_token());
-    let mut asked = pin!(endpoint.ask("method", &caller, question, unwanted.clone()));
+    let leadership = ctx.starling().server().leadership.clone();
+    let mut asked = pin!(endpoint.ask("method", &caller, question, unwanted.clone(), leadership));
     let answer = tokio::select! {
         answer = &mut asked => answer?,
         error = rights_lost(&ctx) => {
@@ -139,8 +140,9 @@ struct Admission {
 async fn connect(endpoint: &HookEndpoint, request: ConnectRequest) -> Result<Option<Principal>, MethodError> {
     let ConnectRequest { query, headers, address } = request;
     let question = json!({ "query": query, "headers": headers });
-    let answer =
-        endpoint.ask("connect", &json!({ "address": address }), question, CancellationToken::new()).await?;
+    let answer = endpoint
+        .ask("connect", &json!({ "address": address }), question, CancellationToken::new(), None)
+        .await?;
     let admission = serde_json::from_value::<Option<Admission>>(answer).map_err(|error| {
         tracing::error!(%error, "the answer of the connect hook is invalid");
         MethodError::from(ErrorCode::InternalError)
@@ -156,7 +158,7 @@ fn report_ends(hooks: &mut Hooks, endpoint: Arc<HookEndpoint>) {
             let (mine, caller) = (Arc::clone(&endpoint), describe(starling));
             let about = json!({ "reason": reason.as_str() });
             tasks.spawn_local(async move {
-                if let Err(error) = mine.ask("closed", &caller, about, CancellationToken::new()).await {
+                if let Err(error) = mine.ask("closed", &caller, about, CancellationToken::new(), None).await {
                     tracing::warn!(%error, "the end of a session could not be reported");
                 }
             });

@@ -301,7 +301,10 @@ async fn an_enabled_plugin_that_is_missing_fails_closed_until_it_is_disabled() {
 
         let server = TestServer::start_with(configure, |builder| builder);
         let (mut peer, write) = (server.peer().await, json!({ "key": "a", "value": 1 }));
-        assert_eq!(peer.request("kv:set", &write).await.is_ok(), fail_open);
+        match fail_open {
+            true => drop(peer.request("kv:set", &write).await.unwrap()),
+            false => assert_eq!(refused(&mut peer, "kv:set", write.clone()).await.0, "METHOD_BUSY"),
+        }
         let status = with(&server, "").get("/api/v1/plugins/house").await.1["data"].take();
         assert!(
             status["state"] == "failed" && text(&status["problem"]).contains("not installed"),

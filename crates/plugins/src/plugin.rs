@@ -156,6 +156,8 @@ pub struct PluginRefusal {
     pub plugin: String,
     /// Its reason.
     pub reason: String,
+    /// Whether it was not asked, because it cannot start or is suspended. A retry may succeed.
+    pub unavailable: bool,
 }
 
 /// The data of the event after a command.

@@ -100,11 +100,12 @@ impl Plugins {
         if let Some(slot) = slots.iter().find(|slot| slot.blocks_commands()) {
             slot.refused();
             let reason = "it is enabled but cannot start: `helios plugins` shows why".to_owned();
-            return Err(PluginRefusal { plugin: slot.name().to_owned(), reason });
+            return Err(PluginRefusal { plugin: slot.name().to_owned(), reason, unavailable: true });
         }
         for slot in slots.iter().filter(|slot| slot.does(Permission::Commands)) {
             let manifest = slot.manifest();
-            let refuse = |reason: String| PluginRefusal { plugin: manifest.name.clone(), reason };
+            let refuse =
+                |reason: String| PluginRefusal { plugin: manifest.name.clone(), reason, unavailable: false };
             match slot.decide(command.clone()).await {
                 Ok(Verdict::Allow) => {}
                 Ok(Verdict::Refuse(reason)) => {
@@ -116,7 +117,11 @@ impl Plugins {
                     replaced = true;
                 }
                 Err(_) if manifest.fail_open => {}
-                Err(error) => return Err(refuse(error.to_string())),
+                Err(error) => {
+                    // Other failures may be due to the command.
+                    let unavailable = error == PluginError::Suspended;
+                    return Err(PluginRefusal { unavailable, ..refuse(error.to_string()) });
+                }
             }
         }
         Ok(replaced)

@@ -57,8 +57,9 @@ impl RedisSession {
             },
         };
         let mut shown = self.shown(spec.name, !matches!(spec.kind, CommandKind::Read(_)), keys);
-        let replaced =
-            plugins.before_command(&mut shown).await.map_err(|refusal| format!("NOPERM {refusal}"))?;
+        let replaced = plugins.before_command(&mut shown).await.map_err(|refusal| {
+            format!("{} {refusal}", if refusal.unavailable { "TRYAGAIN" } else { "NOPERM" })
+        })?;
         let value = if replaced { shown.only_value().map(|value| value.clone()) } else { None };
         match &mut self.transaction {
             Some(transaction) => transaction.show(shown),

@@ -25,7 +25,10 @@ fn shown(ctx: &Context, name: &str, writes: bool, keys: Vec<CommandKey>) -> Stor
 
 async fn ask(plugins: &Plugins, ctx: &Context, command: &mut StoreCommand) -> Result<bool, MethodError> {
     let decided = ctx.recheck_after(Box::pin(plugins.before_command(command))).await?;
-    decided.map_err(|refusal| MethodError::of(ErrorCode::PermissionDenied, refusal.to_string()))
+    decided.map_err(|refusal| {
+        let code = if refusal.unavailable { ErrorCode::MethodBusy } else { ErrorCode::PermissionDenied };
+        MethodError::of(code, refusal.to_string())
+    })
 }
 
 /// The queue of a client's writes that wait for plugins.

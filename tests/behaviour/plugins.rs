@@ -305,6 +305,9 @@ async fn an_enabled_plugin_that_is_missing_fails_closed_until_it_is_disabled() {
             true => drop(peer.request("kv:set", &write).await.unwrap()),
             false => assert_eq!(refused(&mut peer, "kv:set", write.clone()).await.0, "METHOD_BUSY"),
         }
+        let claim = json!({ "text": "Fences make good neighbours, mostly", "domain": "ml" });
+        let stated = with(&server, "").post("/api/v1/hypotheses/validate", claim).await.1;
+        assert!(text(&stated["data"]["validation_result"]["plugins"][0]["error"]).contains("cannot start"));
         let status = with(&server, "").get("/api/v1/plugins/house").await.1["data"].take();
         assert!(
             status["state"] == "failed" && text(&status["problem"]).contains("not installed"),

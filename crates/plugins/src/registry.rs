@@ -19,6 +19,8 @@ use crate::plugin::{
 use crate::slot::{PluginOrigin, PluginSlot};
 use store::Store;
 
+const CANNOT_START: &str = "it is enabled but cannot start: `helios plugins` shows why";
+
 /// The plugins of a server. Clones share them.
 #[derive(Clone, Debug)]
 pub struct Plugins(pub(crate) Arc<PluginsInner>);
@@ -99,7 +101,7 @@ impl Plugins {
         let slots = self.slots();
         if let Some(slot) = slots.iter().find(|slot| slot.blocks_commands()) {
             slot.refused();
-            let reason = "it is enabled but cannot start: `helios plugins` shows why".to_owned();
+            let reason = CANNOT_START.to_owned();
             return Err(PluginRefusal { plugin: slot.name().to_owned(), reason, unavailable: true });
         }
         for slot in slots.iter().filter(|slot| slot.does(Permission::Commands)) {
@@ -156,9 +158,15 @@ impl Plugins {
     /// `{text, context, evidence, assumptions, predictions, domain}`.
     pub async fn validate(&self, hypothesis: &Json) -> Vec<PluginReview> {
         let mut reviews = Vec::new();
-        for slot in self.slots().iter().filter(|slot| slot.does(Permission::Hypotheses)) {
-            let asked = hypothesis.clone();
-            let found = slot.request(move |plugin| plugin.validate(&asked)).await;
+        for slot in self.slots().iter() {
+            let found = if slot.does(Permission::Hypotheses) {
+                let asked = hypothesis.clone();
+                slot.request(move |plugin| plugin.validate(&asked)).await
+            } else if slot.fails_to(Permission::Hypotheses) {
+                Err(PluginError::Failed(CANNOT_START.to_owned()))
+            } else {
+                continue;
+            };
             let error = found.as_ref().err().map(ToString::to_string);
             reviews.push(PluginReview {
                 plugin: slot.name().to_owned(),

@@ -103,8 +103,12 @@ impl PluginSlot {
 
     /// Whether all commands are refused (fail closed), because it should decide and cannot start.
     pub(crate) fn blocks_commands(&self) -> bool {
-        let manifest = self.manifest();
-        manifest.may(Permission::Commands) && !manifest.fail_open && self.state.lock().problem.is_some()
+        !self.manifest().fail_open && self.fails_to(Permission::Commands)
+    }
+
+    /// Whether it should be called for what this permission stands for, and cannot start.
+    pub(crate) fn fails_to(&self, permission: Permission) -> bool {
+        self.manifest().may(permission) && self.state.lock().problem.is_some()
     }
 
     /// Ends its events. It still decides about commands that have begun.

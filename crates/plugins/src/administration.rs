@@ -14,7 +14,7 @@ use crate::records::{self, PluginRecord};
 use crate::registry::Plugins;
 use crate::slot::{PluginOrigin, PluginSlot};
 use crate::status::{PluginState, PluginStats, PluginStatus};
-use store::{StoreError, WatchError};
+use store::{Condition, StoreError, WatchError};
 
 /// Why a plugin cannot be changed.
 #[derive(Debug, Error)]
@@ -103,6 +103,7 @@ impl Plugins {
 
     /// Follows the decisions of administrators, on other nodes too, until the store is closed.
     pub async fn follow(self) {
+        self.record_fail_closed().await;
         loop {
             let mut watch = match self.0.store.watch(records::PREFIX.as_bytes(), None) {
                 Ok(watch) => watch,
@@ -205,7 +206,7 @@ impl Plugins {
             (record.enabled, record.fail_open) = (enabled, slot.manifest().fail_open);
             record.permissions.clone_from(&slot.manifest().permissions);
         }
-        record.write(&self.0.store, name).await?;
+        record.write(&self.0.store, name, Condition::Always).await?;
         self.apply();
         Ok(slot.status())
     }
@@ -222,7 +223,17 @@ impl Plugins {
         if let Err(error) = reading.await {
             tracing::error!(%error, "the plugins could not be read again");
         }
+        self.record_fail_closed().await;
         self.list()
+    }
+
+    /// Records that the loaded version of a plugin no longer fails open, for servers without it.
+    async fn record_fail_closed(&self) {
+        for slot in self.slots().iter().filter(|slot| !slot.manifest().fail_open) {
+            if let Err(error) = PluginRecord::fail_closed(&self.0.store, slot.name()).await {
+                tracing::warn!(plugin = slot.name(), %error, "a server without this plugin would still fail open");
+            }
+        }
     }
 }
 

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json};
 
 use crate::manifest::Permission;
-use store::{Command, Store, StoreError, Value, View};
+use store::{Command, Condition, Expiry, Store, StoreError, Value, View};
 
 /// The prefix of the records.
 pub(crate) const PREFIX: &str = "plugins:";
@@ -26,7 +26,7 @@ pub(crate) struct PluginRecord {
 impl PluginRecord {
     /// Reads the record of a plugin. One that cannot be read counts as disabled.
     pub(crate) fn read(view: &View, name: &str) -> Option<Self> {
-        let value = view.value(format!("{PREFIX}{name}").as_bytes())?;
+        let value = view.value(&key(name))?;
         let read = serde_json::from_slice(value.as_bytes());
         Some(read.unwrap_or_else(|error| {
             tracing::error!(plugin = name, %error, "the record of a plugin cannot be read, so it stays disabled");
@@ -41,11 +41,28 @@ impl PluginRecord {
         names.filter_map(|name| Some((name, Self::read(view, name).filter(|record| record.enabled)?)))
     }
 
-    pub(crate) async fn write(&self, store: &Store, name: &str) -> Result<(), StoreError> {
-        let value = Value::json(serde_json::to_vec(self).unwrap_or_default());
-        let key = format!("{PREFIX}{name}").into_bytes();
-        store.run(Command::set(key, value)).await?.map(drop).map_err(StoreError::Refused)
+    /// Clears `fail_open`, unless an administrator changes the record meanwhile.
+    pub(crate) async fn fail_closed(store: &Store, name: &str) -> Result<(), StoreError> {
+        let view = store.view();
+        let Some(record) = Self::read(&view, name).filter(|record| record.fail_open) else { return Ok(()) };
+        let version = view.get(&key(name)).map_or(0, |entry| entry.version);
+        Self { fail_open: false, ..record }.write(store, name, Condition::IfVersion(version)).await
     }
+
+    pub(crate) async fn write(
+        &self,
+        store: &Store,
+        name: &str,
+        condition: Condition,
+    ) -> Result<(), StoreError> {
+        let value = Value::json(serde_json::to_vec(self).unwrap_or_default());
+        let set = Command::Set { key: key(name).into(), value, condition, expiry: Expiry::Never };
+        store.run(set).await?.map(drop).map_err(StoreError::Refused)
+    }
+}
+
+fn key(name: &str) -> Vec<u8> {
+    format!("{PREFIX}{name}").into_bytes()
 }
 
 /// Changes settings: null gives one its default again.

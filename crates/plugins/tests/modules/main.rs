@@ -180,3 +180,17 @@ async fn settings_are_checked_and_null_gives_the_default_back() {
     change(None, json!({ "max_value_bytes": null })).await.unwrap();
     assert!(decide(&plugins).await.is_ok());
 }
+
+#[tokio::test]
+async fn a_missing_module_fails_closed_if_its_last_version_did() {
+    let dir = tempfile::tempdir().unwrap();
+    let (folder, allows) = (dir.path().join("plugins"), module("(i32.const 0)", ""));
+    install(&folder, "guard", &allows, json!({ "fail_open": true }));
+    let plugins = open(dir.path());
+    enable(&plugins, "guard").await;
+    install(&folder, "guard", &allows, json!({}));
+    plugins.reload().await;
+    fs::remove_dir_all(folder.join("guard")).unwrap();
+    plugins.reload().await;
+    assert!(decide(&plugins).await.unwrap_err().contains("cannot start"));
+}

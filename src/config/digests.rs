@@ -49,6 +49,7 @@ impl Config {
             names.sort_unstable();
             values.insert(format!("{section}.{name}"), names.into());
         }
+        values.insert("plugins".to_owned(), plugins::installed_plugins(&self.plugins));
         values.insert("command".to_owned(), command.into());
         values.insert("version".to_owned(), env!("CARGO_PKG_VERSION").into());
         values.into_iter().map(|(key, value)| (key.clone(), digest(salt, &key, &value))).collect()

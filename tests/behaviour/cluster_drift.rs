@@ -168,3 +168,18 @@ fn a_new_leader_whose_public_directory_is_gone_keeps_the_live_changes() {
     let version = apply(&cluster, 778).to_string();
     assert!(version.contains(r#""before":777"#), "{version}");
 }
+
+#[test]
+fn another_version_of_a_plugin_is_a_difference_and_its_path_is_none() {
+    let (mut cluster, home) = (Cluster::planned("serve", ""), tempfile::tempdir().unwrap());
+    for (node, version) in ["1.0.0", "1.0.0", "0.9.0"].into_iter().enumerate() {
+        let directory = home.path().join(node.to_string());
+        std::fs::create_dir_all(directory.join("guard")).unwrap();
+        std::fs::write(directory.join("guard/plugin.json"), json!({ "version": version }).to_string())
+            .unwrap();
+        std::fs::write(directory.join("guard/plugin.wasm"), "").unwrap();
+        cluster.members[node].environment.push(("HELIOS__PLUGINS__DIR", directory.display().to_string()));
+        cluster.run(node);
+    }
+    expect_differences(&cluster, 0, &json!([[], [], ["plugins"]]));
+}

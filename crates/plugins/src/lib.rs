@@ -27,6 +27,7 @@ mod wasm;
 
 pub use administration::PluginChangeError;
 pub use command::{CommandKey, StoreCommand};
+pub use folder::installed_plugins;
 pub use manifest::{Manifest, Permission, PluginFormat};
 pub use metrics::PluginMetrics;
 pub use options::PluginOptions;

@@ -231,6 +231,18 @@ groups:
           summary: "No follower of {{ $labels.job }} has a copy of the volatile topics"
           runbook: "A fail-over would give all their subscribers a gap. The log of the leader says why standbys are given up: check the network to the followers, and that all nodes have the same version."
 
+      - alert: HeliosNatsDisconnected
+        # Of a cluster, only the leader connects.
+        expr: >-
+          (helios_nats_connected == 0 unless on (job, instance) raft_cluster_healthy_peers)
+          or max by (job) (helios_nats_connected and on (job, instance) raft_cluster_healthy_peers) == 0
+        for: 5m
+        labels:
+          severity: page
+        annotations:
+          summary: "A server of {{ $labels.job }} is not connected to NATS"
+          runbook: "Publications do not travel between servers. The log has the cause: check NATS, the password and the certificate authority."
+
       - alert: HeliosConfigurationDrift
         expr: max by (job) (raft_cluster_drifted_peers) > 0
         for: 30m

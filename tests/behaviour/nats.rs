@@ -34,9 +34,13 @@ impl Nats {
     }
 
     pub(crate) async fn run(&mut self) {
+        self.run_with_password("secret").await;
+    }
+
+    pub(crate) async fn run_with_password(&mut self, password: &str) {
         let (host, port) = self.address.split_once(':').unwrap();
         let mut command = Command::new("nats-server");
-        command.args(["-a", host, "-p", port, "--user", "helios", "--pass", "secret"]);
+        command.args(["-a", host, "-p", port, "--user", "helios", "--pass", password]);
         self.process = Some(Killed(command.stderr(Stdio::null()).spawn().unwrap()));
         until("NATS listens", || TcpStream::connect(&self.address).is_ok()).await;
     }

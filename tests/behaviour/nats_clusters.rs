@@ -88,3 +88,15 @@ async fn a_cluster_that_mirrors_another_fails_over_without_a_gap() {
     mirror.expect("afterwards").await;
     mirror.client.refute_notification("topic:gap").await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_log_says_that_nats_has_come_back_with_another_password() {
+    let Some(mut nats) = Nats::start().await else { return };
+    let Region { cluster, .. } = Region::start(&nats, "export = ['chat']").await;
+    let logs =
+        |text| wait_for(text, || cluster.log(cluster.leader()).to_lowercase().contains(text).then_some(()));
+    nats.process = None;
+    logs("nats cannot be used");
+    nats.run_with_password("another").await;
+    logs("authorization violation");
+}

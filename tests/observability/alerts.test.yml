@@ -221,6 +221,21 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'helios_nats_connected{job="edge",instance="a"}', values: '0x20'}
+      - {series: 'helios_nats_connected{job="edge",instance="b"}', values: '1x20'}
+      - {series: 'helios_nats_connected{job="fine",instance="a"}', values: '0x20'}
+      - {series: 'raft_cluster_healthy_peers{job="fine",instance="a"}', values: '2x20'}
+      - {series: 'helios_nats_connected{job="fine",instance="b"}', values: '1x20'}
+      - {series: 'raft_cluster_healthy_peers{job="fine",instance="b"}', values: '2x20'}
+      - {series: 'helios_nats_connected{job="cut",instance="a"}', values: '0x20'}
+      - {series: 'raft_cluster_healthy_peers{job="cut",instance="a"}', values: '2x20'}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="HeliosNatsDisconnected",alertstate="firing"})
+        eval_time: 10m
+        exp_samples: [{labels: '{job="edge"}', value: 1}, {labels: '{job="cut"}', value: 1}]
+
+  - interval: 1m
+    input_series:
       - {series: 'raft_cluster_drifted_peers{job="helios",instance="a"}', values: '1x40'}
       - {series: 'raft_cluster_drifted_peers{job="helios",instance="b"}', values: '2x40'}
     promql_expr_test:

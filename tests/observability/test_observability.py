@@ -95,6 +95,8 @@ class Stack:
             HELIOS__PROXY__LISTEN=f"127.0.0.1:{proxy}", HELIOS__PROXY__TO=f"127.0.0.1:{http}",
             HELIOS__AUTH__BCRYPT_COST="4", HELIOS__BACKUP__EVERY="1d", HELIOS__BACKUP__TO=str(self.data / "backups"),
             HELIOS__TELEMETRY__TRACES__ENDPOINT=f"file:{self.data}/traces.jsonl",
+            HELIOS__TOPICS__NATS__SERVERS='["nats://127.0.0.1:1"]', HELIOS__TOPICS__NATS__EXPORT='["news"]',
+            HELIOS__TOPICS__NAMESPACES__NEWS__HISTORY_SIZE="1",
         )
         raft, metrics = ports[:3], ports[3:]
         peers = ",".join(f"node-{number}:127.0.0.1:{port}" for number, port in enumerate(raft))

@@ -3,7 +3,6 @@
 use std::collections::HashSet;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use async_nats::connection::State;
@@ -29,6 +28,9 @@ const ANSWER_WAIT: Duration = Duration::from_secs(2);
 
 /// What a message needs beside its publications.
 const ENVELOPE_BYTES: usize = 256;
+
+/// The most causes of one outage that are logged.
+const WARNINGS_MAX: usize = 8;
 
 /// Why NATS cannot be used.
 #[derive(Debug, Error)]
@@ -60,7 +62,7 @@ type DeniedSubjects = Arc<Mutex<HashSet<String>>>;
 impl NatsConnection {
     pub(crate) async fn open(options: &NatsOptions, metrics: Arc<NatsMetrics>) -> Result<Self, NatsError> {
         let origin = format!("{:016x}", Random::from_system().next_u64());
-        let (denied, warned) = (DeniedSubjects::default(), AtomicBool::new(false));
+        let (denied, warned) = (DeniedSubjects::default(), Mutex::default());
         let events = ConnectionEvents { metrics: Arc::clone(&metrics), warned, denied: Arc::clone(&denied) };
         let client = credentials(options)?
             .name(format!("helios-{origin}"))
@@ -194,8 +196,8 @@ fn credentials(options: &NatsOptions) -> Result<ConnectOptions, NatsError> {
 /// Logs what happens to the connection. It ends with the client.
 struct ConnectionEvents {
     metrics: Arc<NatsMetrics>,
-    /// Whether the log has the cause of the current outage. Attempts go on without end.
-    warned: AtomicBool,
+    /// The causes of the current outage that the log has. Attempts go on without end.
+    warned: Mutex<HashSet<String>>,
     denied: DeniedSubjects,
 }
 
@@ -207,15 +209,21 @@ impl ConnectionEvents {
         match event {
             Event::Connected => {
                 self.metrics.connected.set(1);
-                self.warned.store(false, Ordering::Relaxed);
+                self.warned.lock().clear();
                 tracing::info!("connected to NATS");
             }
             Event::Disconnected | Event::Closed => self.metrics.connected.set(0),
-            Event::ServerError(_) | Event::ClientError(_) if !self.warned.swap(true, Ordering::Relaxed) => {
+            Event::ServerError(_) | Event::ClientError(_) if self.is_new_cause(event) => {
                 tracing::warn!(error = %event, "NATS cannot be used: publications reach local subscribers only");
             }
             _ => tracing::debug!(%event, "an event of NATS"),
         }
+    }
+
+    /// A server that was away may come back with another password.
+    fn is_new_cause(&self, event: &Event) -> bool {
+        let mut warned = self.warned.lock();
+        warned.len() < WARNINGS_MAX && warned.insert(event.to_string())
     }
 }
 

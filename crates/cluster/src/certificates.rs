@@ -8,6 +8,8 @@ use rcgen::{
     BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
     KeyUsagePurpose,
 };
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject;
 use thiserror::Error;
 
 use crate::options::is_name;
@@ -28,6 +30,9 @@ pub enum CertificateError {
     /// A text cannot name a node.
     #[error("\"{0}\" is not a name of letters, digits, - _ and .")]
     Name(String),
+    /// The authority has been replaced, and its key has not.
+    #[error("{} is not the key of an authority in ca.pem: nodes would refuse its certificates", .0.display())]
+    OtherKey(PathBuf),
     /// An existing key is not usable.
     #[error(transparent)]
     Certificate(#[from] rcgen::Error),
@@ -42,7 +47,7 @@ fn file(path: &Path) -> impl FnOnce(io::Error) -> CertificateError {
 /// that is there already signs the new certificates. Returns the files that were written.
 ///
 /// # Errors
-/// If a file cannot be written, or a name cannot be used in a certificate.
+/// If a file cannot be written, a name is invalid, or the key is not that of the authority.
 pub fn issue_certificates(directory: &Path, nodes: &[String]) -> Result<Vec<PathBuf>, CertificateError> {
     if let Some(wrong) = nodes.iter().find(|node| !is_name(node)) {
         return Err(CertificateError::Name(wrong.clone()));
@@ -57,6 +62,9 @@ pub fn issue_certificates(directory: &Path, nodes: &[String]) -> Result<Vec<Path
     if !certificate.exists() {
         write(&certificate, &authority().self_signed(&signs)?.pem(), &mut written)?;
     }
+    if !has_key(&fs::read(&certificate).map_err(file(&certificate))?, &signs) {
+        return Err(CertificateError::OtherKey(key));
+    }
     let authority = Issuer::new(authority(), signs);
     for node in nodes {
         let pair = KeyPair::generate()?;
@@ -65,6 +73,12 @@ pub fn issue_certificates(directory: &Path, nodes: &[String]) -> Result<Vec<Path
         write(&directory.join(format!("{node}.pem")), &signed.pem(), &mut written)?;
     }
     Ok(written)
+}
+
+/// Whether a certificate in a PEM file contains this public key.
+fn has_key(pem: &[u8], pair: &KeyPair) -> bool {
+    let public = pair.public_key_raw();
+    CertificateDer::pem_slice_iter(pem).flatten().any(|der| der.windows(public.len()).any(|it| it == public))
 }
 
 fn authority() -> CertificateParams {
@@ -87,4 +101,19 @@ fn write(path: &Path, text: &str, written: &mut Vec<PathBuf>) -> Result<(), Cert
     store::disk::write_atomically(path, text.as_bytes()).map_err(file(path))?;
     written.push(path.to_owned());
     Ok(())
+}
+
+#[cfg(test)]
+#[test]
+fn the_key_of_a_former_authority_signs_only_while_that_is_trusted() {
+    let [old, new] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let issue = |directory: &Path| issue_certificates(directory, &["a".to_owned()]);
+    let [former, next] = [old.path(), new.path()].map(|directory| {
+        issue(directory).unwrap();
+        fs::read_to_string(directory.join("ca.pem")).unwrap()
+    });
+    fs::write(old.path().join("ca.pem"), format!("{next}{former}")).unwrap();
+    issue(old.path()).unwrap();
+    fs::write(old.path().join("ca.pem"), next).unwrap();
+    assert!(matches!(issue(old.path()), Err(CertificateError::OtherKey(_))));
 }

@@ -407,3 +407,21 @@ test('clients are not refused for good while the method that admits them has no 
   allowed = false;
   assert.equal((await once(socket.disconnect().connect(), 'exception')).code, 'PERMISSION_DENIED');
 });
+
+test('a subscription is not retried after the client has unsubscribed', { timeout: 60_000 }, async (t) => {
+  const server = await startServer(['serve'], {
+    ...ADMIN,
+    HELIOS__SOCKET_IO__EVENTS: '["ads -> publish room:ads", "chat -> publish room:chat"]',
+    HELIOS__TOPICS__NAMESPACES__ROOM__SUBSCRIBE: 'method app:may',
+    HELIOS__TOPICS__NAMESPACES__ROOM__PUBLISH: 'everyone',
+  });
+  const provider = new Starling(server.url);
+  const socket = io(server.http, { forceNew: true, reconnection: false });
+  t.after(() => (socket.close(), provider.disconnect(), server.stop()));
+  await socket.emitWithAck('topic:unsubscribe', { topic: 'room:ads' });
+  await provider.connect();
+  await provider.account.login(ROOT.username, ROOT.password);
+  serve(provider, 'app:may', () => true);
+  await until('it is subscribed', async () => (await provider.publish('room:chat', 1)).delivered === 1);
+  assert.equal((await provider.publish('room:ads', 1)).delivered, 0);
+});

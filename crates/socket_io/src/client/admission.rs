@@ -120,6 +120,17 @@ impl NamespaceClient {
         }
     }
 
+    /// Stops retrying the topics in the parameters of `topic:unsubscribe`.
+    pub(super) fn cancel_retries(&mut self, params: &Value) {
+        let Some(retries) = &mut self.retries else { return };
+        let is_cancelled = |step: &AdmissionStep| {
+            let mut named = params["topics"].as_array().into_iter().flatten().chain([&params["topic"]]);
+            matches!(step, AdmissionStep::Subscribe { topic, is_retry: true } if named.any(|it| it == topic))
+        };
+        retries.steps.retain(|step| !is_cancelled(step));
+        self.calls.retain(|_, call| !matches!(call, Call::Admission(step) if is_cancelled(step)));
+    }
+
     pub(super) fn retry(&mut self, connection: &mut VirtualConnection) {
         let Some(retries) = &mut self.retries else { return };
         retries.at = None;

@@ -204,7 +204,12 @@ impl NamespaceClient {
         };
         let (data, call) = (events::data_of(arguments), Call::Event(name.clone(), packet.ack));
         match self.io.meaning_of(name, data) {
-            EventMeaning::Call(method, payload) => self.call(connection, &method, payload, call),
+            EventMeaning::Call(method, payload) => {
+                if let ("topic:unsubscribe", Some(params)) = (&*method, &payload) {
+                    self.cancel_retries(params);
+                }
+                self.call(connection, &method, payload, call);
+            }
             EventMeaning::Notify(topic, data) => events::log_lost(connection.notify(&topic, data.as_ref())),
         }
     }

@@ -6,6 +6,7 @@ use helios::store::{Store, StoreDeps, StoreOptions};
 use serde_json::Value;
 
 use crate::cluster_nodes::{Cluster, addresses, ask, wait_for};
+use crate::http::agent;
 
 /// Waits until a node has applied what the leader has committed now.
 pub(crate) fn catches_up(cluster: &Cluster, node: usize, leader: usize) {
@@ -59,6 +60,11 @@ fn a_node_that_was_removed_while_it_was_down_is_told_and_joins_with_an_empty_dir
     let removed = (leader + 1) % 3;
     cluster.stop(removed);
     cluster.admin(leader, &["remove", &cluster.members[removed].name]).unwrap();
+    let metrics = format!("http://{}/metrics", cluster.members[leader].metrics);
+    wait_for("its metrics are gone", || {
+        let page = agent().get(&metrics).call().ok()?.body_mut().read_to_string().ok()?;
+        (!page.contains(&cluster.members[removed].name)).then_some(())
+    });
     cluster.run_with(removed, &[]);
     stops_as_removed(&mut cluster, removed);
     std::fs::remove_dir_all(&cluster.members[removed].directory).unwrap();

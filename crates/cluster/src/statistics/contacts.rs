@@ -23,6 +23,8 @@ pub(crate) enum RequestKind {
 }
 
 impl RequestKind {
+    pub(super) const ALL: [Self; 3] = [Self::AppendEntries, Self::RequestVote, Self::InstallSnapshot];
+
     pub(super) fn name(self) -> &'static str {
         match self {
             Self::AppendEntries => "append_entries",

@@ -9,7 +9,7 @@ use prometheus::{
 };
 use store::SnapshotMeta;
 
-use super::contacts::Contacts;
+use super::contacts::{Contacts, RequestKind};
 use super::snapshots::{SnapshotHistory, SnapshotKind};
 use super::uptime::Uptime;
 use crate::reports::{ClusterPeer, LogIndices};
@@ -227,6 +227,10 @@ impl ClusterMetrics {
         [&self.healthy, &self.silence, &self.failures, &self.peer_lag]
             .into_iter()
             .for_each(|gauge| drop(gauge.remove_label_values(&[peer])));
+        for kind in RequestKind::ALL.map(RequestKind::name) {
+            drop(self.latency.remove_label_values(&[peer, kind]));
+            drop(["ok", "error"].map(|result| self.requests.remove_label_values(&[peer, kind, result])));
+        }
     }
 
     pub(super) fn compacted(&self, entries: u64) {

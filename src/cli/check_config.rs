@@ -6,6 +6,8 @@ use std::process::ExitCode;
 use clap::Args;
 
 use super::serve::{ServeArgs, ServeProfile, load};
+use crate::app::{Helios, dry_run};
+use crate::gateway::ThreadRuntime;
 
 /// Checks the configuration and reports all problems at once, without starting a server.
 #[derive(Args, Debug)]
@@ -16,7 +18,8 @@ pub(super) struct CheckConfigArgs {
 }
 
 pub(super) fn run(args: &CheckConfigArgs) -> anyhow::Result<ExitCode> {
-    load(ServeArgs::with_file(args.config.clone()).sources(ServeProfile::Production))?;
+    let config = load(ServeArgs::with_file(args.config.clone()).sources(ServeProfile::Production))?;
+    ThreadRuntime::block_on(dry_run(&config, Helios::builder))??;
     out!("the configuration is fine");
     Ok(ExitCode::SUCCESS)
 }

@@ -320,6 +320,8 @@ fn configurations_are_checked_and_printed() {
     assert!(text.contains("3 problems"), "{text}");
     assert!(text.contains("did you mean gateway.workers?"), "{text}");
     assert!(text.contains("environment variable HELIOS__METHODS__TIMEOUT: methods.timeout"), "{text}");
+    std::fs::write(&path, "hooks = { url = 'http://127.0.0.1:1', methods = ['kv:get'] }").unwrap();
+    assert!(err(&run(&["check-config", "--config", file])).contains("registered twice"));
     std::fs::remove_file(path).unwrap();
     assert_eq!(run(&["serve", "--no-such-flag"]).status.code(), Some(2));
 }

@@ -7,7 +7,6 @@ mod arriving;
 mod backup_turns;
 mod client_ports;
 mod connection_limit;
-mod dry_run;
 mod leading;
 mod node_config;
 mod port_relay;
@@ -27,13 +26,13 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::backup_turns::run_backup_turns;
-use self::dry_run::dry_run;
 use self::node_config::NodeConfig;
 pub(crate) use self::port_relay::PortRelay;
 use self::read_port::ReadPort;
 use self::read_replica::ReadReplica;
 use self::supervisor::Supervisor;
 use super::builder::HeliosBuilder;
+use super::dry_run::dry_run;
 use super::start::{ServerSockets, StartError};
 use crate::adapters::run_topic_standby;
 use crate::config::Config;
@@ -98,7 +97,10 @@ impl ClusterServer {
     ) -> Result<Self, ClusterServerError> {
         check_options(&config)?;
         let make: Arc<MakeBuilder> = Arc::new(make);
-        dry_run(&config, Arc::clone(&make)).await?;
+        // A follower runs no server. It would report ready with options that it cannot lead with,
+        // and a rolling restart would spread them to all nodes.
+        let make_once = Arc::clone(&make);
+        dry_run(&config, move || make_once()).await?;
         let sockets = ServerSockets::bind(&config)?;
         let (address, atlas_address) = sockets.addresses()?;
         let read_socket = ReadPort::bind(&config)?;

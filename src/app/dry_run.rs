@@ -1,5 +1,5 @@
-//! A dry run of the server when its node starts. A follower does not run one, so it would report
-//! ready with options that it cannot lead with, and a rolling restart would spread them to all.
+//! A dry run of the start, which finds what no option shows by itself: a duplicate method, an
+//! unknown namespace, a missing `topics.nats.ca`. It does not read the certificates of the ports.
 
 use std::io;
 use std::sync::Arc;
@@ -7,14 +7,13 @@ use std::sync::Arc;
 use tokio::sync::oneshot;
 use tracing::subscriber::{NoSubscriber, with_default};
 
-use super::MakeBuilder;
-use crate::app::builder::HeliosBuilder;
-use crate::app::domain::ServerDomain;
-use crate::app::registry;
-use crate::app::remote_topics::RemoteTopics;
-use crate::app::start::{StartError, check_jobs};
-use crate::app::storage::Storage;
-use crate::app::topic_channels::TopicChannels;
+use super::builder::HeliosBuilder;
+use super::domain::ServerDomain;
+use super::registry;
+use super::remote_topics::RemoteTopics;
+use super::start::{StartError, check_jobs};
+use super::storage::Storage;
+use super::topic_channels::TopicChannels;
 use crate::config::{Config, RunningConfig};
 use crate::gateway::ThreadRuntime;
 use crate::methods;
@@ -23,7 +22,10 @@ use store::{Store, StoreDeps, StoreOptions};
 
 /// Assembles the server on an empty store in memory, and drops it. It opens no port, and calls no
 /// handler or plugin.
-pub(super) async fn dry_run(config: &Config, make: Arc<MakeBuilder>) -> Result<(), StartError> {
+pub(crate) async fn dry_run(
+    config: &Config,
+    make: impl FnOnce() -> HeliosBuilder + Send + 'static,
+) -> Result<(), StartError> {
     RemoteTopics::check(&config.topics)?;
     let (config, (sender, result)) = (isolated(config), oneshot::channel());
     let run = move || {

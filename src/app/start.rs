@@ -249,7 +249,7 @@ fn gateway_state(
     let starlings = Starlings::start(&shared);
     domain.topics.recheck_restored(&shared);
     let universes_max = domain.universes.as_ref().map(|_| config.universes.universes_max);
-    GatewayState::new(
+    let mut gateway = GatewayState::new(
         shared,
         starlings,
         storage.store.clone(),
@@ -257,8 +257,9 @@ fn gateway_state(
         config.telemetry.metrics,
         universes_max,
         (&config.socket_io, &config.graphql, &config.console),
-    )
-    .with_plugins(&storage.plugins)
+    );
+    gateway.private_paths = config.private_paths().into_iter().map(|(_, path)| path).collect();
+    gateway.with_plugins(&storage.plugins)
 }
 
 /// Checks that the types of job handlers are valid and the job queue is enabled.

@@ -13,13 +13,12 @@ mod file;
 mod legacy_keys;
 mod listen_address;
 mod load;
+mod private_paths;
 mod problems;
 mod running;
 mod sample;
 mod secret_files;
 mod user_sections;
-
-use std::path::Path;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -224,6 +223,7 @@ impl Config {
             .chain(jobs)
             .chain(self.namespace_problems())
             .chain(storage)
+            .chain(self.exposure_problems())
             .collect()
     }
 
@@ -251,25 +251,9 @@ impl Config {
 
     /// Returns the options of the store that contradict those of other sections.
     fn storage_problems(&self) -> Vec<(&'static str, String)> {
-        if self.store.in_memory {
-            let needs_disk =
-                [("cluster.raft", self.cluster.raft), ("backup.every", !self.backup.every.is_zero())];
-            let set = needs_disk.into_iter().filter(|(_, is_set)| *is_set);
-            return set
-                .map(|(key, _)| ("in_memory", format!("does not work with {key}, which needs a disk")))
-                .collect();
-        }
-        let public = &self.gateway.public_dir;
-        let is_open = self.gateway.serves_files() && lies_in(&self.store.data_dir, public);
-        let text = || format!("lies in gateway.public_dir ({}), which everybody can read", public.display());
-        Vec::from_iter(is_open.then(|| ("data_dir", text())))
+        let needs_disk =
+            [("cluster.raft", self.cluster.raft), ("backup.every", !self.backup.every.is_zero())];
+        let set = needs_disk.into_iter().filter(|(_, is_set)| self.store.in_memory && *is_set);
+        set.map(|(key, _)| ("in_memory", format!("does not work with {key}, which needs a disk"))).collect()
     }
-}
-
-/// Whether a path lies in a directory, also by links. The path itself may not exist yet.
-fn lies_in(path: &Path, directory: &Path) -> bool {
-    let Ok(directory) = directory.canonicalize() else { return false };
-    let absolute = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
-    let existing = absolute.ancestors().find_map(|part| part.canonicalize().ok());
-    existing.is_some_and(|existing| existing.starts_with(directory))
 }

@@ -6,10 +6,12 @@
 //! other than `.well-known` are not served.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use actix_files::{Files, NamedFile};
 use actix_web::dev::{
-    HttpServiceFactory, Service, ServiceFactory, ServiceRequest, ServiceResponse, fn_service,
+    AppService, HttpServiceFactory, ResourceDef, Service, ServiceFactory, ServiceRequest, ServiceResponse,
+    fn_service,
 };
 use actix_web::error::ErrorInternalServerError;
 use actix_web::http::header::{ACCEPT, CACHE_CONTROL, CONTENT_SECURITY_POLICY};
@@ -24,24 +26,47 @@ const INDEX: &str = "index.html";
 const RULES: &str = "object-src 'none'; base-uri 'self'; frame-ancestors 'self'";
 
 /// Serves a directory below `/`. To be registered last: it takes every path that is left.
-pub(super) fn files(directory: &Path) -> impl HttpServiceFactory + use<> {
-    let directory = directory.to_owned();
+pub(super) fn files(directory: &Path, private: &Arc<[PathBuf]>) -> impl HttpServiceFactory + use<> {
     // Browsers ask each time whether a file has changed; the answer is short if it has not.
     let headers =
         DefaultHeaders::new().add((CACHE_CONTROL, "no-cache")).add((CONTENT_SECURITY_POLICY, RULES));
     web::scope("")
-        .guard(guard::Any(guard::Get()).or(guard::Head()))
         .wrap(headers)
-        .default_service(fn_service(move |request| serve(request, directory.clone())))
+        .service(PublicDirectory { path: directory.into(), private: Arc::clone(private) })
 }
 
-/// `Files` resolves its directory once, and a deployment may swap a symbolic link to it. So each
-/// request gets its own.
-async fn serve(request: ServiceRequest, directory: PathBuf) -> actix_web::Result<ServiceResponse> {
-    let index = directory.join(INDEX);
-    if !directory.is_dir() {
-        return Ok(missing(request, &index));
+/// Resolved for each request, because a deployment may swap a symbolic link to it.
+#[derive(Clone)]
+struct PublicDirectory {
+    path: Arc<Path>,
+    private: Arc<[PathBuf]>,
+}
+
+impl HttpServiceFactory for PublicDirectory {
+    fn register(self, app: &mut AppService) {
+        let reads = Box::new(guard::Any(guard::Get()).or(guard::Head()));
+        let service = fn_service(move |request| serve(request, self.resolve()));
+        app.register_service(ResourceDef::prefix(""), Some(vec![reads]), service, None);
     }
+}
+
+impl PublicDirectory {
+    fn resolve(&self) -> Option<PathBuf> {
+        let root = self.path.canonicalize().ok()?;
+        if let Some(private) = self.private.iter().find(|path| path.starts_with(&root)) {
+            tracing::error!(?private, "gateway.public_dir is not served: it now contains private files");
+            return None;
+        }
+        Some(root)
+    }
+}
+
+async fn serve(request: ServiceRequest, directory: Option<PathBuf>) -> actix_web::Result<ServiceResponse> {
+    let Some(directory) = directory else {
+        let response = problems::not_found(request.request());
+        return Ok(request.into_response(response));
+    };
+    let index = directory.join(INDEX);
     let files = Files::new("/", directory)
         .index_file(INDEX)
         .redirect_to_slash_directory()

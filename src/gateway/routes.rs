@@ -79,6 +79,6 @@ pub(super) fn routes(config: &mut ServiceConfig, gateway: &GatewayState) {
         }
     }
     if public {
-        config.service(public::files(&gateway.options.get().public_dir));
+        config.service(public::files(&gateway.options.get().public_dir, &gateway.private_paths));
     }
 }

@@ -1,5 +1,6 @@
 //! What HTTP routes and the WebSocket handshake share.
 
+use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -47,6 +48,8 @@ pub struct GatewayState {
     pub(super) proxies: Arc<[Cidr]>,
     /// Plugins that follow HTTP requests.
     pub(super) plugins: Option<Plugins>,
+    /// A public directory that contains one of these is not served.
+    pub(crate) private_paths: Arc<[PathBuf]>,
     /// The OpenAPI document, built for the first request.
     pub(super) openapi: Arc<OnceLock<OpenApiDocuments>>,
     /// Only the gateway of a read replica has one.
@@ -121,6 +124,7 @@ impl GatewayState {
             console: console.enabled && console.address().is_none(),
             universes_max,
             plugins: None,
+            private_paths: Arc::default(),
             openapi,
             read_barrier: None,
         }

@@ -112,3 +112,26 @@ async fn a_deployment_may_swap_a_link_to_the_directory() {
     std::os::unix::fs::symlink(&new, &current).unwrap();
     assert_eq!(get(&server, "/app.js").await.2, "new");
 }
+
+#[tokio::test]
+async fn a_link_that_is_swapped_to_a_directory_with_the_data_is_not_served() {
+    let (home, release) = (tempfile::tempdir().unwrap(), application());
+    let (current, data) = (home.path().join("current"), home.path().join("data"));
+    std::os::unix::fs::symlink(&release, &current).unwrap();
+    let configure =
+        |config: &mut Config| (config.gateway.public_dir, config.store.data_dir) = (current.clone(), data);
+    let server = TestServer::start_with(configure, |builder| builder);
+    fs::remove_file(&current).and_then(|()| std::os::unix::fs::symlink(&home, &current)).unwrap();
+    assert!(current.join("data/manifest.json").exists());
+    assert_eq!(get(&server, "/data/manifest.json").await.0, 404);
+}
+
+#[test]
+fn backups_and_private_keys_must_not_be_public() {
+    let (folder, mut base) = (application(), Config::default());
+    base.gateway.public_dir = folder.path().into();
+    base.backup.to = folder.path().join("help").display().to_string();
+    (base.gateway.tls.cert, base.gateway.tls.key) = ("cert.pem".into(), folder.path().join("key.pem"));
+    let keys = Vec::from_iter(base.problems().into_iter().map(|(key, _)| key));
+    assert_eq!(keys, ["backup.to", "gateway.tls.key"]);
+}

@@ -14,7 +14,7 @@ use actix_web::dev::{
     fn_service,
 };
 use actix_web::error::ErrorInternalServerError;
-use actix_web::http::header::{ACCEPT, CACHE_CONTROL, CONTENT_SECURITY_POLICY};
+use actix_web::http::header::{ACCEPT, CACHE_CONTROL, CONTENT_SECURITY_POLICY, LOCATION};
 use actix_web::middleware::DefaultHeaders;
 use actix_web::{HttpRequest, guard, web};
 
@@ -79,13 +79,24 @@ async fn serve(request: ServiceRequest, directory: Option<PathBuf>) -> actix_web
             async move { Ok(missing(request, &index)) }
         }));
     let service = files.new_service(()).await.map_err(|()| ErrorInternalServerError("no file service"))?;
-    service.call(request).await
+    let mut response = service.call(request).await?;
+    if response.headers().contains_key(LOCATION) {
+        let location = directory_url(response.request()).parse().map_err(ErrorInternalServerError)?;
+        response.headers_mut().insert(LOCATION, location);
+    }
+    Ok(response)
+}
+
+/// Where `/help?a` is redirected. `Files` drops the query, and makes a host name of `//help`.
+fn directory_url(request: &HttpRequest) -> String {
+    let query = request.uri().query().map(|query| format!("?{query}")).unwrap_or_default();
+    format!("/{}/{query}", request.path().trim_start_matches(['/', '\\']))
 }
 
 /// Answers a request for a file that does not exist.
 fn missing(request: ServiceRequest, index: &Path) -> ServiceResponse {
     let (request, _) = request.into_parts();
-    let response = match is_page(&request) {
+    let response = match is_page(&request) && !index.is_symlink() {
         true => match NamedFile::open(index) {
             Ok(file) => file.disable_content_disposition().into_response(&request),
             Err(_) => problems::not_found(&request),

@@ -6,7 +6,7 @@ use helios::config::{Config, ConfigSources};
 use helios::testing::TestServer;
 use tempfile::TempDir;
 
-use crate::http::{Answer, ask, get};
+use crate::http::{Answer, agent, ask, get};
 
 const PAGE: (&str, &str) = ("accept", "text/html,application/xhtml+xml");
 
@@ -134,4 +134,17 @@ fn backups_and_private_keys_must_not_be_public() {
     (base.gateway.tls.cert, base.gateway.tls.key) = ("cert.pem".into(), folder.path().join("key.pem"));
     let keys = Vec::from_iter(base.problems().into_iter().map(|(key, _)| key));
     assert_eq!(keys, ["backup.to", "gateway.tls.key"]);
+}
+
+#[tokio::test]
+async fn neither_a_redirect_nor_the_fallback_page_leads_outside() {
+    let folder = application();
+    fs::rename(folder.path().join("link.txt"), folder.path().join("index.html")).unwrap();
+    let server = serve(&folder);
+    assert_eq!(ask(&server, "GET", "/rooms/1", &[PAGE]).await.0, 404);
+    let request = agent().get(format!("{}//help?page=2", server.http_url()));
+    assert_eq!(
+        request.config().max_redirects(0).build().call().unwrap().headers()["location"],
+        "/help/?page=2"
+    );
 }

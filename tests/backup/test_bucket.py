@@ -57,6 +57,18 @@ class Bucket(unittest.TestCase):
             self.assertIn("cannot be decrypted", self.helios("backup", "verify", name, fails=True))
             self.assertIn("there is no backup", self.helios("backup", "verify", f"{place}/backup-x", fails=True))
 
+    def create(self, place):
+        with tempfile.TemporaryDirectory() as directory:
+            data = pathlib.Path(directory) / "data"
+            Server(directory=data).stop()
+            return self.helios("backup", "create", "--data-dir", data, place).removeprefix("created: ").strip()
+
+    def test_a_prefix_may_need_encoding(self):
+        place = "s3://backups/env=prod/a b+c&d%e ü"
+        name = self.create(place)
+        self.assertEqual(self.helios("backup", "list", place).strip(), name)
+        self.assertIn("intact", self.helios("backup", "verify", name))
+
 
 if __name__ == "__main__":
     unittest.main()

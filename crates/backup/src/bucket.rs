@@ -77,6 +77,8 @@ impl BucketClient {
         loop {
             let url = || {
                 let mut action = self.bucket.list_objects_v2(Some(&self.credentials));
+                // Otherwise the names come URL-encoded, and the library does not decode them.
+                action.query_mut().remove("encoding-type");
                 action.with_prefix(format!("{}{prefix}", self.prefix));
                 if let Some(token) = &next {
                     action.with_continuation_token(token.clone());

@@ -46,6 +46,7 @@ impl PartStore {
         let entries: Vec<fs::DirEntry> = entries.map_err(BackupError::file(from))?;
         let mut files: Vec<PathBuf> = entries.into_iter().map(|entry| entry.path()).collect();
         files.sort_by_key(|path| path.ends_with(LIST));
+        let mut sent = Vec::new();
         for path in files {
             let file = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
             let content = File::open(&path).map_err(BackupError::file(&path))?;
@@ -56,10 +57,19 @@ impl PartStore {
                 if read.map_err(BackupError::file(&path))? == 0 && part > 0 {
                     break;
                 }
-                self.put(&format!("{name}/{file}/{part:05}"), bytes)?;
+                let part = format!("{name}/{file}/{part:05}");
+                self.put(&part, bytes)?;
+                sent.push(part);
             }
         }
-        Ok(())
+        self.check_arrival(name, &sent)
+    }
+
+    /// Checks that a restore would find all parts: older backups are deleted in favour of this one.
+    fn check_arrival(&self, name: &str, sent: &[String]) -> Result<(), BackupError> {
+        let found = BTreeSet::from_iter(self.names(&format!("{name}/"))?);
+        let lost = sent.iter().find(|part| !found.contains(*part));
+        lost.map_or(Ok(()), |part| Err(BackupError::Lost(part.clone())))
     }
 
     /// Writes the files of a backup into a new directory.

@@ -69,6 +69,16 @@ class Bucket(unittest.TestCase):
         self.assertEqual(self.helios("backup", "list", place).strip(), name)
         self.assertIn("intact", self.helios("backup", "verify", name))
 
+    def test_an_intact_backup_is_not_called_damaged(self):
+        encrypted = self.create("s3://backups")
+        self.bucket.Object(f"{encrypted.rpartition('/')[2]}/").put(Body=b"")
+        self.assertIn("intact", self.helios("backup", "verify", encrypted))
+        key = self.environment.pop("HELIOS__BACKUP__KEY")
+        self.assertIn("is encrypted: set", self.helios("backup", "verify", encrypted, fails=True))
+        plain = self.create("s3://backups")
+        self.environment["HELIOS__BACKUP__KEY"] = key
+        self.assertIn("is not encrypted", self.helios("backup", "verify", plain, fails=True))
+
 
 if __name__ == "__main__":
     unittest.main()

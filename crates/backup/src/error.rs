@@ -33,6 +33,9 @@ pub enum BackupError {
     /// A key is set, and the backup was made without one.
     #[error("{0} is not encrypted: read it without backup.key (HELIOS__BACKUP__KEY)")]
     NotEncrypted(String),
+    /// No key is set, and the backup was made with one.
+    #[error("{0} is encrypted: set backup.key (HELIOS__BACKUP__KEY)")]
+    Encrypted(String),
     /// A part is missing right after its upload.
     #[error("{0} was written, but is not listed: something else may delete files there")]
     Lost(String),

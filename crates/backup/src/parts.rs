@@ -82,7 +82,11 @@ impl PartStore {
         if !parts.contains(&format!("{name}/{LIST}/00000")) {
             return Err(BackupError::Unknown(name.to_owned()));
         }
+        // Consoles of S3 add objects that stand for folders.
+        parts.retain(|part| !part.ends_with('/'));
         parts.sort_unstable();
+        // The list comes first: it shows whether the backup is encrypted.
+        parts.sort_by_key(|part| !part.contains(LIST));
         store::tools::make_data_dir(to).map_err(BackupError::file(to))?;
         for part in parts {
             let mut pieces = part.rsplit('/').skip(1);
@@ -158,9 +162,14 @@ impl PartStore {
                 fs::read(&path).map_err(BackupError::file(&path))?
             }
         };
-        match &self.key {
-            Some(key) => key.open(name, bytes).ok_or_else(|| BackupError::Sealed(name.to_owned())),
-            None => Ok(bytes),
+        let list_of = name.strip_suffix(&format!("/{LIST}/00000")).map(str::to_owned);
+        // The list is JSON, and ciphertext of that length is practically never valid UTF-8.
+        let is_plain = list_of.is_some() && str::from_utf8(&bytes).is_ok();
+        match (&self.key, list_of) {
+            (Some(_), Some(backup)) if is_plain => Err(BackupError::NotEncrypted(backup)),
+            (None, Some(backup)) if !is_plain => Err(BackupError::Encrypted(backup)),
+            (Some(key), _) => key.open(name, bytes).ok_or_else(|| BackupError::Sealed(name.to_owned())),
+            (None, _) => Ok(bytes),
         }
     }
 

@@ -108,13 +108,17 @@ impl BucketClient {
             };
             let (reason, final_answer) = match send().and_then(read) {
                 Ok((status, body)) if status.is_success() => return Ok(body),
-                Ok((status, body)) => (reason(&body).unwrap_or(status.to_string()), status.as_u16() < 500),
+                Ok((status, body)) => {
+                    let is_temporary = matches!(status.as_u16(), 408 | 429 | 500..);
+                    (reason(&body).unwrap_or(status.to_string()), !is_temporary)
+                }
                 Err(error) => (error.to_string(), false),
             };
             if attempt == ATTEMPTS || final_answer {
                 let object = if object.is_empty() { "the list" } else { object };
                 return Err(BackupError::Bucket { object: object.to_owned(), reason });
             }
+            tracing::warn!(object, reason, attempt, "a request to the bucket has failed, and is retried");
             // Backups have a thread of their own.
             thread::park_timeout(Duration::from_millis(500) * (1 << attempt));
             attempt += 1;
@@ -132,5 +136,16 @@ fn reason(body: &[u8]) -> Option<String> {
 impl fmt::Debug for BucketClient {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "BucketClient({}/{})", self.bucket.name(), self.prefix)
+    }
+}
+
+#[cfg(test)]
+#[test]
+fn a_throttled_request_is_retried_and_a_refused_one_is_not() {
+    let bucket = BucketClient::new(("a", ""), &S3Options::default()).unwrap();
+    for (first, succeeds) in [(429, true), (403, false)] {
+        let status = std::cell::Cell::new(first);
+        let answer = || ureq::http::Response::builder().status(status.replace(200));
+        assert_eq!(bucket.ask("a", || Ok(answer().body(ureq::Body::builder().data(""))?)).is_ok(), succeeds);
     }
 }

@@ -266,8 +266,8 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: "{{ $labels.instance }} could not make a backup"
-          runbook: "The log names the cause. It tries again within ten minutes."
+          summary: "{{ $labels.instance }} could not make a backup, or delete an old one"
+          runbook: "The log names the cause. A backup is tried again within ten minutes, a deletion after the next backup."
 
       - alert: HeliosBackupIsOld
         expr: time() - (helios_backup_timestamp_seconds > 0) > 2 * 86400

@@ -58,7 +58,7 @@ enum Command {
     },
     /// Verifies every byte of a backup.
     Verify {
-        /// The backup; or its name alone, such as backup-20261224T063000Z-5d1e07c4, and the server
+        /// The backup; or its name alone, as `helios backup list` prints it, and the server
         /// verifies it.
         backup: String,
         #[command(flatten)]

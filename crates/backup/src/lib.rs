@@ -7,12 +7,14 @@
 
 mod bucket;
 mod error;
+mod name;
 mod options;
 mod parts;
 mod schedule;
 mod seal;
 
 pub use error::BackupError;
+pub use name::made_at;
 pub use options::{BackupOptions, S3Options};
 pub use schedule::{is_failing, last_backup, run_schedule};
 
@@ -22,8 +24,9 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
+use self::name::{has_history, new_name, time_of};
 use self::parts::PartStore;
-use base::{Clock, Random};
+use base::Clock;
 use store::Store;
 use store::tools::{self, Backup, ToolError};
 
@@ -34,6 +37,15 @@ pub enum BackupSource {
     Files(PathBuf),
     /// A store that this process uses.
     Store(Store),
+}
+
+impl BackupSource {
+    fn history(&self) -> Option<u64> {
+        match self {
+            Self::Files(_) => None,
+            Self::Store(store) => Some(store.history()),
+        }
+    }
 }
 
 /// The place where backups are.
@@ -56,32 +68,12 @@ pub struct NewBackup {
     pub problem: Option<ToolError>,
 }
 
-/// The beginning of the names of backups. The time follows, so that they are in order, and then
-/// a random part, so that two processes never write to the same backup. Names from version
-/// 0.2.0 lack that part.
-const NAME: &str = "backup-";
-
 /// How long what an interrupted attempt has left stays: another process may be at work on it.
 const LEFT_OVER: Duration = Duration::from_secs(24 * 3_600);
 
 /// The time that names backups and measures their age. On a cluster, that of the system may differ.
 fn time_by(clock: &Clock) -> Timestamp {
     Timestamp::from_millisecond(clock.now_ms() as i64).unwrap_or_default()
-}
-
-/// When a backup of this name was made. Others were not made by [`Backups::create`].
-fn time_of(name: &str) -> Option<Timestamp> {
-    let rest = name.strip_prefix(NAME)?;
-    let is_random = |part: &str| part.len() == 8 && part.bytes().all(|byte| byte.is_ascii_hexdigit());
-    let time = rest.split_once('-').filter(|(_, part)| is_random(part)).map_or(rest, |(time, _)| time);
-    let time = jiff::civil::DateTime::strptime("%Y%m%dT%H%M%SZ", time).ok()?;
-    time.to_zoned(jiff::tz::TimeZone::UTC).ok().map(|time| time.timestamp())
-}
-
-/// When a backup of this name was made, in milliseconds since the Unix epoch; `None` if it is not
-/// the name of one.
-pub fn made_at(name: &str) -> Option<u64> {
-    u64::try_from(time_of(name)?.as_millisecond()).ok()
 }
 
 impl Backups {
@@ -106,7 +98,7 @@ impl Backups {
         staging: &Path,
         clock: &Clock,
     ) -> Result<NewBackup, BackupError> {
-        let name = self.new_name(time_by(clock))?;
+        let name = new_name(time_by(clock), source.history(), &self.list()?);
         let make = |to: &Path| -> Result<Option<ToolError>, BackupError> {
             // An interrupted attempt may have left something.
             let _ = fs::remove_dir_all(to);
@@ -137,19 +129,6 @@ impl Backups {
             }
         };
         made.map(|problem| NewBackup { name, problem })
-    }
-
-    /// The name of a backup that is made now. If another backup has the same second, the name has
-    /// the next free one, so that it counts as newer.
-    fn new_name(&self, now: Timestamp) -> Result<String, BackupError> {
-        let taken: Vec<i64> =
-            self.list()?.iter().filter_map(|name| Some(time_of(name)?.as_second())).collect();
-        let mut at = now;
-        while taken.contains(&at.as_second()) {
-            at += Duration::from_secs(1);
-        }
-        let random = Random::from_system().next_u64() as u32;
-        Ok(format!("{NAME}{}-{random:08x}", at.strftime("%Y%m%dT%H%M%SZ")))
     }
 
     /// Returns the names of all complete backups that [`Backups::create`] has made, the oldest
@@ -212,19 +191,25 @@ impl Backups {
         }
     }
 
-    /// Deletes all but the newest backups, and what interrupted attempts have left. Those from the
-    /// future were made when the clock was wrong, and count as the oldest. Returns how many backups
-    /// were deleted.
+    /// Deletes all but the newest backups of a store, and what interrupted attempts have left.
+    /// Those from the future were made when the clock was wrong, and count as the oldest. Those of
+    /// another [`Store::history`] stay. Returns how many backups were deleted.
     ///
     /// # Errors
-    /// If one cannot be deleted.
-    pub fn keep_newest(&self, keep: usize, now: Timestamp) -> Result<usize, BackupError> {
-        let mut names = self.list()?;
+    /// If one cannot be deleted. The others are still deleted.
+    pub fn keep_newest(&self, of: &BackupSource, keep: usize, now: Timestamp) -> Result<usize, BackupError> {
+        let (mut names, foreign): (Vec<_>, Vec<_>) =
+            self.list()?.into_iter().partition(|name| has_history(name, of.history()));
+        if let Some(newest) = foreign.last() {
+            tracing::warn!(
+                count = foreign.len(),
+                newest,
+                "backup.keep does not delete backups of older versions, of other stores, or from before a restore, a copy or a loss of data"
+            );
+        }
         names.sort_by_key(|name| time_of(name).is_some_and(|at| at <= now));
         names.truncate(names.len().saturating_sub(keep.max(1)));
-        names.iter().try_for_each(|name| self.delete(name))?;
-        self.delete_leftovers(now)?;
-        Ok(names.len())
+        self.delete_all(&names).and(self.delete_leftovers(now)).map(|()| names.len())
     }
 
     /// Deletes what interrupted attempts have left.
@@ -242,7 +227,17 @@ impl Backups {
             }
             Place::Parts(parts) => parts.incomplete()?.into_iter().filter(is_old).collect(),
         };
-        left.iter().try_for_each(|name| self.delete(name))
+        self.delete_all(&left)
+    }
+
+    /// Tries each, and returns the first error.
+    fn delete_all(&self, names: &[String]) -> Result<(), BackupError> {
+        let mut result = Ok(());
+        for name in names {
+            result =
+                result.and(self.delete(name).inspect(|()| tracing::info!(name, "an old backup was deleted")));
+        }
+        result
     }
 
     fn delete(&self, name: &str) -> Result<(), BackupError> {

@@ -13,7 +13,8 @@ pub struct BackupOptions {
     pub every: DurationOption,
     /// Where they are kept: a directory, best on another disk, or "s3://bucket/prefix".
     pub to: String,
-    /// How many are kept. Older ones are deleted.
+    /// How many are kept. Older ones are deleted, except those of another store, or from before a
+    /// restore, a copy or a loss of data.
     pub keep: usize,
     /// A secret that encrypts them, of at least 16 characters; "" leaves them readable. Without it,
     /// they cannot be restored: keep it in another place. Preferably set by HELIOS__BACKUP__KEY.

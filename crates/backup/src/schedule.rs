@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use prometheus::{IntCounter, IntGauge, Registry};
 use tokio::sync::oneshot;
 
-use super::{BackupError, BackupOptions, BackupSource, Backups, NewBackup, time_by, time_of};
+use super::{BackupError, BackupOptions, BackupSource, Backups, NewBackup, has_history, time_by, time_of};
 use base::Clock;
 use store::Store;
 use telemetry::register::{counter, gauge};
@@ -31,7 +31,7 @@ impl MetricGroup for BackupMetrics {
         let last = "Time of the last backup, in seconds since the Unix epoch";
         Self {
             made: counter(of, "helios_backups_total", "Backups made"),
-            failed: counter(of, "helios_backup_failures_total", "Backups that failed"),
+            failed: counter(of, "helios_backup_failures_total", "Failures to make or delete backups"),
             last: gauge(of, "helios_backup_timestamp_seconds", last),
             failing: gauge(of, "helios_backup_failing", "1 if the last attempt to make a backup has failed"),
         }
@@ -94,7 +94,7 @@ pub async fn run_schedule<Patience: Future<Output = Duration>>(
         };
         metrics.failing.set(i64::from(!matches!(result, Ok(Ok(_)))));
         wait = match result {
-            Ok(Ok(Made { at, new })) => {
+            Ok(Ok(Made { at, new, prune_error })) => {
                 metrics.last.set(at.as_second());
                 if let Some(NewBackup { name, problem }) = new {
                     metrics.made.inc();
@@ -102,6 +102,10 @@ pub async fn run_schedule<Patience: Future<Output = Duration>>(
                     if let Some(problem) = problem {
                         tracing::warn!(%problem, "a universe is incomplete in the backup");
                     }
+                }
+                if let Some(error) = prune_error {
+                    metrics.failed.inc();
+                    tracing::error!(%error, "an old backup cannot be deleted");
                 }
                 let age = Duration::try_from(time_by(store.clock()).duration_since(at)).unwrap_or_default();
                 until_next_check(age, every, patience)
@@ -132,6 +136,8 @@ fn until_next_check(age: Duration, every: Duration, patience: Duration) -> Durat
 struct Made {
     at: Timestamp,
     new: Option<NewBackup>,
+    /// Why older ones were not deleted.
+    prune_error: Option<BackupError>,
 }
 
 fn back_up_if_due(
@@ -142,12 +148,13 @@ fn back_up_if_due(
 ) -> Result<Made, BackupError> {
     let backups = Backups::open(options)?;
     let now = time_by(clock);
+    let own = backups.list()?.into_iter().filter(|name| has_history(name, source.history()));
     // Those from the future were made when the clock was wrong.
-    let last = backups.list()?.iter().filter_map(|name| time_of(name)).filter(|at| *at <= now).max();
+    let last = own.filter_map(|name| time_of(&name)).filter(|at| *at <= now).max();
     if let Some(at) = last
         && Duration::try_from(now.duration_since(at)).unwrap_or_default() < every
     {
-        return Ok(Made { at, new: None });
+        return Ok(Made { at, new: None, prune_error: None });
     }
     // Incomplete backups may hold the disk space that this one needs.
     if let Err(error) = backups.delete_leftovers(now) {
@@ -156,8 +163,8 @@ fn back_up_if_due(
     let new = backups.create(source, staging, clock)?;
     let at = time_of(&new.name).unwrap_or(now);
     // Others may have been made by hand meanwhile.
-    backups.keep_newest(options.keep, at.max(time_by(clock)))?;
-    Ok(Made { at, new: Some(new) })
+    let prune_error = backups.keep_newest(source, options.keep, at.max(time_by(clock))).err();
+    Ok(Made { at, new: Some(new), prune_error })
 }
 
 #[test]
@@ -197,4 +204,22 @@ fn a_node_that_waits_for_others_checks_its_turn_again_once_a_backup_is_due() {
     for (age, patience, sleep) in [(0, 0, 160), (155, 0, 5), (0, 80, 160), (160, 80, 10), (235, 80, 5)] {
         assert_eq!(until_next_check(minutes(age), minutes(160), minutes(patience)), minutes(sleep));
     }
+}
+
+#[test]
+fn a_server_that_has_lost_its_data_keeps_the_backups_from_before() {
+    let (home, clock) = (tempfile::tempdir().unwrap(), Clock::manual(1_795_000_000_000));
+    let to = home.path().join("backups").display().to_string();
+    let options = BackupOptions { to, keep: 1, ..BackupOptions::default() };
+    const OLDER_VERSION: &str = "backup-20201224T063000Z";
+    std::fs::create_dir_all(Path::new(&options.to).join(OLDER_VERSION).join("backup.json")).unwrap();
+    let names = ["full", "full", "empty", "empty"].map(|directory| {
+        let data = store::StoreOptions { data_dir: home.path().join(directory), ..Default::default() };
+        let source = BackupSource::Store(Store::open(&data, store::StoreDeps::default()).unwrap());
+        clock.advance_ms(60_000);
+        let made =
+            back_up_if_due((&options, Duration::from_secs(1)), &clock, &source, &home.path().join("staging"));
+        made.unwrap().new.unwrap().name
+    });
+    assert_eq!(Backups::open(&options).unwrap().list().unwrap(), [OLDER_VERSION, &names[1], &names[3]]);
 }

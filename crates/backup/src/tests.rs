@@ -23,7 +23,10 @@ fn only_old_backups_of_its_own_are_deleted() {
     let others = [".backup-20201224T063000Z", "backup-before-upgrade"];
     all.iter().chain(&others).for_each(|name| make(name));
     let backups = Backups(Place::Directory(to.clone()));
-    assert_eq!(backups.keep_newest(1, "2026-12-24T06:30:00Z".parse().unwrap()).unwrap(), 2);
+    assert_eq!(
+        backups.keep_newest(&BackupSource::Files(data), 1, "2026-12-24T06:30:00Z".parse().unwrap()).unwrap(),
+        2
+    );
     assert_eq!(backups.list().unwrap(), [all[1]]);
     assert!(to.join(others[1]).exists() && !to.join(others[0]).exists());
 }
@@ -92,7 +95,7 @@ fn backups_from_before_the_key_was_set_or_removed_are_kept_like_others() {
             clock.advance_ms(2 * 86_400_000);
             backups.create(&source, &staging, &clock).unwrap().name
         });
-        after.keep_newest(2, time_by(&clock)).unwrap();
+        after.keep_newest(&source, 2, time_by(&clock)).unwrap();
         before.verify(&names[1], &staging).unwrap();
         assert_eq!(after.list().unwrap(), names[1..]);
         let error = after.verify(&names[1], &staging).unwrap_err().to_string();

@@ -169,6 +169,9 @@ async fn the_port_of_the_store_knows_accounts() {
     ] {
         assert!(port(&mut stream, &format!("AUTH {name} {key}")).await.starts_with("-WRONGPASS"), "{name}");
     }
+    assert!(
+        port(&mut stream, &format!("AUTH root {}", admin(&server).await)).await.starts_with("-WRONGPASS")
+    );
     assert_eq!(port(&mut stream, &format!("AUTH root {}", text(&mine["key"]))).await, "+OK");
     assert_eq!(port(&mut stream, "SET a 1").await, "+OK");
     // Whoever loses the key is out within a second.

@@ -19,12 +19,11 @@ pub(super) struct AccountLogin {
 }
 
 impl AccountLogin {
-    /// Authenticates by an API key or an access token. If a user name is given, it has to be that
-    /// of the account.
+    /// Authenticates by an API key. If a user name is given, it has to be that of the account.
+    /// Access tokens are refused: with a forged one, a thief could read each new signing key here.
     pub(super) fn of(accounts: &Accounts, name: Option<&[u8]>, shown: &[u8]) -> Option<Self> {
         let shown = std::str::from_utf8(shown).ok()?;
-        let principal =
-            accounts.authenticate_api_key(shown).or_else(|_| accounts.authenticate_token(shown)).ok()?;
+        let principal = accounts.authenticate_api_key(shown).ok()?;
         let named = |name: &[u8]| principal.name().is_some_and(|it| it.as_bytes().eq_ignore_ascii_case(name));
         let fits = name.is_none_or(named) && principal.has_permission(PERMISSION);
         fits.then(|| Self { principal, checked_at: Instant::now() })

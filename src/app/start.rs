@@ -172,6 +172,7 @@ async fn start_on(
     // The log has begun with the configuration of this process; a leader before may have had
     // another.
     live.put_into_effect(&config);
+    let private_paths = config.private_paths(sources.as_ref());
     let putting = live.clone();
     let kept_in = (&storage.store, &storage.audit);
     let running =
@@ -182,7 +183,8 @@ async fn start_on(
     let shared = Arc::new(server_state((&config, &live), &storage, &domain, application, leadership));
     storage.tasks.spawn(methods::publish_metrics(domain.topics.clone(), Arc::downgrade(&shared)));
 
-    let gateway = gateway_state((&config, &live), &storage, &domain, shared);
+    let mut gateway = gateway_state((&config, &live), &storage, &domain, shared);
+    gateway.private_paths = private_paths.into();
     let open = |socket| {
         let accounts = storage.accounts.as_ref();
         AtlasPort::open(socket, &storage.store, &config.atlas, accounts, Keyspace::Application)
@@ -249,7 +251,7 @@ fn gateway_state(
     let starlings = Starlings::start(&shared);
     domain.topics.recheck_restored(&shared);
     let universes_max = domain.universes.as_ref().map(|_| config.universes.universes_max);
-    let mut gateway = GatewayState::new(
+    GatewayState::new(
         shared,
         starlings,
         storage.store.clone(),
@@ -257,9 +259,8 @@ fn gateway_state(
         config.telemetry.metrics,
         universes_max,
         (&config.socket_io, &config.graphql, &config.console),
-    );
-    gateway.private_paths = config.private_paths().into_iter().map(|(_, path)| path).collect();
-    gateway.with_plugins(&storage.plugins)
+    )
+    .with_plugins(&storage.plugins)
 }
 
 /// Checks that the types of job handlers are valid and the job queue is enabled.

@@ -223,7 +223,6 @@ impl Config {
             .chain(jobs)
             .chain(self.namespace_problems())
             .chain(storage)
-            .chain(self.exposure_problems())
             .collect()
     }
 
@@ -251,9 +250,17 @@ impl Config {
 
     /// Returns the options of the store that contradict those of other sections.
     fn storage_problems(&self) -> Vec<(&'static str, String)> {
-        let needs_disk =
-            [("cluster.raft", self.cluster.raft), ("backup.every", !self.backup.every.is_zero())];
-        let set = needs_disk.into_iter().filter(|(_, is_set)| self.store.in_memory && *is_set);
-        set.map(|(key, _)| ("in_memory", format!("does not work with {key}, which needs a disk"))).collect()
+        if self.store.in_memory {
+            let needs_disk =
+                [("cluster.raft", self.cluster.raft), ("backup.every", !self.backup.every.is_zero())];
+            let set = needs_disk.into_iter().filter(|(_, is_set)| *is_set);
+            return set
+                .map(|(key, _)| ("in_memory", format!("does not work with {key}, which needs a disk")))
+                .collect();
+        }
+        let public = &self.gateway.public_dir;
+        let is_open = self.gateway.serves_files() && crate::gateway::lies_in(&self.store.data_dir, public);
+        let text = || format!("lies in gateway.public_dir ({}), which everybody can read", public.display());
+        Vec::from_iter(is_open.then(|| ("data_dir", text())))
     }
 }

@@ -61,6 +61,7 @@ pub use listen::{GatewayServer, listen};
 pub use metrics_port::MetricsPort;
 pub use mounted::MountedRoutes;
 pub use options::GatewayOptions;
+pub(crate) use public::lies_in;
 pub(crate) use read_barrier::ReadBarrier;
 pub use starting::StartingServer;
 pub use state::{GatewayState, LiveGateway};

@@ -3,7 +3,7 @@
 //! Files have entity tags and ranges, and are sent compressed if `app.js.br` or `app.js.gz` lies
 //! beside `app.js`. A page that does not exist is answered with `index.html`, because applications
 //! of one page make up their paths themselves. Symbolic links and hidden files
-//! other than `.well-known` are not served.
+//! other than `.well-known` are not served, nor are the server's own private files.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -45,39 +45,28 @@ struct PublicDirectory {
 impl HttpServiceFactory for PublicDirectory {
     fn register(self, app: &mut AppService) {
         let reads = Box::new(guard::Any(guard::Get()).or(guard::Head()));
-        let service = fn_service(move |request| serve(request, self.resolve()));
+        let service = fn_service(move |request| serve(request, self.clone()));
         app.register_service(ResourceDef::prefix(""), Some(vec![reads]), service, None);
     }
 }
 
-impl PublicDirectory {
-    fn resolve(&self) -> Option<PathBuf> {
-        let root = self.path.canonicalize().ok()?;
-        if let Some(private) = self.private.iter().find(|path| path.starts_with(&root)) {
-            tracing::error!(?private, "gateway.public_dir is not served: it now contains private files");
-            return None;
-        }
-        Some(root)
-    }
-}
-
-async fn serve(request: ServiceRequest, directory: Option<PathBuf>) -> actix_web::Result<ServiceResponse> {
-    let Some(directory) = directory else {
+async fn serve(request: ServiceRequest, directory: PublicDirectory) -> actix_web::Result<ServiceResponse> {
+    let Ok(root) = directory.path.canonicalize() else {
         let response = problems::not_found(request.request());
         return Ok(request.into_response(response));
     };
-    let index = directory.join(INDEX);
-    let files = Files::new("/", directory)
+    // The public directory may itself lie in the data directory.
+    let private = Vec::from_iter(directory.private.iter().filter(|path| lies_in(path, &root)).cloned());
+    let base = root.clone();
+    let files = Files::new("/", &root)
+        .path_filter(move |path, _| !private.iter().any(|private| lies_in(&base.join(path), private)))
         .index_file(INDEX)
         .redirect_to_slash_directory()
         .prefer_utf8(true)
         .disable_content_disposition()
         .follow_symlinks(false)
         .try_compressed()
-        .default_handler(fn_service(move |request: ServiceRequest| {
-            let index = index.clone();
-            async move { Ok(missing(request, &index)) }
-        }));
+        .default_handler(fn_service(move |request| std::future::ready(Ok(missing(request, &root)))));
     let service = files.new_service(()).await.map_err(|()| ErrorInternalServerError("no file service"))?;
     let mut response = service.call(request).await?;
     if response.headers().contains_key(LOCATION) {
@@ -94,9 +83,10 @@ fn directory_url(request: &HttpRequest) -> String {
 }
 
 /// Answers a request for a file that does not exist.
-fn missing(request: ServiceRequest, index: &Path) -> ServiceResponse {
+fn missing(request: ServiceRequest, root: &Path) -> ServiceResponse {
+    let index = root.join(INDEX);
     let (request, _) = request.into_parts();
-    let response = match is_page(&request) && !index.is_symlink() {
+    let response = match is_page(&request) && lies_in(&index, root) {
         true => match NamedFile::open(index) {
             Ok(file) => file.disable_content_disposition().into_response(&request),
             Err(_) => problems::not_found(&request),
@@ -113,4 +103,12 @@ fn is_page(request: &HttpRequest) -> bool {
     let names_file = path.rsplit('/').next().is_some_and(|last| last.contains('.'));
     let of_server = ["/api/", "/admin/"].iter().any(|start| path.starts_with(start));
     accepts.is_some_and(|accept| accept.contains("text/html")) && !names_file && !of_server
+}
+
+/// Whether a path lies in a directory, also by links. The path itself may not exist yet.
+pub(crate) fn lies_in(path: &Path, directory: &Path) -> bool {
+    let Ok(directory) = directory.canonicalize() else { return false };
+    let absolute = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
+    let existing = absolute.ancestors().find_map(|part| part.canonicalize().ok());
+    existing.is_some_and(|existing| existing.starts_with(directory))
 }

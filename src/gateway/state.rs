@@ -48,7 +48,7 @@ pub struct GatewayState {
     pub(super) proxies: Arc<[Cidr]>,
     /// Plugins that follow HTTP requests.
     pub(super) plugins: Option<Plugins>,
-    /// A public directory that contains one of these is not served.
+    /// Files and directories that are not served from the public directory.
     pub(crate) private_paths: Arc<[PathBuf]>,
     /// The OpenAPI document, built for the first request.
     pub(super) openapi: Arc<OnceLock<OpenApiDocuments>>,

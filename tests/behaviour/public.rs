@@ -6,6 +6,7 @@ use helios::config::{Config, ConfigSources};
 use helios::testing::TestServer;
 use tempfile::TempDir;
 
+use crate::cli::Process;
 use crate::http::{Answer, agent, ask, get};
 
 const PAGE: (&str, &str) = ("accept", "text/html,application/xhtml+xml");
@@ -114,7 +115,7 @@ async fn a_deployment_may_swap_a_link_to_the_directory() {
 }
 
 #[tokio::test]
-async fn a_link_that_is_swapped_to_a_directory_with_the_data_is_not_served() {
+async fn the_data_is_not_served_after_a_link_is_swapped_to_its_parent() {
     let (home, release) = (tempfile::tempdir().unwrap(), application());
     let (current, data) = (home.path().join("current"), home.path().join("data"));
     std::os::unix::fs::symlink(&release, &current).unwrap();
@@ -127,13 +128,20 @@ async fn a_link_that_is_swapped_to_a_directory_with_the_data_is_not_served() {
 }
 
 #[test]
-fn backups_and_private_keys_must_not_be_public() {
-    let (folder, mut base) = (application(), Config::default());
-    base.gateway.public_dir = folder.path().into();
-    base.backup.to = folder.path().join("help").display().to_string();
-    (base.gateway.tls.cert, base.gateway.tls.key) = ("cert.pem".into(), folder.path().join("key.pem"));
-    let keys = Vec::from_iter(base.problems().into_iter().map(|(key, _)| key));
-    assert_eq!(keys, ["backup.to", "gateway.tls.key"]);
+fn neither_a_later_backup_nor_the_configuration_nor_its_secrets_are_served() {
+    let folder = application();
+    let at = |name: &str| folder.path().join(name).display().to_string();
+    fs::write(at("secret"), "a password").unwrap();
+    let config = format!("atlas.password_file = {:?}\nbackup.to = {:?}", at("secret"), at("backups"));
+    fs::write(at("helios.toml"), config).unwrap();
+    let server =
+        Process::with("private-files", &["serve", "--config", &at("helios.toml"), "--public", &at("")], &[]);
+    fs::create_dir(at("backups")).and_then(|()| fs::write(at("backups/log"), "keys")).unwrap();
+    for (path, status) in [("/app.js", 200), ("/backups/log", 404), ("/helios.toml", 404), ("/%73ecret", 404)]
+    {
+        let url = server.url.replace("ws:", "http:").replace("/ws", path);
+        assert_eq!(agent().get(url).call().unwrap().status(), status, "{path}");
+    }
 }
 
 #[tokio::test]
@@ -142,6 +150,9 @@ async fn neither_a_redirect_nor_the_fallback_page_leads_outside() {
     fs::rename(folder.path().join("link.txt"), folder.path().join("index.html")).unwrap();
     let server = serve(&folder);
     assert_eq!(ask(&server, "GET", "/rooms/1", &[PAGE]).await.0, 404);
+    let index = folder.path().join("index.html");
+    fs::remove_file(&index).and_then(|()| std::os::unix::fs::symlink("help/index.html", &index)).unwrap();
+    assert_eq!(ask(&server, "GET", "/", &[PAGE]).await.2, "the documents");
     let request = agent().get(format!("{}//help?page=2", server.http_url()));
     assert_eq!(
         request.config().max_redirects(0).build().call().unwrap().headers()["location"],

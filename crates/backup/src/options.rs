@@ -66,7 +66,7 @@ const EVERY_MIN_MS: u64 = 1_000;
 
 impl BackupOptions {
     /// The name of the bucket and the prefix in it, if backups are kept in one.
-    pub fn bucket(&self) -> Option<(&str, &str)> {
+    pub(crate) fn bucket(&self) -> Option<(&str, &str)> {
         let path = self.to.strip_prefix("s3://")?;
         Some(path.split_once('/').unwrap_or((path, "")))
     }

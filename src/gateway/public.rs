@@ -109,6 +109,8 @@ fn is_page(request: &HttpRequest) -> bool {
 pub(crate) fn lies_in(path: &Path, directory: &Path) -> bool {
     let Ok(directory) = directory.canonicalize() else { return false };
     let absolute = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
-    let existing = absolute.ancestors().find_map(|part| part.canonicalize().ok());
-    existing.is_some_and(|existing| existing.starts_with(directory))
+    // From the root down: the path of a request may have thousands of parts that do not exist.
+    let parts = Vec::from_iter(absolute.ancestors());
+    let existing = parts.into_iter().rev().take_while(|part| part.exists()).last();
+    existing.and_then(|part| part.canonicalize().ok()).is_some_and(|part| part.starts_with(directory))
 }

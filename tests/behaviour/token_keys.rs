@@ -12,7 +12,7 @@ use crate::cluster_nodes::Cluster;
 use crate::cluster_recovery::call;
 use crate::rest::with;
 use crate::restarts::Server;
-use crate::wait::until;
+use crate::wait::{slow_disk, until};
 
 const REVOKE: &str = "/api/v1/rpc/token:revokeKeys";
 
@@ -149,4 +149,24 @@ async fn no_token_authenticates_a_socket_for_more_than_25_hours() {
     let mut thief = peer_of(&server, &forge(&leak(&server), &admin(&server).await)).await;
     let expires_at = thief.request("auth:me", &json!({})).await.unwrap()["expiresAt"].as_u64().unwrap();
     assert!(expires_at <= server.store().now_ms() + 25 * 3_600_000);
+}
+
+#[tokio::test]
+async fn a_revocation_on_a_slow_disk_outlives_its_caller_and_a_concurrent_rotation() {
+    let server = server();
+    let root = admin(&server).await;
+    let forged = forge(&leak(&server), &root);
+    let (mut caller, mut thief) = (peer_of(&server, &root).await, peer_of(&server, &forged).await);
+    let running = || server.connection_metrics().in_flight.get();
+    until("nothing runs", || running() == 0).await;
+    let disk = slow_disk(&server).await;
+    caller.send_request("token:revokeKeys", Some(&json!({}))).await.unwrap();
+    thief.send_request("token:rotate", Some(&json!({}))).await.unwrap();
+    until("both wait", || running() == 2).await;
+    drop(caller);
+    until("the caller has left", || server.starlings().count() == 1).await;
+    drop(disk);
+    assert_eq!(closed(&mut thief).await, 4012);
+    until("both have ended", || running() == 0).await;
+    assert_eq!(with(&server, &forged).post("/api/v1/rpc/auth:me", json!({})).await.0, 401);
 }

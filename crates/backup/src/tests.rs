@@ -102,3 +102,13 @@ fn backups_from_before_the_key_was_set_or_removed_are_kept_like_others() {
         assert!(error.contains(advice), "{error}");
     }
 }
+
+#[test]
+fn a_backup_that_cannot_be_deleted_does_not_keep_the_others() {
+    let home = tempfile::tempdir().unwrap();
+    fs::write(home.path().join("no-directory"), "").unwrap();
+    fs::create_dir(home.path().join("old")).unwrap();
+    let backups = Backups(Place::Directory(home.path().into()));
+    let error = backups.delete_all(&["no-directory".into(), "old".into()]).unwrap_err();
+    assert!(error.to_string().contains("no-directory") && !home.path().join("old").exists(), "{error}");
+}

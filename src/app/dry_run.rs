@@ -32,7 +32,7 @@ pub(crate) async fn dry_run(
         let assembled = ThreadRuntime::block_on(async { assemble(&config, make()).await });
         drop(sender.send(assembled));
     };
-    // Its log would tell of new keys and roles.
+    // The log of the dry run would report a key rotation that the real store has not had.
     let silently = move || {
         with_default(NoSubscriber::new(), run);
         tracing::callsite::rebuild_interest_cache();
@@ -40,7 +40,7 @@ pub(crate) async fn dry_run(
     std::thread::Builder::new().name("helios-dry-run".into()).spawn(silently).map_err(ListenError::Start)?;
     result
         .await
-        .unwrap_or_else(|_| Err(io::Error::other("its builder has panicked")))
+        .unwrap_or_else(|_| Err(io::Error::other("the dry run has panicked")))
         .map_err(ListenError::Start)?
 }
 
@@ -73,7 +73,7 @@ async fn assemble(config: &Config, builder: HeliosBuilder) -> Result<(), StartEr
         TopicChannels::open(&domain.hub, &config.atlas.topics, &Arc::default())?;
     }
     domain.close().await;
-    // Nothing of it is needed.
+    // The store is discarded, so an error does not matter.
     drop(storage.store.close().await);
     Ok(())
 }

@@ -112,7 +112,7 @@ impl Config {
                 None => merge.problem("the new value", &key, "must not be null".into()),
             }
         }
-        // The new values are not to blame for a directory that has vanished since the start.
+        // Ignores existing problems, such as a directory that was deleted since the start.
         merge.finish(&self.problems())
     }
 }

@@ -230,7 +230,7 @@ impl Backups {
         self.delete_all(&left)
     }
 
-    /// Tries each, and returns the first error.
+    /// Deletes as many of these backups as possible, and returns the first error.
     fn delete_all(&self, names: &[String]) -> Result<(), BackupError> {
         let mut result = Ok(());
         for name in names {

@@ -2,7 +2,7 @@
 //!
 //! The time orders them. The random part keeps two processes from writing to the same backup. The
 //! history of the store tells a server its own backups from those of another one, or from before
-//! its data was lost or restored. Backups of files and of older versions lack the last parts.
+//! its data was lost or restored. Older versions and `helios backup create` name no history.
 
 use std::time::Duration;
 
@@ -38,7 +38,7 @@ pub(crate) fn time_of(name: &str) -> Option<Timestamp> {
     parts.all(is_tag).then_some(time.to_zoned(jiff::tz::TimeZone::UTC).ok()?.timestamp())
 }
 
-/// Whether the name of a backup has this history, or both are missing.
+/// Whether the name of a backup has this history. `None` matches names without one.
 pub(crate) fn has_history(name: &str, history: Option<u64>) -> bool {
     name.split('-').nth(3) == history.map(tag).as_deref()
 }

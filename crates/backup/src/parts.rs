@@ -75,7 +75,7 @@ impl PartStore {
     /// Writes the files of a backup into a new directory.
     pub(super) fn download(&self, name: &str, to: &Path) -> Result<(), BackupError> {
         let mut parts = self.names(&format!("{name}/"))?;
-        // It is not read instead: whoever can write to the place could have made it.
+        // A plain backup is not authenticated: anyone who can write here could have forged it.
         if self.key.is_some() && parts.contains(&format!("{name}/{LIST}")) {
             return Err(BackupError::NotEncrypted(name.to_owned()));
         }

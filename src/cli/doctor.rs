@@ -67,7 +67,7 @@ pub(super) fn run(args: &DoctorArgs) -> anyhow::Result<ExitCode> {
         findings.push(ok("configuration", text));
     }
     findings.extend([files(&config), memory(), clock()]);
-    findings.extend(certificates(&config));
+    findings.extend(config.certificates().map(|tls| certificate(&tls)));
     if !config.store.in_memory {
         findings.extend(disk(&config.store.data_dir));
     }
@@ -126,12 +126,6 @@ fn clock() -> Finding {
 
 /// A certificate should be renewed so many days before it expires.
 const RENEWAL_DAYS: u64 = 14;
-
-fn certificates(config: &Config) -> Vec<Finding> {
-    let node = TlsOptions { cert: config.cluster.tls.cert.clone(), key: config.cluster.tls.key.clone() };
-    let all = [&config.gateway.tls, &config.atlas.tls, &node].into_iter().chain(&config.proxy.certificates);
-    all.filter(|tls| tls.enabled()).map(certificate).collect()
-}
 
 fn certificate(tls: &TlsOptions) -> Finding {
     const CHECK: &str = "certificate";

@@ -5,6 +5,8 @@
 //! of one page make up their paths themselves. Symbolic links and hidden files
 //! other than `.well-known` are not served, nor are the server's own private files.
 
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -55,11 +57,9 @@ async fn serve(request: ServiceRequest, directory: PublicDirectory) -> actix_web
         let response = problems::not_found(request.request());
         return Ok(request.into_response(response));
     };
-    // The public directory may itself lie in the data directory.
-    let private = Vec::from_iter(directory.private.iter().filter(|path| lies_in(path, &root)).cloned());
     let base = root.clone();
     let files = Files::new("/", &root)
-        .path_filter(move |path, _| !private.iter().any(|private| lies_in(&base.join(path), private)))
+        .path_filter(move |path, _| !is_private(&base, path, &directory.private))
         .index_file(INDEX)
         .redirect_to_slash_directory()
         .prefer_utf8(true)
@@ -74,6 +74,34 @@ async fn serve(request: ServiceRequest, directory: PublicDirectory) -> actix_web
         response.headers_mut().insert(LOCATION, location);
     }
     Ok(response)
+}
+
+/// Whether `path`, below `root`, is, lies in or belongs to one of the `private` paths. Inodes are
+/// compared, so links do not matter. `root` may itself lie in the data directory.
+fn is_private(root: &Path, path: &Path, private: &[PathBuf]) -> bool {
+    let inodes = Vec::from_iter(private.iter().filter_map(|path| inode(path)));
+    // From the root down: the path of a request may have thousands of parts that do not exist.
+    let parts = Vec::from_iter(path.ancestors());
+    let mut existing = parts.into_iter().rev().map_while(|part| inode(&root.join(part)));
+    let file = root.join(path);
+    existing.any(|part| inodes.contains(&part)) || private.iter().any(|private| is_sibling(&file, private))
+}
+
+/// Whether a file beside a private one is as private by its name: a rotated log (`a.log.2.gz`,
+/// `a.log-20270101`), an editor's backup (`a.toml~`), or the key of another node.
+fn is_sibling(file: &Path, private: &Path) -> bool {
+    let names =
+        [file, private].map(|path| path.file_name().unwrap_or_default().as_bytes().to_ascii_lowercase());
+    let suffix = names[0].strip_prefix(names[1].as_slice());
+    let is_copy = matches!(suffix, Some([b'.' | b'-', b'0'..=b'9', ..] | b"~" | b".bak" | b".old"));
+    let are_keys = names.iter().all(|name| name.ends_with(b"-key.pem"));
+    (is_copy || are_keys)
+        && !private.is_dir()
+        && inode(&file.with_file_name(".")) == inode(&private.with_file_name("."))
+}
+
+fn inode(path: &Path) -> Option<(u64, u64)> {
+    path.metadata().ok().map(|file| (file.dev(), file.ino()))
 }
 
 /// Where `/help?a` is redirected. `Files` drops the query, and makes a host name of `//help`.
@@ -109,8 +137,8 @@ fn is_page(request: &HttpRequest) -> bool {
 pub(crate) fn lies_in(path: &Path, directory: &Path) -> bool {
     let Ok(directory) = directory.canonicalize() else { return false };
     let absolute = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
-    // From the root down: the path of a request may have thousands of parts that do not exist.
-    let parts = Vec::from_iter(absolute.ancestors());
-    let existing = parts.into_iter().rev().take_while(|part| part.exists()).last();
-    existing.and_then(|part| part.canonicalize().ok()).is_some_and(|part| part.starts_with(directory))
+    absolute
+        .ancestors()
+        .find_map(|part| part.canonicalize().ok())
+        .is_some_and(|part| part.starts_with(directory))
 }

@@ -145,6 +145,36 @@ fn neither_a_later_backup_nor_the_configuration_nor_its_secrets_are_served() {
 }
 
 #[tokio::test]
+async fn neither_logs_nor_private_keys_are_served() {
+    let folder = application();
+    let at = |name: &str| folder.path().join(name);
+    let private = ["server.log", "spans", "ca-key.pem", "node-key.pem", "proxy.key"];
+    let siblings = ["server.log.2.gz", "server.log-20270101", "proxy.key~", "other-key.pem"];
+    let public = ["ca.pem", "app.js.2", "spans.html", "help/public-key.pem"];
+    for name in private.into_iter().chain(siblings).chain(public) {
+        fs::write(at(name), "text").unwrap();
+    }
+    fs::hard_link(at("node-key.pem"), at("help/link.pem")).unwrap();
+    let configure = |config: &mut Config| {
+        config.gateway.public_dir = at("");
+        config.telemetry.log_file = at("server.log");
+        config.telemetry.traces.endpoint = format!("file:{}", at("spans").display());
+        let tls = &mut config.cluster.tls;
+        (tls.ca, tls.cert, tls.key) = (at("ca.pem"), at("node.pem"), at("node-key.pem"));
+        let mut tls = config.gateway.tls.clone();
+        (tls.cert, tls.key) = (at("proxy.pem"), at("proxy.key"));
+        config.proxy.certificates.push(tls);
+    };
+    let server = TestServer::start_with(configure, |builder| builder);
+    for (names, status) in [(&private[..], 404), (&["help/link.pem"], 404), (&siblings, 404), (&public, 200)]
+    {
+        for name in names {
+            assert_eq!(ask(&server, "GET", &format!("/{name}"), &[]).await.0, status, "{name}");
+        }
+    }
+}
+
+#[tokio::test]
 async fn neither_a_redirect_nor_the_fallback_page_leads_outside() {
     let folder = application();
     fs::rename(folder.path().join("link.txt"), folder.path().join("index.html")).unwrap();

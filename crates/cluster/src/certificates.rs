@@ -15,6 +15,9 @@ use thiserror::Error;
 use crate::options::is_name;
 use crate::tls::NODE_NAME;
 
+/// The file, beside `ca.pem`, in which [`issue_certificates`] keeps the key of the authority.
+pub const CA_KEY_FILE: &str = "ca-key.pem";
+
 /// Why certificates could not be made.
 #[derive(Debug, Error)]
 pub enum CertificateError {
@@ -53,7 +56,7 @@ pub fn issue_certificates(directory: &Path, nodes: &[String]) -> Result<Vec<Path
         return Err(CertificateError::Name(wrong.clone()));
     }
     fs::create_dir_all(directory).map_err(file(directory))?;
-    let (certificate, key) = (directory.join("ca.pem"), directory.join("ca-key.pem"));
+    let (certificate, key) = (directory.join("ca.pem"), directory.join(CA_KEY_FILE));
     let mut written = Vec::new();
     if !certificate.exists() && !key.exists() {
         write(&key, &KeyPair::generate()?.serialize_pem(), &mut written)?;

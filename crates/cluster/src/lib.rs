@@ -67,7 +67,7 @@ mod wire;
 
 pub use admin_request::AdminRequest;
 pub use administrator::{AdminError, Administrator};
-pub use certificates::{CertificateError, issue_certificates};
+pub use certificates::{CA_KEY_FILE, CertificateError, issue_certificates};
 pub use cluster_node::ClusterNode;
 pub use drift::OptionDigests;
 pub use error::ClusterError;

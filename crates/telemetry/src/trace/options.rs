@@ -48,7 +48,7 @@ impl Default for TraceOptions {
 
 impl TraceOptions {
     /// The file for spans, if the endpoint is one.
-    pub(super) fn file(&self) -> Option<&str> {
+    pub fn file(&self) -> Option<&str> {
         self.endpoint.strip_prefix("file:")
     }
 

@@ -30,6 +30,8 @@ test('backends, routes and backups come in pages, and one of them is found by it
   const headers = { authorization: `Bearer ${accessToken}`, 'content-type': 'application/json' };
   assert.equal((await fetch(`${server.http}/admin/proxy/config`, { method: 'PUT', headers, body: JSON.stringify(config) })).status, 200);
   const page = await arePaged(t, server, { Backends: 'proxy', Routes: 'proxy', Backups: 'backups' });
+  await page.view('backups');
+  await page.locator('.badge', { hasText: 'unmanaged' }).first().waitFor();
   await page.view('proxy?search=many9999');
   await page.waitForFunction(() => [...document.querySelectorAll('tbody tr td:first-child')].map((cell) => cell.textContent).join() === 'many9999,many9999');
 });

@@ -52,6 +52,7 @@ test('a backup is made and verified', options, async () => {
   await page.press('Make a backup now');
   await page.said('was made');
   await page.locator('tbody code', { hasText: 'backup-' }).waitFor();
+  assert.equal(await page.getByText('unmanaged').count(), 0);
   await page.press('Verify');
   await page.said('Intact');
 });

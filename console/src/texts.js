@@ -19,6 +19,7 @@ export const texts = {
   backups: {
     about: 'Copies of the store, while it is in use.', to: 'Place', every: 'Schedule', schedule: (every, keep) => `each ${every}, ${keep} are kept`, byHand: 'none: set backup.every', encrypted: 'Encrypted', yes: 'yes', readable: 'no: set backup.key', none: 'No backup yet: make one now.',
     create: 'Make a backup now', created: (name) => `${name} was made.`, incomplete: (name, problem) => `${name} was made, but a universe is incomplete in it, and was before: ${problem}`, name: 'Name', when: 'Made', verify: 'Verify', intact: (keys, size) => `Intact: ${keys} keys, ${size}.`, restore: 'To restore one, stop the server and run', theName: 'NAME', newDirectory: 'NEW',
+    unmanaged: 'unmanaged', aboutUnmanaged: 'Unmanaged backups stay until you delete them. They come from another store, an older version or the command line, or from before a restore.',
   },
   plugins: {
     about: 'Code that decides about commands, follows events, or helps research. It does nothing until it is enabled.', name: 'Name', state: 'State', version: 'Version', may: 'Permissions', calls: 'Calls', refused: 'Refused commands', failures: 'Failures', took: 'Mean time', settings: 'Settings', settingsOf: (name) => `Settings of ${name}`, settingsText: 'Null gives a setting its default again.', recorded: 'Recorded',

@@ -269,6 +269,15 @@ groups:
           summary: "{{ $labels.instance }} could not make a backup, or delete an old one"
           runbook: "The log names the cause. A backup is tried again within ten minutes, a deletion after the next backup."
 
+      - alert: HeliosUnmanagedBackupsPileUp
+        expr: helios_backups_unmanaged > 20
+        for: 10m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value }} backups that backup.keep never deletes"
+          runbook: "The console marks them: delete those you do not need. They are counted again with the next backup. If they keep coming, the server starts with an empty data directory, or shares backup.to with another store."
+
       - alert: HeliosBackupIsOld
         expr: time() - (helios_backup_timestamp_seconds > 0) > 2 * 86400
         for: 10m

@@ -100,7 +100,9 @@ async fn blocking<T: Send + 'static>(
 async fn list(_: Context, deps: BackupDeps, params: Option<PageParams>) -> Result<BackupList, MethodError> {
     let options = Arc::clone(&deps.options);
     let names = blocking(move || Backups::open(&options)?.list()).await?;
-    let entry = |name: String| BackupEntry { created_at: made_at(&name), name };
+    let source = BackupSource::Store(deps.store.clone());
+    let entry =
+        |name: String| BackupEntry { created_at: made_at(&name), unmanaged: !source.manages(&name), name };
     let mut page = PageFilter::new(params);
     Ok(BackupList {
         to: deps.options.to.clone(),

@@ -241,3 +241,20 @@ async fn a_log_with_more_segments_than_file_descriptors_is_backed_up() {
         Command::new("sh").args(["-c", script, env!("CARGO_BIN_EXE_helios")]).args([data, to]).output();
     assert!(shell.as_ref().unwrap().status.success(), "{shell:?}");
 }
+
+#[tokio::test]
+async fn the_backups_of_a_server_that_always_starts_empty_are_counted_as_unmanaged() {
+    let place = tempfile::tempdir().unwrap();
+    for earlier in 0..3 {
+        let data = tempfile::tempdir().unwrap();
+        let configure = |config: &mut helios::config::Config| {
+            config.store.data_dir = data.path().to_owned();
+            (config.backup.every, config.backup.to) =
+                (DurationOption::secs(3_600), place.path().display().to_string());
+        };
+        let server = TestServer::start_with(configure, |builder| builder);
+        let has = |line: &str| server.metrics().render().lines().any(|one| one == line);
+        found("a backup is made", async || has("helios_backups_total 1").then_some(())).await;
+        assert!(has(&format!("helios_backups_unmanaged {earlier}")));
+    }
+}

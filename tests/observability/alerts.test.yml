@@ -262,6 +262,15 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'helios_backups_unmanaged{job="helios",instance="a"}', values: '21x20'}
+      - {series: 'helios_backups_unmanaged{job="helios",instance="b"}', values: '7x20'}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="HeliosUnmanagedBackupsPileUp",alertstate="firing"})
+        eval_time: 15m
+        exp_samples: [{labels: "{}", value: 1}]
+
+  - interval: 1m
+    input_series:
       - {series: 'helios_backup_timestamp_seconds{job="helios",instance="a"}', values: '1x3100'}
     promql_expr_test:
       - expr: count(ALERTS{alertname="HeliosBackupIsOld",alertstate="firing"})

@@ -2694,6 +2694,8 @@ export type BackupEntry = {
   /** Milliseconds since the Unix epoch. */
   createdAt: number | null;
   name: string;
+  /** Whether `backup.keep` never deletes it, because it is of another history of the store. */
+  unmanaged: boolean;
 };
 
 export type BackupList = {
@@ -2701,7 +2703,7 @@ export type BackupList = {
   encrypted: boolean;
   /** Seconds between two backups on schedule; 0 if none are made. */
   every: number;
-  /** How many are kept. */
+  /** How many are kept, besides the unmanaged ones. */
   keep: number;
   /** The directory or bucket. */
   to: string;

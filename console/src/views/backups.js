@@ -4,7 +4,7 @@ import { html } from 'htm/preact';
 import { bytes, duration, number } from '../format.js';
 import { call, following, usePages } from '../server.js';
 import { texts } from '../texts.js';
-import { Answer, Button, Copy, Facts, Page, Time } from '../ui/parts.js';
+import { Answer, Badge, Button, Copy, Facts, Page, Time } from '../ui/parts.js';
 import { Table } from '../ui/table.js';
 
 const t = texts.backups;
@@ -21,10 +21,11 @@ export function Backups() {
     <${Answer} of=${{ ...found, data: found.answer }}>${({ to, every, keep, encrypted }) => html`
       <${Facts} of=${{ [t.to]: html`<code>${to}</code>`, [t.every]: every ? t.schedule(duration(every * 1_000), keep) : t.byHand, [t.encrypted]: encrypted ? t.yes : t.readable }} />
       <${Table} label=${texts.titles.backups} rows=${found.rows} more=${found.more} empty=${t.none} columns=${[
-        [t.name, ({ name }) => html`<code>${name}</code> <${Copy} text=${name} />`],
+        [t.name, ({ name, unmanaged }) => html`<code>${name}</code> <${Copy} text=${name} /> ${unmanaged && html`<${Badge} kind="warn">${t.unmanaged}<//>`}`],
         [t.when, ({ createdAt }) => html`<${Time} at=${createdAt} />`],
         ['', ({ name }) => html`<${Button} run=${() => call('backups:verify', { name })} done=${(it) => t.intact(number(it.keys), bytes(it.bytes))}>${t.verify}<//>`],
       ]} />
+      ${found.rows.some(({ unmanaged }) => unmanaged) && html`<p class="about">${t.aboutUnmanaged}</p>`}
       <p class="about">${t.restore} <code>helios backup restore ${to}/${t.theName} --data-dir ${t.newDirectory}</code></p>`}<//>
   <//>`;
 }

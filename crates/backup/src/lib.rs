@@ -40,6 +40,12 @@ pub enum BackupSource {
 }
 
 impl BackupSource {
+    /// Whether the backup of this name is of this source's history. [`Backups::keep_newest`] leaves
+    /// the others alone.
+    pub fn manages(&self, name: &str) -> bool {
+        has_history(name, self.history())
+    }
+
     fn history(&self) -> Option<u64> {
         match self {
             Self::Files(_) => None,
@@ -198,11 +204,11 @@ impl Backups {
     /// # Errors
     /// If one cannot be deleted. The others are still deleted.
     pub fn keep_newest(&self, of: &BackupSource, keep: usize, now: Timestamp) -> Result<usize, BackupError> {
-        let (mut names, foreign): (Vec<_>, Vec<_>) =
-            self.list()?.into_iter().partition(|name| has_history(name, of.history()));
-        if let Some(newest) = foreign.last() {
+        let (mut names, unmanaged): (Vec<_>, Vec<_>) =
+            self.list()?.into_iter().partition(|name| of.manages(name));
+        if let Some(newest) = unmanaged.last() {
             tracing::warn!(
-                count = foreign.len(),
+                count = unmanaged.len(),
                 newest,
                 "backup.keep does not delete backups of older versions, of other stores, or from before a restore, a copy or a loss of data"
             );

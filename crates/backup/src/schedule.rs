@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use prometheus::{IntCounter, IntGauge, Registry};
 use tokio::sync::oneshot;
 
-use super::{BackupError, BackupOptions, BackupSource, Backups, NewBackup, has_history, time_by, time_of};
+use super::{BackupError, BackupOptions, BackupSource, Backups, NewBackup, time_by, time_of};
 use base::Clock;
 use store::Store;
 use telemetry::register::{counter, gauge};
@@ -24,6 +24,7 @@ struct BackupMetrics {
     failed: IntCounter,
     last: IntGauge,
     failing: IntGauge,
+    unmanaged: IntGauge,
 }
 
 impl MetricGroup for BackupMetrics {
@@ -34,6 +35,7 @@ impl MetricGroup for BackupMetrics {
             failed: counter(of, "helios_backup_failures_total", "Failures to make or delete backups"),
             last: gauge(of, "helios_backup_timestamp_seconds", last),
             failing: gauge(of, "helios_backup_failing", "1 if the last attempt to make a backup has failed"),
+            unmanaged: gauge(of, "helios_backups_unmanaged", "Backups that backup.keep never deletes"),
         }
     }
 }
@@ -94,7 +96,8 @@ pub async fn run_schedule<Patience: Future<Output = Duration>>(
         };
         metrics.failing.set(i64::from(!matches!(result, Ok(Ok(_)))));
         wait = match result {
-            Ok(Ok(Made { at, new, prune_error })) => {
+            Ok(Ok(Made { at, new, prune_error, unmanaged })) => {
+                metrics.unmanaged.set(unmanaged as i64);
                 metrics.last.set(at.as_second());
                 if let Some(NewBackup { name, problem }) = new {
                     metrics.made.inc();
@@ -138,6 +141,8 @@ struct Made {
     new: Option<NewBackup>,
     /// Why older ones were not deleted.
     prune_error: Option<BackupError>,
+    /// How many backups of other histories are in the same place.
+    unmanaged: usize,
 }
 
 fn back_up_if_due(
@@ -148,13 +153,13 @@ fn back_up_if_due(
 ) -> Result<Made, BackupError> {
     let backups = Backups::open(options)?;
     let now = time_by(clock);
-    let own = backups.list()?.into_iter().filter(|name| has_history(name, source.history()));
+    let (own, others): (Vec<_>, Vec<_>) = backups.list()?.into_iter().partition(|name| source.manages(name));
     // Those from the future were made when the clock was wrong.
-    let last = own.filter_map(|name| time_of(&name)).filter(|at| *at <= now).max();
+    let last = own.iter().filter_map(|name| time_of(name)).filter(|at| *at <= now).max();
     if let Some(at) = last
         && Duration::try_from(now.duration_since(at)).unwrap_or_default() < every
     {
-        return Ok(Made { at, new: None, prune_error: None });
+        return Ok(Made { at, new: None, prune_error: None, unmanaged: others.len() });
     }
     // Incomplete backups may hold the disk space that this one needs.
     if let Err(error) = backups.delete_leftovers(now) {
@@ -164,7 +169,7 @@ fn back_up_if_due(
     let at = time_of(&new.name).unwrap_or(now);
     // Others may have been made by hand meanwhile.
     let prune_error = backups.keep_newest(source, options.keep, at.max(time_by(clock))).err();
-    Ok(Made { at, new: Some(new), prune_error })
+    Ok(Made { at, new: Some(new), prune_error, unmanaged: others.len() })
 }
 
 #[test]

@@ -8,6 +8,9 @@ answers! {
         name: String,
         /// Milliseconds since the Unix epoch.
         created_at: Option<u64>,
+        /// Whether `backup.keep` never deletes it, because it is of another history of the store.
+        #[serde(default)]
+        unmanaged: bool,
     }
     #[derive(Deserialize)]
     BackupList {
@@ -15,7 +18,7 @@ answers! {
         to: String,
         /// Seconds between two backups on schedule; 0 if none are made.
         every: u64,
-        /// How many are kept.
+        /// How many are kept, besides the unmanaged ones.
         keep: u64,
         encrypted: bool,
         backups: Vec<BackupEntry>,

@@ -19,6 +19,7 @@ mod storage;
 mod topic_channels;
 mod workers;
 
+pub(crate) use self::proxy::check_proxy_file;
 pub use builder::{Helios, HeliosBuilder};
 pub use cluster::{ClusterServer, ClusterServerError};
 pub(crate) use cluster::{PortRelay, run_backup_turns};

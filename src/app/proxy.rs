@@ -10,7 +10,7 @@ use tracing::info;
 use super::storage::Storage;
 use crate::config::{Config, FileWatcher};
 use crate::methods::ProxyRecords;
-use proxy::{InvalidConfig, Proxy, ProxyConfig, ProxySockets, ProxyStartError};
+use proxy::{InvalidConfig, Proxy, ProxyConfig, ProxyOptions, ProxySockets, ProxyStartError};
 
 /// Why the reverse proxy cannot start.
 #[derive(Debug, Error)]
@@ -98,6 +98,16 @@ async fn apply_again(proxy: &Proxy, file: &Path) {
         Ok(()) => info!(file = %file.display(), "the changed configuration of the proxy is in use"),
         Err(error) => tracing::error!(file = %file.display(), error, "the changed configuration is not used"),
     }
+}
+
+/// Reads and validates `proxy.file`, if it is in use.
+pub(crate) fn check_proxy_file(options: &ProxyOptions) -> Result<(), ProxyError> {
+    let file = &options.file;
+    if !options.enabled() || file.as_os_str().is_empty() {
+        return Ok(());
+    }
+    let valid = read(file).and_then(|config| config.validate_with_files().map_err(|error| error.to_string()));
+    valid.map_err(|text| ProxyError::Source { source_name: file.display().to_string(), text })
 }
 
 fn read(file: &Path) -> Result<ProxyConfig, String> {

@@ -68,6 +68,7 @@ pub(super) fn run(args: &DoctorArgs) -> anyhow::Result<ExitCode> {
     }
     findings.extend([files(&config), memory(), clock()]);
     findings.extend(config.certificates().map(|tls| certificate(&tls)));
+    findings.extend(authority(&config));
     if !config.store.in_memory {
         findings.extend(disk(&config.store.data_dir));
     }
@@ -137,6 +138,16 @@ fn certificate(tls: &TlsOptions) -> Finding {
         Ok(None) => warning(CHECK, format!("the expiry date of {file} cannot be read")),
         Err(problem) => error(CHECK, format!("{file} cannot be used: {:#}", anyhow::Error::new(problem))),
     }
+}
+
+/// Whether other nodes would accept the certificate of this one.
+fn authority(config: &Config) -> Option<Finding> {
+    const CHECK: &str = "authority";
+    let tls = &config.cluster.tls;
+    tls.enabled().then(|| match tls.verify() {
+        Ok(()) => ok(CHECK, format!("{} verifies {}", tls.ca.display(), tls.cert.display())),
+        Err(problem) => error(CHECK, format!("{:#}", anyhow::Error::new(problem))),
+    })
 }
 
 /// How many flushes are timed.

@@ -9,8 +9,7 @@ use super::{Config, ConfigSources};
 impl Config {
     /// Returns the certificates of all ports, each with its private key.
     pub(crate) fn certificates(&self) -> impl Iterator<Item = TlsOptions> {
-        let node = TlsOptions { cert: self.cluster.tls.cert.clone(), key: self.cluster.tls.key.clone() };
-        let ports = [self.gateway.tls.clone(), self.atlas.tls.clone(), node];
+        let ports = [self.gateway.tls.clone(), self.atlas.tls.clone(), self.cluster.tls.identity()];
         ports.into_iter().chain(self.proxy.certificates.clone()).filter(TlsOptions::enabled)
     }
 

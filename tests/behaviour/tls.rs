@@ -159,3 +159,32 @@ fn the_doctor_tells_when_a_certificate_expires() {
         assert!(said.lines().any(|line| line.starts_with(result) && line.contains(text)), "{said}");
     }
 }
+
+#[test]
+fn check_config_reads_the_files_that_the_options_name() {
+    let home = tempfile::tempdir().unwrap();
+    let run = |line: &str| {
+        let output =
+            crate::cli::helios(&Vec::from_iter(line.split(' '))).current_dir(&home).output().unwrap();
+        (output.status.success(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
+    };
+    assert!(run("cluster certs --nodes node-1 --out a").0 && run("cluster certs --nodes node-1 --out b").0);
+    fs::write(home.path().join("proxy.toml"), "backends.a = { address = '127.0.0.1:1', tls.ca = 'typo' }")
+        .unwrap();
+    let node =
+        |ca| format!("cluster.tls = {{ ca = '{ca}', cert = 'a/node-1.pem', key = 'a/node-1-key.pem' }}");
+    const UNTRUSTED: &str = "a/node-1.pem fails verification against b/ca.pem";
+    for (config, text) in [
+        ("gateway.tls = { cert = 'a/node-1.pem', key = 'b/node-1-key.pem' }", "do not work together"),
+        ("atlas.tls = { cert = 'a/node-1.pem', key = 'missing.pem' }", "is fine"),
+        ("atlas = { listen = '127.0.0.1:0', tls = { cert = 'no.pem', key = 'no.pem' } }", "no.pem"),
+        ("proxy = { listen = '127.0.0.1:0', file = 'proxy.toml' }", "typo"),
+        (&node("a/ca.pem"), "is fine"),
+        (&node("b/ca.pem"), UNTRUSTED),
+    ] {
+        fs::write(home.path().join("helios.toml"), config).unwrap();
+        let (is_fine, said) = run("check-config --config helios.toml");
+        assert!(said.contains(text) && is_fine == (text == "is fine"), "{config}: {said}");
+    }
+    assert!(run("doctor --config helios.toml --url http://127.0.0.1:1").1.contains(UNTRUSTED));
+}

@@ -136,9 +136,13 @@ class Manifests(unittest.TestCase):
             kubernetes_validate.validate(each, "1.30", strict=True)
         kinds = {each["kind"]: each for each in objects}
         container = kinds["StatefulSet"]["spec"]["template"]["spec"]["containers"][0]
+        certs = tempfile.mkdtemp()
+        self.addCleanup(shutil.rmtree, certs)
+        run(BINARY, "cluster", "certs", "--out", certs, "--nodes", "helios-0")
         environment = {"HELIOS__CLUSTER__NODE": "helios-0"}
         for variable in container["env"]:
             value = variable.get("value", environment.get(variable["name"], "a long secret"))
+            value = value.replace("/certificates", certs)
             environment[variable["name"]] = value.replace("$(HELIOS__CLUSTER__NODE)", "helios-0")
         self.check_config(environment, kinds["ConfigMap"]["data"]["helios.toml"])
 

@@ -7,10 +7,12 @@ use std::time::{Duration, Instant};
 use listener::{ReloadingTls, TlsError, TlsOptions};
 use parking_lot::Mutex;
 use rustls::client::WebPkiServerVerifier;
+use rustls::client::danger::ServerCertVerifier;
 use rustls::crypto::ring;
 use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, ServerName};
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::WebPkiClientVerifier;
+use rustls::server::danger::ClientCertVerifier;
 use rustls::sign::SingleCertAndKey;
 use rustls::version::TLS13;
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
@@ -61,6 +63,28 @@ impl NodeTls {
     }
 }
 
+impl ClusterTls {
+    /// Loads the files, and verifies the certificate as another node with this authority would.
+    ///
+    /// # Errors
+    /// If a file cannot be used, or the certificate is expired, of another authority, or not one
+    /// of a node.
+    pub fn verify(&self) -> Result<(), TlsError> {
+        let chain = self.identity().certified_key()?.cert;
+        let (own, intermediates) = chain.split_first().ok_or_else(|| TlsError::Empty(self.cert.clone()))?;
+        let now = UnixTime::now();
+        let as_server = server_verifier(self)?.verify_server_cert(own, intermediates, &node_name(), &[], now);
+        let as_client = client_verifier(self)?.verify_client_cert(own, intermediates, now);
+        let untrusted = |source| TlsError::Untrusted { cert: self.cert.clone(), ca: self.ca.clone(), source };
+        as_server.and(as_client).map(drop).map_err(untrusted)
+    }
+
+    /// Returns the files of this node's certificate and key.
+    pub fn identity(&self) -> TlsOptions {
+        TlsOptions { cert: self.cert.clone(), key: self.key.clone() }
+    }
+}
+
 pub(crate) fn node_name() -> ServerName<'static> {
     #[expect(clippy::unwrap_used, reason = "the constant is a valid name")]
     ServerName::try_from(NODE_NAME).unwrap()
@@ -76,28 +100,33 @@ fn authority(tls: &ClusterTls) -> Result<Arc<RootCertStore>, TlsError> {
 }
 
 fn own(tls: &ClusterTls) -> Result<Arc<SingleCertAndKey>, TlsError> {
-    let files = TlsOptions { cert: tls.cert.clone(), key: tls.key.clone() };
-    Ok(Arc::new(SingleCertAndKey::from(files.certified_key()?)))
+    Ok(Arc::new(SingleCertAndKey::from(tls.identity().certified_key()?)))
+}
+
+fn server_verifier(tls: &ClusterTls) -> Result<Arc<WebPkiServerVerifier>, TlsError> {
+    let verifier =
+        WebPkiServerVerifier::builder_with_provider(authority(tls)?, ring::default_provider().into());
+    verifier.build().map_err(|error| TlsError::Pair(rustls::Error::General(error.to_string())))
+}
+
+fn client_verifier(tls: &ClusterTls) -> Result<Arc<dyn ClientCertVerifier>, TlsError> {
+    let verifier =
+        WebPkiClientVerifier::builder_with_provider(authority(tls)?, ring::default_provider().into());
+    verifier.build().map_err(|error| TlsError::Pair(rustls::Error::General(error.to_string())))
 }
 
 /// For connections to other nodes.
 fn client(tls: &ClusterTls) -> Result<ClientConfig, TlsError> {
     let provider = Arc::new(ring::default_provider());
-    let verifier = WebPkiServerVerifier::builder_with_provider(authority(tls)?, Arc::clone(&provider));
-    let verifier =
-        verifier.build().map_err(|error| TlsError::Pair(rustls::Error::General(error.to_string())))?;
     let builder = ClientConfig::builder_with_provider(provider).with_protocol_versions(&[&TLS13]);
-    let builder = builder.map_err(TlsError::Pair)?.with_webpki_verifier(verifier);
+    let builder = builder.map_err(TlsError::Pair)?.with_webpki_verifier(server_verifier(tls)?);
     Ok(builder.with_client_cert_resolver(own(tls)?))
 }
 
 /// For connections of other nodes.
 fn server(tls: &ClusterTls) -> Result<ServerConfig, TlsError> {
     let provider = Arc::new(ring::default_provider());
-    let verifier = WebPkiClientVerifier::builder_with_provider(authority(tls)?, Arc::clone(&provider));
-    let verifier =
-        verifier.build().map_err(|error| TlsError::Pair(rustls::Error::General(error.to_string())))?;
     let builder = ServerConfig::builder_with_provider(provider).with_protocol_versions(&[&TLS13]);
-    let builder = builder.map_err(TlsError::Pair)?.with_client_cert_verifier(verifier);
+    let builder = builder.map_err(TlsError::Pair)?.with_client_cert_verifier(client_verifier(tls)?);
     Ok(builder.with_cert_resolver(own(tls)?))
 }

@@ -92,4 +92,15 @@ pub enum TlsError {
     /// Certificate and key do not match, or are not supported.
     #[error("the certificate and the key do not work together")]
     Pair(#[source] rustls::Error),
+    /// A peer that trusts the authority would refuse the certificate.
+    #[error("{} fails verification against {}", cert.display(), ca.display())]
+    Untrusted {
+        /// The file of the certificate.
+        cert: PathBuf,
+        /// The file of the authority.
+        ca: PathBuf,
+        /// The cause.
+        #[source]
+        source: rustls::Error,
+    },
 }

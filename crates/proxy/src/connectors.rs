@@ -12,6 +12,17 @@ pub(crate) enum BadTls {
     FailBackend,
 }
 
+impl ProxyConfig {
+    /// Validates it as a proxy would at its start, with the TLS files of its backends.
+    ///
+    /// # Errors
+    /// With all problems, if it is not valid.
+    pub fn validate_with_files(&self) -> Result<(), InvalidConfig> {
+        self.validate()?;
+        connectors(self, &RoutingTable::default(), BadTls::Refuse).map(drop)
+    }
+}
+
 /// Connectors for the backends that have no endpoint yet, by their ids.
 pub(crate) fn connectors<'a>(
     of: &'a ProxyConfig,

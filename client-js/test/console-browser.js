@@ -47,6 +47,8 @@ export async function openPage(browser, http, settings = {}) {
   /** Presses a button of the view, or of the dialog that opens. */
   page.press = press('main');
   page.answer = press('dialog[open]');
+  /** A hidden page does not poll. */
+  page.setHidden = (value) => page.evaluate((hidden) => void Object.defineProperty(document, 'hidden', { value: hidden, configurable: true }), value);
   page.said = (text) => page.locator('.notices', { hasText: text }).waitFor();
   return page;
 }

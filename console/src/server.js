@@ -51,18 +51,37 @@ export function checkConnection() {
   if (client.state !== 'connected') throw new Error(texts.notSent);
 }
 
-/** Calls a method that changes something. */
-export async function call(method, params, options) {
+/** What refetches the queries on the screen. */
+const revalidators = new Set();
+let revalidation;
+
+/** Calls a method that changes something. Then all queries on the screen are revalidated, once for a series of calls. */
+export async function call(method, params) {
   checkConnection();
-  return client.request(method, params ?? null, options);
+  clearTimeout(revalidation);
+  const answer = client.request(method, params ?? null);
+  // Also after a failure: earlier calls of its series may have changed something.
+  const cause = await answer.then(() => 'change', () => 'failure');
+  revalidation = setTimeout(() => revalidators.forEach(({ current }) => current(cause)));
+  return answer;
+}
+
+/** Runs `revalidate` after each `call`, with the cause `change` or `failure`. */
+function useRevalidation(revalidate) {
+  const latest = useRef();
+  latest.current = revalidate;
+  useLayoutEffect(() => {
+    revalidators.add(latest);
+    return () => revalidators.delete(latest);
+  }, []);
 }
 
 /** Calls a method that only reads: it is sent again if the connection was lost. */
 export const query = (method, params) => client.request(method, params ?? null, { idempotent: true });
 
 /**
- * Calls a method that only reads, again when its parameters or the identity change, and `every` so many ms while the page is
- * visible and not `paused`. While new parameters are loading, the old answer stays; after a refusal it does not.
+ * Calls a method that only reads, and again when its parameters or the identity change. Unless it is `paused`, also after a `call`,
+ * and `every` so many ms while the page is visible. While new parameters are loading, the old answer stays; after a refusal it does not.
  * @returns {{ data: any, error: any, reload: () => void }}
  */
 export function useQuery(method, params, { every = 0, paused = false } = {}) {
@@ -75,18 +94,23 @@ export function useQuery(method, params, { every = 0, paused = false } = {}) {
   useEffect(() => {
     let live = true;
     let timer;
-    load.current = async (byTimer = false) => {
+    let [sent, answered] = [0, 0];
+    load.current = async (cause = 'demand') => {
       clearTimeout(timer);
       let length;
-      if (!byTimer || !(document.hidden || waits.current)) {
-        const answer = await query(method, params).then((data) => ({ data, error: null }), (error) => (error.retryable ? { error } : { data: undefined, error }));
-        if (!live) return;
+      const isHeld = () => cause !== 'demand' && waits.current;
+      if (!isHeld() && !(cause === 'poll' && document.hidden)) {
+        const number = (sent += 1);
+        // After a failed change, its editor stays: it has the only copy of what was typed.
+        const answer = await query(method, params).then((data) => ({ data, error: null }), (error) => (error.retryable || cause === 'failure' ? { error } : { data: undefined, error }));
+        if (!live || number < answered) return;
+        answered = number;
         length = JSON.stringify(answer.data)?.length;
         // It may have been paused meanwhile.
-        if (!(byTimer && waits.current)) setState((before) => ({ data: before.method === method ? before.data : undefined, ...answer, method }));
+        if (!isHeld()) setState((before) => ({ data: before.method === method ? before.data : undefined, ...answer, method }));
       }
       // A long answer comes less often: an idle page reads a few KB a second.
-      if (every) timer = setTimeout(() => load.current(true), Math.max(every, Math.min((length ?? 0) / BYTES_PER_MS, LONGEST_MS)));
+      if (every) timer = setTimeout(() => load.current('poll'), Math.max(every, Math.min((length ?? 0) / BYTES_PER_MS, LONGEST_MS)));
     };
     load.current();
     return () => {
@@ -94,6 +118,7 @@ export function useQuery(method, params, { every = 0, paused = false } = {}) {
       clearTimeout(timer);
     };
   }, [method, key, generation, every]);
+  useRevalidation((cause) => load.current(cause));
   const current = state.method === method ? state : { data: undefined, error: null };
   return { data: current.data, error: current.error, reload: useCallback(() => load.current(), []) };
 }
@@ -106,31 +131,43 @@ export const following = (member) => ({ total }, answers) => {
 
 /**
  * Calls a method that returns a list in pages. `next` makes the parameters of the next page from the last answer and all, or null. The list
- * is not called anew by a timer once somebody has asked for more.
+ * is not called anew by a timer once somebody has asked for more; after a `call`, all of its pages are.
  * @returns {{ rows: any[] | undefined, answer: any, more: (() => void) | null, held: boolean, error: any, reload: () => void }}
  */
 export function usePages(method, params, member, next = ({ cursor }) => cursor && { cursor }, { every = 0 } = {}) {
-  const [added, setAdded] = useState([]);
+  // All pages, once somebody has asked for more than the first.
+  const [pages, setPages] = useState(null);
   const [busy, setBusy] = useState(false);
-  const first = useQuery(method, params, { every, paused: busy || added.length > 0 });
-  const shown = useRef();
+  const first = useQuery(method, params, { every, paused: busy || pages !== null });
+  const generation = useRef(0);
+  // Whether the pages on the screen are from before a change: nothing may be appended to them.
+  const stale = useRef(false);
   useLayoutEffect(() => {
-    shown.current = first.data;
-    setAdded([]);
+    generation.current += 1;
+    stale.current = false;
+    setPages(null);
   }, [first.data]);
-  const answers = first.data ? [first.data, ...added] : [];
-  const coming = answers.length ? next(answers.at(-1), answers) : null;
-  const more = coming && (async () => {
+  const answers = first.data ? pages ?? [first.data] : [];
+  const after = (known) => (known.length ? next(known.at(-1), known) : {});
+  const loadPages = async (count) => {
+    const own = (generation.current += 1);
+    const all = stale.current ? [] : [...answers];
+    while (all.length < count && after(all)) all.push(await query(method, { ...params, ...after(all) }));
+    // It does not replace what was asked for meanwhile.
+    if (own !== generation.current) return;
+    stale.current = false;
+    setPages(all);
+  };
+  useRevalidation(() => {
+    stale.current = true;
+    // If that fails, the first page shows why.
+    if (busy || pages) loadPages(answers.length + Number(busy)).catch(first.reload);
+  });
+  const more = !first.data || !after(answers) ? null : async () => {
     if (busy) return;
     setBusy(true);
-    try {
-      const answer = await query(method, { ...params, ...coming });
-      // It does not continue a first page that was loaded meanwhile.
-      if (shown.current === first.data) setAdded((before) => [...before, answer]);
-    } finally {
-      setBusy(false);
-    }
-  });
-  const held = every > 0 && added.length > 0;
-  return { rows: first.data && answers.flatMap((answer) => answer[member]), answer: first.data, more, held, error: first.error, reload: first.reload };
+    await loadPages(answers.length + 1).finally(() => setBusy(false));
+  };
+  const held = every > 0 && pages !== null;
+  return { rows: first.data && answers.flatMap((answer) => answer[member]), answer: answers[0], more, held, error: first.error, reload: first.reload };
 }

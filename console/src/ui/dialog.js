@@ -15,11 +15,11 @@ const open = signal(null);
 const show = (dialog) => new Promise((resolve) => (open.value = { fields: [], ...dialog, resolve }));
 
 /** Asks before something is done. `title` names what goes, and how much. Resolves to whether to go on. */
-export const confirmed = (title, text, action) => show({ title, text, action, danger: true, send: async () => true }).then(Boolean);
+export const confirmed = (title, text, action) => show({ title, text, action, danger: true, send: async () => true });
 
 /**
  * Shows a form. `fields`: `{ name, label, type, value, options, help, optional }`, with the types of inputs, `select`,
- * `textarea` and `json`. `send` gets the values; its error is shown in the form. Resolves to its answer, or undefined.
+ * `textarea` and `json`. `send` gets the values; its error is shown in the form. Resolves to its answer, or false if it is cancelled.
  */
 export const fill = (dialog) => show(dialog);
 
@@ -81,7 +81,7 @@ export function Dialog() {
     // The view that has asked is gone.
     if (!open.value) return;
     keep();
-    open.value.resolve(undefined);
+    open.value.resolve(false);
     open.value = null;
   }, [route.value.view, route.value.id, logouts.value]);
   if (!dialog) return null;
@@ -96,7 +96,7 @@ export function Dialog() {
   };
   const leave = () => {
     keep();
-    end(undefined);
+    end(false);
   };
   const submit = async (event) => {
     event.preventDefault();
@@ -122,7 +122,7 @@ export function Dialog() {
       ${dialog.fields.map((field) => html`<${Field} key=${field.name} ...${field} value=${kept?.[field.name] ?? field.value} />`)}
       ${error && html`<p class="problem" role="alert">${problem(error)}</p>`}
       <div class="actions">
-        <button type="button" onClick=${() => { keepDraft(draft, null); end(undefined); }}>${texts.cancel}</button>
+        <button type="button" onClick=${() => { keepDraft(draft, null); end(false); }}>${texts.cancel}</button>
         <button type="submit" class=${dialog.danger ? 'danger' : 'primary'}>${dialog.action}</button>
       </div>
     </form>

@@ -13,7 +13,6 @@ export function Backups() {
   const found = usePages('backups:list', {}, 'backups', following('backups'), { every: 10_000 });
   const create = async () => {
     const { name, problem } = await call('backups:create');
-    found.reload();
     if (problem) throw new Error(t.incomplete(name, problem));
     return name;
   };

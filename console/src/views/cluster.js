@@ -25,7 +25,7 @@ export function Cluster() {
     action: t.transfer,
     fields: [{ name: 'node', label: t.to, type: 'select', value: '', optional: true, options: [['', t.best], ...status.data.peers.filter((one) => !one.leads && one.votes).map(({ name }) => [name, name])] }],
     send: ({ node }) => call('cluster:transfer', node ? { node } : {}),
-  }).then((answer) => answer ?? false);
+  });
   const remove = async ({ name }) => (await confirmed(t.removeTitle(name), t.removeText, texts.delete)) && call('cluster:removeNode', { node: name });
   const away = connection.value !== 'connected' || status.error;
   const alone = ['CLUSTER_OFF', 'METHOD_NOT_FOUND'].includes(status.error?.code);

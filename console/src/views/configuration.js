@@ -23,7 +23,6 @@ function Options() {
   const { search = '', only = '' } = route.value.query;
   const list = useQuery('config:options');
   const shows = { '': () => true, changed: (one) => text(one.value) !== text(one.default), live: (one) => one.live };
-  const change = (one) => edit(one).then((answer) => { list.reload(); return answer ?? false; });
   return html`<div class="filters">
       <${Filter} label=${t.search} value=${search} change=${(value) => refine({ search: value })} />
       <${Choice} label=${t.show} value=${only} change=${(value) => refine({ only: value })} options=${t.shows} />
@@ -31,7 +30,7 @@ function Options() {
     <${Answer} of=${list}>${({ options }) => html`<${Table} label=${texts.titles.config} rows=${options.filter((one) => shows[only](one) && `${one.key} ${one.about}`.toLowerCase().includes(search.toLowerCase()))} empty=${t.none} columns=${[
       [t.option, (one) => html`<b class="key">${one.key}</b><p class="about">${one.about}</p>`],
       [t.value, (one) => html`<code>${text(one.value)}</code> ${text(one.value) !== text(one.default) && html`<${Badge} kind="warn">${t.changed}<//>`}<p class="about">${one.source}</p>`],
-      ['', (one) => (one.live ? html`<${Button} run=${() => change(one)} done=${t.applied}>${texts.change}<//>` : html`<span class="about">${t.restart}</span>`)],
+      ['', (one) => (one.live ? html`<${Button} run=${() => edit(one)} done=${t.applied}>${texts.change}<//>` : html`<span class="about">${t.restart}</span>`)],
     ]} />`}<//>`;
 }
 
@@ -57,7 +56,6 @@ function Versions() {
   const back = async ({ version }) => {
     if (!(await confirmed(t.backTitle(version), t.backText, t.back))) return false;
     const answer = await call('config:rollback', { version });
-    list.reload();
     return answer;
   };
   return html`<${Answer} of=${list}>${({ versions }) => html`<${Table} label=${t.history} rows=${versions} columns=${[
@@ -65,7 +63,7 @@ function Versions() {
     [t.changes, (one) => one.changes.map((change) => html`<div><code>${change.key}</code>: ${text(change.before)} → ${text(change.after)}</div>`)],
     ['', (one, at) => at !== 0 && html`<a class="button" href=${to('config', null, { tab: 'history', from: one.version })}>${t.compare}</a> <${Button} run=${() => back(one)} done=${t.applied}>${t.back}<//>`],
   ]} />
-    ${versions.length > 1 && html`<div class="actions"><${Button} danger run=${() => purge().then((answer) => { list.reload(); return answer ?? false; })} done=${({ deleted }) => t.purged(deleted)}>${t.purge}<//></div>`}
+    ${versions.length > 1 && html`<div class="actions"><${Button} danger run=${purge} done=${({ deleted }) => t.purged(deleted)}>${t.purge}<//></div>`}
     ${from && html`<${Difference} key=${from} from=${Number(from)} />`}`}<//>`;
 }
 

@@ -42,8 +42,8 @@ const Attempts = ({ of }) => html`<${Table} label=${t.attempts} rows=${of} empty
 function Job({ id }) {
   const found = useQuery('jobs:get', { id }, { every: 1_000 });
   const actions = (job) => html`
-    ${['DLQ', 'FAILED', 'CANCELLED'].includes(job.status) && html`<${Button} primary run=${() => call('jobs:retry', { id }).then(found.reload)} done=${t.retried}>${t.retry}<//>`}
-    ${!ENDED.includes(job.status) && html`<${Button} danger run=${() => call('jobs:cancel', { id, reason: t.byConsole }).then(found.reload)} done=${t.cancelled}>${t.cancel}<//>`}`;
+    ${['DLQ', 'FAILED', 'CANCELLED'].includes(job.status) && html`<${Button} primary run=${() => call('jobs:retry', { id })} done=${t.retried}>${t.retry}<//>`}
+    ${!ENDED.includes(job.status) && html`<${Button} danger run=${() => call('jobs:cancel', { id, reason: t.byConsole })} done=${t.cancelled}>${t.cancel}<//>`}`;
   return html`<${Answer} of=${found}>${(job) => html`<${Panel} title=${job.type} actions=${actions(job)}>
     <${Facts} of=${{
       [t.id]: html`<code>${job.id}</code> <${Copy} text=${job.id} />`,
@@ -64,7 +64,7 @@ function Job({ id }) {
 
 const Queues = () => {
   const stats = useQuery('jobs:stats', undefined, { every: 2_000 });
-  const pause = (type, paused) => call('jobs:pause', { type, paused }).then(() => { stats.reload(); return type; });
+  const pause = (type, paused) => call('jobs:pause', { type, paused }).then(() => type);
   const count = (member) => ([, counts]) => number(counts[member]);
   return html`<${Panel} title=${t.queues}><${Answer} of=${stats}>${({ types, workers, paused }) => html`
     <${Table} label=${t.queues} rows=${Object.entries(types)} empty=${t.noQueues} columns=${[
@@ -135,14 +135,13 @@ const schedule = (known) => fill({
 function Schedules() {
   const list = usePages('jobs:schedules', { limit: 100 }, 'schedules', undefined, { every: 5_000 });
   const remove = async ({ name }) => (await confirmed(t.removeSchedule(name), t.removeScheduleText, texts.delete)) && call('jobs:unschedule', { name });
-  const change = (known) => schedule(known).then((answer) => { list.reload(); return answer ?? false; });
-  return html`<${Panel} title=${t.schedules} actions=${html`<${Button} primary run=${() => change(null)} done=${texts.saved}>${t.newSchedule}<//>`}>
+  return html`<${Panel} title=${t.schedules} actions=${html`<${Button} primary run=${() => schedule(null)} done=${texts.saved}>${t.newSchedule}<//>`}>
     <${Answer} of=${{ ...list, data: list.rows }}>${(schedules) => html`<${Table} label=${t.schedules} rows=${schedules} more=${list.more} empty=${t.noSchedules} columns=${[
       [t.name, (row) => row.name],
       [t.type, (row) => row.type],
       [t.cron, (row) => html`<code>${row.cron}</code> ${row.timezone}`],
       [t.next, (row) => (row.paused ? t.paused : row.nextAt ? html`<details><summary><${Time} at=${row.nextAt} /></summary><ol>${row.next.map((at) => html`<li>${clock(at)}</li>`)}</ol></details>` : '–')],
-      ['', (row) => html`<${Button} run=${() => change(row)} done=${texts.saved}>${texts.change}<//> <${Button} danger run=${() => remove(row).then((answer) => { list.reload(); return answer; })} done=${texts.deleted}>${texts.delete}<//>`],
+      ['', (row) => html`<${Button} run=${() => schedule(row)} done=${texts.saved}>${texts.change}<//> <${Button} danger run=${() => remove(row)} done=${texts.deleted}>${texts.delete}<//>`],
     ]} />`}<//>
   <//>`;
 }

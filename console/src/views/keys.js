@@ -106,7 +106,7 @@ function Editor({ name }) {
     tell(texts.discarded, { undo: async () => setDraft(draft) });
     setDraft(null);
   };
-  return html`<${Panel} title=${name} actions=${html`<${Copy} text=${name} label=${t.copyKey} /><${Button} run=${() => limit().then((done) => done ?? false)} done=${t.saved}>${t.expiry}<//><${Button} danger run=${remove}>${t.delete}<//>`}>
+  return html`<${Panel} title=${name} actions=${html`<${Copy} text=${name} label=${t.copyKey} /><${Button} run=${limit} done=${t.saved}>${t.expiry}<//><${Button} danger run=${remove}>${t.delete}<//>`}>
     <${Facts} of=${{ [t.version]: number(entry.version), [t.ttl]: entry.ttlMs ? duration(entry.ttlMs) : t.forever, [t.encoding]: t.encodings[kind(entry)] }} />
     ${isOld && html`<p class="problem" role="alert">${t.newer} <button type="button" onClick=${discard}>${t.reload}</button></p>`}
     <label class="field">${t.value}<textarea class="code" rows="14" spellcheck="false" value=${text} readonly=${saving}
@@ -139,9 +139,8 @@ export function Keys() {
   const list = usePages('kv:folders', { prefix, limit: 200 }, 'entries', undefined, { every: 5_000 });
   const parts = prefix.split(':').slice(0, -1).map((name, at, all) => [name, `${all.slice(0, at + 1).join(':')}:`]);
   const open = (name) => to('keys', null, { prefix, key: name });
-  const bring = () => importKeys().then((count) => { list.reload(); return count; });
   const actions = html`<${Button} primary run=${() => create(prefix)}>${t.create}<//>
-    <${Button} run=${bring} done=${t.imported}>${t.import}<//>
+    <${Button} run=${importKeys} done=${t.imported}>${t.import}<//>
     <${Button} run=${() => exportKeys(prefix)} done=${t.exported}>${t.export}<//>
     ${prefix && html`<${Button} danger run=${() => removeAll(prefix)} done=${t.removed}>${t.removeAll}<//>`}`;
   return html`<${Page} title=${texts.titles.keys} about=${t.about} actions=${actions}>

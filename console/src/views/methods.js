@@ -5,7 +5,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { draftOf, keepDraft } from '../drafts.js';
 import { duration } from '../format.js';
 import { refine, route, to } from '../router.js';
-import { call, useQuery } from '../server.js';
+import { checkConnection, client, useQuery } from '../server.js';
 import { texts } from '../texts.js';
 import { problem } from '../ui/notices.js';
 import { Answer, Badge, Copy, Filter, Json, Page, Panel } from '../ui/parts.js';
@@ -89,7 +89,9 @@ function Call({ method }) {
     setResult({ busy: true, stop: () => controller.abort() });
     try {
       const onProgress = (progress) => setResult((before) => ({ ...before, progress }));
-      const answer = await call(method.name, JSON.parse(text || 'null'), { signal: controller.signal, onProgress });
+      // Not by `call`: the list of all methods would follow each try, also in the frames.
+      checkConnection();
+      const answer = await client.request(method.name, JSON.parse(text || 'null'), { signal: controller.signal, onProgress });
       setResult({ answer, took: performance.now() - began });
     } catch (error) {
       setResult({ error, took: performance.now() - began });

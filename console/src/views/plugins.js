@@ -31,14 +31,13 @@ const Recorded = ({ name }) => {
   return html`<${Answer} of=${found}>${({ entries }) => entries.length > 0 && html`<h3>${t.recorded}</h3><${Json} label=${t.recorded} value=${entries.reverse().map((entry) => JSON.stringify(entry)).join('\n')} />`}<//>`;
 };
 
-function Plugin({ of, reload }) {
+function Plugin({ of }) {
   const { name, state, problem, manifest, settings, stats, origin } = of;
-  const after = (run) => () => run(of).then((answer) => { reload(); return answer ?? false; });
   const isOff = state === 'disabled';
   return html`<${Panel} title=${name} actions=${manifest && html`
-      <${Button} run=${after(configure)} done=${texts.saved}>${t.settings}<//>
-      ${(isOff || problem) && html`<${Button} primary run=${after(enable)} done=${t.enabled}>${t.enable}<//>`}
-      ${!isOff && html`<${Button} danger run=${after(() => call('plugins:set', { name, enabled: false }))} done=${t.disabled}>${t.disable}<//>`}`}>
+      <${Button} run=${() => configure(of)} done=${texts.saved}>${t.settings}<//>
+      ${(isOff || problem) && html`<${Button} primary run=${() => enable(of)} done=${t.enabled}>${t.enable}<//>`}
+      ${!isOff && html`<${Button} danger run=${() => call('plugins:set', { name, enabled: false })} done=${t.disabled}>${t.disable}<//>`}`}>
     ${problem && html`<p class="problem" role="alert">${problem}</p>`}
     ${manifest && html`<p>${manifest.description}</p>
       <${Facts} of=${{
@@ -53,18 +52,14 @@ function Plugin({ of, reload }) {
 
 export function Plugins({ id }) {
   const found = useQuery('plugins:list', undefined, { every: 3_000 });
-  const reread = async () => {
-    await call('plugins:reload');
-    found.reload();
-  };
-  return html`<${Page} title=${texts.titles.plugins} about=${t.about} actions=${html`<${Button} run=${reread} done=${t.reread}>${t.reload}<//>`}>
+  return html`<${Page} title=${texts.titles.plugins} about=${t.about} actions=${html`<${Button} run=${() => call('plugins:reload')} done=${t.reread}>${t.reload}<//>`}>
     <${Answer} of=${found}>${({ plugins }) => html`<div class=${id ? 'columns detail' : ''}>
       <${Table} label=${texts.titles.plugins} rows=${plugins} isCurrent=${({ name }) => name === id} columns=${[
         [t.name, ({ name }) => html`<a href=${to('plugins', name)}>${name}</a>`],
         [t.state, ({ state }) => html`<${State} of=${state} />`],
         [t.may, ({ manifest }) => manifest?.permissions.join(', ') ?? '–'],
       ]} />
-      ${plugins.filter(({ name }) => name === id).map((one) => html`<${Plugin} key=${id} of=${one} reload=${found.reload} />`)}
+      ${plugins.filter(({ name }) => name === id).map((one) => html`<${Plugin} key=${id} of=${one} />`)}
     </div>`}<//>
   <//>`;
 }

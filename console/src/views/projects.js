@@ -80,16 +80,14 @@ function Comments({ id }) {
     content.value = '';
     keepDraft(draft, null);
     setParent(null);
-    list.reload();
   };
   const react = (one) => {
     const remove = (one.reactions['👍'] ?? []).includes(me.value?.userId);
-    return call('research:react', { id: one.id, emoji: '👍', remove }).then(list.reload);
+    return call('research:react', { id: one.id, emoji: '👍', remove });
   };
   const remove = async ({ id: comment }) => {
     if (!(await confirmed(t.deleteComment, t.deleteCommentText, texts.delete))) return false;
     await call('research:deleteComment', { id: comment });
-    list.reload();
     return true;
   };
   return html`${here.length > 0 && html`<p class="about">${t.here(here.map(({ user }) => user).join(', '))}</p>`}<h3>${t.comments}</h3>
@@ -112,25 +110,23 @@ function Activity({ id }) {
   ]} />`}<//>`;
 }
 
-function Project({ id, reloadAll }) {
+function Project({ id }) {
   const found = useQuery('research:project', { id });
   const remove = async ({ name }) => {
     if (!(await confirmed(t.deleteTitle(name), t.deleteText, texts.delete))) return false;
     await call('research:deleteProject', { id });
     location.hash = to('research', null, { tab: 'projects' });
-    reloadAll();
     return true;
   };
   const leave = async ({ userId, name }) => {
     if (!(await confirmed(t.removeMember(name), t.removeMemberText, t.removeMember(name)))) return false;
     await call('research:removeMember', { id, userId });
-    found.reload();
     return true;
   };
   return html`<${Answer} of=${found}>${(project) => html`<${Panel} title=${project.name} actions=${html`
-      <${Button} run=${() => edit(project).then((answer) => { found.reload(); return answer ?? false; })} done=${texts.saved}>${texts.change}<//>
-      <${Button} run=${() => share(id).then((answer) => { found.reload(); return answer ?? false; })} done=${t.shared}>${t.share}<//>
-      <${Button} run=${() => invite(id).then((answer) => { found.reload(); return answer ?? false; })} done=${t.invited}>${t.invite}<//><${Button} danger run=${() => remove(project)} done=${texts.deleted}>${texts.delete}<//>`}>
+      <${Button} run=${() => edit(project)} done=${texts.saved}>${texts.change}<//>
+      <${Button} run=${() => share(id)} done=${t.shared}>${t.share}<//>
+      <${Button} run=${() => invite(id)} done=${t.invited}>${t.invite}<//><${Button} danger run=${() => remove(project)} done=${texts.deleted}>${texts.delete}<//>`}>
     <p>${project.description}</p>
     <ul class="names">${project.collaborators.map((one) => html`<li>${one.name} <${Badge}>${one.role}<//> ${one.role !== 'owner' && html`<${Button} class="quiet" aria-label=${t.removeMember(one.name)} run=${() => leave(one)}>×<//>`}</li>`)}${project.invitations.map((one) => html`<li>${one.name} <${Badge}>${t.isInvited(one.role)}<//> <${Button} class="quiet" aria-label=${t.removeMember(one.name)} run=${() => leave(one)}>×<//></li>`)}</ul>
     <${Hypotheses} id=${id} />
@@ -142,11 +138,11 @@ function Project({ id, reloadAll }) {
 export function Projects({ id }) {
   const list = usePages('research:projects', { limit: 100 }, 'projects', following('projects'));
   return html`<div class=${id ? 'columns' : ''}>
-    <${Panel} title=${t.title} actions=${html`<${Button} primary run=${() => create().then((answer) => { list.reload(); return answer ?? false; })} done=${texts.saved}>${t.create}<//>`}>
+    <${Panel} title=${t.title} actions=${html`<${Button} primary run=${create} done=${texts.saved}>${t.create}<//>`}>
       <${Answer} of=${{ ...list, data: list.rows }}>${(projects) => html`<${Table} label=${t.title} rows=${projects} more=${list.more} empty=${t.none} isCurrent=${(row) => row.id === id} columns=${[
         [t.name, (one) => html`<a href=${to('research', one.id, { tab: 'projects' })}>${one.name}</a>`], [t.visibility, (one) => t.visibilities[one.visibility]], [t.changed, (one) => html`<${Time} at=${one.updatedAt} />`],
       ]} />`}<//><//>
-    ${id && html`<${Project} key=${id} id=${id} reloadAll=${list.reload} />`}
+    ${id && html`<${Project} key=${id} id=${id} />`}
   </div>`;
 }
 

@@ -75,21 +75,20 @@ export function Proxy() {
   const { search = '' } = route.value.query;
   const backends = usePages('proxy:backends', { search }, 'backends', following('backends'), { every: 2_000 });
   const routes = usePages('proxy:routes', { search }, 'routes', following('routes'));
-  const after = (run) => () => run().then((answer) => { backends.reload(); routes.reload(); return answer ?? false; });
   return html`<${Page} title=${texts.titles.proxy} about=${t.about}>
     <div class="filters"><${Filter} label=${t.search} value=${search} change=${(value) => refine({ search: value })} /></div>
-    <${Answer} of=${{ ...backends, data: backends.rows }}>${(rows) => html`<${Panel} title=${t.backends} actions=${html`<${Button} primary run=${after(backend)} done=${texts.saved}>${t.newBackend}<//>`}>
+    <${Answer} of=${{ ...backends, data: backends.rows }}>${(rows) => html`<${Panel} title=${t.backends} actions=${html`<${Button} primary run=${backend} done=${texts.saved}>${t.newBackend}<//>`}>
       <${Table} label=${t.backends} rows=${rows} more=${backends.more} empty=${search ? t.noMatch : t.noBackends} columns=${[
         [t.id, (one) => one.id], [t.address, (one) => one.address],
         [t.state, (one) => html`<${Badge} kind=${KINDS[one.state] ?? 'bad'}>${one.state}<//> ${one.last_failure ?? ''}`],
         [t.active, (one) => number(one.active_connections), 'number'], [t.p50, (one) => duration(one.latency_p50_ms), 'number'], [t.p99, (one) => duration(one.latency_p99_ms), 'number'],
         [t.errors, (one) => `${number(one.recent_errors)} / ${number(one.recent_responses)}`, 'number'],
-        ['', (one) => html`<${Button} run=${after(() => call('proxy:drainBackend', { id: one.id, draining: !one.draining }))} done=${texts.saved}>${one.draining ? t.undrain : t.drain}<//> <${Button} run=${after(() => query('proxy:getBackend', { id: one.id }).then(editBackend))} done=${texts.saved}>${texts.change}<//> <${Button} danger run=${after(() => remove('proxy:deleteBackend', one.id))} done=${texts.deleted}>${texts.delete}<//>`],
+        ['', (one) => html`<${Button} run=${() => call('proxy:drainBackend', { id: one.id, draining: !one.draining })} done=${texts.saved}>${one.draining ? t.undrain : t.drain}<//> <${Button} run=${() => query('proxy:getBackend', { id: one.id }).then(editBackend)} done=${texts.saved}>${texts.change}<//> <${Button} danger run=${() => remove('proxy:deleteBackend', one.id)} done=${texts.deleted}>${texts.delete}<//>`],
       ]} /><//>`}<//>
-    ${routes.rows && html`<${Panel} title=${t.routes} actions=${html`<${Button} primary run=${after(editRoute)} done=${texts.saved}>${t.newRoute}<//>`}>
+    ${routes.rows && html`<${Panel} title=${t.routes} actions=${html`<${Button} primary run=${editRoute} done=${texts.saved}>${t.newRoute}<//>`}>
       <${Table} label=${t.routes} rows=${routes.rows} more=${routes.more} empty=${search ? t.noMatch : t.noRoutes} columns=${[
         [t.id, (one) => one.id], [t.match, (one) => html`<code>${one.host_match}${one.path_match}</code>`], [t.pool, (one) => one.backend_pool.join(', ')], [t.algorithm, (one) => one.algorithm],
-        ['', (one) => html`<${Button} run=${after(() => editRoute(one))} done=${texts.saved}>${texts.change}<//> <${Button} danger run=${after(() => remove('proxy:deleteRoute', one.id))} done=${texts.deleted}>${texts.delete}<//>`],
+        ['', (one) => html`<${Button} run=${() => editRoute(one)} done=${texts.saved}>${texts.change}<//> <${Button} danger run=${() => remove('proxy:deleteRoute', one.id)} done=${texts.deleted}>${texts.delete}<//>`],
       ]} /><//><${Try} />`}
   <//>`;
 }

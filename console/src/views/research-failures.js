@@ -24,10 +24,9 @@ export function Failures() {
   const remove = async ({ id }) => {
     if (!(await confirmed(t.removeTitle, t.removeText, texts.delete))) return false;
     await call('research:deleteFailure', { id });
-    list.reload();
     return true;
   };
-  return html`<${Panel} title=${t.title} actions=${html`<${Button} primary run=${() => record().then((answer) => { list.reload(); return answer ?? false; })} done=${texts.saved}>${t.record}<//>`}>
+  return html`<${Panel} title=${t.title} actions=${html`<${Button} primary run=${record} done=${texts.saved}>${t.record}<//>`}>
     <${Answer} of=${{ ...list, data: list.rows }}>${(failures) => html`<${Table} label=${t.title} rows=${failures} more=${list.more} empty=${t.none} columns=${[
       [t.claim, (one) => one.hypothesis], [t.reason, (one) => one.description], [texts.research.when, (one) => html`<${Time} at=${one.createdAt} />`],
       ['', (one) => html`<${Button} danger run=${() => remove(one)} done=${texts.deleted}>${texts.delete}<//>`],

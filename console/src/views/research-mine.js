@@ -32,7 +32,7 @@ const edit = (profile) => fill({
 
 function Invitations() {
   const list = useQuery('research:invitations', undefined, { every: 30_000 });
-  const answer = (project, accept) => call('research:answerInvitation', { project, accept }).then(() => { list.reload(); return accept; });
+  const answer = (project, accept) => call('research:answerInvitation', { project, accept }).then(() => accept);
   return list.data?.invitations.length ? html`<${Panel} title=${t.invitations}><${Table} label=${t.invitations} rows=${list.data.invitations} columns=${[
     [t.project, (one) => one.name], [t.role, (one) => one.role], [t.by, (one) => one.invitedBy], [t.when, (one) => html`<${Time} at=${one.at} />`],
     ['', (one) => html`<${Button} primary run=${() => answer(one.project, true)} done=${t.accepted}>${t.accept}<//> <${Button} run=${() => answer(one.project, false)}>${t.decline}<//>`],
@@ -42,10 +42,10 @@ function Invitations() {
 export function Mine() {
   const news = useQuery('research:notifications', { limit: 100 }, { every: 10_000 });
   const profile = useQuery('research:profile');
-  const dismiss = (id) => call('research:dismiss', { id }).then(() => { news.reload(); return true; });
+  const dismiss = (id) => call('research:dismiss', { id });
   return html`<${Invitations} />
     <${Answer} of=${news}>${({ notifications }) => html`<${Panel} title=${t.news} actions=${notifications.length > 0 && html`<${Button} run=${() => dismiss(notifications[0].id)} done=${t.read}>${t.dismiss}<//>`}>
       <${Table} label=${t.news} rows=${notifications} empty=${t.quiet} columns=${[[t.what, (one) => html`<${News} of=${one} />`], [t.when, (one) => html`<${Time} at=${one.at} />`]]} /><//>`}<//>
-    <${Answer} of=${profile}>${(one) => html`<${Panel} title=${t.profile} actions=${html`<${Button} run=${() => edit(one).then((answer) => { profile.reload(); return answer ?? false; })} done=${texts.saved}>${texts.change}<//>`}>
+    <${Answer} of=${profile}>${(one) => html`<${Panel} title=${t.profile} actions=${html`<${Button} run=${() => edit(one)} done=${texts.saved}>${texts.change}<//>`}>
       <${Facts} of=${{ [t.name]: one.name, [t.organization]: one.organization || '–', [t.domains]: one.domains.map((name) => domains[name]).join(', ') || '–' }} />${one.bio && html`<p>${one.bio}</p>`}<//>`}<//>`;
 }

@@ -76,7 +76,7 @@ function Hypotheses({ id }) {
     <${Panel} title=${t.examine}><form onSubmit=${examine}>
       <label class="field">${t.claim}<textarea name="text" rows="4" required minlength="10" onInput=${({ target }) => keepDraft('claim', target.value)}>${begun}</textarea></label>
       <div class="filters"><${Choice} label=${t.domain} value=${domain} change=${setDomain} options=${DOMAINS} />
-        ${projects.data?.projects.length > 0 && html`<label class="filter">${t.project}<select name="project"><option value="">${t.noProject}</option>${projects.data.projects.map((one) => html`<option value=${one.id}>${one.name}</option>`)}</select></label>`}
+        ${projects.data?.projects.length > 0 && html`<label class="filter">${t.project}<select name="project"><option value="">${t.noProject}</option>${projects.data.projects.map((one) => html`<option key=${one.id} value=${one.id}>${one.name}</option>`)}</select></label>`}
         <label class="filter">${t.depth}<input type="number" name="depth" min="1" max="5" defaultValue="3" /></label></div>
       <details><summary>${t.more}</summary>
         <label class="field">${t.evidence}<textarea name="evidence" rows="3"></textarea></label>
@@ -131,7 +131,7 @@ function Leaderboard() {
       [t.trend, (one) => t.trends[one.trend] ?? '–'],
       [t.speedup, (one) => (one.speedup === null ? '–' : `${number(one.speedup)} ×`), 'number', (one) => one.speedup],
       [t.tests, (one) => (one.missingRuns ? t.missingRuns(one.tests, one.missingRuns) : number(one.tests)), 'number'],
-      ['', (one) => one.measured && html`<${Button} run=${() => run(one).then((answer) => answer ?? false)} done=${t.started}>${t.run}<//>`],
+      ['', (one) => one.measured && html`<${Button} run=${() => run(one)} done=${t.started}>${t.run}<//>`],
     ]} />`}<//>`;
 }
 
@@ -149,11 +149,10 @@ function Studies({ id }) {
   const cancel = async () => {
     if (!(await confirmed(t.cancelStudy, t.cancelStudyText, t.cancelStudy))) return false;
     await call('research:cancelStudy', { id });
-    chosen.reload();
     return true;
   };
   useEvents(['study.updated'], () => { list.reload(); chosen.reload(); });
-  return html`<${Panel} title=${t.studies} actions=${html`<${Button} primary run=${() => study().then((answer) => { list.reload(); return answer ?? false; })} done=${t.started}>${t.newStudy}<//>`}>
+  return html`<${Panel} title=${t.studies} actions=${html`<${Button} primary run=${study} done=${t.started}>${t.newStudy}<//>`}>
       <${Answer} of=${{ ...list, data: list.rows }}>${(studies) => html`<${Table} label=${t.studies} rows=${studies} more=${list.more} empty=${t.noStudies} isCurrent=${(row) => row.id === id} columns=${[
         [t.topic, (one) => html`<a href=${to('research', one.id, { tab: 'studies' })}>${one.topic}</a>`], [t.domain, (one) => t.domains[one.domain]],
         [t.progress, (one) => html`<progress max="100" value=${one.progress} aria-label=${t.progress}></progress> ${one.status}`], [t.when, (one) => html`<${Time} at=${one.createdAt} />`],

@@ -73,7 +73,7 @@ function Details({ topic }) {
   const rate = useRates(looked);
   const members = useQuery('topic:presence', { topic, limit: 50 }, { every: 5_000 });
   const sent = ({ delivered }) => t.sent(delivered);
-  return html`<${Panel} title=${topic} actions=${html`<${Button} primary run=${() => publish(topic).then((answer) => answer ?? false)} done=${sent}>${t.publish}<//>`}>
+  return html`<${Panel} title=${topic} actions=${html`<${Button} primary run=${() => publish(topic)} done=${sent}>${t.publish}<//>`}>
     ${stats.data && html`<${Facts} of=${{ [t.subscribers]: number(stats.data.subscribers), [t.rate]: rate(topic), [t.history]: `${number(stats.data.history)} · ${bytes(stats.data.historyBytes)}`, [t.position]: html`<code>${stats.data.position}</code>` }} />`}
     <h3>${t.members}</h3>
     ${members.data?.members.length ? html`<ul class="names">${members.data.members.map((member) => html`<li><a href=${to('sessions', member.session ?? null, member.session ? {} : { user: member.user, topic })}>${member.user ?? member.session}</a></li>`)}</ul>` : html`<p class="empty">${t.noMembers}</p>`}

@@ -53,16 +53,15 @@ async function upload(universe) {
   return file.name;
 }
 
-function File({ universe, path, reload }) {
+function File({ universe, path }) {
   const found = useQuery('universe:read', { universe, path });
   const remove = async () => {
     if (!(await confirmed(t.removeTitle(path), t.removeText, texts.delete))) return false;
     await call('universe:write', { universe, files: [{ path, delete: true }] });
     refine({ file: '' });
-    reload();
     return true;
   };
-  const change = (text) => edit(universe, path, text).then((answer) => { found.reload(); reload(); return answer ?? false; });
+  const change = (text) => edit(universe, path, text);
   return html`<${Answer} of=${found}>${({ text, next = null, isText = typeof text === 'string' }) => html`<h3>${path}</h3>
     <div class="actions">
       ${isText && next === null && html`<${Button} run=${() => change(text)} done=${texts.saved}>${texts.change}<//>`}
@@ -72,15 +71,13 @@ function File({ universe, path, reload }) {
     ${!isText ? html`<p class="empty">${t.binary}</p>` : html`<${Json} value=${text} label=${path} />${next !== null && html`<p class="about">${t.part}</p>`}`}`}<//>`;
 }
 
-export function Files({ id, reload }) {
+export function Files({ id }) {
   const { file } = route.value.query;
   const list = usePages('universe:files', { universe: id, limit: 200 }, 'files', ({ after }) => after && { after });
-  const all = () => { list.reload(); reload(); };
-  const then = (run) => () => run(id).then((answer) => { all(); return answer ?? false; });
-  return html`<div class="actions"><${Button} run=${then(edit)} done=${texts.saved}>${t.create}<//><${Button} run=${then(upload)} done=${texts.saved}>${t.upload}<//></div>
+  return html`<div class="actions"><${Button} run=${() => edit(id)} done=${texts.saved}>${t.create}<//><${Button} run=${() => upload(id)} done=${texts.saved}>${t.upload}<//></div>
     <${Answer} of=${{ ...list, data: list.rows }}>${(rows) => html`<${Table} label=${t.title} rows=${rows} more=${list.more} empty=${t.none} isCurrent=${({ path }) => path === file} columns=${[
       [t.path, ({ path }) => html`<a href=${to('universes', id, { tab: 'files', file: path })}>${path}</a>`],
       [t.size, ({ bytes: size }) => bytes(size), 'number'],
     ]} />`}<//>
-    ${file && html`<${File} key=${file} universe=${id} path=${file} reload=${all} />`}`;
+    ${file && html`<${File} key=${file} universe=${id} path=${file} />`}`;
 }

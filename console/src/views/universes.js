@@ -60,7 +60,6 @@ function State({ id, state, operations, reload }) {
     if (metadata.operations !== draftOf(name).operations) throw new Error(t.changedMeanwhile);
     await call('universe:update', { universe: id, updates: JSON.parse(draft), merge: false });
     edit(null);
-    reload();
   });
   const discard = () => {
     // With the state that it was based on: somebody else may have changed it.
@@ -74,7 +73,7 @@ function State({ id, state, operations, reload }) {
     <${Button} primary run=${save} done=${texts.saved} disabled=${draft === null}>${texts.save}<//></div>`;
 }
 
-function History({ id, reload }) {
+function History({ id }) {
   const log = usePages('universe:log', { universe: id, limit: 50 }, 'commits', ({ next }) => next && { from: next });
   const restore = async (one) => {
     if (!(await confirmed(t.restoreTitle(one.message || one.alias), t.restoreText, t.restore))) return false;
@@ -82,8 +81,6 @@ function History({ id, reload }) {
     const { metadata } = await call('universe:get', { universe: id, withoutState: true });
     if (!metadata.committed) await call('universe:commit', { universe: id, message: t.beforeRestore });
     await call('universe:restore', { universe: id, to: one.commitId });
-    log.reload();
-    reload();
     return true;
   };
   const tags = useQuery('universe:tags', { commits: (log.rows ?? []).map(({ commitId }) => commitId) });
@@ -94,11 +91,10 @@ function History({ id, reload }) {
       if ((await call('universe:tags', { name })).total) throw new Error(texts.exists(name));
       return call('universe:tag', { name, at: commitId });
     },
-  }).then((answer) => { tags.reload(); return answer ?? false; });
+  });
   const untag = async (name) => {
     if (!(await confirmed(t.untagTitle(name), t.untagText, texts.delete))) return false;
     await call('universe:tag', { name, delete: true });
-    tags.reload();
     return true;
   };
   const of = (commit) => (tags.data?.tags ?? []).filter(({ commitId }) => commitId === commit.commitId);
@@ -121,18 +117,13 @@ const resolve = (target, source, conflicts) => fill({
   send: (sides) => call('universe:merge', { target, sources: [source], resolutions: Object.fromEntries(Object.entries(sides).map(([path, take]) => [path, { take }])) }),
 });
 
-function Compare({ id, others, reload }) {
+function Compare({ id, others }) {
   const other = route.value.query.with ?? others[0]?.id;
   const diff = useQuery('universe:diff', { from: id, to: other ?? id, values: true, limit: 200 });
-  const merge = async () => {
-    const done = await call('universe:merge', { target: id, sources: [other] }).catch((error) => {
-      if (error.code !== 'MERGE_CONFLICT') throw error;
-      return resolve(id, other, error.details.conflicts);
-    });
-    reload();
-    diff.reload();
-    return done ?? false;
-  };
+  const merge = () => call('universe:merge', { target: id, sources: [other] }).catch((error) => {
+    if (error.code !== 'MERGE_CONFLICT') throw error;
+    return resolve(id, other, error.details.conflicts);
+  });
   if (!other) return html`<p class="empty">${t.alone}</p>`;
   const text = (value) => (value === undefined ? '' : html`<code>${JSON.stringify(value)}</code>`);
   return html`<div class="filters"><${Choice} label=${t.other} value=${other} change=${(value) => refine({ with: value })} options=${others.map((one) => [one.id, named(one)])} />
@@ -142,40 +133,38 @@ function Compare({ id, others, reload }) {
     ]} />`}<//>`;
 }
 
-function Universe({ id, all, list }) {
+function Universe({ id, all }) {
   const tab = route.value.query.tab ?? 'state';
   const found = useQuery('universe:get', { universe: id });
-  const reload = () => { found.reload(); list.reload(); };
   const remove = async (one) => {
     // The list may not have all of them.
     const { relationships: { descendantsCount } } = await query('universe:analyze', { universe: id });
     if (!(await confirmed(t.deleteTitle(named(one), descendantsCount), t.deleteText, texts.delete))) return false;
     await call('universe:delete', { universe: id });
     go('universes');
-    list.reload();
     return true;
   };
   return html`<${Answer} of=${found}>${({ metadata, state }) => html`
     <${Panel} title=${named(metadata)} actions=${html`
-      <${Button} run=${() => commit(id).then((answer) => { reload(); return answer ?? false; })} done=${t.committed}>${t.commit}<//>
-      <${Button} run=${() => create(metadata).then(list.reload)}>${t.fork}<//>
+      <${Button} run=${() => commit(id)} done=${t.committed}>${t.commit}<//>
+      <${Button} run=${() => create(metadata)}>${t.fork}<//>
       <${Button} danger run=${() => remove(metadata)} done=${texts.deleted}>${texts.delete}<//>`}>
       <${Facts} of=${{ [t.values]: number(metadata.entries), [t.size]: bytes(metadata.stateSize), [t.forks]: number(metadata.childrenCount), [t.when]: html`<${Time} at=${metadata.lastModified} />` }} />
       <${Tabs} current=${tab} of=${['state', 'files', 'history', 'compare'].map((name) => [name, t[name], to('universes', id, { tab: name })])} />
-      ${tab === 'history' ? html`<${History} id=${id} reload=${reload} />` : tab === 'compare' ? html`<${Compare} id=${id} others=${all.filter((one) => one.id !== id)} reload=${reload} />` : tab === 'files' ? html`<${Files} id=${id} reload=${reload} />` : html`<${State} id=${id} state=${state} operations=${metadata.operations} reload=${reload} />`}
+      ${tab === 'history' ? html`<${History} id=${id} />` : tab === 'compare' ? html`<${Compare} id=${id} others=${all.filter((one) => one.id !== id)} />` : tab === 'files' ? html`<${Files} id=${id} />` : html`<${State} id=${id} state=${state} operations=${metadata.operations} reload=${found.reload} />`}
     <//>`}<//>`;
 }
 
 export function Universes({ id }) {
   const list = usePages('universe:list', { limit: 1_000 }, 'universes', undefined, { every: 5_000 });
-  return html`<${Page} title=${texts.titles.universes} about=${t.about} actions=${html`<${Button} primary run=${() => create(null).then(list.reload)}>${t.create}<//>`}>
+  return html`<${Page} title=${texts.titles.universes} about=${t.about} actions=${html`<${Button} primary run=${() => create(null)}>${t.create}<//>`}>
     <div class=${id ? 'columns detail' : ''}>
       <${Answer} of=${{ ...list, data: list.rows }}>${(all) => html`<${Table} label=${texts.titles.universes} rows=${tree(all)} more=${list.more} empty=${t.none} isCurrent=${(row) => row.id === id} columns=${[
         [t.name, (row) => html`<span class=${`depth depth-${Math.min(row.depth, 9)}`}><a href=${to('universes', row.id)}>${named(row)}</a></span>`],
         [t.values, (row) => number(row.entries), 'number'],
         [t.when, (row) => html`<${Time} at=${row.lastModified} />`],
       ]} />`}<//>
-      ${id && html`<${Universe} key=${id} id=${id} all=${list.rows ?? []} list=${list} />`}
+      ${id && html`<${Universe} key=${id} id=${id} all=${list.rows ?? []} />`}
     </div>
   <//>`;
 }

@@ -57,7 +57,7 @@ test('every view waits for a server that was killed, and goes on', options, asyn
 test('a watch of frames ends with its server, also if the watched client is back first', options, async (t) => {
   const data = ['--data-dir', `${process.env.TMPDIR ?? '/tmp'}/helios-watched-${process.pid}`];
   const server = await startFor(t, data, ADMIN);
-  const watched = new Starling(server.url);
+  const watched = new Starling(server.url, { backoffMax: 500 });
   t.after(() => watched.disconnect());
   await watched.connect();
   const page = await openPage(browser, server.http);

@@ -19,11 +19,14 @@ before(async () => {
 });
 after(() => browser?.close());
 
+/** Below the ephemeral ports, which other tests may take at any time. */
+let nextPort = 10_000 + (process.pid % 500) * 20;
+
 async function freePort() {
-  const taken = createServer().listen(0, '127.0.0.1');
-  await new Promise((resolve) => taken.once('listening', resolve));
-  const { port } = taken.address();
-  await new Promise((resolve) => taken.close(resolve));
+  const port = (nextPort += 1);
+  const probe = createServer().listen(port, '127.0.0.1');
+  if (!(await once(probe, 'listening').then(() => true, () => false))) return freePort();
+  await once(probe.close(), 'close');
   return port;
 }
 
@@ -105,7 +108,9 @@ async function node(t, name, more = []) {
   const [address, http] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
   const data = mkdtempSync(join(tmpdir(), 'helios-node-'));
   const args = ['serve', '--raft', '--raft-node-id', name, '--raft-addr', address, ...more.map((one) => one.replace('OWN', `${name}:${address}`)), '--listen', http, '--data-dir', data];
-  const start = () => spawn(binary, args, { env: { ...process.env, ...ADMIN }, stdio: 'ignore' });
+  // The browser may keep a node from running for longer than the default timeout.
+  const env = { ...process.env, ...ADMIN, HELIOS__CLUSTER__ELECTION_TIMEOUT: '2s' };
+  const start = () => spawn(binary, args, { env, stdio: 'ignore' });
   let child = start();
   const kill = () => new Promise((resolve) => {
     child.once('exit', resolve);
@@ -136,8 +141,8 @@ test('a cluster is seen, grows, gets another leader, and shrinks', options, asyn
   await page.press('Add a node');
   await page.fill('dialog input[name=address]', second.address);
   await page.answer('Add a node');
-  const row = (name) => page.locator('main tbody tr', { hasText: name });
-  await row('node-2').filter({ hasText: 'follows' }).waitFor();
+  const row = (of, name) => of.locator('main tbody tr', { hasText: name });
+  await row(page, 'node-2').filter({ hasText: 'follows' }).waitFor();
   for (const colorScheme of ['light', 'dark']) {
     await page.emulateMedia({ colorScheme });
     assert.deepEqual(await findings(page), [], colorScheme);
@@ -154,14 +159,18 @@ test('a cluster is seen, grows, gets another leader, and shrinks', options, asyn
   await page.answer('Change the leader');
   await page.locator('.verdict', { hasText: 'node-2 leads' }).waitFor();
   await page.locator('.account summary', { hasText: 'root' }).waitFor();
-  await row('node-1').getByRole('button', { name: 'Delete' }).click();
-  await page.answer('Delete');
-  await row('node-1').waitFor({ state: 'detached' });
 
+  // Through the node that stays: a removed one exits.
   const other = await openPage(browser, second.http);
   other.setDefaultTimeout(40_000);
   await login(other);
   await other.view('cluster');
+  await other.setHidden(true);
+  await row(other, 'node-1').getByRole('button', { name: 'Delete' }).click();
+  await other.answer('Delete');
+  await row(other, 'node-1').waitFor({ state: 'detached' });
+  await other.setHidden(false);
+
   await second.kill();
   await other.waitForSelector('.state:not([data-state=connected])');
   await other.locator('.verdict.bad', { hasText: 'does not answer' }).waitFor();

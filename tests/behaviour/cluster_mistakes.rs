@@ -3,7 +3,9 @@
 use std::path::Path;
 use std::process::Command;
 
-use crate::backups::run;
+use serde_json::json;
+
+use crate::backups::{run, start};
 use crate::cluster_members::catches_up;
 use crate::cluster_nodes::{Cluster, LATE_ELECTIONS, addresses, ask, wait_for};
 
@@ -24,6 +26,26 @@ fn recovered_data_begins_the_cluster_on_whichever_node_it_is() {
     (0..3).for_each(|node| cluster.run(node));
     assert_eq!(cluster.ask(0, "GET kept"), "$5 value");
     cluster.leader();
+}
+
+#[tokio::test]
+async fn no_cluster_begins_while_two_nodes_hold_a_store() {
+    let mut cluster = Cluster::planned("serve", "");
+    // The package starts a server when it is installed.
+    drop(start(&cluster.members[0].directory));
+    let wanted = start(&cluster.members[1].directory);
+    wanted.peer().await.request("kv:set", &json!({ "key": "kept", "value": 7 })).await.unwrap();
+    drop(wanted);
+    (0..3).for_each(|node| cluster.run(node));
+    for node in 0..3 {
+        wait_for("it says why", || {
+            cluster.log(node).contains("node-1 and node-2 each hold a store").then_some(())
+        });
+    }
+    cluster.kill(0);
+    std::fs::remove_dir_all(&cluster.members[0].directory).unwrap();
+    cluster.run(0);
+    assert_eq!(cluster.ask(0, "GET kv:kept"), "$1 7");
 }
 
 #[test]

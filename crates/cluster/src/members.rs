@@ -1,6 +1,6 @@
 //! Who belongs to the cluster: how it begins (bootstrap), and how a node asks to join it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
@@ -88,6 +88,9 @@ impl RaftNode {
                 add it there (helios cluster add)"
                     .to_owned(),
             );
+        }
+        if let Some(reason) = conflicting_stores(&new) {
+            return Some(reason);
         }
         let founder = founder(&peers, &new);
         if !self.options.join.is_empty()
@@ -266,7 +269,20 @@ impl RaftNode {
     }
 }
 
-/// The name of the peer that begins a cluster of new nodes: the first that has data from before, or
+/// Why new nodes begin no cluster if several have data: only the operator knows which is wanted.
+fn conflicting_stores(nodes: &[Description]) -> Option<String> {
+    let with_data = nodes.iter().filter(|node| node.imported == Some(true));
+    let names = Vec::from_iter(BTreeSet::from_iter(with_data.map(|node| node.member.name.as_str())));
+    (names.len() > 1).then(|| {
+        format!(
+            "{} each hold a store, and a cluster begins with one: start all but one of them with an empty \
+            directory",
+            names.join(" and ")
+        )
+    })
+}
+
+/// The name of the peer that begins a cluster of new nodes: the one that has data from before, or
 /// else the first. Older versions always expect the first.
 fn founder<'a>(peers: &'a [(String, String)], nodes: &[Description]) -> Option<&'a str> {
     let names = || peers.iter().map(|(name, _)| name.as_str());

@@ -176,3 +176,14 @@ async fn a_follower_that_is_cut_off_leaves_the_backups_to_the_others() {
     let store = Store::open(&StoreOptions { data_dir: restored, ..Default::default() }, StoreDeps::default());
     assert!(store.unwrap().view().get(b"after").is_some(), "the newest backup is stale");
 }
+
+#[test]
+fn a_node_joins_with_the_list_of_peers_that_the_cluster_began_with() {
+    let mut cluster = Cluster::start("atlas", "");
+    let join = cluster.members[cluster.leader()].address.clone();
+    let peers =
+        Vec::from_iter(cluster.members.iter().map(|member| format!("{}:{}", member.name, member.address)));
+    cluster.add_member();
+    cluster.run_with(3, &["--raft-peers", &peers.join(","), "--join", &join]);
+    cluster.leader();
+}

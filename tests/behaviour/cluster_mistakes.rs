@@ -6,6 +6,7 @@ use std::process::Command;
 use serde_json::json;
 
 use crate::backups::{run, start};
+use crate::cli::helios;
 use crate::cluster_members::catches_up;
 use crate::cluster_nodes::{Cluster, LATE_ELECTIONS, addresses, ask, wait_for};
 
@@ -111,4 +112,10 @@ fn a_follower_that_returns_with_an_old_copy_of_its_directory_gets_the_log_again(
     wait_for("the leader says so", || cluster.log(leader).contains("has lost entries").then_some(()));
     cluster.kill((leader + 2) % 3);
     assert_eq!(ask(&cluster.members[leader].clients, "INCR writes").unwrap(), ":6");
+}
+
+#[test]
+fn a_server_that_is_to_join_a_cluster_does_not_run_alone() {
+    let output = helios(&["check-config"]).env("HELIOS__CLUSTER__JOIN", "127.0.0.1:7001").output().unwrap();
+    assert!(String::from_utf8_lossy(&output.stderr).contains("cluster.join: only a node"), "{output:?}");
 }

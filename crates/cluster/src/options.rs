@@ -155,6 +155,7 @@ impl ClusterOptions {
                     !self.peers.is_empty(),
                     "other nodes are named, but this one belongs to no cluster",
                 ),
+                ("join", !self.join.is_empty(), "only a node can join a cluster"),
                 ("read_listen", !self.read_listen.is_empty(), "only a node of a cluster has a read port"),
             ];
             let set = unused.into_iter().filter(|(_, is_set, _)| *is_set);
@@ -185,8 +186,17 @@ impl ClusterOptions {
                 peer.split_once(':').is_some_and(|(node, address)| is_name(node) && is_address(address));
             check("peers", fine, format!("\"{peer}\" is not like node-2:10.0.0.2:7001"));
         }
-        let among = self.peers.is_empty() || self.peers().iter().any(|(node, _)| *node == self.node);
-        check("peers", among, format!("{} is not among them: name all nodes, this one included", self.node));
+        let among = self.peers.is_empty()
+            || !self.join.is_empty()
+            || self.peers().iter().any(|(node, _)| *node == self.node);
+        check(
+            "peers",
+            among,
+            format!(
+                "{} is not among them: name all nodes, this one included, or set cluster.join",
+                self.node
+            ),
+        );
         let (names, addresses): (BTreeSet<_>, BTreeSet<_>) = self.peers().into_iter().unzip();
         let each = names.len() == self.peers.len() && addresses.len() == self.peers.len();
         check("peers", each, "each node needs its own name and address".to_owned());

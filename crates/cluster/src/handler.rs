@@ -43,8 +43,14 @@ impl RaftNode {
                 error("this is a new node: the one that had its address has lost its data")
             }
             NodeRequest::Hello { version, .. } => NodeResponse::Hello { version: version.min(VERSION) },
-            NodeRequest::Append { vote, previous, commit } => {
-                self.append(vote, previous, commit, bytes).await
+            NodeRequest::Append { vote, previous, commit, partitioned } => {
+                let response = self.append(vote, previous, commit, bytes).await;
+                let is_leader =
+                    matches!(&response, NodeResponse::Appended(it) if !matches!(it, Appended::HigherVote(_)));
+                if is_leader && !partitioned {
+                    *self.heard.lock() = Some(tokio::time::Instant::now());
+                }
+                response
             }
             NodeRequest::Vote(request) => voted(self.raft.vote(vote_request(request)).await),
             NodeRequest::PreVote(request) => voted(self.raft.pre_vote(vote_request(request)).await),
@@ -101,11 +107,7 @@ impl RaftNode {
             entries: entries.into_iter().map(raft_entry).collect(),
             leader_commit: commit.map(log_id),
         };
-        let answer = self.raft.append_entries(request).await;
-        if !matches!(answer, Err(_) | Ok(AppendEntriesResponse::HigherVote(_))) {
-            *self.heard.lock() = Some(tokio::time::Instant::now());
-        }
-        match answer {
+        match self.raft.append_entries(request).await {
             Ok(AppendEntriesResponse::Success) => NodeResponse::Appended(Appended::All),
             Ok(AppendEntriesResponse::PartialSuccess(at)) => {
                 NodeResponse::Appended(Appended::Upto(at.map(position)))

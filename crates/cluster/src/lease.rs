@@ -57,7 +57,7 @@ impl RaftNode {
     }
 
     /// Whether a majority has answered this node so recently that no other one can lead. If another
-    /// one leads: whether it was heard recently.
+    /// one leads: whether it was heard recently, and had a majority then.
     pub(crate) fn has_majority(&self) -> bool {
         match self.leading_term() {
             Some(term) => self.lease_left(term).is_some(),
@@ -81,6 +81,12 @@ impl RaftNode {
     pub(crate) fn is_partitioned(&self, grace: Duration) -> bool {
         let silence = self.leading_term().and_then(|term| self.majority_silence(term));
         silence.is_some_and(|silence| silence > self.lease_duration() + grace)
+    }
+
+    /// [`RaftNode::is_partitioned`] for the network, which must not keep the node alive.
+    pub(crate) fn partition_probe(self: &Arc<Self>) -> impl Fn() -> bool + use<> {
+        let node = Arc::downgrade(self);
+        move || node.upgrade().is_some_and(|node| node.is_partitioned(Duration::ZERO))
     }
 
     /// How long ago a majority has answered this node, if it leads in `term`.

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::future::Future;
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -72,6 +72,8 @@ pub(crate) struct Network<D> {
     pub(crate) confirmed: ConfirmedEntries,
     pub(crate) mode: FlushMode,
     pub(crate) statistics: Arc<Statistics>,
+    /// Whether this node leads without a majority. Set once the node exists.
+    pub(crate) is_partitioned: OnceLock<Box<dyn Fn() -> bool + Send + Sync>>,
 }
 
 /// The way to one node.
@@ -184,7 +186,8 @@ impl<D: Dial> RaftNetworkV2<RaftTypes> for RaftPeer<D> {
         let mut bytes = Vec::new();
         encode_entries(&entries, &mut bytes);
         let (previous, commit) = (rpc.prev_log_id.map(position), rpc.leader_commit.map(position));
-        let request = NodeRequest::Append { vote: vote(&rpc.vote), previous, commit };
+        let partitioned = self.network.is_partitioned.get().is_some_and(|is_partitioned| is_partitioned());
+        let request = NodeRequest::Append { vote: vote(&rpc.vote), previous, commit, partitioned };
         let response = self.call(RPCTypes::AppendEntries, request, bytes, &option).await;
         if !entries.is_empty() {
             self.network.health.note(self.target, response.is_ok());

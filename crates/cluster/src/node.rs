@@ -50,7 +50,7 @@ pub(crate) struct RaftNode {
     pub(crate) lagging: Arc<LaggingFollowers>,
     /// One change of the members at a time.
     pub(crate) changing: tokio::sync::Mutex<()>,
-    /// When the leader was last heard.
+    /// When a leader with a majority was last heard.
     pub(crate) heard: Mutex<Option<Instant>>,
     /// Whether a caller has expected another node at this address.
     pub(crate) predecessor: Mutex<Predecessor>,
@@ -111,12 +111,13 @@ impl RaftNode {
             confirmed: ConfirmedEntries::default(),
             mode,
             statistics: Arc::clone(&statistics),
+            is_partitioned: OnceLock::new(),
         });
         let machine = StateMachine { replica: replica.clone(), mode, statistics: Arc::clone(&statistics) };
         if let Some(file) = replica.snapshot_file() {
             machine.count(SnapshotKind::Restored, Some(&file), Instant::now());
         }
-        let raft = Raft::new(id, config, network, LogStorage(log.clone()), machine).await;
+        let raft = Raft::new(id, config, Arc::clone(&network), LogStorage(log.clone()), machine).await;
         let raft = raft.map_err(|error| ClusterError::Raft(error.to_string()))?;
         let (arriving, changing, closing) =
             (ArrivingSnapshot::default(), tokio::sync::Mutex::default(), CancellationToken::new());
@@ -151,6 +152,7 @@ impl RaftNode {
             closing,
             mode,
         });
+        network.is_partitioned.get_or_init(|| Box::new(node.partition_probe()));
         if let Err(error) = node.check_level().and_then(|()| node.check_not_duplicate()).await {
             node.stop().await;
             return Err(error);

@@ -47,6 +47,9 @@ pub enum NodeRequest {
         previous: Option<LogPosition>,
         /// Up to where entries are committed.
         commit: Option<LogPosition>,
+        /// Whether the caller has lost its majority. Older versions do not tell.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        partitioned: bool,
     },
     /// Asks for a vote.
     Vote(VoteRequest),

@@ -136,3 +136,23 @@ fn a_leader_stays_if_it_can_be_reached_between_short_outages() {
         world.stop().await;
     });
 }
+
+#[test]
+fn a_follower_knows_that_its_leader_has_lost_the_majority() {
+    in_simulated_time(async {
+        let (world, leader, followers) = whole(5, 1).await;
+        let follower = world.node(followers[0]).unwrap();
+        for near in [machine(&leader), followers[0]] {
+            world.cut.lock().extend(followers[1..].iter().flat_map(|far| [(near, *far), (*far, near)]));
+        }
+        // The leases of both take a second each, and a duplicate heartbeat may be 2 s late.
+        sleep(Duration::from_secs(5)).await;
+        for _ in 0..200 {
+            assert!(!follower.has_majority());
+            sleep(Duration::from_millis(100)).await;
+        }
+        world.cut.lock().clear();
+        until("it has one again", || follower.has_majority()).await;
+        world.stop().await;
+    });
+}

@@ -44,7 +44,7 @@ fn what_no_correct_leader_sends_is_refused_and_leaves_the_log_readable() {
                 |&(term, index)| LogEntry { at: LogPosition { term, index }, payload: LogPayload::Blank };
             let mut bytes = Vec::new();
             encode_entries(&Vec::from_iter(entries.iter().map(blank)), &mut bytes);
-            (NodeRequest::Append { vote, previous, commit: None }, Bytes::from(bytes))
+            (NodeRequest::Append { vote, previous, commit: None, partitioned: false }, Bytes::from(bytes))
         };
         for ((request, bytes), expected) in [
             (append(vote, &[(term, index + 2)]), "does not follow"),

@@ -44,6 +44,20 @@ fn haproxy_config(cluster: &Cluster, front: &str) -> tempfile::NamedTempFile {
 /// HAProxy, until it is dropped.
 struct Balancer(std::process::Child);
 
+impl Balancer {
+    /// Returns it with its address, once it and all nodes are ready.
+    fn start(cluster: &Cluster, scheme: &str) -> (Self, String) {
+        let is_ready = |url: String| wait_for(&url, || (status(&url, 2, &[]) == 200).then_some(()));
+        cluster.members.iter().for_each(|member| is_ready(format!("http://{}/ready", member.metrics)));
+        let [front] = addresses();
+        let config = haproxy_config(cluster, &front);
+        let haproxy = Command::new("haproxy").arg("-f").arg(config.path()).stdin(Stdio::null()).spawn();
+        let balancer = Self(haproxy.unwrap());
+        is_ready(format!("{scheme}://{front}/ready"));
+        (balancer, front)
+    }
+}
+
 impl Drop for Balancer {
     fn drop(&mut self) {
         drop(self.0.kill().and_then(|()| self.0.wait()));
@@ -59,13 +73,8 @@ fn clients_of_haproxy_have_their_own_limits_on_all_nodes_with_and_without_tls() 
     for (scheme, tls) in
         [("http", ""), ("https", &format!("gateway.tls = {{ cert = {cert:?}, key = {key:?} }}"))]
     {
-        let (cluster, [front]) = (Cluster::start("serve", &format!("{CONFIG}{tls}")), addresses());
-        let is_ready = |url: String| wait_for(&url, || (status(&url, 2, &[]) == 200).then_some(()));
-        cluster.members.iter().for_each(|member| is_ready(format!("http://{}/ready", member.metrics)));
-        let config = haproxy_config(&cluster, &front);
-        let haproxy = Command::new("haproxy").arg("-f").arg(config.path()).stdin(Stdio::null()).spawn();
-        let _balancer = Balancer(haproxy.unwrap());
-        is_ready(format!("{scheme}://{front}/ready"));
+        let cluster = Cluster::start("serve", &format!("{CONFIG}{tls}"));
+        let (_balancer, front) = Balancer::start(&cluster, scheme);
         let url = format!("{scheme}://{front}/api/universes");
         for client in [3, 4] {
             let statuses = [(); 9].map(|()| status(&url, client, &[]));
@@ -113,4 +122,24 @@ fn a_follower_that_stops_does_not_wait_for_a_tls_handshake() {
     cluster.stop(follower);
     // A handshake may take ten seconds.
     assert!(asked.elapsed().as_secs() < 7, "{:?}", asked.elapsed());
+}
+
+#[test]
+fn haproxy_passes_over_a_node_that_starts_before_it_is_marked_as_down() {
+    if !can_run() {
+        return;
+    }
+    let mut cluster = Cluster::start("serve", CONFIG);
+    let (_balancer, front) = Balancer::start(&cluster, "http");
+    let follower = (cluster.leader() + 1) % 3;
+    let probe = format!("http://{}/livez", cluster.members[follower].metrics);
+    cluster.stop(follower);
+    std::thread::scope(|scope| {
+        scope.spawn(|| cluster.run(follower));
+        wait_for("it is alive", || (status(&probe, 2, &[]) == 200).then_some(()));
+        // Round robin, so each node has its turn twice. The start takes two election timeouts.
+        for _ in 0..6 {
+            assert_eq!(status(&format!("http://{front}/ready"), 2, &[]), 200);
+        }
+    });
 }

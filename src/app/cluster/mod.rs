@@ -101,18 +101,21 @@ impl ClusterServer {
         // and a rolling restart would spread them to all nodes.
         let make_once = Arc::clone(&make);
         dry_run(&config, move || make_once()).await?;
-        let sockets = ServerSockets::bind(&config)?;
-        let (address, atlas_address) = sockets.addresses()?;
-        let read_socket = ReadPort::bind(&config)?;
-        let read_address = read_socket.as_ref().map(ListeningSocket::address).transpose()?;
+        let metrics_port = MetricsPort::bind(&config.telemetry)?;
+        let bind = || Ok::<_, ListenError>((ServerSockets::bind(&config)?, ReadPort::bind(&config)?));
+        // A balancer tries another node after a refused connection, but not after a 503. So if
+        // probes have their own port, the others are only checked now, and opened after the start.
+        let early = Some(bind()?).filter(|_| metrics_port.is_none());
         let clients = config.atlas.address().map_or_else(String::new, |address| address.to_string());
         let deps = StoreDeps::default();
-        let metrics_port = MetricsPort::bind(&config.telemetry)?;
-        let gateway = Some(&sockets.gateway);
+        let gateway = early.as_ref().map(|(sockets, _)| &sockets.gateway);
         let starting = StartingServer::start(deps.metrics.group(), gateway, metrics_port.as_ref())?;
         let (node, forwarded) =
             ClusterNode::start_with_leases(&config.cluster, &config.store, deps, &clients).await?;
         drop(starting);
+        let (sockets, read_socket) = early.map_or_else(bind, Ok)?;
+        let (address, atlas_address) = sockets.addresses()?;
+        let read_address = read_socket.as_ref().map(ListeningSocket::address).transpose()?;
         tokio::spawn(run_topic_standby(node.calls()));
         let open = |listener| {
             MetricsPort::open(listener, &config.gateway, &node.store(), Some(node.administrator()))

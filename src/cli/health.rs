@@ -1,6 +1,6 @@
 //! `helios health`: asks a running server whether it is ready, for containers and scripts.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
@@ -15,7 +15,7 @@ use crate::config::Config;
 #[derive(Args, Debug)]
 pub(super) struct HealthArgs {
     /// The URL of the server, or of its port for metrics [default: that of the configuration, on
-    /// this machine].
+    /// this machine; telemetry.listen for --live and for a node of a cluster].
     #[arg(long, value_name = "URL", env = "HELIOS_URL")]
     url: Option<String>,
     /// The configuration file of the server.
@@ -38,8 +38,12 @@ const INTERVAL: Duration = Duration::from_millis(200);
 
 pub(super) fn run(args: &HealthArgs) -> anyhow::Result<ExitCode> {
     let end = Instant::now() + Duration::from_secs(args.wait.into());
-    let own =
-        || Ok(own_url(&ServeArgs::with_file(args.config.clone()).sources(ServeProfile::Production).load()?));
+    let own = || {
+        Ok(probe_url(
+            &ServeArgs::with_file(args.config.clone()).sources(ServeProfile::Production).load()?,
+            args.live,
+        ))
+    };
     let (is_own, url) =
         (args.url.is_none(), args.url.as_deref().map_or_else(own, |url| anyhow::Ok(http_url(url)))?);
     let url = format!("{url}/{}", if args.live { "livez" } else { "ready" });
@@ -74,13 +78,22 @@ pub(super) fn agent(is_own: bool, timeout: Duration) -> ureq::Agent {
 
 /// The URL of the server with this configuration, for clients on the same machine.
 pub(super) fn own_url(config: &Config) -> String {
-    let mut address = config.gateway.listen;
+    local_url(if config.gateway.tls.enabled() { "https" } else { "http" }, config.gateway.listen)
+}
+
+/// The URL that tells about this process. The gateway of a node leads to the leader.
+fn probe_url(config: &Config, is_liveness: bool) -> String {
+    // A server may also be a node by its flags, which are not known here.
+    let telemetry = config.telemetry.address().filter(|_| is_liveness || config.cluster.raft);
+    telemetry.map_or_else(|| own_url(config), |address| local_url("http", address))
+}
+
+fn local_url(scheme: &str, mut address: SocketAddr) -> String {
     match address.ip() {
         IpAddr::V4(ip) if ip.is_unspecified() => address.set_ip(Ipv4Addr::LOCALHOST.into()),
         IpAddr::V6(ip) if ip.is_unspecified() => address.set_ip(Ipv6Addr::LOCALHOST.into()),
         _ => {}
     }
-    let scheme = if config.gateway.tls.enabled() { "https" } else { "http" };
     format!("{scheme}://{address}")
 }
 

@@ -14,6 +14,7 @@ use tempfile::{NamedTempFile, TempDir};
 use crate::accounts::{admin, logged_in, peer_of, server_with, text};
 use crate::cli::{Process, helios};
 use crate::cluster_clients::{connect, start};
+use crate::cluster_nodes::Cluster;
 use crate::jobs::{ask, enqueue, job, workers};
 use crate::wait::{found, slow_disk, until};
 
@@ -237,4 +238,21 @@ async fn a_subscriber_fails_when_it_loses_its_permission() {
     until("it subscribes", || server.hub().subscribers("news:a") == 1).await;
     roles("DELETE", "/admin", None).await;
     assert!(!subscriber.succeeds().await);
+}
+
+#[test]
+fn a_node_without_a_majority_is_alive_but_not_ready() {
+    let mut cluster = Cluster::planned("serve", "");
+    cluster.run(0);
+    for (arguments, raft, succeeds) in
+        [(&["health", "--live"][..], "false", true), (&["health"], "true", false)]
+    {
+        let output = helios(arguments)
+            .env("HELIOS__CLUSTER__RAFT", raft)
+            .env("HELIOS__GATEWAY__LISTEN", &cluster.members[0].web)
+            .env("HELIOS__TELEMETRY__LISTEN", &cluster.members[0].metrics)
+            .output()
+            .unwrap();
+        assert_eq!(output.status.success(), succeeds, "{output:?}");
+    }
 }

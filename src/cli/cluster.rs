@@ -1,5 +1,7 @@
 //! `helios cluster`: looks after a cluster.
 
+use std::io;
+use std::io::ErrorKind::{ConnectionReset, UnexpectedEof};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
@@ -8,7 +10,7 @@ use clap::{Args, Subcommand};
 use serde_json::Value;
 
 use cluster::reports::{ClusterLeader, ClusterStatus, NodeRole};
-use cluster::{AdminRequest, ClusterTls, NodeRequest, NodeResponse};
+use cluster::{AdminRequest, CA_KEY_FILE, ClusterTls, NodeRequest, NodeResponse};
 
 /// Shows and changes a cluster.
 #[derive(Args, Debug)]
@@ -28,9 +30,9 @@ pub(super) struct ClusterArgs {
     /// node.
     #[arg(long, value_name = "DIR", env = "HELIOS_CLUSTER_CERTS", global = true)]
     certs: Option<PathBuf>,
-    /// The node whose certificate to use.
-    #[arg(long, value_name = "NAME", default_value = "node-1", global = true)]
-    identity: String,
+    /// The node whose certificate to use [default: the first whose key is in --certs].
+    #[arg(long, value_name = "NAME", global = true)]
+    identity: Option<String>,
     /// Prints the answer as JSON.
     #[arg(long, global = true)]
     json: bool,
@@ -149,15 +151,22 @@ fn recover(data_dir: &Path, force: bool) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
+/// The first node whose private key is in a directory.
+fn first_identity(certs: &Path) -> anyhow::Result<String> {
+    let files = certs.read_dir().with_context(|| format!("{} cannot be read", certs.display()))?;
+    let names = files.flatten().filter_map(|file| file.file_name().into_string().ok());
+    let nodes = names
+        .filter(|name| name != CA_KEY_FILE)
+        .filter_map(|name| Some(name.strip_suffix("-key.pem")?.to_owned()));
+    nodes.min().with_context(|| format!("{} has no key of a node (NAME-key.pem)", certs.display()))
+}
+
 impl ClusterArgs {
-    fn tls(&self) -> ClusterTls {
-        let Some(certs) = &self.certs else { return ClusterTls::default() };
+    fn tls(&self) -> anyhow::Result<ClusterTls> {
+        let Some(certs) = &self.certs else { return Ok(ClusterTls::default()) };
+        let node = self.identity.clone().map_or_else(|| first_identity(certs), Ok)?;
         let file = |name: &str| certs.join(format!("{name}.pem"));
-        ClusterTls {
-            ca: file("ca"),
-            cert: file(&self.identity),
-            key: file(&format!("{}-key", self.identity)),
-        }
+        Ok(ClusterTls { ca: file("ca"), cert: file(&node), key: file(&format!("{node}-key")) })
     }
 
     async fn ask(&self, request: AdminRequest) -> anyhow::Result<Value> {
@@ -168,8 +177,12 @@ impl ClusterArgs {
     async fn ask_at(&self, address: &str, request: AdminRequest) -> anyhow::Result<Value> {
         let mut address = address.to_owned();
         for _ in 0..3 {
-            let answer = cluster::call(&address, &self.tls(), NodeRequest::Admin(request.clone())).await;
-            match answer.with_context(|| format!("the node at {address} does not answer"))? {
+            let answer = cluster::call(&address, &self.tls()?, NodeRequest::Admin(request.clone())).await;
+            let hangs_up =
+                matches!(answer.as_ref().map_err(io::Error::kind), Err(UnexpectedEof | ConnectionReset));
+            let hint =
+                if hangs_up && self.certs.is_none() { " (if it uses TLS, add --certs DIR)" } else { "" };
+            match answer.with_context(|| format!("the node at {address} does not answer{hint}"))? {
                 NodeResponse::Done(value) => return Ok(value),
                 NodeResponse::Error { leader: Some(leader), .. } if leader != address => address = leader,
                 NodeResponse::Error { text, .. } => bail!(text),

@@ -122,7 +122,16 @@ fn nodes_prove_by_certificates_that_they_belong_to_the_cluster() {
         .args(["cluster", "--address", &cluster.members[0].address, "status", "--certs"])
         .arg(foreign.path());
     assert!(!command.output().unwrap().status.success(), "another authority");
-    assert!(cluster.admin(0, &["status"]).is_none(), "no certificate");
+    let status = |more: &[&str]| {
+        crate::backups::run(
+            &[&["cluster", "--address", &cluster.members[0].address, "status"], more].concat(),
+            "",
+        )
+    };
+    let (is_answered, said) = status(&[]);
+    assert!(!is_answered && said.contains("add --certs"), "{said}");
+    std::fs::remove_file(file("node-1-key.pem")).unwrap();
+    assert!(status(&["--certs", &file("")]).0, "with the certificate of another node");
 }
 
 #[test]

@@ -1,12 +1,15 @@
 # A cluster of three nodes that is one server: any pod takes any client (docs/cluster.md).
 #
 #   helios cluster certs --out certs --nodes helios-0,helios-1,helios-2
-#   rm certs/ca-key.pem    # or keep it somewhere safe, for later nodes
+#   mv certs/ca-key.pem …    # somewhere safe: later nodes need it
 #   kubectl create secret generic helios-certificates --from-file=certs
 #   kubectl create secret generic helios-administrator --from-literal=password=…
 #   kubectl apply -f deploy/kubernetes.yml
+#   kubectl exec helios-0 -- helios cluster status
 #
-# After `helios cluster remove`, delete the volume claim of that pod: its data cannot join again.
+# To grow: add the certificates of the new pods to the secret and their names to `peers`, then raise `replicas`.
+# To shrink, one pod at a time and not below two: lower `replicas`, run `helios cluster remove NAME`, take the pod out
+# of `peers`, and delete its volume claim. Until it is removed, it counts as a failed node.
 apiVersion: v1
 kind: ConfigMap
 metadata: { name: helios }
@@ -17,8 +20,9 @@ data:
     listen = "0.0.0.0:8080"
     # The names under which clients reach the server.
     hosts = ["helios.default.svc", "helios.default.svc.cluster.local"]
-    # The ingress controller.
-    trusted_proxies = ["10.0.0.0/8"]
+    # Name the ingress controller, or its clients share the limits of one address. Any pod in this range can forge
+    # the address of a client.
+    # trusted_proxies = ["10.0.5.0/24"]
 
     [store]
     data_dir = "/data"
@@ -34,6 +38,8 @@ data:
 
     [telemetry]
     listen = "0.0.0.0:9100"
+    # Not also on the port for clients.
+    metrics = false
 ---
 # For clients.
 apiVersion: v1
@@ -75,7 +81,7 @@ spec:
       labels: { app: helios }
       annotations: { prometheus.io/scrape: "true", prometheus.io/port: "9100" }
     spec:
-      terminationGracePeriodSeconds: 60
+      terminationGracePeriodSeconds: 65
       securityContext: { runAsUser: 1001, runAsGroup: 1001, fsGroup: 1001, runAsNonRoot: true }
       affinity:
         podAntiAffinity:
@@ -94,6 +100,7 @@ spec:
             - { name: HELIOS__CLUSTER__TLS__CA, value: /certificates/ca.pem }
             - { name: HELIOS__CLUSTER__TLS__CERT, value: /certificates/$(HELIOS__CLUSTER__NODE).pem }
             - { name: HELIOS__CLUSTER__TLS__KEY, value: /certificates/$(HELIOS__CLUSTER__NODE)-key.pem }
+            - { name: HELIOS_CLUSTER_CERTS, value: /certificates }
             - { name: HELIOS_ADMIN_USER, value: admin }
             - name: HELIOS_ADMIN_PASSWORD
               valueFrom: { secretKeyRef: { name: helios-administrator, key: password } }
@@ -106,6 +113,8 @@ spec:
           startupProbe: { httpGet: { path: /livez, port: metrics }, periodSeconds: 2, failureThreshold: 300 }
           livenessProbe: { httpGet: { path: /livez, port: metrics }, periodSeconds: 10, timeoutSeconds: 5 }
           readinessProbe: { httpGet: { path: /ready, port: metrics }, periodSeconds: 2, timeoutSeconds: 2 }
+          # New connections arrive until the pod has left the Service everywhere. Needs Kubernetes 1.30.
+          lifecycle: { preStop: { sleep: { seconds: 5 } } }
           resources:
             requests: { cpu: 500m, memory: 512Mi }
             limits: { memory: 2Gi }

@@ -27,7 +27,8 @@ pub struct TelemetryOptions {
     pub log_file_bytes_max: ByteSize,
     /// How many rotated log files are kept.
     pub log_files_max: usize,
-    /// Serve the metrics at /metrics in the Prometheus text format.
+    /// Serve /metrics in the Prometheus text format on the gateway's port, without a login. The
+    /// port of `listen` always has it.
     pub metrics: bool,
     /// A port of its own for /metrics, /health and /ready of this process alone, such as
     /// "127.0.0.1:9100"; "" disables it. Nodes of a cluster need it, because their other ports lead

@@ -47,6 +47,7 @@ mod offline_store;
 mod plugins;
 mod progress;
 mod proxy;
+mod publish;
 mod raft_args;
 mod research;
 mod serve;
@@ -105,7 +106,7 @@ enum Command {
     DefaultConfig(default_config::DefaultConfigArgs),
     Call(call::CallArgs),
     Sub(topics::SubArgs),
-    Pub(topics::PubArgs),
+    Pub(publish::PubArgs),
     Topics(topics::TopicsArgs),
     Jobs(jobs::JobsArgs),
     Worker(worker::WorkerArgs),
@@ -151,7 +152,7 @@ pub fn main() -> ExitCode {
         Some(Command::DefaultConfig(args)) => default_config::run(&args),
         Some(Command::Call(args)) => call::run(&args),
         Some(Command::Sub(args)) => topics::run_sub(args),
-        Some(Command::Pub(args)) => topics::run_pub(&args),
+        Some(Command::Pub(args)) => publish::run(&args),
         Some(Command::Topics(args)) => topics::run_list(&args),
         Some(Command::Universe(args)) => universe::run(args),
         Some(Command::Research(args)) => research::run(args),

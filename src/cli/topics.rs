@@ -1,22 +1,18 @@
-//! `helios sub`, `helios pub` and `helios topics`: subscribe to topics, publish on them, and list
-//! them.
+//! `helios sub` and `helios topics`: subscribe to topics, and list them.
 
-use std::io::BufRead;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use anyhow::{Context, bail};
+use anyhow::bail;
 use clap::Args;
 use serde_json::{Value, json};
 
 use super::login_renewal::LoginRenewal;
-use super::server::{GIVE_UP_AFTER, RECONNECT_AFTER, ServerArgs, is_permanent, is_temporary};
+use super::server::{RECONNECT_AFTER, ServerArgs, is_permanent, is_temporary};
 use super::typed::{TypedCalls, print_json_lines};
-use crate::api::{self, TopicListParams, TopicPublishParams, TopicSubscribe, TopicSubscribeParams};
+use crate::api::{self, TopicListParams, TopicSubscribe, TopicSubscribeParams};
 use crate::gateway::ThreadRuntime;
-use base::DurationOption;
 use client::{Client, ClientError, Received};
-use hub::Tags;
 
 /// Subscribes to a topic of a running server and prints each publication as one line of JSON.
 ///
@@ -41,25 +37,7 @@ pub(super) struct SubArgs {
     server: ServerArgs,
 }
 
-/// Publishes on a topic of a running server. Prints its position and the number of subscribers it
-/// was queued for.
-#[derive(Args, Debug)]
-pub(super) struct PubArgs {
-    /// The topic.
-    topic: String,
-    /// The data as JSON. Without it, each line of standard input is published.
-    data: Option<String>,
-    /// A tag that subscribers can filter by. Can be given several times.
-    #[arg(long = "tag", value_name = "NAME=TEXT", value_parser = tag)]
-    tags: Vec<(String, String)>,
-    /// The longest wait for an answer.
-    #[arg(long, value_name = "SPAN", default_value = "30s")]
-    timeout: DurationOption,
-    #[command(flatten)]
-    server: ServerArgs,
-}
-
-fn tag(text: &str) -> Result<(String, String), String> {
+pub(super) fn tag(text: &str) -> Result<(String, String), String> {
     let parts = text.split_once('=').filter(|(name, _)| !name.is_empty());
     parts.map(|(name, text)| (name.to_owned(), text.to_owned())).ok_or_else(|| "write name=text".to_owned())
 }
@@ -189,56 +167,4 @@ fn filter(tags: &[(String, String)]) -> Value {
         }
     }
     filter.into()
-}
-
-pub(super) fn run_pub(args: &PubArgs) -> anyhow::Result<ExitCode> {
-    if args.topic.contains('*') {
-        bail!("\"{}\" is a pattern: publish on a single topic", args.topic);
-    }
-    let data = args.data.as_deref().map(read).transpose()?;
-    ThreadRuntime::block_on(publish(args, data))?
-}
-
-fn read(text: &str) -> anyhow::Result<Value> {
-    serde_json::from_str(text).with_context(|| format!("not JSON: {text}"))
-}
-
-async fn publish(args: &PubArgs, data: Option<Value>) -> anyhow::Result<ExitCode> {
-    let mut peer = args.server.connect(args.timeout.get()).await?;
-    let tags: Tags = args.tags.iter().cloned().collect();
-    let one = |data| {
-        api::TOPIC_PUBLISH.with(&TopicPublishParams::new(args.topic.clone(), data, tags.clone())).untyped()
-    };
-    if let Some(data) = data {
-        out!("{}", peer.call(one(data)).await?);
-        return Ok(ExitCode::SUCCESS);
-    }
-    // The next line of input may take any time.
-    peer.start_heartbeat(GIVE_UP_AFTER);
-    let mut renewal = LoginRenewal::new(&args.server).await;
-    let (sender, mut lines) = tokio::sync::mpsc::channel(1);
-    std::thread::spawn(move || {
-        let mut lines = std::io::stdin().lock().lines();
-        lines.try_for_each(|line| sender.blocking_send(line).map_err(drop))
-    });
-    loop {
-        let line = tokio::select! {
-            line = lines.recv() => line,
-            () = renewal.due() => {
-                renewal.renew(&mut peer).await;
-                continue;
-            }
-            // Receiving also answers the heartbeats of the server while there is no input.
-            lost = peer.expect(|_| false) => {
-                lost.context("the connection is lost")?;
-                continue;
-            }
-        };
-        let Some(line) = line else { break };
-        let line = line.context("standard input cannot be read")?;
-        if !line.trim().is_empty() {
-            out!("{}", peer.call(one(read(&line)?)).await?);
-        }
-    }
-    Ok(ExitCode::SUCCESS)
 }

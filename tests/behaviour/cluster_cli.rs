@@ -256,3 +256,22 @@ fn a_node_without_a_majority_is_alive_but_not_ready() {
         assert_eq!(output.status.success(), succeeds, "{output:?}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_publisher_goes_on_at_the_next_server_but_repeats_no_unanswered_line() {
+    let (first, second) = (TestServer::start(), Process::with("publisher", &["serve", "--demo"], &[]));
+    let mut command = helios(&["pub", "demo:a", "--timeout", "5s"]);
+    command.env("HELIOS_URL", format!("{},{}", first.ws_url(), second.url));
+    let mut publisher =
+        Running(command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap());
+    let mut input = publisher.0.stdin.take().unwrap();
+    let mut answers = BufReader::new(publisher.0.stdout.take().unwrap()).lines();
+    let mut is_published = || writeln!(input, "1").is_ok() && answers.next().is_some();
+    assert!(is_published());
+    drop(first);
+    assert!(is_published());
+    second.signal("-STOP");
+    assert!(!is_published() && !publisher.succeeds().await);
+    let said = std::io::read_to_string(publisher.0.stderr.take().unwrap()).unwrap();
+    assert!(said.contains("line 3: it may or may not have been published"), "{said}");
+}

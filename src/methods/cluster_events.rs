@@ -54,8 +54,9 @@ pub async fn publish_cluster_events(administrator: Administrator, hub: Hub, stor
     for look in (1_u64..).take_while(|_| !hub.is_closed()) {
         let now = ClusterState { status: administrator.status(), latency: administrator.latency() };
         let members = Vec::from_iter(now.status.peers.iter().map(PublishedMember::of));
-        let mut events = now.changes_since(before.as_ref());
+        let mut events = Vec::from_iter(before.is_none().then(|| ("state_change", json!(now.status.node))));
         events.extend(member_changes(published.as_ref().unwrap_or(&members), &members));
+        events.extend(now.changes_since(before.as_ref()));
         let mut are_published = true;
         for (kind, data) in events {
             are_published &= publish(&hub, clock, kind, &data).await;
@@ -133,10 +134,9 @@ impl ClusterState {
         self.latency.peers.get(name).is_some_and(|latency| !latency.reachable)
     }
 
-    /// The events that do not change the members. Without an earlier state, this node has just
-    /// begun to lead.
+    /// The events of reachability and snapshots. A new leader has no earlier state.
     fn changes_since(&self, before: Option<&Self>) -> Vec<ClusterEvent> {
-        let mut events = Vec::from_iter(before.is_none().then(|| ("state_change", json!(self.status.node))));
+        let mut events = Vec::new();
         for name in self.latency.peers.keys() {
             let change = match (before.is_some_and(|it| it.is_unreachable(name)), self.is_unreachable(name)) {
                 (false, true) => "unreachable",

@@ -5,7 +5,7 @@ use helios::client::{Client, ClientOptions, ConnectError};
 use helios::testing::{MockFrame, MockStarling, MockWebSocket};
 use serde_json::{Value, json};
 
-use crate::cluster_nodes::Cluster;
+use crate::cluster_nodes::{Cluster, LATE_ELECTIONS};
 
 /// The data of the next event of a type.
 async fn event(starling: &mut MockStarling, kind: &str) -> Value {
@@ -133,7 +133,7 @@ async fn a_dashboard_is_closed_to_foreign_pages_and_ends_with_the_permission() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_removal_right_after_a_transfer_is_published() {
-    let cluster = Cluster::start("serve", "");
+    let cluster = Cluster::start("serve", LATE_ELECTIONS);
     let leader = cluster.leader();
     let (next, removed) = ((leader + 1) % 3, &cluster.members[leader].name);
     let mut admin =

@@ -3,12 +3,12 @@
 use std::process::ExitCode;
 use std::time::Duration;
 
-use anyhow::{Context, bail};
+use anyhow::{Context, ensure};
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 
 use super::login_renewal::LoginRenewal;
-use super::server::{GIVE_UP_AFTER, ServerArgs};
+use super::server::{RECONNECT_AFTER, ServerArgs, is_permanent};
 use super::typed::{TypedCalls, print_json, print_json_lines};
 use crate::api::{
     self, Encoding, KvDeleteParams, KvEntry, KvFoldersParams, KvScanParams, KvSetParams, KvWatchParams,
@@ -67,6 +67,7 @@ enum Command {
         prefix: String,
     },
     /// Prints the current keys below a prefix and then every change, one JSON object per line.
+    /// After a lost connection it continues from its last position.
     Watch {
         /// Only keys that begin with this prefix.
         #[arg(default_value = "")]
@@ -162,24 +163,49 @@ async fn watch(
     prefix: String,
     from: Option<String>,
 ) -> anyhow::Result<ExitCode> {
-    let mut renewal = LoginRenewal::new(server).await;
-    let params = KvWatchParams { prefix: prefix.clone(), key: None, from, limit: PAGE };
-    let started = peer.call(api::KV_WATCH.with(&params)).await.context("cannot start the watch")?;
+    let params = |from| KvWatchParams { prefix: prefix.clone(), key: None, from, limit: PAGE };
+    let started = peer.call(api::KV_WATCH.with(&params(from))).await.context("cannot start the watch")?;
     print_json_lines(&started.entries.unwrap_or_default())?;
     if let cursor @ Some(_) = started.cursor.flatten() {
-        scan(peer, KvScanParams { prefix, cursor, limit: PAGE, ..Default::default() }).await?;
+        scan(peer, KvScanParams { prefix: prefix.clone(), cursor, limit: PAGE, ..Default::default() })
+            .await?;
     }
-    peer.start_heartbeat(GIVE_UP_AFTER);
+    peer.start_heartbeat(RECONNECT_AFTER);
+    let mut position = started.position;
     loop {
-        match renewal.receive(peer).await? {
-            // Progress notifications without changes are not printed.
-            Received::Notification { topic, data, .. }
-                if topic == "kv:changes" && data["changes"] == json!([]) => {}
-            Received::Notification { topic, data, .. } if topic == "kv:changes" => stream!("{data}"),
+        print_changes(server, peer, &mut position).await?;
+        err!("the connection is lost; reconnecting");
+        loop {
+            *peer = server.reconnect().await?;
+            let resumed = peer.call(api::KV_WATCH.with(&params(Some(position.clone())))).await;
+            match resumed.context("cannot resume the watch") {
+                Ok(_) => break,
+                Err(error) if is_permanent(&error) => return Err(error),
+                Err(error) => err!("{error:#}"),
+            }
+        }
+    }
+}
+
+/// Prints changes and advances the position, until the connection is lost.
+async fn print_changes(server: &ServerArgs, peer: &mut Client, position: &mut String) -> anyhow::Result<()> {
+    let mut renewal = LoginRenewal::new(server).await;
+    while let Ok(received) = renewal.receive(peer).await {
+        match received {
+            Received::Notification { topic, data, .. } if topic == "kv:changes" => {
+                // Progress notifications without changes are not printed.
+                if data["changes"] != json!([]) {
+                    stream!("{data}");
+                }
+                data["position"].as_str().context("a change has no position")?.clone_into(position);
+            }
             Received::Notification { topic, data, .. } if topic == "kv:ended" => {
-                bail!("the watch has ended: {data}")
+                // The store closes when its server stops.
+                ensure!(data["reason"] == "closed", "the watch has ended: {data}");
+                break;
             }
             _ => {}
         }
     }
+    Ok(())
 }

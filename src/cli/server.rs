@@ -120,6 +120,17 @@ impl ServerArgs {
         Ok(peer)
     }
 
+    /// Tries each second to connect, with a heartbeat, until that succeeds or never will.
+    pub(super) async fn reconnect(&self) -> anyhow::Result<Client> {
+        loop {
+            tokio::time::sleep(Duration::from_secs(1)).await;
+            match self.connect_with_heartbeat(RECONNECT_AFTER).await {
+                Err(error) if !is_permanent(&error) => err!("{error:#}"),
+                connected => return connected,
+            }
+        }
+    }
+
     /// The options without credentials; `timeout` is the longest wait for an answer.
     pub(super) fn anonymous_options(&self, timeout: Duration) -> ClientOptions {
         ClientOptions { ca: self.access.ca.clone(), timeout, ..ClientOptions::default() }

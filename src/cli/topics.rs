@@ -1,14 +1,13 @@
 //! `helios sub` and `helios topics`: subscribe to topics, and list them.
 
 use std::process::ExitCode;
-use std::time::Duration;
 
 use anyhow::bail;
 use clap::Args;
 use serde_json::{Value, json};
 
 use super::login_renewal::LoginRenewal;
-use super::server::{RECONNECT_AFTER, ServerArgs, is_permanent, is_temporary};
+use super::server::{RECONNECT_AFTER, ServerArgs, is_temporary};
 use super::typed::{TypedCalls, print_json_lines};
 use crate::api::{self, TopicListParams, TopicSubscribe, TopicSubscribeParams};
 use crate::gateway::ThreadRuntime;
@@ -75,9 +74,6 @@ pub(super) fn run_list(args: &TopicsArgs) -> anyhow::Result<ExitCode> {
 /// The most topics of one answer.
 const LISTED_MAX: usize = 1_000;
 
-/// The delay before each attempt to reconnect.
-const RETRY: Duration = Duration::from_secs(1);
-
 pub(super) fn run_sub(args: SubArgs) -> anyhow::Result<ExitCode> {
     ThreadRuntime::block_on(subscribe(args))?
 }
@@ -92,14 +88,7 @@ async fn subscribe(mut args: SubArgs) -> anyhow::Result<ExitCode> {
             }
             Ended::Lost(reason) => err!("{reason}; reconnecting"),
         }
-        peer = loop {
-            tokio::time::sleep(RETRY).await;
-            match args.server.connect_with_heartbeat(RECONNECT_AFTER).await {
-                Ok(peer) => break peer,
-                Err(error) if is_permanent(&error) => return Err(error),
-                Err(error) => err!("{error:#}"),
-            }
-        };
+        peer = args.server.reconnect().await?;
     }
 }
 

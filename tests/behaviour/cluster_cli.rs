@@ -275,3 +275,24 @@ async fn a_publisher_goes_on_at_the_next_server_but_repeats_no_unanswered_line()
     let said = std::io::read_to_string(publisher.0.stderr.take().unwrap()).unwrap();
     assert!(said.contains("line 3: it may or may not have been published"), "{said}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_watch_resumes_after_a_lost_connection_and_fails_on_another_store() {
+    let (server, other) = (TestServer::start(), TestServer::start());
+    let (proxy, mut peer) = (TestProxy::to(server.address()).await, server.peer().await);
+    let mut set = async |value: u8| ask(&mut peer, "kv:set", json!({ "key": "a", "value": value })).await;
+    set(0).await;
+    let mut watch =
+        Running(helios(&["kv", "watch", "--url", &proxy.ws_url()]).stdout(Stdio::piped()).spawn().unwrap());
+    let mut lines = BufReader::new(watch.0.stdout.take().unwrap()).lines();
+    let mut next = || serde_json::from_str::<Value>(&lines.next().unwrap().unwrap()).unwrap();
+    assert_eq!(next()["value"], 0);
+    for value in 1..=2 {
+        proxy.cut();
+        set(value).await;
+        assert_eq!(next()["changes"][0]["value"], value);
+    }
+    proxy.forward_to(other.address());
+    proxy.cut();
+    assert!(!watch.succeeds().await);
+}

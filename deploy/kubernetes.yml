@@ -38,7 +38,7 @@ data:
 
     [telemetry]
     listen = "0.0.0.0:9100"
-    # Not also on the port for clients.
+    # Keeps /metrics off the port for clients. Port 9100 still has it.
     metrics = false
 ---
 # For clients.

@@ -135,7 +135,7 @@ impl LinePublisher<'_> {
     }
 }
 
-/// With a heartbeat, a client waits for as long as the server answers pings.
+/// Publishes with a timeout: a client with a heartbeat has none while the server answers pings.
 async fn call_within(
     limit: Duration,
     peer: &mut Client,

@@ -120,7 +120,7 @@ impl ServerArgs {
         Ok(peer)
     }
 
-    /// Tries each second to connect, with a heartbeat, until that succeeds or never will.
+    /// Connects with a heartbeat. Retries each second unless the error is permanent.
     pub(super) async fn reconnect(&self) -> anyhow::Result<Client> {
         loop {
             tokio::time::sleep(Duration::from_secs(1)).await;

@@ -47,7 +47,7 @@ pub enum NodeRequest {
         previous: Option<LogPosition>,
         /// Up to where entries are committed.
         commit: Option<LogPosition>,
-        /// Whether the caller has lost its majority. Older versions do not tell.
+        /// Whether the caller has lost its majority. Older versions never set it.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         partitioned: bool,
     },

@@ -13,7 +13,7 @@ pub(crate) enum BadTls {
 }
 
 impl ProxyConfig {
-    /// Validates it as a proxy would at its start, with the TLS files of its backends.
+    /// Validates the configuration, and loads the TLS files of its backends.
     ///
     /// # Errors
     /// With all problems, if it is not valid.

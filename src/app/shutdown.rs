@@ -41,7 +41,7 @@ pub(super) fn reconnect_window(clients: usize, options: &GatewayOptions) -> Dura
 /// connections with code 1012.
 pub(super) async fn drain(gateway: &GatewayState) -> DrainOutcome {
     let (starlings, started) = (&gateway.starlings, Instant::now());
-    let requests = finish_requests(gateway, || false).await;
+    let requests = finish_requests(gateway, || false, || false).await;
     starlings.close_all(CloseCode::Restart, "the server restarts");
     wait_for_connections(gateway).await;
     let peers = starlings.count();
@@ -54,19 +54,25 @@ pub(super) async fn drain(gateway: &GatewayState) -> DrainOutcome {
 }
 
 /// Refuses new connections, announces the shutdown and waits for running requests, unless they
-/// `are_stuck`. Returns how many still run.
-pub(super) async fn finish_requests(gateway: &GatewayState, are_stuck: impl Fn() -> bool) -> i64 {
+/// `are_stuck`. For a moment, it also waits for those that `are_coming`. Returns how many still
+/// run.
+pub(super) async fn finish_requests(
+    gateway: &GatewayState,
+    are_coming: impl Fn() -> bool,
+    are_stuck: impl Fn() -> bool,
+) -> i64 {
     let (shared, starlings) = (&gateway.shared, &gateway.starlings);
     let (started, limit) = (Instant::now(), gateway.options.get().drain_timeout.get());
     let running = &shared.connection_metrics.in_flight;
     let is_done = || running.get() <= 0 || are_stuck();
     info!(peers = starlings.count(), "draining");
     shared.begin_drain(reconnect_window(starlings.count(), &gateway.options.get()));
+    gateway.http.disable_keep_alive();
     starlings.announce_drain(shared);
     // At first, new requests are still answered. They are refused once no request is running, or
     // after one second (`CALM`), so that clients that keep sending cannot use up the time of the
     // requests already accepted.
-    wait_until(CALM.min(limit), is_done).await;
+    wait_until(CALM.min(limit), || is_done() && !are_coming()).await;
     // The second wait is for a nested request that has begun just as the first one ended.
     for nested in [true, false] {
         shared.set_nested_requests(nested);

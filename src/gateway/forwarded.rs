@@ -7,12 +7,15 @@ use std::time::Duration;
 use actix_rt::Arbiter;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::{broadcast, mpsc};
+use tokio_util::task::task_tracker::TaskTrackerToken;
 
+use super::client_acceptor::ClientAcceptor;
+use super::http_connections::HttpConnections;
 use super::listen::{ForwardedConnection, serve_connections};
 use super::state::GatewayState;
 use super::thread_runtime::ThreadRuntime;
 use cluster::Departure;
-use session::Starlings;
+use listener::ListeningSocket;
 
 /// The threads that serve forwarded connections.
 #[derive(Debug)]
@@ -20,12 +23,13 @@ pub struct ForwardedConnections {
     threads: Vec<ServingThread>,
     /// The thread that gets the next one.
     turn: AtomicUsize,
+    http: HttpConnections,
 }
 
 #[derive(Debug)]
 struct ServingThread {
     arbiter: Arbiter,
-    connections: mpsc::UnboundedSender<ForwardedConnection>,
+    connections: mpsc::UnboundedSender<(ForwardedConnection, TaskTrackerToken)>,
     _runtime: ThreadRuntime,
 }
 
@@ -45,7 +49,7 @@ impl ForwardedConnections {
     /// # Errors
     /// If a thread cannot be started.
     pub fn start(gateway: &GatewayState, departures: broadcast::Receiver<Departure>) -> io::Result<Self> {
-        actix_rt::spawn(move_clients(gateway.starlings.clone(), departures));
+        actix_rt::spawn(move_clients(gateway.clone(), departures));
         Self::on_threads(gateway, gateway.options.get().worker_threads())
     }
 
@@ -59,7 +63,7 @@ impl ForwardedConnections {
 
     fn on_threads(gateway: &GatewayState, count: usize) -> io::Result<Self> {
         // If one fails, dropping this stops the others.
-        let mut all = Self { threads: Vec::new(), turn: AtomicUsize::new(0) };
+        let mut all = Self { threads: Vec::new(), turn: AtomicUsize::new(0), http: gateway.http.clone() };
         for _ in 0..count {
             all.threads.push(ServingThread::start(gateway.clone())?);
         }
@@ -69,19 +73,39 @@ impl ForwardedConnections {
     /// Serves a client. It speaks HTTP, without TLS: the node that it is connected to has ended
     /// that.
     pub fn serve(&self, connection: ForwardedConnection) {
-        let turn = self.turn.fetch_add(1, Ordering::Relaxed) % self.threads.len().max(1);
-        if let Some(thread) = self.threads.get(turn) {
+        if let Some(thread) = self.next_thread() {
             // If the server is stopping, the client sees the end of its connection.
-            let _ = thread.connections.send(connection);
+            let _ = thread.connections.send((connection, self.http.expect_connection()));
         }
+    }
+
+    /// [`ListeningSocket::shut_down`], with the backlog served here.
+    pub(crate) fn shut_down_port(&self, socket: &ListeningSocket) -> bool {
+        let acceptor = ClientAcceptor::new(socket, usize::MAX);
+        socket.shut_down(|tcp, peer| {
+            let Some(connections) = self.next_thread().map(|thread| thread.connections.clone()) else {
+                return;
+            };
+            let (accepted, expected) = (acceptor.clone().accept(tcp, peer), self.http.expect_connection());
+            actix_rt::spawn(async move {
+                if let Ok((stream, client)) = accepted.await {
+                    drop(connections.send(((stream, client, None), expected)));
+                }
+            });
+        })
+    }
+
+    fn next_thread(&self) -> Option<&ServingThread> {
+        self.threads.get(self.turn.fetch_add(1, Ordering::Relaxed) % self.threads.len().max(1))
     }
 }
 
-async fn move_clients(starlings: Starlings, mut departures: broadcast::Receiver<Departure>) {
+async fn move_clients(gateway: GatewayState, mut departures: broadcast::Receiver<Departure>) {
     loop {
         match departures.recv().await {
             Ok(Departure { node, window_ms, urls }) => {
-                starlings.announce_move(node, Duration::from_millis(window_ms), &urls)
+                gateway.http.disable_keep_alive_via(node);
+                gateway.starlings.announce_move(node, Duration::from_millis(window_ms), &urls);
             }
             // Their clients reconnect as after any lost connection.
             Err(RecvError::Lagged(_)) => {}

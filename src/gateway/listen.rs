@@ -15,6 +15,7 @@ use actix_web::dev::AppConfig;
 use tokio::sync::mpsc;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
+use tokio_util::task::task_tracker::TaskTrackerToken;
 
 use super::http_connections::{HttpConnections, HttpStream, turn_away};
 use super::routes::app;
@@ -58,12 +59,15 @@ macro_rules! service {
     }};
 }
 
+/// A connection that is not admitted yet, the address of its client, and its token from
+/// [`HttpConnections::expect_connection`].
+type Arrival<T> = (T, SocketAddr, TaskTrackerToken);
+
 /// Admits a connection under the limits of [`HttpConnections`], waiting for a free slot if
 /// necessary.
 async fn admit<T: AsyncRead + AsyncWrite + Unpin>(
     gateway: GatewayState,
-    io: T,
-    peer: SocketAddr,
+    (io, peer, _expected): Arrival<T>,
     via: Option<cluster::ForwardingNode>,
 ) -> Result<(HttpStream<T>, Protocol, Option<SocketAddr>), DispatchError> {
     let patience = gateway.shared.options.get().handshake_timeout.get();
@@ -79,27 +83,27 @@ async fn admit<T: AsyncRead + AsyncWrite + Unpin>(
 /// Admits a connection after its TLS handshake.
 async fn admit_with_tls(
     gateway: GatewayState,
-    (tcp, peer): (TcpStream, SocketAddr),
+    (tcp, peer, expected): Arrival<TcpStream>,
     (acceptor, handshakes): (TlsAcceptor, PendingConnections),
 ) -> Result<(HttpStream<TlsStream<TcpStream>>, Protocol, Option<SocketAddr>), DispatchError> {
     let limit = gateway.shared.options.get().handshake_timeout.get();
     let io = handshakes.handshake(tcp, peer.ip(), limit, |tcp| acceptor.accept(tcp)).await?;
-    admit(gateway, io, peer, None).await
+    admit(gateway, (io, peer, expected), None).await
 }
 
-/// Takes a new connection, unless the store needs the remaining file descriptors. Returns it with
-/// the address of its client.
+/// Takes a new connection, unless the store needs the remaining file descriptors.
 async fn accepted(
     mut tcp: TcpStream,
     balancers: ProxyProtocol,
-) -> Result<(TcpStream, SocketAddr), DispatchError> {
+    expected: TaskTrackerToken,
+) -> Result<Arrival<TcpStream>, DispatchError> {
     if !listener::leaves_descriptors(&tcp) {
         return Err(DispatchError::Io(io::Error::other("too many connections")));
     }
     let _ = tcp.set_nodelay(true);
     let peer = tcp.peer_addr()?;
     let client = balancers.client_address(&mut tcp, peer).await?;
-    Ok((tcp, client))
+    Ok((tcp, client, expected))
 }
 
 /// Starts the worker threads on a bound socket.
@@ -114,7 +118,8 @@ pub fn listen(gateway: &GatewayState, socket: ListeningSocket) -> Result<Gateway
     let handshakes = PendingConnections::for_handshakes(usize::MAX);
     let pending_max = socket.proxy_protocol.pending_max() + tls.as_ref().map_or(0, |_| handshakes.max());
     let accepted_max = HttpConnections::accepted_max(&options) + pending_max;
-    let accepted = move |tcp| accepted(tcp, socket.proxy_protocol.clone());
+    let http = gateway.http.clone();
+    let accepted = move |tcp| accepted(tcp, socket.proxy_protocol.clone(), http.expect_connection());
     let builder = Server::build().disable_signals().workers(workers);
     let builder = builder.max_concurrent_connections(accepted_max.div_ceil(workers));
     let gateway = gateway.clone();
@@ -129,7 +134,7 @@ pub fn listen(gateway: &GatewayState, socket: ListeningSocket) -> Result<Gateway
     } else {
         builder.listen("http", listener, move || {
             let placed = gateway.clone();
-            let placed = fn_service(move |(io, peer): (TcpStream, _)| admit(placed.clone(), io, peer, None));
+            let placed = fn_service(move |arrival: Arrival<TcpStream>| admit(placed.clone(), arrival, None));
             fn_service(accepted.clone()).and_then(placed).and_then(service!(gateway))
         })
     };
@@ -144,11 +149,12 @@ pub(super) type ForwardedConnection = (Box<dyn cluster::Stream>, SocketAddr, Opt
 /// without TLS.
 pub(super) async fn serve_connections(
     gateway: GatewayState,
-    mut arriving: mpsc::UnboundedReceiver<ForwardedConnection>,
+    mut arriving: mpsc::UnboundedReceiver<(ForwardedConnection, TaskTrackerToken)>,
 ) {
     let placed = gateway.clone();
-    let connections =
-        fn_service(move |(io, client, via): ForwardedConnection| admit(placed.clone(), io, client, via));
+    let connections = fn_service(move |((io, client, via), expected): (ForwardedConnection, _)| {
+        admit(placed.clone(), (io, client, expected), via)
+    });
     let Ok(service) = connections.and_then(service!(gateway)).new_service(()).await else { return };
     while let Some(connection) = arriving.recv().await {
         let serving = service.call(connection);

@@ -2,6 +2,7 @@
 
 mod authentication;
 mod caller;
+mod client_acceptor;
 mod client_address;
 mod cluster_socket;
 mod components;
@@ -52,6 +53,7 @@ mod token;
 mod upgrade;
 mod validators;
 
+pub(crate) use client_acceptor::ClientAcceptor;
 pub use console::ConsolePort;
 pub use console_options::ConsoleOptions;
 pub(crate) use event_source::empty_event_stream;

@@ -41,7 +41,7 @@ pub struct GatewayState {
     /// The schema of GraphQL.
     pub(super) graphql: GraphQl,
     /// The HTTP connections and their limits.
-    pub(super) http: HttpConnections,
+    pub(crate) http: HttpConnections,
     /// Allowed host names and origins.
     pub(super) web: Live<OriginPolicy>,
     /// Proxies whose forwarding headers are trusted.

@@ -98,10 +98,20 @@ impl Relay {
     pub async fn announce_departure(&self, window: Duration) -> bool {
         let urls = self.client_urls().await;
         let departure = Departure { node: self.node.id(), window_ms: window.as_millis() as u64, urls };
-        let ask = async {
-            exchange(&mut self.dial_leader(&self.dialer).await?, &NodeRequest::Leaving(departure), &[]).await
-        };
-        matches!(timeout(NOTICE_WAIT, ask).await, Ok(Ok((NodeResponse::Done(heard), _))) if heard == true)
+        let (notice, began) = (NodeRequest::Leaving(departure), Instant::now());
+        loop {
+            let ask = async { exchange(&mut self.dial_leader(&self.dialer).await?, &notice, &[]).await };
+            let patience = match timeout(NOTICE_WAIT, ask).await {
+                Ok(Ok((NodeResponse::Done(heard), _))) if heard == true => return true,
+                // The server of a new leader has not started yet.
+                Ok(Ok(_)) => LEADER_WAIT,
+                _ => NOTICE_WAIT,
+            };
+            if began.elapsed() >= patience {
+                return false;
+            }
+            sleep(RETRY_MAX).await;
+        }
     }
 
     /// The nodes that announce their departure to this one, from now on.

@@ -1,10 +1,15 @@
 //! A listening socket together with its certificate.
 
-use std::net::{SocketAddr, TcpListener};
+use std::net::{Shutdown, SocketAddr, TcpListener};
 
 use rustls::ServerConfig;
+use socket2::SockRef;
+use tokio::net::TcpStream;
 
 use crate::{ListenError, ProxyProtocol, TlsOptions};
+
+/// Bounds the emptying of a backlog while clients keep connecting.
+const BACKLOG_MAX: usize = 4_096;
 
 /// Everything of a port that can fail to open. A node of a cluster keeps it through all its roles,
 /// so that a fail-over never depends on a free address or on the files of a certificate.
@@ -45,6 +50,21 @@ impl ListeningSocket {
         self.tcp.local_addr().map_err(ListenError::Start)
     }
 
+    /// Refuses new connections on all handles of the socket, and calls `serve` with those in its
+    /// backlog, which a close would reset. Needs a Tokio runtime.
+    ///
+    /// Returns `false` if the socket goes on listening until it is dropped, as on macOS.
+    pub fn shut_down(&self, mut serve: impl FnMut(TcpStream, SocketAddr)) -> bool {
+        let backlog: Vec<_> = std::iter::from_fn(|| self.tcp.accept().ok()).take(BACKLOG_MAX).collect();
+        let is_shut_down = SockRef::from(&self.tcp).shutdown(Shutdown::Read).is_ok();
+        for (tcp, peer) in backlog {
+            if let Ok(tcp) = tcp.set_nonblocking(true).and_then(|()| TcpStream::from_std(tcp)) {
+                serve(tcp, peer);
+            }
+        }
+        is_shut_down
+    }
+
     /// Returns another handle of the same socket and certificate.
     ///
     /// # Errors
@@ -52,5 +72,21 @@ impl ListeningSocket {
     pub fn try_clone(&self) -> Result<Self, ListenError> {
         let tcp = self.tcp.try_clone().map_err(ListenError::Start)?;
         Ok(Self { tcp, proxy_protocol: self.proxy_protocol.clone(), tls: self.tls.clone() })
+    }
+}
+
+#[cfg(test)]
+#[cfg(target_os = "linux")]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_shutdown_hands_out_the_backlog_and_refuses_later_clients() {
+        let socket = ListeningSocket::bind(([127, 0, 0, 1], 0).into(), 8, &TlsOptions::default()).unwrap();
+        let (address, mut served) = (socket.address().unwrap(), Vec::new());
+        let client = TcpStream::connect(address).await.unwrap();
+        assert!(socket.shut_down(|_, peer| served.push(peer)));
+        assert_eq!(served, [client.local_addr().unwrap()]);
+        TcpStream::connect(address).await.unwrap_err();
     }
 }

@@ -2,29 +2,24 @@
 
 use std::io;
 use std::net::SocketAddr;
-use std::sync::Arc;
 use std::time::Duration;
 
-use ::cluster::{ClientPort, Forwarded, Relay, Stream};
-use listener::{ListeningSocket, PendingConnections, ProxyProtocol};
+use ::cluster::{ClientPort, Forwarded, Relay};
+use listener::{ListeningSocket, PendingConnections};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
-use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::connection_limit::ConnectionLimit;
 use super::port_relay::refusal;
 use crate::app::shutdown::reconnect_window;
-use crate::gateway::{GatewayOptions, empty_event_stream};
-
-/// How long a TLS handshake may take.
-const HANDSHAKE: Duration = Duration::from_secs(10);
+use crate::gateway::{ClientAcceptor, GatewayOptions, empty_event_stream};
 
 /// How long a node that stops waits for the next client to move to another one, and for all of
-/// them.
-const MOVE: Duration = Duration::from_secs(1);
+/// them. Our reverse proxy reuses an idle connection for a POST for a second.
+const MOVE: Duration = Duration::from_millis(1_250);
 const MOVE_MAX: Duration = Duration::from_secs(5);
 
 /// Time until the next attempt after a connection could not be accepted.
@@ -39,47 +34,54 @@ pub(super) struct ClientPortListener {
 
 impl ClientPortListener {
     /// Forwards clients until it is closed.
-    pub(super) async fn open(mut self, clients: Clients, closed: CancellationToken) {
-        // Half the places may be taken by clients that wait on the leader, for a login or a slot.
-        let handshakes = PendingConnections::for_handshakes(self.limit.max / 2);
-        let lingering = PendingConnections::for_closes(self.limit.max);
-        // TLS ends here. The leader gets HTTP/1.1, or the protocol of the store.
-        let tls = self.socket.tls(&["http/1.1"]);
-        let tls = tls.map(|config| (TlsAcceptor::from(Arc::new(config)), handshakes));
-        let listener = match TcpListener::from_std(self.socket.tcp) {
+    pub(super) async fn open(self, clients: Clients, closed: CancellationToken) {
+        let (socket, mut forward) = self.forwarding_to(clients);
+        let listener = match TcpListener::from_std(socket.tcp) {
             Ok(listener) => listener,
             Err(error) => return tracing::error!(%error, "this node cannot listen for clients"),
         };
-        loop {
-            let accepted = tokio::select! {
-                accepted = listener.accept() => accepted,
-                () = closed.cancelled() => return,
-            };
-            let (stream, address) = match accepted {
-                Ok(accepted) => accepted,
+        while let Some(accepted) = closed.run_until_cancelled(listener.accept()).await {
+            match accepted {
+                Ok((stream, address)) => forward(stream, address),
+                Err(_) if closed.is_cancelled() => return,
                 Err(error) => {
                     // Most likely out of file descriptors: other connections must end first.
                     tracing::warn!(%error, "a connection was not accepted");
                     tokio::time::sleep(PAUSE).await;
-                    continue;
                 }
-            };
-            let Some(place) = self.limit.admit().filter(|_| listener::leaves_descriptors(&stream)) else {
-                if self.port == ClientPort::Store {
+            }
+        }
+    }
+
+    /// Forwards the clients that have connected by now, and refuses all later ones.
+    pub(super) fn shut_down(self, clients: Clients) {
+        let (socket, forward) = self.forwarding_to(clients);
+        socket.shut_down(forward);
+    }
+
+    /// Returns the socket, and what forwards one of its connections.
+    fn forwarding_to(self, clients: Clients) -> (ListeningSocket, impl FnMut(TcpStream, SocketAddr)) {
+        let Self { socket, port, mut limit } = self;
+        // Half the places may be taken by clients that wait on the leader, for a login or a slot.
+        let acceptor = ClientAcceptor::new(&socket, limit.max / 2);
+        let lingering = PendingConnections::for_closes(limit.max);
+        let forward = move |stream: TcpStream, address| {
+            let Some(place) = limit.admit().filter(|_| listener::leaves_descriptors(&stream)) else {
+                if port == ClientPort::Store {
                     // Does not block: a client that does not read the error sees the close.
                     drop(stream.try_write(redis::TOO_MANY_CLIENTS));
                 }
-                continue;
+                return;
             };
-            let (port, tls, to) = ((self.port, lingering.clone()), tls.clone(), clients.clone());
-            let balancers = self.socket.proxy_protocol.clone();
+            let (port, acceptor, to) = ((port, lingering.clone()), acceptor.clone(), clients.clone());
             clients.running.spawn(async move {
                 let _place = place;
-                if let Err(error) = to.forward(stream, address, port, balancers, tls).await {
+                if let Err(error) = to.forward(stream, address, port, acceptor).await {
                     tracing::debug!(%error, %address, "a forwarded connection has failed");
                 }
             });
-        }
+        };
+        (socket, forward)
     }
 }
 
@@ -120,28 +122,16 @@ impl Clients {
 
     async fn forward(
         self,
-        mut stream: TcpStream,
+        stream: TcpStream,
         peer: SocketAddr,
         (port, lingering): (ClientPort, PendingConnections),
-        balancers: ProxyProtocol,
-        tls: Option<(TlsAcceptor, PendingConnections)>,
+        acceptor: ClientAcceptor,
     ) -> io::Result<()> {
-        stream.set_nodelay(true)?;
-        let accept = async {
-            let address = balancers.client_address(&mut stream, peer).await?;
-            let stream: Box<dyn Stream> = match tls {
-                None => Box::new(stream),
-                Some((tls, handshakes)) => Box::new(
-                    handshakes.handshake(stream, address.ip(), HANDSHAKE, |tcp| tls.accept(tcp)).await?,
-                ),
-            };
-            io::Result::Ok((stream, address))
-        };
         // A node that stops does not wait for a silent client. Boxed, or each client would keep the
         // room for its handshake.
         let (stream, address) = tokio::select! {
             biased;
-            accepted = Box::pin(accept) => accepted?,
+            accepted = Box::pin(acceptor.accept(stream, peer)) => accepted?,
             () = self.end.cancelled() => return Ok(()),
         };
         let refusal = |error: &io::Error, request: &[u8]| {

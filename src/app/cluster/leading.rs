@@ -1,7 +1,6 @@
 //! The server while its node leads. It has a thread and a system of actors of its own: when they
 //! end, so does everything that it has started.
 
-use std::net::TcpListener;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,6 +14,7 @@ use crate::app::start::{self, ClusterPlace, StartError};
 use crate::gateway::ThreadRuntime;
 use hub::TopicMetrics;
 use jobs::JobMetrics;
+use listener::ListeningSocket;
 use session::SessionMetrics;
 use universes::UniverseMetrics;
 
@@ -59,7 +59,7 @@ impl Leading {
         let (started, starting) = oneshot::channel();
         let (end, ended) = oneshot::channel();
         let metrics = Arc::clone(place.store.metrics());
-        let listener = place.sockets.gateway.try_clone()?.tcp;
+        let listener = place.sockets.gateway.try_clone()?;
         let cannot_start = |error| StartError::Serve(listener::ListenError::Start(error));
         let run = move || {
             let (runtime, for_thread) = match ThreadRuntime::new() {
@@ -134,7 +134,11 @@ impl Preparation {
     }
 }
 
-async fn work(mut server: RunningServer, listener: TcpListener, mut asked: mpsc::UnboundedReceiver<Command>) {
+async fn work(
+    mut server: RunningServer,
+    listener: ListeningSocket,
+    mut asked: mpsc::UnboundedReceiver<Command>,
+) {
     loop {
         tokio::select! {
             command = asked.recv() => match command {

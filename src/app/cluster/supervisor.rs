@@ -100,7 +100,7 @@ impl Supervisor {
     async fn follow(&self, state: &mut BetweenRoles) -> Result<Next, ClusterServerError> {
         let BetweenRoles { arriving, transfers, .. } = state;
         let (relay, store, mut reloads) = (self.node.relay(), self.node.store(), self.reloads());
-        let (clients, _open) = self.forward_clients(arriving)?;
+        let (clients, open) = self.forward_clients(arriving)?;
         let mut link = pin!(relay.keep_link());
         loop {
             tokio::select! {
@@ -119,6 +119,9 @@ impl Supervisor {
                 () = self.stop.cancelled() => break,
             }
         }
+        drop(open);
+        // Without free descriptors, the ports close a moment later.
+        self.client_ports().into_iter().flatten().for_each(|port| port.shut_down(clients.clone()));
         Ok(Next::Stop(Serving::Follower(clients)))
     }
 

@@ -3,13 +3,11 @@
 
 use std::convert::Infallible;
 use std::io;
-use std::net::{Shutdown, TcpListener};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::FutureExt;
 use futures_util::future::{join, pending};
-use socket2::SockRef;
 use tokio::io::AsyncWriteExt;
 use tokio::sync::broadcast;
 use tokio_util::sync::CancellationToken;
@@ -21,6 +19,7 @@ use crate::app::shutdown::{
 };
 use crate::gateway::ForwardedConnections;
 use ::cluster::{ClientPort, Departure, Forwarded};
+use listener::ListeningSocket;
 use protocol::CloseCode;
 use session::{DrainPhase, MovingClients};
 
@@ -40,6 +39,9 @@ const STUCK_DRAIN: Duration = Duration::from_millis(2_500);
 /// Time for the accept thread of actix to pause, which it does not confirm. If its listener is shut
 /// down before, it logs two harmless errors.
 const ACCEPTOR_PAUSE: Duration = Duration::from_millis(2);
+
+/// The least time from the notice of a handover until requests are refused: some are on their way.
+const NOTICE_PERIOD: Duration = Duration::from_millis(100);
 
 /// How long all clients wait for the connections of those that cannot move to end.
 const CLOSING_WAIT: Duration = Duration::from_millis(100);
@@ -97,6 +99,7 @@ impl RunningServer {
 
     /// The lame duck period before a handover: waits for the requests and the own jobs that run
     /// now, while all clients are still served. Later, the whole cluster would wait with them.
+    /// Then it ends the keep-alive connections of HTTP, which would go on leading to this server.
     pub(in crate::app) fn finish_earlier_work(&mut self) -> impl Future + use<> {
         let in_flight = &self.gateway.shared.connection_metrics.in_flight;
         info!(requests = in_flight.get(), "preparing to hand over");
@@ -111,7 +114,9 @@ impl RunningServer {
             }
         };
         let limit = self.gateway.options.get().drain_timeout.get();
+        let http = self.gateway.http.clone();
         join(tokio::time::timeout(limit, requests), self.workers.stop())
+            .then(async move |_| http.end_keep_alive().await)
     }
 
     /// Finishes running requests, and leaves sessions and topics to the next leader.
@@ -120,33 +125,23 @@ impl RunningServer {
     /// in its backlog. `urls` are the nodes that can take clients.
     pub(in crate::app) async fn hand_over(
         &mut self,
-        closing: Option<&TcpListener>,
+        closing: Option<&ListeningSocket>,
         urls: &[String],
     ) -> MovingClients {
+        self.stop_accepting(closing).await;
         let started = Instant::now();
-        if closing.is_none() {
-            self.handle.pause().await;
-        }
         self.domain.queue.iter().for_each(jobs::JobQueue::drain);
         let earlier = self.earlier_requests.take();
         let are_stuck =
             || started.elapsed() > STUCK_DRAIN && earlier.as_ref().is_some_and(|it| it.are_alone());
-        let requests = finish_requests(&self.gateway, are_stuck).await;
+        let are_coming = || started.elapsed() < NOTICE_PERIOD || self.gateway.http.owes_responses();
+        let requests = finish_requests(&self.gateway, are_coming, are_stuck).await;
         if requests > 0 {
             warn!(requests, "the drain timeout ended before all requests were done");
         }
         self.stop_work().await;
-        self.handle.pause().await;
-        if closing.is_some() {
-            tokio::time::sleep(ACCEPTOR_PAUSE).await;
-        }
         let starlings = &self.gateway.starlings;
         let mut moving = starlings.hand_over(self.move_window(), urls);
-        // The HTTP server has its socket until it ends. Where that cannot be shut down, as on
-        // macOS, it answers 503.
-        if closing.is_some_and(|listener| SockRef::from(listener).shutdown(Shutdown::Read).is_err()) {
-            self.handle.resume().await;
-        }
         wait_until(CLOSING_WAIT, || starlings.count() <= moving.count()).await;
         starlings.detach_all();
         starlings.stop_receiving().await;
@@ -166,6 +161,17 @@ impl RunningServer {
         self.storage.tasks.cancel();
         info!(moving = moving.count(), took_ms = started.elapsed().as_millis() as u64, "drained");
         moving
+    }
+
+    async fn stop_accepting(&self, closing: Option<&ListeningSocket>) {
+        self.handle.pause().await;
+        let Some((socket, forwarded)) = closing.zip(self.forwarded.as_ref()) else { return };
+        tokio::time::sleep(ACCEPTOR_PAUSE).await;
+        // The HTTP server has its socket until it ends. Where that cannot be shut down, it goes on
+        // answering, soon with 503.
+        if !forwarded.shut_down_port(socket) {
+            self.handle.resume().await;
+        }
     }
 
     /// Shorter than after a shutdown: no client is served until it has moved.

@@ -7,7 +7,7 @@ use std::task::Waker;
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 
-use super::{Class, HttpConnections, IDLE_AFTER, ShareOwner};
+use super::{Class, HttpConnections, IDLE_AFTER, LastResponse, ShareOwner};
 
 /// The state of one connection.
 #[derive(Debug)]
@@ -19,6 +19,7 @@ pub(in super::super) struct HttpConnection {
     pub(super) owner: Mutex<ShareOwner>,
     pub(super) class: Mutex<Class>,
     pub(super) key: Mutex<Option<usize>>,
+    pub(super) last_response: Mutex<LastResponse>,
     /// Requests that are running.
     pub(super) requests: AtomicU32,
     /// When bytes last moved in either direction, in milliseconds since the table was created.
@@ -46,6 +47,7 @@ impl HttpConnection {
             owner: Mutex::new(owner),
             class: Mutex::new(class),
             key: Mutex::new(None),
+            last_response: Mutex::new(LastResponse::None),
             requests: AtomicU32::new(0),
             active_ms: AtomicU64::new(now_ms),
             write_blocked_ms: AtomicU64::new(0),

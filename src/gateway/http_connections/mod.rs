@@ -7,6 +7,7 @@
 //! health checks and handshakes.
 
 mod connection;
+mod draining;
 mod load_shedding;
 mod memory;
 mod metered_body;
@@ -25,6 +26,7 @@ use slab::Slab;
 use tokio::sync::Notify;
 
 pub(super) use self::connection::{ActiveRequest, HttpConnection};
+use self::draining::{Draining, LastResponse};
 pub(super) use self::load_shedding::shed_load;
 pub(super) use self::memory::MemoryReservation;
 use self::share_owner::ShareOwner;
@@ -48,7 +50,7 @@ const RESERVED_SLOTS_PER_ADDRESS: usize = 16;
 
 /// All connections that are in HTTP. Clones share them.
 #[derive(Clone, Debug)]
-pub(super) struct HttpConnections(Arc<Inner>);
+pub(crate) struct HttpConnections(Arc<Inner>);
 
 #[derive(Debug)]
 struct Inner {
@@ -56,6 +58,7 @@ struct Inner {
     /// Notified when a connection ends.
     slot_freed: Notify,
     queues: WaitingQueues,
+    draining: Draining,
     began: Instant,
     limit: usize,
     share: usize,
@@ -125,6 +128,7 @@ impl HttpConnections {
             table: Mutex::default(),
             slot_freed: Notify::new(),
             queues: WaitingQueues::default(),
+            draining: Draining::default(),
             began: Instant::now(),
             limit,
             share,
@@ -199,24 +203,6 @@ impl HttpConnections {
         table.count(socket.owner(), Class::Admitted, 1);
         *socket.class.lock() = Class::Admitted;
         true
-    }
-
-    /// Closes connections on which no request runs, until none is left.
-    pub(super) async fn close_idle(&self) {
-        while self.close_quiet() > 0 {
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
-    }
-
-    /// Returns how many connections are left.
-    fn close_quiet(&self) -> usize {
-        let (now_ms, mut table) = (self.now_ms(), self.0.table.lock());
-        let idle = table.sockets.iter().filter(|(_, it)| it.is_quiet(now_ms));
-        for socket in idle.map(|(_, it)| Arc::clone(it)).collect::<Vec<_>>() {
-            table.remove(&socket);
-            socket.close();
-        }
-        table.sockets.len()
     }
 
     /// Enforces the write timeout: closes connections whose clients do not read their responses.

@@ -1,0 +1,130 @@
+//! Connection draining: before a server or a follower stops, responses say `Connection: close`.
+//!
+//! HTTP/1.1 has no other safe way to end a keep-alive connection. A close can cross the next
+//! request, and its client cannot tell whether that has run.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+use actix_web::HttpRequest;
+use parking_lot::RwLock;
+use tokio::time::sleep;
+use tokio_util::task::TaskTracker;
+use tokio_util::task::task_tracker::TaskTrackerToken;
+
+use super::{Class, HttpConnection, HttpConnections};
+use cluster::ForwardingNode;
+
+/// How long an idle connection is kept, so that its next response can end it. Our reverse proxy
+/// reuses one for a POST for a second.
+const NEXT_REQUEST_WAIT: Duration = Duration::from_millis(1_250);
+
+/// How long a follower counts as stopping. It may be back sooner, under the same id.
+const DEPARTURE: Duration = Duration::from_secs(10);
+
+/// Where Socket.IO and our own client poll.
+const POLLING_PATHS: [&str; 2] = ["/socket.io/", "/ws"];
+
+const STEP: Duration = Duration::from_millis(10);
+
+#[derive(Debug, Default)]
+pub(super) struct Draining {
+    all: AtomicBool,
+    /// When followers announced their stop.
+    followers: RwLock<HashMap<u64, Instant>>,
+    /// Connections that were accepted, and are not admitted yet.
+    expected: TaskTracker,
+}
+
+/// What the last response on a connection was.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum LastResponse {
+    None,
+    KeepAlive,
+    Close,
+    /// That of a polling transport. Its session needs the connection for its last answers.
+    Polling,
+}
+
+impl HttpConnections {
+    /// Counts a connection on its way to its admission, until the result is dropped.
+    pub(in crate::gateway) fn expect_connection(&self) -> TaskTrackerToken {
+        self.0.draining.expected.token()
+    }
+
+    /// Ends each connection with its next response.
+    pub(crate) fn disable_keep_alive(&self) {
+        self.0.draining.all.store(true, Ordering::Relaxed);
+    }
+
+    /// Ends each connection that a follower forwards with its next response.
+    pub(in crate::gateway) fn disable_keep_alive_via(&self, follower: u64) {
+        self.0.draining.followers.write().insert(follower, Instant::now());
+    }
+
+    /// Disables keep-alive, and closes the idle connections that get no request for a while.
+    pub(crate) async fn end_keep_alive(&self) {
+        self.disable_keep_alive();
+        let started = Instant::now();
+        while self.any(HttpConnection::is_reusable) && started.elapsed() < NEXT_REQUEST_WAIT {
+            sleep(STEP).await;
+        }
+        self.close_quiet(HttpConnection::is_reusable);
+    }
+
+    /// Whether a connection is still to get the response that ends it. Long polls do not count.
+    pub(crate) fn owes_responses(&self) -> bool {
+        let is_new = |it: &HttpConnection| it.awaits_response_after(LastResponse::None);
+        !self.0.draining.expected.is_empty() || self.any(|it| is_new(it) || it.is_reusable())
+    }
+
+    /// Closes connections on which no request runs, until none is left.
+    pub(in crate::gateway) async fn close_idle(&self) {
+        while self.close_quiet(|_| true) > 0 {
+            sleep(STEP).await;
+        }
+    }
+
+    /// Returns how many connections are left.
+    fn close_quiet(&self, fits: impl Fn(&HttpConnection) -> bool) -> usize {
+        let (now_ms, mut table) = (self.now_ms(), self.0.table.lock());
+        let idle = table.sockets.iter().filter(|(_, it)| it.is_quiet(now_ms) && fits(it));
+        for socket in idle.map(|(_, it)| Arc::clone(it)).collect::<Vec<_>>() {
+            table.remove(&socket);
+            socket.close();
+        }
+        table.sockets.len()
+    }
+
+    fn any(&self, fits: impl Fn(&HttpConnection) -> bool) -> bool {
+        self.0.table.lock().sockets.iter().any(|(_, it)| fits(it))
+    }
+}
+
+impl HttpConnection {
+    /// Notes that a request is answered, and returns whether the connection is kept alive.
+    pub(super) fn note_response(&self, request: &HttpRequest) -> bool {
+        let Draining { all, followers, .. } = &self.sockets.0.draining;
+        let stops =
+            |node: &ForwardingNode| followers.read().get(&node.id).is_some_and(|at| at.elapsed() < DEPARTURE);
+        let response = if POLLING_PATHS.contains(&request.path()) {
+            LastResponse::Polling
+        } else if all.load(Ordering::Relaxed) || request.conn_data().is_some_and(stops) {
+            LastResponse::Close
+        } else {
+            LastResponse::KeepAlive
+        };
+        *self.last_response.lock() = response;
+        response != LastResponse::Close
+    }
+
+    fn is_reusable(&self) -> bool {
+        self.awaits_response_after(LastResponse::KeepAlive)
+    }
+
+    fn awaits_response_after(&self, last: LastResponse) -> bool {
+        *self.class.lock() != Class::Waiting && *self.last_response.lock() == last
+    }
+}

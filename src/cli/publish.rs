@@ -16,8 +16,8 @@ use super::typed::TypedCalls;
 use crate::api::{self, TopicPublishParams};
 use crate::gateway::ThreadRuntime;
 use base::DurationOption;
-use client::{Client, ClientError};
-use protocol::ErrorCode;
+use client::{Client, ClientError, Received};
+use protocol::{ErrorCode, TOPIC_DRAINING};
 
 /// The delay between attempts to reconnect.
 const RETRY: Duration = Duration::from_millis(250);
@@ -96,13 +96,16 @@ impl LinePublisher<'_> {
         Ok(&mut self.connection.insert(connection).0)
     }
 
-    /// Waits for input, and meanwhile keeps the connection alive or notices its loss.
+    /// Waits for input, and meanwhile keeps the connection alive. Gives it up if it is lost, or its
+    /// server is about to stop: the next line could cross the close frame.
     async fn next<T>(&mut self, input: &mut mpsc::Receiver<T>) -> Option<T> {
         while let Some((peer, renewal)) = &mut self.connection {
             tokio::select! {
                 biased;
-                received = peer.receive() => if received.is_err() {
-                    self.connection = None;
+                received = peer.receive() => match received {
+                    Ok(Received::Notification { topic, .. }) if topic == TOPIC_DRAINING => self.connection = None,
+                    Ok(_) => {}
+                    Err(_) => self.connection = None,
                 },
                 () = renewal.due() => renewal.renew(peer).await,
                 line = input.recv() => return line,

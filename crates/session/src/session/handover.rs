@@ -16,6 +16,9 @@ use protocol::{CloseCode, TOPIC_DRAINING};
 const LAST_ANSWERS: Duration = Duration::from_secs(5);
 const STEP: Duration = Duration::from_millis(5);
 
+/// Time for a client to stop sending: a request that crosses the close frame gets no answer.
+const NOTICE_PERIOD: Duration = Duration::from_millis(100);
+
 /// How long a client waits for a silent address before it tries another one beside it. A follower
 /// keeps its socket for a second, and a leader for five. Until the next leader serves, all
 /// addresses are silent, and more handshakes would only delay it.
@@ -32,6 +35,11 @@ impl Session {
         }
         actix_rt::spawn(async move {
             sleep(after).await;
+            if self.dialect.extensions {
+                // Fails for a peer that has disconnected meanwhile.
+                let _ = self.starling().notify(TOPIC_DRAINING, &json!({ "reconnect_after_ms": 0 }));
+                sleep(NOTICE_PERIOD).await;
+            }
             // Existing clients do not send a request again, and most would not get its answer on a
             // new connection.
             let deadline = Instant::now() + LAST_ANSWERS;

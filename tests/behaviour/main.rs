@@ -55,6 +55,7 @@ mod cluster_port;
 mod cluster_reads;
 mod cluster_recovery;
 mod cluster_roles;
+mod cluster_rolling;
 mod cluster_serve;
 mod cluster_standby;
 mod cluster_universes;

@@ -8,10 +8,11 @@ use helios::client::{Client, ClientOptions};
 use helios::testing::TestServer;
 use serde_json::json;
 
+use crate::cluster_nodes::{addresses, wait_for};
 use crate::http::agent;
 use crate::jobs::{ask, workers};
 use crate::restarts::Server;
-use crate::wait::{found, until};
+use crate::wait::found;
 
 pub(crate) struct Killed(pub(crate) Child);
 
@@ -51,28 +52,35 @@ async fn workers_of_two_containers_have_a_seat_each() {
     }
 }
 
+/// Runs nginx with the content of an `http` block, which listens on `address`.
+pub(crate) fn nginx(http: &str, address: &str) -> (Killed, tempfile::TempDir) {
+    let directory = tempfile::tempdir().unwrap();
+    let at = directory.path().display();
+    let text = format!(
+        "daemon off; master_process off; pid {at}/pid; error_log stderr; events {{}}\n\
+         http {{ access_log off; client_body_temp_path {at}/b; proxy_temp_path {at}/p; fastcgi_temp_path {at}/f;\n\
+         uwsgi_temp_path {at}/u; scgi_temp_path {at}/s;\n{http} }}"
+    );
+    let file = directory.path().join("nginx.conf");
+    std::fs::write(&file, text).unwrap();
+    let nginx = Killed(Command::new("nginx").arg("-c").arg(&file).spawn().unwrap());
+    wait_for("it listens", || std::net::TcpStream::connect(address).ok());
+    (nginx, directory)
+}
+
 #[tokio::test]
 async fn tags_and_event_streams_go_through_nginx() {
     if !is_there("nginx", &["-v"]) {
         return;
     }
-    let server = TestServer::start();
-    let directory = tempfile::tempdir().unwrap();
-    let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
-    let at = directory.path().display();
-    let text = format!(
-        "daemon off; master_process off; pid {at}/pid; error_log stderr; events {{}}\n\
-         http {{ access_log off; client_body_temp_path {at}/b; proxy_temp_path {at}/p; fastcgi_temp_path {at}/f;\n\
-         uwsgi_temp_path {at}/u; scgi_temp_path {at}/s; gzip on; gzip_types text/javascript; gzip_proxied any;\n\
-         server {{ listen 127.0.0.1:{port}; location / {{ proxy_pass {}; proxy_http_version 1.1;\n\
-         proxy_set_header Accept-Encoding \"\"; }} }} }}",
+    let (server, [address]) = (TestServer::start(), addresses());
+    let http = format!(
+        "gzip on; gzip_types text/javascript; gzip_proxied any;\n\
+         server {{ listen {address}; location / {{ proxy_pass {}; proxy_http_version 1.1;\n\
+         proxy_set_header Accept-Encoding \"\"; }} }}",
         server.http_url()
     );
-    let file = directory.path().join("nginx.conf");
-    std::fs::write(&file, text).unwrap();
-    let _nginx = Killed(Command::new("nginx").arg("-c").arg(&file).spawn().unwrap());
-    until("it listens", || std::net::TcpStream::connect(("127.0.0.1", port)).is_ok()).await;
-    let url = format!("http://127.0.0.1:{port}");
+    let (_nginx, url) = (nginx(&http, &address), format!("http://{address}"));
     let done = tokio::task::spawn_blocking(move || {
         let get = |tag: &str| {
             agent()

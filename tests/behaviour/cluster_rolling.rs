@@ -1,0 +1,154 @@
+//! Rolling restarts under load, for clients that cannot resume: plain HTTP and `helios pub`.
+
+// Elsewhere, a leader that stops cannot close its port early.
+#![cfg(target_os = "linux")]
+
+use std::io::{self, BufRead, BufReader, Read, Write};
+use std::net::TcpStream;
+use std::process::Stdio;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread;
+use std::time::Duration;
+
+use serde_json::json;
+
+use crate::cli::helios;
+use crate::cluster_clients::start;
+use crate::cluster_nodes::{Cluster, addresses, wait_for};
+use crate::outside::{is_there, nginx};
+
+const UNLIMITED: &str = "limits.enabled = false\n";
+
+/// An HTTP connection that never repeats a request.
+struct Connection(BufReader<TcpStream>);
+
+impl Connection {
+    fn open(address: &str) -> io::Result<Self> {
+        let tcp = TcpStream::connect(address)?;
+        tcp.set_read_timeout(Some(Duration::from_secs(30)))?;
+        Ok(Self(BufReader::new(tcp)))
+    }
+
+    /// Increments a counter, which must succeed. Returns the connection if it is kept alive.
+    fn increment(mut self, token: &str) -> Option<Self> {
+        let request = format!(
+            "POST /api/v1/rpc/kv:increment HTTP/1.1\r\nhost: localhost\r\nauthorization: Bearer {token}\r\n\
+             content-type: application/json\r\ncontent-length: 11\r\n\r\n{{\"key\":\"n\"}}"
+        );
+        self.0.get_mut().write_all(request.as_bytes()).unwrap();
+        let head: Vec<_> = self
+            .0
+            .by_ref()
+            .lines()
+            .map(|it| it.unwrap().to_lowercase())
+            .take_while(|it| !it.is_empty())
+            .collect();
+        let length = head.iter().find_map(|line| line.strip_prefix("content-length: ")).expect("a response");
+        let body = io::read_to_string(self.0.by_ref().take(length.parse().unwrap())).unwrap();
+        assert_eq!(head[0], "http/1.1 200 ok", "{body}");
+        head.iter().all(|line| line != "connection: close").then_some(self)
+    }
+}
+
+/// Transfers the leadership, then restarts each node, while a thread runs `client` for each. It
+/// gets the addresses of all nodes, its own first, and whether to go on.
+fn roll<T: Send>(cluster: &mut Cluster, client: impl Fn(&[String], &dyn Fn() -> bool) -> T + Sync) -> Vec<T> {
+    let addresses: Vec<_> = (0..5).map(|node| cluster.members[node % 3].web.clone()).collect();
+    let (client, runs) = (&client, &AtomicBool::new(true));
+    thread::scope(|scope| {
+        let spawn = |addresses| scope.spawn(move || client(addresses, &|| runs.load(Ordering::Relaxed)));
+        let clients: Vec<_> = addresses.windows(3).map(spawn).collect();
+        let rolled = scope.spawn(|| {
+            let leader = (cluster.leader() + 1) % 3;
+            wait_for("it leads", || cluster.admin(0, &["transfer", &cluster.members[leader].name]));
+            for node in [leader + 2, leader + 1, leader].map(|node| node % 3) {
+                cluster.stop(node);
+                cluster.run(node);
+                cluster.serves(node);
+            }
+        });
+        let rolled = rolled.join();
+        runs.store(false, Ordering::Relaxed);
+        rolled.unwrap();
+        clients.into_iter().map(|client| client.join().unwrap()).collect()
+    })
+}
+
+/// Counts through a rolling restart, on connections that `connect` opens from the nodes' addresses.
+fn count(cluster: &mut Cluster, token: &str, connect: impl Fn(&[String]) -> Option<Connection> + Sync) {
+    let answered = roll(cluster, |addresses, goes_on| {
+        let (mut kept, mut answered) = (None, 0);
+        while goes_on() {
+            kept = kept.or_else(|| connect(addresses)).unwrap().increment(token);
+            answered += 1;
+        }
+        answered
+    });
+    let (_, stored) = cluster.http(0, "POST /api/v1/rpc/kv:get", token, &json!({ "key": "n" })).unwrap();
+    assert_eq!(stored["data"]["value"], answered.iter().sum::<u64>(), "{stored}");
+}
+
+#[test]
+fn no_http_request_fails_or_runs_twice() {
+    let (mut cluster, token) = start(UNLIMITED);
+    // Like a balancer, it tries the next node only if one refuses the connection.
+    count(&mut cluster, &token, |nodes| nodes.iter().find_map(|it| Connection::open(it).ok()));
+}
+
+#[test]
+fn no_request_fails_behind_nginx_with_the_example_configuration() {
+    if !is_there("nginx", &["-v"]) {
+        return;
+    }
+    let ((mut cluster, token), [front]) = (start(UNLIMITED), addresses());
+    let mut text = include_str!("../../deploy/nginx.conf").replace("listen 8080", &format!("listen {front}"));
+    for (member, number) in cluster.members.iter().zip(1..) {
+        text = text.replace(&format!("10.0.0.{number}:8080"), &member.web);
+    }
+    let _nginx = nginx(&text, &front);
+    count(&mut cluster, &token, |_| Connection::open(&front).ok());
+    assert!(
+        helios(&["call", "system:ping", "--url", &format!("ws://{front}/ws")]).status().unwrap().success()
+    );
+}
+
+#[test]
+fn a_leader_that_stops_closes_idle_connections_and_waits_for_the_request_of_a_new_one() {
+    let (mut cluster, token) = start(UNLIMITED);
+    let leader = cluster.leader();
+    let open = |node: usize| Connection::open(&cluster.members[node % 3].web).unwrap();
+    let new = [leader, leader + 1].map(open);
+    let idle = [leader, leader + 1].map(|node| open(node).increment(&token).unwrap());
+    cluster.signal(leader, "-TERM");
+    for mut connection in idle {
+        assert_eq!(connection.0.read(&mut [0]).unwrap(), 0);
+    }
+    wait_for("it drains", || cluster.log(leader).contains("draining").then_some(()));
+    for connection in new {
+        assert!(connection.increment(&token).is_none());
+    }
+    cluster.wait_for_exit(leader);
+}
+
+#[test]
+fn a_busy_pipe_into_helios_pub_has_each_line_published_once() {
+    let log = "[topics.namespaces.log]\npublish = 'users'\nsubscribe = 'users'\ndurable = true\n\
+               history_size = 100_000\nhistory_bytes = '64MiB'";
+    let (mut cluster, token) = start(&format!("{UNLIMITED}{log}"));
+    let published = roll(&mut cluster, |addresses, goes_on| {
+        let urls: Vec<_> = addresses.iter().map(|address| format!("ws://{address}/ws")).collect();
+        let mut command = helios(&["pub", "log:a", "--url", &urls.join(","), "--credential", &token]);
+        let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+        let (mut answers, mut published) = (BufReader::new(child.stdout.take().unwrap()).lines(), 0);
+        while goes_on() {
+            writeln!(child.stdin.as_ref().unwrap(), "1").unwrap();
+            answers.next().expect("it runs").unwrap();
+            published += 1;
+        }
+        assert!(child.wait().unwrap().success());
+        published
+    });
+    let (_, stats) =
+        cluster.http(0, "POST /api/v1/rpc/topic:stats", &token, &json!({ "topic": "log:a" })).unwrap();
+    assert_eq!(stats["data"]["history"], published.iter().sum::<u64>(), "{stats}");
+}

@@ -123,6 +123,19 @@ async fn a_cluster_begins_with_the_universes_of_one_server_and_its_backup_has_th
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_cluster_needs_room_for_the_history_of_one_server_and_not_for_the_length_of_its_file() {
+    let mut cluster = Cluster::planned("serve", "");
+    let directory = cluster.members[0].directory.clone();
+    let alone = start(&directory);
+    let (universe, _) = with_history(&mut alone.peer().await).await;
+    drop(alone);
+    let length = directory.join("objects.redb").metadata().unwrap().len();
+    cluster.configure(&format!("universes.everyone = true\nstore.data_bytes_max = '{}KiB'", length / 1_024));
+    (0..3).for_each(|number| cluster.run(number));
+    assert_eq!(state(&mut peer(&cluster, 0).await, &universe).await, json!({ "n": 0 }));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn garbage_collection_makes_room_in_a_cluster_that_history_has_filled() {
     let cluster = Cluster::start(
         "serve",

@@ -139,6 +139,11 @@ impl ObjectFile {
         })
     }
 
+    /// Returns the size of all packed objects. The file can be several times as long.
+    pub(super) fn packed_bytes(&self) -> Result<u64, ObjectStoreError> {
+        self.read(|transaction| Ok(transaction.open_table(OBJECTS)?.stats()?.stored_bytes()))
+    }
+
     pub(super) fn sweep(
         &self,
         keep: impl Fn(&ContentId) -> bool,

@@ -48,7 +48,7 @@ impl Store {
             let file = self.object_file(0)?;
             commit(self, vec![Command::set(IMPORTING, Value::bytes([]))])?;
             // An import that was cut short has brought a part already.
-            objects.check_room(file.stats().file_bytes.saturating_sub(objects.stats().file_bytes) as usize)?;
+            objects.check_room(file.packed_bytes()?.saturating_sub(objects.stats().file_bytes) as usize)?;
             copy_all(file.contents()?, |id| file.find(id), &objects)?;
             commit(self, vec![Command::delete(IMPORTING), Command::set(IMPORTED, Value::bytes([]))])?;
             tracing::info!(objects = objects.stats().objects, "the cluster has the objects of {FILE} now");

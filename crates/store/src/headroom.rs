@@ -20,12 +20,13 @@ pub enum Headroom {
     /// 8/64: accounts, the audit log, the configuration, plugins, cluster events, the standby,
     /// the epochs of topics.
     Administration,
-    /// The record of a stored session, which must be able to say that its changes were refused.
+    /// The record of a stored session, which must be able to say that its changes were refused;
+    /// where garbage collection cuts a history, which it notes before it deletes anything.
     Unlimited,
 }
 
 /// The prefixes of keys with headroom. The first match counts.
-const PREFIXES: [(&[&str], Headroom); 6] = [
+const PREFIXES: [(&[&str], Headroom); 7] = [
     (
         &[
             "auth:",
@@ -39,6 +40,7 @@ const PREFIXES: [(&[&str], Headroom); 6] = [
         ],
         Headroom::Administration,
     ),
+    (&["universe:name:cut"], Headroom::Unlimited),
     (&OBJECT_PREFIXES, Headroom::Maintenance),
     (&["queue:", "session:revoked:"], Headroom::Maintenance),
     // Deletions in the research workspace write these.

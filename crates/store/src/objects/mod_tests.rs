@@ -146,3 +146,16 @@ fn a_node_without_the_file_does_not_serve_an_import_that_was_cut_short() {
     let objects = ObjectStore::unavailable(Path::new(""), &store.objects(0).unwrap_err());
     assert!(format!("{:?}", objects.usable()).contains("let the node lead that has objects.redb"));
 }
+
+/// A store in memory has its objects in keys, like that of a cluster.
+#[test]
+fn a_store_that_is_full_beyond_its_headroom_takes_the_cuts_of_a_garbage_collection() {
+    let options =
+        StoreOptions { in_memory: true, data_bytes_max: ByteSize::kib(64), ..StoreOptions::default() };
+    let store = Store::open(&options, StoreDeps::default()).unwrap();
+    let objects = store.objects(0).unwrap();
+    let name = |name: String| objects.put([], [(name.into_bytes(), vec![0; 32])]);
+    assert!((0..10_000).any(|number| name(number.to_string()).is_err()));
+    name("cut:commit".into()).unwrap();
+    name("cuts-are-named".into()).unwrap();
+}

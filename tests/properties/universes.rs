@@ -419,6 +419,24 @@ async fn what_a_sweep_keeps_can_be_restored_and_what_it_takes_is_reported() {
     assert_eq!(diff.stats.changed + diff.stats.added + diff.stats.deleted, 0);
 }
 
+#[tokio::test]
+async fn a_sweep_reads_the_history_that_forks_share_once() {
+    let directory = tempfile::tempdir().unwrap();
+    let (_store, universes) = open(directory.path()).await;
+    let id = one(&universes, json!({})).await;
+    for number in 0..50 {
+        set(&universes, id, json!({ "number": number })).await;
+        universes.commit(id, CommitNote::message("")).await.unwrap();
+    }
+    let forks = CreateRequest { count: 50, parent: Some(id), ..CreateRequest::default() };
+    let forks = universes.create(forks).await.unwrap();
+    let reads = || universes.stats().objects.cache.hits + universes.stats().objects.cache.misses;
+    let before = reads();
+    universes.sweep(RetentionPolicy { commits: Some(1), younger_than_ms: 3_600_000 }).await.unwrap();
+    assert!((50..1_000).contains(&(reads() - before)), "{}", reads() - before);
+    assert!(universes.log(forks[0], 100).unwrap().len() >= 50);
+}
+
 async fn one(universes: &Universes, state: Value) -> UniverseId {
     let operation =
         CreateRequest { count: 1, state: state.as_object().unwrap().clone(), ..CreateRequest::default() };

@@ -130,17 +130,24 @@ impl Marks<'_> {
         for universe in table.from(0) {
             self.tree(universe.head.root)?;
             universe.head.keys_base.map_or(Ok(()), |id| self.tree(id))?;
-            self.history(universe.head.commit, retention.commits.unwrap_or(usize::MAX), young)?;
         }
+        let heads = table.from(0).map(|universe| universe.head.commit);
+        self.histories(heads, retention.commits.unwrap_or(usize::MAX), young)?;
         // Without a limit for universes, the history of tags is kept too.
         let commits = retention.commits.map_or(usize::MAX, |_| 1);
-        table.tags().values().try_for_each(|id| self.history(*id, commits, u64::MAX))
+        self.histories(table.tags().values().copied(), commits, u64::MAX)
     }
 
-    /// Marks the latest and the young commits of a history, with their states.
-    fn history(&mut self, last: ContentId, commits: usize, young: u64) -> Result<(), UniverseError> {
-        // Breadth first: the shortest path to a commit determines its position.
-        let mut waiting = VecDeque::from([(last, 0)]);
+    /// Marks the latest and the young commits of histories, with their states.
+    fn histories(
+        &mut self,
+        heads: impl Iterator<Item = ContentId>,
+        commits: usize,
+        young: u64,
+    ) -> Result<(), UniverseError> {
+        // Breadth first from all heads at once: the shortest path to a commit determines its
+        // position, and what forks share is read once.
+        let mut waiting = VecDeque::from_iter(heads.map(|head| (head, 0)));
         let mut seen = HashSet::new();
         while let Some((id, place)) = waiting.pop_front() {
             // If everything is kept, the history before a marked commit is marked too.

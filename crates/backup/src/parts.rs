@@ -196,9 +196,18 @@ fn walk(directory: &Path, name: &str, found: &mut Vec<String>) -> std::io::Resul
         let own = entry.file_name().to_string_lossy().into_owned();
         let name = if name.is_empty() { own } else { format!("{name}/{own}") };
         match entry.file_type()?.is_dir() {
+            // Such as `lost+found` in the root of a disk.
+            true if is_foreign(&entry.path(), &name) => {}
             true => walk(&entry.path(), &name, found)?,
             false => found.push(name),
         }
     }
     Ok(())
+}
+
+/// Whether a directory beside the backups belongs to another user.
+fn is_foreign(directory: &Path, name: &str) -> bool {
+    let is_denied = |error: std::io::Error| error.kind() == std::io::ErrorKind::PermissionDenied;
+    let top = name.split('/').next().unwrap_or(name);
+    crate::name::time_of(top).is_none() && fs::read_dir(directory).is_err_and(is_denied)
 }

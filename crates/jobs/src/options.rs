@@ -33,7 +33,8 @@ pub struct QueueOptions {
     /// How long a job is kept after it was completed or cancelled, unless the job sets its own
     /// time.
     pub retention: DurationOption,
-    /// How long failed jobs are kept, including the dead-letter queue; "0s" is for ever.
+    /// How long failed jobs are kept, including the dead-letter queue; "0s" is for ever. A change
+    /// of this or `retention` does not apply to jobs that have ended before.
     pub retention_failed: DurationOption,
     /// Completed jobs that are kept of each type; beyond that the oldest are deleted.
     pub retention_max: usize,

@@ -29,7 +29,7 @@ use accounts::{AccountOptions, TokenOptions};
 use backup::BackupOptions;
 use cluster::ClusterOptions;
 use graphql::GraphQlOptions;
-use hub::{SlowPolicy, TopicOptions};
+use hub::{Access, SlowPolicy, TopicOptions};
 use jobs::QueueOptions;
 use plugins::PluginOptions;
 use proxy::ProxyOptions;
@@ -229,6 +229,8 @@ impl Config {
     /// Returns the options of namespaces that contradict other sections.
     fn namespace_problems(&self) -> Vec<(String, String)> {
         let (outbox, mut problems) = (self.connections.outbox_bytes_max.0, Vec::new());
+        let nats = &self.topics.nats;
+        let anybody_registers = self.auth.enabled && self.auth.registration && !self.hooks.connect;
         for (name, rules) in &self.topics.namespaces {
             let mut add =
                 |key, text: &str| problems.push((format!("topics.namespaces.{name}.{key}"), text.to_owned()));
@@ -242,6 +244,13 @@ impl Config {
                 add(
                     "durable",
                     "must be false: a restart can lose events of universes, and a durable topic would report no gap",
+                );
+            }
+            let is_received = nats.mirror.contains(name) || nats.import.contains(name);
+            if rules.subscribe == Access::Owner && is_received && nats.enabled() && anybody_registers {
+                add(
+                    "subscribe",
+                    "\"owner\" needs auth.registration = false if the namespace comes from NATS: anybody could register the name that a user has on another server",
                 );
             }
         }

@@ -26,7 +26,7 @@ impl Hub {
             Arc::new(Publication::new(PublicationKind::Message, &topic.name, at, now_ms, data, about));
         self.0.deps.metrics.publications.inc();
         self.enqueue_on_shards(topic, state, &publication, fanout);
-        self.postpone_eviction(topic, state);
+        self.count_publication_as_use(topic, state);
         publication
     }
 }

@@ -9,6 +9,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::Hub;
+use super::history::HistoryBuffer;
 use super::presence::PresenceChanged;
 use super::publication::PublicationKind;
 use super::replication::ChangeQueue;
@@ -169,7 +170,10 @@ impl Hub {
 
     /// Schedules the eviction of an idle topic; using it in the meantime keeps it.
     pub(super) fn schedule_idle_check(&self, topic: &Arc<Topic>, state: &mut TopicState) {
-        if topic.pattern.is_some() || state.is_in_use() || std::mem::replace(&mut state.idle_planned, true) {
+        if topic.pattern.is_some()
+            || state.is_in_use(&topic.namespace)
+            || std::mem::replace(&mut state.idle_planned, true)
+        {
             return;
         }
         self.plan(topic, TaskKind::Idle(state.used), self.0.options.linger.as_ms());
@@ -181,9 +185,21 @@ impl Hub {
         self.schedule_idle_check(topic, state);
     }
 
+    /// Not on a mirror, which has a topic only for its own clients.
+    pub(super) fn count_publication_as_use(&self, topic: &Arc<Topic>, state: &mut TopicState) {
+        if !topic.namespace.is_mirror() {
+            self.postpone_eviction(topic, state);
+        }
+    }
+
     pub(super) fn forget(&self, topic: &Arc<Topic>, used: u32) {
         topic.state.lock().idle_planned = false;
-        if self.0.table.forget(topic, used, |state| self.mark_changed(topic, state)) {
+        let evicted = |state: &mut TopicState| {
+            self.history_changed(state.history.bytes(), 0);
+            state.history = HistoryBuffer::after(state.history.offset());
+            self.mark_changed(topic, state);
+        };
+        if self.0.table.forget(topic, used, evicted) {
             self.0.deps.metrics.topics.set(self.0.table.count() as i64);
         } else {
             self.schedule_idle_check(topic, &mut topic.state.lock());

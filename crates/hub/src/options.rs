@@ -29,7 +29,7 @@ pub struct TopicOptions {
     /// topic.
     pub history_bytes_max: ByteSize,
     /// How long a topic without subscribers and history stays in memory, so that positions in it
-    /// remain valid.
+    /// remain valid. A mirror evicts topics with a history too.
     pub linger: DurationOption,
     /// Publications whose fan-out may run at the same time; further publishers wait
     /// (backpressure).

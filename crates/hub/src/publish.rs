@@ -248,7 +248,7 @@ impl Hub {
         self.append_to_history(topic, state, &publication);
         self.enqueue_on_shards(topic, state, &publication, fanout);
         self.mark_changed(topic, state);
-        self.postpone_eviction(topic, state);
+        self.count_publication_as_use(topic, state);
         publication
     }
 

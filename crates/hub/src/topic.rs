@@ -108,9 +108,10 @@ impl TopicState {
     }
 
     /// Whether the topic has subscribers, history or members, so that it must not be evicted.
-    pub(super) fn is_in_use(&self) -> bool {
+    /// A mirror can fetch its history again.
+    pub(super) fn is_in_use(&self, namespace: &TopicNamespace) -> bool {
         !self.shards.is_empty()
-            || self.history.len() > 0
+            || (self.history.len() > 0 && !namespace.is_mirror())
             || self.presence.as_ref().is_some_and(|it| !it.is_empty())
     }
 }

@@ -77,7 +77,7 @@ impl TopicTable {
     pub(super) fn forget(&self, topic: &Topic, used: u32, evicted: impl FnOnce(&mut TopicState)) -> bool {
         let mut part = self.part(&topic.name).lock();
         let mut state = topic.state.lock();
-        if state.is_in_use() || state.used != used || state.gone {
+        if state.is_in_use(&topic.namespace) || state.used != used || state.gone {
             return false;
         }
         state.gone = true;

@@ -6,6 +6,9 @@ import { Members } from './presence.js';
 /** Publications that the store of a topic keeps. */
 const HISTORY = 100;
 
+/** The least delay before a history is requested again. */
+const RETRY_MS = 2000;
+
 /** @typedef {import('./index.js').Starling} Starling */
 
 /**
@@ -179,6 +182,8 @@ class TopicStore extends Store {
     const { topic } = this;
     /** @type {import('./subscriptions.js').Subscription | undefined} */
     let subscription;
+    /** @type {ReturnType<typeof setTimeout> | undefined} */
+    let retry;
     let ended = false;
     const fail = (/** @type {Error} */ error) => {
       if (ended) return;
@@ -204,9 +209,14 @@ class TopicStore extends Store {
       subscription.ready.then(() => (isReady = true), () => {});
       subscription.on('error', fail);
       new Members(subscription).on('change', (members) => ended || this.show({ ...this.value, members }));
-    }).catch(fail);
+    }).catch((error) => {
+      fail(error);
+      // Such as an edge server that has lost its origin: no reconnect follows.
+      if (error.code === 'METHOD_BUSY' && !ended) retry = setTimeout(this.restart, RETRY_MS * (1 + client.options.random()));
+    });
     return () => {
       ended = true;
+      clearTimeout(retry);
       void subscription?.unsubscribe();
     };
   }

@@ -5,6 +5,7 @@ import { after, before, test } from 'node:test';
 import { Starling } from '../src/node.js';
 import { Optimistic } from '../src/optimistic.js';
 import { connectionStore, jobStore, keyStore, topicStore } from '../src/stores.js';
+import { FakeServer } from '../src/testing.js';
 import { Universes } from '../src/universes.js';
 import { clients } from './clients.js';
 import { until as eventually, startServer } from './helper.js';
@@ -177,4 +178,18 @@ test('the operations of a universe go on after a resume, with those in between',
   await plan.commit('scored');
   await eventually('both are told', () => second.includes('commit'));
   assert.deepEqual([first, second], [[], ['update', 'commit']]);
+});
+
+test('a topic store asks again for a history that the server cannot get now', async (t) => {
+  const fake = new FakeServer();
+  const { position } = fake.publish('news:a', 1);
+  const reader = new Starling('ws://fake', { WebSocket: fake.WebSocket });
+  t.after(() => reader.disconnect());
+  await reader.connect();
+  fake.method('topic:history', () => Promise.reject({ code: 'METHOD_BUSY', message: 'no owner' }));
+  const store = topicStore(reader, 'news:a');
+  t.after(store.subscribe(() => {}));
+  await eventually('it has failed', () => store.value.error);
+  fake.method('topic:history', () => ({ position, publications: [{ position, data: 1 }] }));
+  await eventually('it has the history', () => store.value.publications.length === 1);
 });

@@ -67,7 +67,8 @@ pub(super) fn topic(error: &SubscribeError) -> MethodError {
         SubscribeError::UnknownNamespace(_) => {
             MethodError::of(ErrorCode::PermissionDenied, error.to_string())
         }
-        SubscribeError::TooMany => ErrorCode::QuotaExceeded.into(),
+        SubscribeError::TooMany => MethodError::of(ErrorCode::QuotaExceeded, error.to_string()),
+        SubscribeError::OwnerUnreachable => MethodError::of(ErrorCode::MethodBusy, error.to_string()),
     }
 }
 

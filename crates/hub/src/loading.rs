@@ -8,6 +8,7 @@ use super::Hub;
 use super::durable_history::PublicationRecord;
 use super::position::Position;
 use super::publication::Publication;
+use super::subscribe::SubscribeError;
 use super::topic::{Topic, TopicState};
 
 /// The part of a history after some offset.
@@ -25,13 +26,22 @@ impl Hub {
     /// and those of mirrors from their owner, for 5 seconds at most. Ignores invalid topic names:
     /// the operation that follows reports them.
     pub async fn preload(&self, names: &[String]) {
-        self.preload_since(names, None).await;
+        // Without its owner, a topic has a position of this server, and later a gap.
+        let _ = self.preload_since(names, None).await;
     }
 
     /// Like [`Hub::preload`], for a client with a position. It may come from a server that is ahead
     /// of a mirror here, which then catches up.
-    pub async fn preload_since(&self, names: &[String], since: Option<Position>) {
-        self.sync_mirrors(names, since).await;
+    ///
+    /// # Errors
+    /// [`SubscribeError::OwnerUnreachable`] if a mirror lacks a topic or the position. Durable
+    /// histories are loaded all the same.
+    pub async fn preload_since(
+        &self,
+        names: &[String],
+        since: Option<Position>,
+    ) -> Result<(), SubscribeError> {
+        let mirrored = self.sync_mirrors(names, since).await;
         for name in names {
             if !self.needs_loading(name) {
                 continue;
@@ -42,6 +52,7 @@ impl Hub {
                 tracing::error!(%error, "the history of a topic could not be preloaded");
             }
         }
+        mirrored
     }
 
     fn needs_loading(&self, name: &str) -> bool {

@@ -27,6 +27,7 @@ pub struct TopicNamespace {
     pub(super) replicated: AtomicBool,
     /// Set if another server owns its topics.
     pub(super) mirror: OnceLock<SyncRequests>,
+    pub(super) owner_unreachable: AtomicBool,
     /// Patterns that have subscribers.
     pub(super) patterns: Patterns,
 }
@@ -45,6 +46,11 @@ impl TopicNamespace {
     /// Whether it is a read-only mirror of the namespace on another server.
     pub fn is_mirror(&self) -> bool {
         self.mirror.get().is_some()
+    }
+
+    /// Whether it is a mirror that has given up waiting for its owner.
+    pub(super) fn is_owner_unreachable(&self) -> bool {
+        self.owner_unreachable.load(Ordering::SeqCst)
     }
 
     /// Returns the epoch of its histories.
@@ -83,6 +89,7 @@ impl Namespaces {
                 floor_is_known: AtomicBool::new(false),
                 replicated: AtomicBool::new(false),
                 mirror: OnceLock::new(),
+                owner_unreachable: AtomicBool::new(false),
                 patterns: Patterns::default(),
             };
             (name.as_str().into(), Arc::new(namespace))

@@ -112,6 +112,9 @@ pub enum SubscribeError {
     /// The limit of topics or patterns is reached.
     #[error("the server has reached its limit of topics or patterns")]
     TooMany,
+    /// A mirror cannot ask its owner for a history.
+    #[error("the server that exports this mirrored topic does not answer; try again")]
+    OwnerUnreachable,
 }
 
 impl Hub {
@@ -169,7 +172,11 @@ impl Hub {
         if !matches!(replay, Some(Ok(_))) {
             sub.hold(Vec::new());
         }
-        self.count_replay(replay.as_ref());
+        match &replay {
+            Some(replay) => self.count_replay(replay),
+            // Only then: a client may answer each gap by subscribing from the end of the history.
+            None => self.note_unreachable_owner(topic, state, &mut sub),
+        }
         let slot = shard.insert(topic, sub);
         state.enter(shard);
         state.used = state.used.wrapping_add(1);
@@ -191,12 +198,8 @@ impl Hub {
         StartedSubscription { subscription, position, replay }
     }
 
-    fn count_replay(&self, replay: Option<&Result<usize, PositionLost>>) {
-        let outcome = match replay {
-            None => return,
-            Some(Ok(_)) => "recovered",
-            Some(Err(lost)) => lost.as_str(),
-        };
+    fn count_replay(&self, replay: &Result<usize, PositionLost>) {
+        let outcome = replay.err().map_or("recovered", PositionLost::as_str);
         self.0.deps.metrics.recoveries.with_label_values(&[outcome]).inc();
     }
 

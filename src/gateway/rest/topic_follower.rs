@@ -104,7 +104,8 @@ impl TopicFollower {
         let now = history.position.parse().ok();
         let position = since.or(now).ok_or_else(|| RestError::of(&ErrorCode::InternalError.into(), false))?;
         let long_poll = rest.begin_long_poll()?;
-        rest.gateway.shared.hub.preload_since(std::slice::from_ref(&topic), since).await;
+        let loaded = rest.gateway.shared.hub.preload_since(std::slice::from_ref(&topic), since).await;
+        loaded.map_err(|error| RestError::plain(503, ErrorCode::MethodBusy.as_str(), error.to_string()))?;
         let published = Arc::new(Published(Notify::new()));
         let request = SubscribeRequest {
             topic: &topic,

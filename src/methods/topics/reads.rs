@@ -38,7 +38,10 @@ pub(super) async fn history(
     let since = params.since.as_deref().map(str::parse::<Position>).transpose();
     let since = since.map_err(|text| MethodError::invalid([format!("/since: {text}")]))?;
     let limit = params.limit.unwrap_or(LIMIT).clamp(1, LIMIT_MAX);
-    deps.hub.preload_since(std::slice::from_ref(&params.topic), since).await;
+    deps.hub
+        .preload_since(std::slice::from_ref(&params.topic), since)
+        .await
+        .map_err(|error| errors::topic(&error))?;
     let (position, past) =
         deps.hub.history(&params.topic, since, limit).map_err(|error| errors::topic(&error))?;
     let past = past.map_err(|lost| {

@@ -72,7 +72,10 @@ pub(super) async fn subscribe(
     for name in &names {
         ctx.unless_draining(access::check_subscription(ctx.starling(), &deps, name)).await??;
     }
-    deps.hub.preload_since(&names, since).await;
+    // A position that cannot be checked is not given up: the client tries again with it.
+    if let (Err(error), Some(_)) = (deps.hub.preload_since(&names, since).await, since) {
+        return Err(errors::topic(&error));
+    }
     if !registered.is_latest(&names) {
         let text = "Replaced by a later request of this session for the same topic";
         return Err(MethodError::of(ErrorCode::Conflict, text));

@@ -16,6 +16,7 @@ mod requests;
 mod tests;
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use tokio::sync::mpsc;
 
@@ -42,8 +43,8 @@ pub struct TopicMirror {
     queue: SyncQueue,
     /// The batch that is under way, with the position that each topic had.
     asked: Vec<(PendingSync, Position)>,
-    /// Subscribers were told that the owner cannot be reached, and nobody waits for it.
-    has_given_up: bool,
+    /// Whether patterns got a gap since the last answer of the owner.
+    patterns_told: bool,
 }
 
 impl Hub {
@@ -52,7 +53,7 @@ impl Hub {
         let (namespace, (sender, requests)) = (Arc::clone(self.namespace(namespace)?), SyncRequests::new());
         namespace.mirror.set(sender).ok()?;
         let (queue, asked) = Default::default();
-        Some(TopicMirror { hub: self.clone(), namespace, requests, queue, asked, has_given_up: false })
+        Some(TopicMirror { hub: self.clone(), namespace, requests, queue, asked, patterns_told: false })
     }
 }
 
@@ -92,7 +93,7 @@ impl TopicMirror {
     /// Waits until a caller of the hub needs a topic, and queues it. Cancelling this loses nothing.
     pub async fn queue_request(&mut self) {
         if let Some(SyncRequest { topic, done }) = self.requests.recv().await
-            && !self.has_given_up
+            && !self.has_given_up()
         {
             self.queue.add_waiter(&topic, done);
         }
@@ -108,6 +109,7 @@ impl TopicMirror {
     /// histories; patterns have a gap.
     pub fn note_loss(&mut self) {
         self.report_unreachable(self.namespace.patterns.list());
+        self.patterns_told = true;
         self.queue_all();
     }
 
@@ -129,7 +131,8 @@ impl TopicMirror {
     /// Applies the answers to the first queries of the batch; `None` if the owner has refused one.
     /// Returns the number of gaps that subscribers were notified of.
     pub fn apply(&mut self, tails: Vec<Option<HistoryTail>>) -> usize {
-        if std::mem::take(&mut self.has_given_up) {
+        self.patterns_told = false;
+        if self.namespace.owner_unreachable.swap(false, Ordering::SeqCst) {
             self.queue_all();
         }
         let (fanout, mut gaps) = (self.hub.fanout(FanoutCompletion::default()), 0);
@@ -141,6 +144,8 @@ impl TopicMirror {
             }
             self.queue.retry_held(&sync.topic, |publication| topic.append(publication));
             gaps += topic.gaps;
+            drop(topic);
+            sync.finish();
         }
         gaps
     }
@@ -149,11 +154,19 @@ impl TopicMirror {
     /// answers again. Positions stay valid. Returns `false` if they have been told already.
     pub fn give_up(&mut self) -> bool {
         (self.queue, self.asked) = Default::default();
-        let is_news = !std::mem::replace(&mut self.has_given_up, true);
+        let is_news = !self.namespace.owner_unreachable.swap(true, Ordering::SeqCst);
         if is_news {
             self.report_unreachable(self.topics());
         }
+        if !std::mem::replace(&mut self.patterns_told, true) {
+            self.report_unreachable(self.namespace.patterns.list());
+        }
         is_news
+    }
+
+    /// Whether the owner has not answered since [`TopicMirror::give_up`].
+    pub fn has_given_up(&self) -> bool {
+        self.namespace.is_owner_unreachable()
     }
 
     fn topics(&self) -> Vec<Arc<Topic>> {

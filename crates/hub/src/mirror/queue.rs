@@ -40,6 +40,11 @@ impl PendingSync {
         Self { topic, held: Vec::new(), waiters: Vec::new() }
     }
 
+    /// Tells its waiters that the owner has answered.
+    pub(super) fn finish(self) {
+        self.waiters.into_iter().for_each(|waiter| _ = waiter.send(()));
+    }
+
     fn held_bytes(&self) -> usize {
         self.held.iter().map(weight).sum()
     }

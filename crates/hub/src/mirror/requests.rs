@@ -8,10 +8,10 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::Hub;
 use crate::position::Position;
+use crate::subscribe::SubscribeError;
 use crate::topic::Topic;
 
-/// How long a caller waits for the owner: longer than the fail-over of a cluster. It then gets a
-/// position of this server, and a gap when the owner answers.
+/// How long a caller waits for the owner: longer than the fail-over of a cluster.
 const OWNER_WAIT: Duration = Duration::from_secs(5);
 
 /// The way to the [`super::TopicMirror`] of a namespace.
@@ -24,7 +24,7 @@ const REQUESTS_MAX: usize = 1 << 20;
 #[derive(Debug)]
 pub(super) struct SyncRequest {
     pub(super) topic: Arc<Topic>,
-    /// Dropped when the wait is over.
+    /// Told when the owner has answered, and dropped if it cannot be reached.
     pub(super) done: oneshot::Sender<()>,
 }
 
@@ -45,13 +45,19 @@ impl SyncRequests {
 
 impl Hub {
     /// Waits for the mirrors among these topics that are new here, or have not reached `since`.
-    pub(crate) async fn sync_mirrors(&self, names: &[String], since: Option<Position>) {
+    pub(crate) async fn sync_mirrors(
+        &self,
+        names: &[String],
+        since: Option<Position>,
+    ) -> Result<(), SubscribeError> {
         let requests: Vec<_> = names.iter().filter_map(|name| self.request_sync(name, since)).collect();
         let deadline = Instant::now() + OWNER_WAIT;
         for request in requests {
             // Boxed, or each caller would have room for a timer.
-            let _ = Box::pin(timeout_at(deadline, request)).await;
+            let answered = Box::pin(timeout_at(deadline, request)).await;
+            answered.ok().and_then(Result::ok).ok_or(SubscribeError::OwnerUnreachable)?;
         }
+        Ok(())
     }
 
     fn request_sync(&self, name: &str, since: Option<Position>) -> Option<oneshot::Receiver<()>> {

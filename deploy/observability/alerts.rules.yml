@@ -243,6 +243,15 @@ groups:
           summary: "A server of {{ $labels.job }} is not connected to NATS"
           runbook: "Publications do not travel between servers. The log has the cause: check NATS, the password and the certificate authority."
 
+      - alert: HeliosMirrorOwners
+        expr: helios_nats_mirror_owners != 1
+        for: 5m
+        labels:
+          severity: page
+        annotations:
+          summary: "A mirror on {{ $labels.instance }} has {{ $value }} owners instead of one"
+          runbook: "Exactly one server or cluster must export the namespace. With none, check that it runs, topics.nats.prefix, and the permissions in NATS; restart it after correcting those."
+
       - alert: HeliosConfigurationDrift
         expr: max by (job) (raft_cluster_drifted_peers) > 0
         for: 30m

@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 use helios::base::{ByteSize, DurationOption};
 use helios::client::{ClientOptions, Received};
 use helios::config::Config;
-use helios::hub::{NamespaceOptions, PublishRequest};
+use helios::hub::{Access, NamespaceOptions, PublishRequest};
 use helios::protocol::Payload;
 use helios::testing::{MockStarling, TestProxy, TestServer};
 use serde_json::{Value, json};
@@ -38,9 +38,13 @@ impl Nats {
     }
 
     pub(crate) async fn run_with_password(&mut self, password: &str) {
+        self.run_with(&["--pass", password]).await;
+    }
+
+    async fn run_with(&mut self, flags: &[&str]) {
         let (host, port) = self.address.split_once(':').unwrap();
         let mut command = Command::new("nats-server");
-        command.args(["-a", host, "-p", port, "--user", "helios", "--pass", password]);
+        command.args(["-a", host, "-p", port, "--user", "helios"]).args(flags);
         self.process = Some(Killed(command.stderr(Stdio::null()).spawn().unwrap()));
         until("NATS listens", || TcpStream::connect(&self.address).is_ok()).await;
     }
@@ -194,6 +198,20 @@ async fn a_subscription_that_nats_refuses_is_a_gap_until_it_is_permitted() {
     deny("another");
     assert!(Command::new("kill").args(["-HUP", &process.0.id().to_string()]).status().unwrap().success());
     assert_eq!(bob.expect_publication(TOPIC).await, "meanwhile");
+}
+
+#[tokio::test]
+async fn a_subscription_limit_of_nats_is_an_outage() {
+    let Some(mut nats) = Nats::start().await else { return };
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, "max_subscriptions: 3").unwrap();
+    nats.process = None;
+    nats.run_with(&["--pass", "secret", "-c", file.path().to_str().unwrap()]).await;
+    let server = server(&nats.address, hasty);
+    until("it is reported", || metric(&server, "connected") == 0 && metric(&server, "gaps_total") > 0).await;
+    nats.process = None;
+    nats.run().await;
+    until("it is over", || metric(&server, "connected") == 1 && metric(&server, "gaps_total") > 1).await;
 }
 
 #[tokio::test]
@@ -360,13 +378,33 @@ fn wrong_options_are_named() {
     topics
         .namespaces
         .insert("kept".into(), NamespaceOptions { durable: true, ..NamespaceOptions::default() });
-    topics.nats.servers = vec!["nats://ann:secret@localhost".into()];
+    topics.nats.servers = vec!["nats://ann:secret@localhost".into(), "wss://localhost".into()];
     (topics.nats.export, topics.nats.import, topics.nats.prefix) =
         (vec!["chat".into()], vec!["kept".into()], "a.>".into());
     topics.nats.mirror = vec!["kept".into()];
     let keys: Vec<_> = topics.problems().into_iter().map(|(key, _)| key).collect();
     assert_eq!(
         keys,
-        ["nats.servers", "nats.prefix", "nats.export", "nats.import", "nats.mirror", "nats.mirror"]
+        [
+            "nats.servers",
+            "nats.servers",
+            "nats.prefix",
+            "nats.export",
+            "nats.import",
+            "nats.mirror",
+            "nats.mirror"
+        ]
     );
+}
+
+#[test]
+fn private_topics_of_another_server_need_a_closed_registration() {
+    let mut config = Config::default();
+    let private = NamespaceOptions { subscribe: Access::Owner, ..NamespaceOptions::default() };
+    config.topics.namespaces.insert("inbox".into(), private);
+    (config.topics.nats.servers, config.topics.nats.mirror) =
+        (vec!["localhost".into()], vec!["inbox".into()]);
+    assert_eq!(config.problems()[0].0, "topics.namespaces.inbox.subscribe");
+    config.auth.registration = false;
+    assert_eq!(config.problems(), []);
 }

@@ -97,6 +97,7 @@ async fn the_log_says_that_nats_has_come_back_with_another_password() {
         |text| wait_for(text, || cluster.log(cluster.leader()).to_lowercase().contains(text).then_some(()));
     nats.process = None;
     logs("nats cannot be used");
+    logs("a connection to nats has failed");
     nats.run_with_password("another").await;
     logs("authorization violation");
 }

@@ -105,6 +105,15 @@ async fn an_outage_of_nats_is_reported_and_then_made_up_for_from_the_history() {
     assert_eq!(bob.expect_notification("topic:gap").await["reason"], "unreachable");
     let mut late = MockStarling::connect(edge.ws_url()).await;
     late.subscribe("chat:unknown").await;
+    assert_eq!(late.expect_notification("topic:gap").await["reason"], "unreachable");
+    let (mut current, _) = move_to(&edge, &bob).await;
+    current.refute_notification("topic:gap").await;
+    let ahead = json!({ "topic": TOPIC, "since": subscriber(&owner).await.topic_position(TOPIC) });
+    for (method, payload) in [("topic:history", json!({ "topic": "chat:other" })), ("topic:subscribe", ahead)]
+    {
+        let refused = format!("{:?}", late.request(method, payload).await.unwrap_err());
+        assert!(refused.contains("METHOD_BUSY"), "{refused}");
+    }
 
     nats.run().await;
     expect_all(&mut bob, 0..100).await;
@@ -241,4 +250,57 @@ async fn the_fail_over_of_a_cluster_is_no_gap_on_its_edges() {
         expect_all(&mut bob, 1..2).await;
         bob.refute_notification("topic:gap").await;
     }
+}
+
+#[tokio::test]
+async fn a_mirror_counts_its_owners_and_tells_patterns_that_it_has_none() {
+    let Some(nats) = Nats::start().await else { return };
+    let edge = edge(&nats.address, hasty);
+    let mut bob = MockStarling::connect(edge.ws_url()).await;
+    bob.subscribe("chat:*").await;
+    assert_eq!(bob.expect_notification("topic:gap").await["reason"], "unreachable");
+    let counts = async |owners: usize| {
+        let line = format!("helios_nats_mirror_owners{{namespace=\"chat\"}} {owners}");
+        until(&line, || edge.metrics().page("").1.contains(&line)).await;
+    };
+    counts(0).await;
+    let (_first, second) = (owner(&nats.address, hasty).await, owner(&nats.address, hasty).await);
+    counts(2).await;
+    drop(second);
+    counts(1).await;
+}
+
+#[tokio::test]
+async fn a_mirror_gets_a_history_that_takes_longer_than_it_first_waits() {
+    let Some(nats) = Nats::start().await else { return };
+    let patient = |config: &mut Config| config.topics.nats.heartbeat = DurationOption::secs(60);
+    let (owner, cable) = (owner(&nats.address, patient).await, TestProxy::to(&nats.address).await);
+    let edge = edge(&cable.address().to_string(), patient);
+    edge.hub().preload(&["chat:other".to_owned()]).await;
+    cable.delay(Duration::from_millis(1_200));
+    publish(&owner, 0).await;
+    found("it has the history", async || {
+        edge.hub().preload(&[TOPIC.to_owned()]).await;
+        edge.hub().history(TOPIC, None, 1).unwrap().1.unwrap().pop()
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_mirror_evicts_a_busy_topic_that_none_of_its_clients_reads() {
+    let Some(nats) = Nats::start().await else { return };
+    let owner = owner(&nats.address, |_| {}).await;
+    let edge = edge(&nats.address, |config| config.topics.linger = DurationOption::secs(1));
+    let mut bob = subscriber(&edge).await;
+    publish(&owner, 0).await;
+    expect_all(&mut bob, 0..1).await;
+    let since = json!({ "topic": TOPIC, "since": bob.topic_position(TOPIC) });
+    bob.request("topic:unsubscribe", json!({ "topic": TOPIC })).await.unwrap();
+    found("it is evicted", async || {
+        publish(&owner, 1).await;
+        edge.hub().names("chat", "", "", 1).is_empty().then_some(())
+    })
+    .await;
+    assert_eq!(edge.hub().totals().history_bytes, 0);
+    assert_eq!(bob.request("topic:subscribe", since).await.unwrap()["recovered"], true);
 }

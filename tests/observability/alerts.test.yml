@@ -236,6 +236,16 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'helios_nats_mirror_owners{instance="a"}', values: '0x20'}
+      - {series: 'helios_nats_mirror_owners{instance="b"}', values: '1x20'}
+      - {series: 'helios_nats_mirror_owners{instance="c"}', values: '2x20'}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="HeliosMirrorOwners",alertstate="firing"})
+        eval_time: 10m
+        exp_samples: [{labels: "{}", value: 2}]
+
+  - interval: 1m
+    input_series:
       - {series: 'raft_cluster_drifted_peers{job="helios",instance="a"}', values: '1x40'}
       - {series: 'raft_cluster_drifted_peers{job="helios",instance="b"}', values: '2x40'}
     promql_expr_test:

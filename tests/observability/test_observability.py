@@ -97,6 +97,7 @@ class Stack:
             HELIOS__TELEMETRY__TRACES__ENDPOINT=f"file:{self.data}/traces.jsonl",
             HELIOS__TOPICS__NATS__SERVERS='["nats://127.0.0.1:1"]', HELIOS__TOPICS__NATS__EXPORT='["news"]',
             HELIOS__TOPICS__NAMESPACES__NEWS__HISTORY_SIZE="1",
+            HELIOS__TOPICS__NATS__MIRROR='["scores"]', HELIOS__TOPICS__NAMESPACES__SCORES__HISTORY_SIZE="1",
         )
         raft, metrics = ports[:3], ports[3:]
         peers = ",".join(f"node-{number}:127.0.0.1:{port}" for number, port in enumerate(raft))

@@ -71,6 +71,9 @@ impl NatsOptions {
         check("servers", shares || !self.enabled(), "needs namespaces in export, import or mirror");
         let plain = !self.servers.iter().any(|server| server.contains('@'));
         check("servers", plain, "must have no name and password: they belong in user and password");
+        let is_websocket =
+            |server: &String| ["ws://", "wss://"].iter().any(|it| server.to_lowercase().starts_with(it));
+        check("servers", !self.servers.iter().any(is_websocket), "must be nats:// or tls://, not WebSocket");
         let word = |word: &str| {
             !word.is_empty() && word.bytes().all(|it| it.is_ascii_alphanumeric() || b"_-".contains(&it))
         };

@@ -1,17 +1,19 @@
 //! The connection to NATS, and the subjects on it.
 
-use std::collections::HashSet;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use async_nats::connection::State;
-use async_nats::{Client, ConnectError, ConnectOptions, Event, Subscriber, ToServerAddrs};
-use parking_lot::Mutex;
+use async_nats::rustls::pki_types::CertificateDer;
+use async_nats::rustls::pki_types::pem::{self, PemObject};
+use async_nats::{Client, ConnectError, ConnectOptions, Subscriber, ToServerAddrs};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use thiserror::Error;
 
+use crate::connection_events::{ConnectionEvents, Denials};
 use crate::metrics::NatsMetrics;
 use base::Random;
 use hub::NatsOptions;
@@ -23,14 +25,11 @@ pub(crate) const QUEUE_MAX: usize = 256;
 /// The time between pings. After three without an answer, the connection is opened again.
 const PING: Duration = Duration::from_secs(5);
 
-/// How long the answer to a request may take.
-const ANSWER_WAIT: Duration = Duration::from_secs(2);
+/// How often a request checks that its connection is still there.
+const LOSS_CHECK: Duration = Duration::from_millis(100);
 
 /// What a message needs beside its publications.
 const ENVELOPE_BYTES: usize = 256;
-
-/// The most causes of one outage that are logged.
-const WARNINGS_MAX: usize = 8;
 
 /// Why NATS cannot be used.
 #[derive(Debug, Error)]
@@ -39,8 +38,8 @@ pub enum NatsError {
     #[error("topics.nats.servers")]
     Servers(#[from] ConnectError),
     /// The file of the certificate authority cannot be read.
-    #[error("topics.nats.ca: {} cannot be read", .0.display())]
-    Authority(PathBuf, #[source] std::io::Error),
+    #[error("topics.nats.ca: {} has no readable certificate", .0.display())]
+    Authority(PathBuf, #[source] pem::Error),
 }
 
 /// What all tasks share.
@@ -53,17 +52,14 @@ pub(crate) struct NatsConnection {
     pub(crate) heartbeat: Duration,
     pub(crate) metrics: Arc<NatsMetrics>,
     began: Instant,
-    denied: DeniedSubjects,
+    pub(crate) denials: Arc<Denials>,
 }
-
-/// The subjects whose subscriptions NATS has refused, in lower case. It keeps the connection open.
-type DeniedSubjects = Arc<Mutex<HashSet<String>>>;
 
 impl NatsConnection {
     pub(crate) async fn open(options: &NatsOptions, metrics: Arc<NatsMetrics>) -> Result<Self, NatsError> {
         let origin = format!("{:016x}", Random::from_system().next_u64());
-        let (denied, warned) = (DeniedSubjects::default(), Mutex::default());
-        let events = ConnectionEvents { metrics: Arc::clone(&metrics), warned, denied: Arc::clone(&denied) };
+        let events = ConnectionEvents::new(options, Arc::clone(&metrics));
+        let denials = Arc::clone(&events.denials);
         let client = credentials(options)?
             .name(format!("helios-{origin}"))
             .no_echo()
@@ -80,7 +76,7 @@ impl NatsConnection {
             .connect(&options.servers)
             .await?;
         let (prefix, heartbeat) = (options.prefix.clone(), options.heartbeat.get());
-        Ok(Self { client, prefix, origin, heartbeat, metrics, began: Instant::now(), denied })
+        Ok(Self { client, prefix, origin, heartbeat, metrics, began: Instant::now(), denials })
     }
 
     /// The milliseconds since this server began.
@@ -90,6 +86,15 @@ impl NatsConnection {
 
     pub(crate) fn is_connected(&self) -> bool {
         self.client.connection_state() == State::Connected
+    }
+
+    /// Completes soon after the current connection has ended.
+    async fn lost(&self) {
+        let connects = || self.client.statistics().connects.load(Ordering::Relaxed);
+        let before = connects();
+        while self.is_connected() && connects() == before {
+            tokio::time::sleep(LOSS_CHECK).await;
+        }
     }
 
     /// The most bytes of publications in one message.
@@ -130,11 +135,6 @@ impl NatsConnection {
         subscribed.inspect_err(|error| tracing::error!(%error, "cannot subscribe at NATS")).ok()
     }
 
-    /// Whether NATS has refused or ended a subscription to this subject since the last call.
-    pub(crate) fn take_denial(&self, subject: &str) -> bool {
-        self.denied.lock().remove(&subject.to_lowercase())
-    }
-
     /// Sends a message. Like any other it may be lost, so an error is only logged.
     pub(crate) async fn send(&self, subject: String, reply: Option<String>, message: &impl Serialize) {
         let Ok(bytes) = serde_json::to_vec(message) else { return };
@@ -147,7 +147,7 @@ impl NatsConnection {
         }
     }
 
-    /// Sends a request. `None` if no valid answer comes in time.
+    /// Sends a request. `None` if no valid answer can come. The caller limits the time.
     pub(crate) async fn request<T: DeserializeOwned>(
         &self,
         subject: String,
@@ -155,9 +155,11 @@ impl NatsConnection {
     ) -> Option<T> {
         let bytes = serde_json::to_vec(message).ok().filter(|_| self.is_connected())?;
         // With the client's shared inbox, each request that gets no answer would stay in its table.
-        let request = async_nats::Request::new().inbox(self.inbox()).payload(bytes.into());
-        let answer = tokio::time::timeout(ANSWER_WAIT, self.client.send_request(subject, request)).await;
-        serde_json::from_slice(&answer.ok()?.ok()?.payload).ok()
+        let request = async_nats::Request::new().inbox(self.inbox()).timeout(None).payload(bytes.into());
+        tokio::select! {
+            answer = self.client.send_request(subject, request) => serde_json::from_slice(&answer.ok()?.payload).ok(),
+            () = self.lost() => None,
+        }
     }
 
     /// Writes all messages to the socket, if there is one, and ends the client.
@@ -173,13 +175,13 @@ impl NatsConnection {
 /// Checks the options of the connection without connecting.
 ///
 /// # Errors
-/// If an address is invalid, or the file of the certificate authority cannot be opened.
+/// If an address is invalid, or the file of the certificate authority has no certificate.
 pub fn check_options(options: &NatsOptions) -> Result<(), NatsError> {
     drop(options.servers.to_server_addrs().map_err(ConnectError::from)?);
     credentials(options).map(drop)
 }
 
-fn credentials(options: &NatsOptions) -> Result<ConnectOptions, NatsError> {
+pub(crate) fn credentials(options: &NatsOptions) -> Result<ConnectOptions, NatsError> {
     let NatsOptions { user, password, ca, .. } = options;
     let connect = match (user.is_empty(), password.is_empty()) {
         (true, true) => ConnectOptions::new(),
@@ -189,53 +191,6 @@ fn credentials(options: &NatsOptions) -> Result<ConnectOptions, NatsError> {
     if ca.as_os_str().is_empty() {
         return Ok(connect);
     }
-    std::fs::File::open(ca).map_err(|error| NatsError::Authority(ca.clone(), error))?;
+    CertificateDer::from_pem_file(ca).map_err(|error| NatsError::Authority(ca.clone(), error))?;
     Ok(connect.add_root_certificates(ca.clone()).require_tls(true))
-}
-
-/// Logs what happens to the connection. It ends with the client.
-struct ConnectionEvents {
-    metrics: Arc<NatsMetrics>,
-    /// The causes of the current outage that the log has. Attempts go on without end.
-    warned: Mutex<HashSet<String>>,
-    denied: DeniedSubjects,
-}
-
-impl ConnectionEvents {
-    fn note(&self, event: &Event) {
-        if let Event::ServerError(error) = event {
-            self.denied.lock().extend(denied_subject(&error.to_string()));
-        }
-        match event {
-            Event::Connected => {
-                self.metrics.connected.set(1);
-                self.warned.lock().clear();
-                tracing::info!("connected to NATS");
-            }
-            Event::Disconnected | Event::Closed => self.metrics.connected.set(0),
-            Event::ServerError(_) | Event::ClientError(_) if self.is_new_cause(event) => {
-                tracing::warn!(error = %event, "NATS cannot be used: publications reach local subscribers only");
-            }
-            _ => tracing::debug!(%event, "an event of NATS"),
-        }
-    }
-
-    /// A server that was away may come back with another password.
-    fn is_new_cause(&self, event: &Event) -> bool {
-        let mut warned = self.warned.lock();
-        warned.len() < WARNINGS_MAX && warned.insert(event.to_string())
-    }
-}
-
-/// The subject in an error such as `Permissions Violation for Subscription to "a.b"`.
-fn denied_subject(error: &str) -> Option<String> {
-    let error = error.to_lowercase();
-    let (_, rest) = error.split_once("violation for subscription to \"")?;
-    rest.split('"').next().map(str::to_owned)
-}
-
-impl Drop for ConnectionEvents {
-    fn drop(&mut self) {
-        self.metrics.connected.set(0);
-    }
 }

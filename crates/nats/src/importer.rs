@@ -85,8 +85,9 @@ impl Importer {
                 // next hole.
                 biased;
                 _ = ticks.tick() => {
-                    let is_denied = self.connection.take_denial(&subject);
-                    self.tick(self.connection.is_connected() && !is_denied);
+                    let is_denied = self.connection.denials.take(&subject);
+                    let may_be_denied = is_denied || self.connection.denials.is_over_limit();
+                    self.tick(self.connection.is_connected() && !may_be_denied);
                     if is_denied {
                         self.subscribe_again(&mut live).await;
                     }
@@ -147,7 +148,7 @@ impl Importer {
         }
         self.fetch(&origin).await;
         if accepted.gap {
-            self.report_gap("the origin no longer has the missed publications");
+            self.report_gap("publications have left the buffer of their origin, or exceed max_payload");
         }
         for publication in &accepted.publications {
             self.publish(publication).await;
@@ -196,7 +197,11 @@ impl Importer {
         if let Some(error) = self.refused.take() {
             tracing::warn!(namespace = self.namespace, error, "publications of another server are refused");
         }
-        self.mirror.iter_mut().for_each(NatsMirror::renew_if_due);
+        if let Some(mirror) = &mut self.mirror {
+            let now_ms = self.connection.now_ms();
+            mirror.renew_if_due();
+            mirror.note_owners(self.origins.values().filter(|it| it.is_established(now_ms)).count());
+        }
         self.reported = false;
         let (outage, silence) = (self.check_connection(is_connected), self.check_origins());
         if let Some(reason) = self.unreported.take().or(outage).or(silence) {

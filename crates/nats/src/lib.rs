@@ -11,6 +11,7 @@
 //! ends of those requests); `connection`.
 
 mod connection;
+mod connection_events;
 mod exporter;
 mod history_reader;
 mod importer;

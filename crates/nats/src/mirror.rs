@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, OptionFuture};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::connection::NatsConnection;
 use crate::history_reader::QUERIES_MAX;
@@ -16,15 +16,28 @@ use hub::{HistoryTail, Hub, SequencedPublication, TopicMirror};
 /// The pause after a request has failed.
 const RETRY: Duration = Duration::from_millis(100);
 
+/// How long an answer may take. The time doubles after each timeout (exponential backoff): on a
+/// slow link, asking again for an answer that is still on its way would never end.
+const ANSWER_WAIT: Duration = Duration::from_secs(2);
+const ANSWER_WAIT_MAX: Duration = Duration::from_secs(32);
+
+/// How long a doubled time is kept after the last request that needed it.
+const BACKOFF_KEPT: Duration = Duration::from_secs(60);
+
 /// What a query takes beside the name of its topic.
 const QUERY_BYTES: usize = 64;
+
+/// Yields the answer, and how long it was waited for unless it is that to a probe.
+type Request = BoxFuture<'static, (Option<HistoryAnswer>, Option<Duration>)>;
 
 pub(crate) struct NatsMirror {
     pub(crate) topics: TopicMirror,
     connection: NatsConnection,
     namespace: String,
     query_bytes_max: usize,
-    request: Option<BoxFuture<'static, Option<HistoryAnswer>>>,
+    request: Option<Request>,
+    /// A longer time for answers, and since when.
+    backoff: Option<(Duration, Instant)>,
     /// While the owner is in doubt: from when a failed request is a gap.
     give_up_ms: Option<u64>,
     /// When all topics are queried again, so that the owner does not evict them.
@@ -40,7 +53,9 @@ impl NatsMirror {
             namespace: namespace.to_owned(),
             query_bytes_max: hub.options().name_max.saturating_add(QUERY_BYTES),
             request: None,
-            give_up_ms: None,
+            backoff: None,
+            // Nothing else would tell patterns that there never was an owner.
+            give_up_ms: Some(end_of_patience_ms(connection)),
             renew_ms: None,
         })
     }
@@ -53,8 +68,11 @@ impl NatsMirror {
             }
             tokio::select! {
                 () = self.topics.queue_request() => {}
-                Some(answer) = OptionFuture::from(self.request.as_mut()) => {
+                Some((answer, took)) = OptionFuture::from(self.request.as_mut()) => {
                     self.request = None;
+                    if let Some(took) = took.filter(|took| *took >= ANSWER_WAIT) {
+                        self.backoff = Some((ANSWER_WAIT_MAX.min(2 * took), Instant::now()));
+                    }
                     match answer {
                         Some(answer) => return answer,
                         None => self.note_failure(),
@@ -65,7 +83,7 @@ impl NatsMirror {
     }
 
     /// An owner that is in doubt is probed also without queries.
-    fn next_request(&mut self) -> Option<BoxFuture<'static, Option<HistoryAnswer>>> {
+    fn next_request(&mut self) -> Option<Request> {
         let limit = (self.connection.segment_bytes_max() / self.query_bytes_max).clamp(1, QUERIES_MAX);
         let queries = self.topics.next_queries(limit);
         if queries.is_empty() && self.give_up_ms.is_none() {
@@ -73,18 +91,21 @@ impl NatsMirror {
         }
         let (connection, subject) =
             (self.connection.clone(), self.connection.history_subject(&self.namespace));
+        let wait = if queries.is_empty() { ANSWER_WAIT } else { self.answer_wait() };
         let request = async move {
-            let answer = connection.request(subject, &queries).await;
+            let began = Instant::now();
+            let answer = timeout(wait, connection.request(subject, &queries)).await.ok().flatten();
+            let took = (!queries.is_empty()).then(|| began.elapsed());
             if answer.is_none() {
                 sleep(RETRY).await;
             }
-            answer
+            (answer, took)
         };
         Some(request.boxed())
     }
 
     fn note_failure(&mut self) {
-        let (now_ms, deadline_ms) = (self.connection.now_ms(), self.end_of_patience_ms());
+        let (now_ms, deadline_ms) = (self.connection.now_ms(), end_of_patience_ms(&self.connection));
         if now_ms >= *self.give_up_ms.get_or_insert(deadline_ms) && self.topics.give_up() {
             tracing::warn!(
                 namespace = self.namespace,
@@ -94,8 +115,22 @@ impl NatsMirror {
         }
     }
 
-    fn end_of_patience_ms(&self) -> u64 {
-        self.connection.now_ms() + PATIENCE_HEARTBEATS * self.connection.heartbeat.as_millis() as u64
+    fn answer_wait(&self) -> Duration {
+        self.backoff.filter(|(_, since)| since.elapsed() < BACKOFF_KEPT).map_or(ANSWER_WAIT, |(wait, _)| wait)
+    }
+
+    /// Reports how many servers are heard to export the namespace.
+    pub(crate) fn note_owners(&self, heard: usize) {
+        let owners = if self.topics.has_given_up() { 0 } else { heard.max(1) as i64 };
+        let gauge = self.connection.metrics.mirror_owners.with_label_values(&[&self.namespace]);
+        if owners > gauge.get().max(1) {
+            tracing::error!(
+                namespace = self.namespace,
+                owners,
+                "several servers export this mirrored namespace, so its histories are wrong: keep one in topics.nats.export"
+            );
+        }
+        gauge.set(owners);
     }
 
     pub(crate) fn apply(&mut self, HistoryAnswer { tails, linger_ms, .. }: HistoryAnswer) {
@@ -122,7 +157,11 @@ impl NatsMirror {
     /// Notes that the owner has restarted, or has another leader. That may have publications which
     /// the last one did not send.
     pub(crate) fn note_new_origin(&mut self) {
-        self.give_up_ms = Some(self.end_of_patience_ms());
+        if self.backoff.take().is_some() {
+            // It may have gone to the last one.
+            self.request = None;
+        }
+        self.give_up_ms = Some(end_of_patience_ms(&self.connection));
         self.topics.queue_all();
     }
 
@@ -131,6 +170,17 @@ impl NatsMirror {
             self.topics.queue_all();
         }
     }
+}
+
+impl Drop for NatsMirror {
+    fn drop(&mut self) {
+        // Fails if it has never been reported.
+        let _ = self.connection.metrics.mirror_owners.remove_label_values(&[&self.namespace]);
+    }
+}
+
+fn end_of_patience_ms(connection: &NatsConnection) -> u64 {
+    connection.now_ms() + PATIENCE_HEARTBEATS * connection.heartbeat.as_millis() as u64
 }
 
 fn decode(tail: &HistoryTail<Encoded>) -> Option<HistoryTail> {

@@ -52,6 +52,7 @@ pub(crate) struct ReceiveWindow {
     lagging: bool,
     closed: bool,
     heartbeat_ms: u64,
+    first_heard_ms: u64,
     heard_ms: u64,
     /// When nothing was missing last, or something missing arrived; `None` once a gap was reported
     /// for it.
@@ -69,6 +70,7 @@ impl ReceiveWindow {
             lagging: false,
             closed: false,
             heartbeat_ms: 0,
+            first_heard_ms: now_ms,
             heard_ms: now_ms,
             progress_ms,
             fetched_ms,
@@ -150,6 +152,12 @@ impl ReceiveWindow {
     /// Starts the timeout anew if it has ended: an origin that stays silent then is another gap.
     pub(crate) fn expect_again(&mut self, now_ms: u64) {
         self.progress_ms.get_or_insert(now_ms);
+    }
+
+    /// Whether the origin is heard now, and has been for so long that its predecessor is not.
+    pub(crate) fn is_established(&self, now_ms: u64) -> bool {
+        let is_heard = !self.closed && now_ms <= self.heard_ms + 2 * self.heartbeat_ms;
+        is_heard && now_ms > self.first_heard_ms + PATIENCE_HEARTBEATS * self.heartbeat_ms
     }
 
     /// Whether the origin has been silent for so long that it can be forgotten.

@@ -54,13 +54,18 @@ pub enum ListenError {
 /// # Errors
 /// If the system does not allow it, for example because the address is in use.
 pub fn bind(address: SocketAddr, backlog: u32) -> io::Result<TcpListener> {
+    let socket = bind_without_listening(address)?;
+    socket.listen(i32::try_from(backlog).unwrap_or(i32::MAX))?;
+    Ok(socket.into())
+}
+
+fn bind_without_listening(address: SocketAddr) -> io::Result<Socket> {
     let socket = Socket::new(Domain::for_address(address), Type::STREAM, Some(socket2::Protocol::TCP))?;
     socket.set_reuse_address(true)?;
     // Accepted connections inherit the keepalive option.
     set_keepalive(&socket)?;
     socket.bind(&address.into())?;
-    socket.listen(i32::try_from(backlog).unwrap_or(i32::MAX))?;
-    Ok(socket.into())
+    Ok(socket)
 }
 
 /// Turns TCP keepalive on: an idle connection to a vanished peer fails after about three minutes,

@@ -34,6 +34,18 @@ impl ListeningSocket {
         Ok(Self { tcp, proxy_protocol: ProxyProtocol::default(), tls })
     }
 
+    /// Checks that a port could be opened. It never listens: that would reset the clients which
+    /// connect meanwhile.
+    ///
+    /// # Errors
+    /// As [`ListeningSocket::bind`].
+    pub fn check(address: SocketAddr, tls: &TlsOptions) -> Result<(), ListenError> {
+        tls.enabled().then(|| tls.server_config(&[])).transpose()?;
+        crate::bind_without_listening(address)
+            .map(drop)
+            .map_err(|source| ListenError::Bind { address, source })
+    }
+
     /// The configuration of TLS, if it is on. `protocols` are offered to clients (ALPN), the
     /// preferred one first.
     pub fn tls(&self, protocols: &[&str]) -> Option<ServerConfig> {
@@ -79,6 +91,14 @@ impl ListeningSocket {
 #[cfg(target_os = "linux")]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_check_fails_while_the_address_is_in_use() {
+        let (any, tls) = (([127, 0, 0, 1], 0).into(), TlsOptions::default());
+        ListeningSocket::check(any, &tls).unwrap();
+        let socket = ListeningSocket::bind(any, 8, &tls).unwrap();
+        ListeningSocket::check(socket.address().unwrap(), &tls).unwrap_err();
+    }
 
     #[tokio::test]
     async fn a_shutdown_hands_out_the_backlog_and_refuses_later_clients() {

@@ -105,7 +105,8 @@ impl ClusterServer {
         let bind = || Ok::<_, ListenError>((ServerSockets::bind(&config)?, ReadPort::bind(&config)?));
         // A balancer tries another node after a refused connection, but not after a 503. So if
         // probes have their own port, the others are only checked now, and opened after the start.
-        let early = Some(bind()?).filter(|_| metrics_port.is_none());
+        check_client_ports(&config)?;
+        let early = metrics_port.is_none().then(bind).transpose()?;
         let clients = config.atlas.address().map_or_else(String::new, |address| address.to_string());
         let deps = StoreDeps::default();
         let gateway = early.as_ref().map(|(sockets, _)| &sockets.gateway);
@@ -218,4 +219,12 @@ fn check_options(config: &Config) -> Result<(), ClusterServerError> {
         return Err(ClusterServerError::Option { key: "cluster.read_listen", text });
     }
     Ok(())
+}
+
+fn check_client_ports(config: &Config) -> Result<(), ListenError> {
+    let Config { gateway, atlas, console, cluster, .. } = config;
+    for address in [Some(gateway.listen), console.address(), cluster.read_address()].into_iter().flatten() {
+        ListeningSocket::check(address, &gateway.tls)?;
+    }
+    atlas.address().map_or(Ok(()), |address| ListeningSocket::check(address, &atlas.tls))
 }

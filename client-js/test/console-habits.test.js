@@ -47,10 +47,17 @@ test('jobs are found by what is in them, and a key of one\'s own is shown once',
   await page.view('jobs?search=pears');
   await page.waitForFunction(() => document.querySelectorAll('[aria-label=Jobs] tbody tr').length === 1);
   await page.view('me');
-  await page.press('New key');
-  await page.fill('dialog input[name=name]', 'reports');
-  await page.answer('Create');
-  await page.locator('main code', { hasText: /^hk_/ }).waitFor();
+  const create = async () => {
+    await page.press('New key');
+    await page.fill('dialog input[name=name]', 'reports');
+    await page.answer('Create');
+    await page.locator('main code', { hasText: /^hk_/ }).waitFor();
+  };
+  await create();
+  await page.press('Revoke');
+  await page.answer('Revoke');
+  await page.locator('main code', { hasText: /^hk_/ }).waitFor({ state: 'detached' });
+  await create();
   await page.view('overview');
   await page.view('me');
   await page.locator('td', { hasText: 'reports' }).waitFor();

@@ -39,11 +39,12 @@ export function Me() {
   const revoke = async ({ id, name }) => {
     if (!(await confirmed(a.revokeTitle(name), a.revokeText, a.revoke))) return false;
     await call('auth:revokeKey', { id });
+    if (made?.id === id) setMade(null);
     return true;
   };
   return html`<${Page} title=${texts.titles.me} about=${t.myAbout} actions=${html`<${Button} run=${change} done=${t.changed}>${t.changePassword}<//>`}>
-    <${Answer} of=${keys}>${(answer) => html`<${Panel} title=${a.keys} actions=${html`<${Button} primary run=${() => create().then((answer) => { if (answer) setMade(answer.key); return answer; })} done=${texts.saved}>${t.newKey}<//>`}>
-      ${made && html`<p role="status">${t.keyOnce} <code>${made}</code> <${Copy} text=${made} /></p>`}<${Table} label=${a.keys} rows=${answer.keys} empty=${a.noKeys} columns=${[
+    <${Answer} of=${keys}>${(answer) => html`<${Panel} title=${a.keys} actions=${html`<${Button} primary run=${() => create().then((answer) => { if (answer) setMade(answer); return answer; })} done=${texts.saved}>${t.newKey}<//>`}>
+      ${made && html`<p role="status">${t.keyOnce} <code>${made.key}</code> <${Copy} text=${made.key} /></p>`}<${Table} label=${a.keys} rows=${answer.keys} empty=${a.noKeys} columns=${[
       [a.name, (key) => key.name], [a.scopes, (key) => html`<code>${key.scopes.join(' ')}</code>`], [a.expires, (key) => html`<${Time} at=${key.expiresAt} />`],
       ['', (key) => html`<${Button} danger run=${() => revoke(key)} done=${texts.deleted}>${a.revoke}<//>`],
     ]} /><//>`}<//>

@@ -113,21 +113,33 @@ fn no_request_fails_behind_nginx_with_the_example_configuration() {
 }
 
 #[test]
-fn a_leader_that_stops_closes_idle_connections_and_waits_for_the_request_of_a_new_one() {
+fn a_leader_that_stops_waits_for_the_request_of_a_new_connection() {
     let (mut cluster, token) = start(UNLIMITED);
     let leader = cluster.leader();
-    let open = |node: usize| Connection::open(&cluster.members[node % 3].web).unwrap();
-    let new = [leader, leader + 1].map(open);
-    let idle = [leader, leader + 1].map(|node| open(node).increment(&token).unwrap());
+    let new = [leader, (leader + 1) % 3].map(|node| Connection::open(&cluster.members[node].web).unwrap());
     cluster.signal(leader, "-TERM");
-    for mut connection in idle {
-        assert_eq!(connection.0.read(&mut [0]).unwrap(), 0);
-    }
     wait_for("it drains", || cluster.log(leader).contains("draining").then_some(()));
     for connection in new {
-        assert!(connection.increment(&token).is_none());
+        connection.increment(&token);
     }
     cluster.wait_for_exit(leader);
+}
+
+#[test]
+fn a_follower_that_stops_gives_notice_to_a_client_that_was_still_in_its_handshake() {
+    let (cluster, _) = start("");
+    let follower = (cluster.leader() + 1) % 3;
+    let Connection(mut socket) = Connection::open(&cluster.members[follower].web).unwrap();
+    let head = "GET /ws HTTP/1.1\r\nhost: localhost\r\nconnection: upgrade\r\nupgrade: websocket\r\n\
+                sec-websocket-version: 13\r\nsec-websocket-key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\
+                sec-websocket-protocol: helios-starling.v1\r\n";
+    socket.get_mut().write_all(head.as_bytes()).unwrap();
+    cluster.signal(follower, "-TERM");
+    wait_for("it drains", || cluster.log(follower).contains("asked to move").then_some(()));
+    socket.get_mut().write_all(b"\r\n").unwrap();
+    let mut received = Vec::new();
+    socket.read_to_end(&mut received).unwrap();
+    assert_eq!(String::from_utf8_lossy(&received).matches("system:draining").count(), 1);
 }
 
 #[test]

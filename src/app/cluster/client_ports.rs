@@ -1,5 +1,6 @@
 //! The ports of a node that does not lead: clients are forwarded to the leader.
 
+use std::convert::Infallible;
 use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -21,6 +22,9 @@ use crate::gateway::{ClientAcceptor, GatewayOptions, empty_event_stream};
 /// them. Our reverse proxy reuses an idle connection for a POST for a second.
 const MOVE: Duration = Duration::from_millis(1_250);
 const MOVE_MAX: Duration = Duration::from_secs(5);
+
+/// How often it tells the leader that it stops.
+const NOTICE_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Time until the next attempt after a connection could not be accepted.
 const PAUSE: Duration = Duration::from_millis(50);
@@ -105,11 +109,30 @@ impl Clients {
         let window = reconnect_window(self.running.len(), &options);
         if !self.running.is_empty() && self.relay.announce_departure(window).await {
             tracing::info!(connections = self.running.len(), "clients are asked to move to other nodes");
-            // Those that are left are ended next.
-            let _ = timeout(window + MOVE_MAX, self.moved(window)).await;
+            let drained = async {
+                // Those that are left are ended next.
+                let _ = timeout(window + MOVE_MAX, self.moved(window)).await;
+                self.end_all().await;
+            };
+            tokio::select! {
+                () = drained => return,
+                never = self.repeat_notice() => match never {},
+            }
         }
+        self.end_all().await;
+    }
+
+    async fn end_all(&self) {
         self.end.cancel();
         self.running.wait().await;
+    }
+
+    /// For clients that were still in their handshake, and for a new leader.
+    async fn repeat_notice(&self) -> Infallible {
+        loop {
+            tokio::time::sleep(NOTICE_INTERVAL).await;
+            self.relay.announce_departure(Duration::ZERO).await;
+        }
     }
 
     /// Completes when all clients have left, or none has for a while. Not all of them can move.

@@ -9,6 +9,7 @@ use tokio::time::{Instant, sleep};
 
 use super::Session;
 use crate::link::Link;
+use base::ConnectionId;
 use protocol::{CloseCode, TOPIC_DRAINING};
 
 /// How long the close frame waits for running requests, and how often it looks. The follower waits
@@ -25,11 +26,18 @@ const NOTICE_PERIOD: Duration = Duration::from_millis(100);
 const FOLLOWER_ATTEMPT_DELAY_MS: u64 = 400;
 const LEADER_ATTEMPT_DELAY_MS: u64 = 3_000;
 
+/// The last connection of a session whose follower has announced its stop, which it repeats.
+#[derive(Default)]
+struct Announced(Option<ConnectionId>);
+
 impl Session {
     /// If `node` forwards the connection: asks a client that can move to do so after a while. Any
     /// other connection is closed then.
     pub(crate) fn announce_move(self: Arc<Self>, node: u64, after: Duration, urls: &[String]) {
         let Some(link) = self.link().filter(|link| link.forwarding_node() == Some(node)) else { return };
+        if self.extensions.with(|Announced(last)| last.replace(link.id())) == Some(link.id()) {
+            return;
+        }
         if link.can_move() && self.dialect.extensions {
             return self.ask_to_move(after, urls, FOLLOWER_ATTEMPT_DELAY_MS);
         }

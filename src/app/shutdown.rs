@@ -30,7 +30,10 @@ const STEP: Duration = Duration::from_millis(5);
 const PER_CLIENT: Duration = Duration::from_millis(1);
 
 /// How long to wait for a moment without running requests before new requests are refused.
-const CALM: Duration = Duration::from_secs(1);
+pub(super) const CALM: Duration = Duration::from_secs(1);
+
+/// How long a node goes on answering after it has stopped accepting: requests are on their way.
+pub(super) const NOTICE_PERIOD: Duration = Duration::from_millis(100);
 
 /// The time over which so many clients reconnect, so that they do not all come at once.
 pub(super) fn reconnect_window(clients: usize, options: &GatewayOptions) -> Duration {

@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use actix_rt::Arbiter;
+use actix_server::ServerHandle;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::{broadcast, mpsc};
 use tokio_util::task::task_tracker::TaskTrackerToken;
@@ -16,6 +17,10 @@ use super::state::GatewayState;
 use super::thread_runtime::ThreadRuntime;
 use cluster::Departure;
 use listener::ListeningSocket;
+
+/// Time for the accept thread of actix to pause, which it does not confirm. If its listener is shut
+/// down before, it logs two harmless errors.
+const ACCEPTOR_PAUSE: Duration = Duration::from_millis(2);
 
 /// The threads that serve forwarded connections.
 #[derive(Debug)]
@@ -61,7 +66,7 @@ impl ForwardedConnections {
         Self::on_threads(&GatewayState { console: true, ..gateway.clone() }, 1)
     }
 
-    fn on_threads(gateway: &GatewayState, count: usize) -> io::Result<Self> {
+    pub(crate) fn on_threads(gateway: &GatewayState, count: usize) -> io::Result<Self> {
         // If one fails, dropping this stops the others.
         let mut all = Self { threads: Vec::new(), turn: AtomicUsize::new(0), http: gateway.http.clone() };
         for _ in 0..count {
@@ -79,10 +84,12 @@ impl ForwardedConnections {
         }
     }
 
-    /// [`ListeningSocket::shut_down`], with the backlog served here.
-    pub(crate) fn shut_down_port(&self, socket: &ListeningSocket) -> bool {
+    /// Makes the port of an HTTP server refuse new connections, and serves its backlog here.
+    pub(crate) async fn shut_down_port(&self, server: &ServerHandle, socket: &ListeningSocket) {
+        server.pause().await;
+        tokio::time::sleep(ACCEPTOR_PAUSE).await;
         let acceptor = ClientAcceptor::new(socket, usize::MAX);
-        socket.shut_down(|tcp, peer| {
+        let is_shut_down = socket.shut_down(|tcp, peer| {
             let Some(connections) = self.next_thread().map(|thread| thread.connections.clone()) else {
                 return;
             };
@@ -92,7 +99,11 @@ impl ForwardedConnections {
                     drop(connections.send(((stream, client, None), expected)));
                 }
             });
-        })
+        });
+        // Otherwise new clients would wait in its backlog.
+        if !is_shut_down {
+            server.resume().await;
+        }
     }
 
     fn next_thread(&self) -> Option<&ServingThread> {

@@ -37,7 +37,7 @@ pub struct GatewayState {
     /// The maximum number of universes; `None` if they are disabled, and then there is no `/api`.
     pub universes_max: Option<usize>,
     /// Clients of Socket.IO, if they are served.
-    pub(super) socket_io: Option<SocketIo>,
+    pub(crate) socket_io: Option<SocketIo>,
     /// The schema of GraphQL.
     pub(super) graphql: GraphQl,
     /// The HTTP connections and their limits.

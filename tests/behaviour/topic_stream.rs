@@ -28,6 +28,7 @@ impl Events {
                 panic!("{}", answer.body_mut().read_to_string().unwrap());
             }
             assert_eq!(answer.headers()["content-type"], "text/event-stream");
+            assert_eq!(answer.headers()["connection"], "close", "a drain cannot say so later");
             let mut opened = Some(opened);
             let (mut name, mut id, mut data) = (String::new(), String::new(), None);
             for line in BufReader::new(answer.body_mut().as_reader()).lines().map_while(Result::ok) {

@@ -116,6 +116,12 @@ impl SocketIo {
         self.0.engines.lock().get(id)?.upgrade()
     }
 
+    /// Whether any client uses long polling.
+    pub fn has_polling_clients(&self) -> bool {
+        let engines: Vec<_> = self.0.engines.lock().values().filter_map(Weak::upgrade).collect();
+        engines.iter().any(|engine| engine.is_polling())
+    }
+
     /// Forgets a connection.
     pub(super) fn forget(&self, id: &str) {
         self.0.engines.lock().remove(id);

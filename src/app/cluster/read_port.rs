@@ -11,9 +11,10 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::MakeBuilder;
 use super::read_replica::ReadReplica;
+use crate::app::shutdown::{CALM, NOTICE_PERIOD, wait_until};
 use crate::app::start::StartError;
 use crate::config::Config;
-use crate::gateway::{self, GatewayServer, GatewayState};
+use crate::gateway::{self, ForwardedConnections, GatewayServer, GatewayState};
 
 /// The open port. It closes when this is dropped.
 pub(super) struct ReadPort {
@@ -39,11 +40,11 @@ impl ReadPort {
         let open = stop.clone().drop_guard();
         let run = move || {
             actix_rt::System::new().block_on(async move {
-                let listen = |state| Ok((gateway::listen(&state, socket)?, state));
+                let listen = |state| Ok((gateway::listen(&state, socket.try_clone()?)?, state));
                 match replica.start(make().hooks).and_then(listen) {
                     Ok((server, state)) => {
                         drop(started.send(Ok(())));
-                        serve(server, &state, &stop).await;
+                        serve(server, &socket, &state, &stop).await;
                     }
                     Err(error) => drop(started.send(Err(error))),
                 }
@@ -63,11 +64,23 @@ impl ReadPort {
     }
 }
 
-async fn serve(listening: GatewayServer, gateway: &GatewayState, stop: &CancellationToken) {
+async fn serve(
+    listening: GatewayServer,
+    socket: &ListeningSocket,
+    gateway: &GatewayState,
+    stop: &CancellationToken,
+) {
     actix_rt::spawn(listening.server);
     stop.cancelled().await;
     gateway.shared.drain(DrainPhase::Draining);
-    listening.handle.pause().await;
+    gateway.http.end_keep_alive().await;
+    let backlog = ForwardedConnections::on_threads(gateway, 1);
+    match &backlog {
+        Ok(backlog) => backlog.shut_down_port(&listening.handle, socket).await,
+        Err(_) => listening.handle.pause().await,
+    }
+    tokio::time::sleep(NOTICE_PERIOD).await;
+    wait_until(CALM, || !gateway.http.owes_responses()).await;
     gateway.close_idle_connections().await;
     listening.handle.stop(false).await;
 }

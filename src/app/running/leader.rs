@@ -15,7 +15,7 @@ use tracing::{info, warn};
 
 use super::RunningServer;
 use crate::app::shutdown::{
-    finish_reports, finish_requests, reconnect_window, wait_for_connections, wait_until,
+    NOTICE_PERIOD, finish_reports, finish_requests, reconnect_window, wait_for_connections, wait_until,
 };
 use crate::gateway::ForwardedConnections;
 use ::cluster::{ClientPort, Departure, Forwarded};
@@ -35,13 +35,6 @@ const LONG_POLL_RETRY: Duration = Duration::from_millis(250);
 /// How long a drain waits for requests that have outlasted the lame duck period. That is enough for
 /// [`Context::unless_draining`](session::dispatch::Context::unless_draining).
 const STUCK_DRAIN: Duration = Duration::from_millis(2_500);
-
-/// Time for the accept thread of actix to pause, which it does not confirm. If its listener is shut
-/// down before, it logs two harmless errors.
-const ACCEPTOR_PAUSE: Duration = Duration::from_millis(2);
-
-/// The least time from the notice of a handover until requests are refused: some are on their way.
-const NOTICE_PERIOD: Duration = Duration::from_millis(100);
 
 /// How long all clients wait for the connections of those that cannot move to end.
 const CLOSING_WAIT: Duration = Duration::from_millis(100);
@@ -128,9 +121,12 @@ impl RunningServer {
         closing: Option<&ListeningSocket>,
         urls: &[String],
     ) -> MovingClients {
-        self.stop_accepting(closing).await;
-        let started = Instant::now();
         self.domain.queue.iter().for_each(jobs::JobQueue::drain);
+        let keeps_port = closing.is_some() && self.may_answer_by_polling().await;
+        if !keeps_port {
+            self.stop_accepting(closing).await;
+        }
+        let started = Instant::now();
         let earlier = self.earlier_requests.take();
         let are_stuck =
             || started.elapsed() > STUCK_DRAIN && earlier.as_ref().is_some_and(|it| it.are_alone());
@@ -140,6 +136,9 @@ impl RunningServer {
             warn!(requests, "the drain timeout ended before all requests were done");
         }
         self.stop_work().await;
+        if keeps_port {
+            self.stop_accepting(closing).await;
+        }
         let starlings = &self.gateway.starlings;
         let mut moving = starlings.hand_over(self.move_window(), urls);
         wait_until(CLOSING_WAIT, || starlings.count() <= moving.count()).await;
@@ -163,14 +162,21 @@ impl RunningServer {
         moving
     }
 
+    /// Whether a polling client may need new connections for the answers to its requests. To lose
+    /// those is worse than the 503 that an open port means for other clients.
+    async fn may_answer_by_polling(&self) -> bool {
+        if !self.gateway.socket_io.as_ref().is_some_and(socket_io::SocketIo::has_polling_clients) {
+            return false;
+        }
+        let in_flight = &self.gateway.shared.connection_metrics.in_flight;
+        let calm = wait_until(Duration::MAX, || in_flight.get() <= 0);
+        tokio::time::timeout(NOTICE_PERIOD, calm).await.is_err()
+    }
+
     async fn stop_accepting(&self, closing: Option<&ListeningSocket>) {
-        self.handle.pause().await;
-        let Some((socket, forwarded)) = closing.zip(self.forwarded.as_ref()) else { return };
-        tokio::time::sleep(ACCEPTOR_PAUSE).await;
-        // The HTTP server has its socket until it ends. Where that cannot be shut down, it goes on
-        // answering, soon with 503.
-        if !forwarded.shut_down_port(socket) {
-            self.handle.resume().await;
+        match closing.zip(self.forwarded.as_ref()) {
+            Some((socket, forwarded)) => forwarded.shut_down_port(&self.handle, socket).await,
+            None => self.handle.pause().await,
         }
     }
 

@@ -8,7 +8,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use actix_web::HttpRequest;
+use actix_web::body::{BodySize, MessageBody};
+use actix_web::dev::ServiceResponse;
 use parking_lot::RwLock;
 use tokio::time::sleep;
 use tokio_util::task::TaskTracker;
@@ -21,8 +22,8 @@ use cluster::ForwardingNode;
 /// reuses one for a POST for a second.
 const NEXT_REQUEST_WAIT: Duration = Duration::from_millis(1_250);
 
-/// How long a follower counts as stopping. It may be back sooner, under the same id.
-const DEPARTURE: Duration = Duration::from_secs(10);
+/// How long the notice of a follower counts. It repeats that while it stops, and may soon be back.
+const DEPARTURE: Duration = Duration::from_secs(2);
 
 /// Where Socket.IO and our own client poll.
 const POLLING_PATHS: [&str; 2] = ["/socket.io/", "/ws"];
@@ -74,9 +75,12 @@ impl HttpConnections {
         self.close_quiet(HttpConnection::is_reusable);
     }
 
-    /// Whether a connection is still to get the response that ends it. Long polls do not count.
+    /// Whether a connection is still to get the response that ends it. Long polls do not count,
+    /// nor does one that has long been silent, such as the preconnect of a browser.
     pub(crate) fn owes_responses(&self) -> bool {
-        let is_new = |it: &HttpConnection| it.awaits_response_after(LastResponse::None);
+        let now_ms = self.now_ms();
+        let is_new =
+            |it: &HttpConnection| it.awaits_response_after(LastResponse::None) && !it.is_idle(now_ms);
         !self.0.draining.expected.is_empty() || self.any(|it| is_new(it) || it.is_reusable())
     }
 
@@ -105,19 +109,23 @@ impl HttpConnections {
 
 impl HttpConnection {
     /// Notes that a request is answered, and returns whether the connection is kept alive.
-    pub(super) fn note_response(&self, request: &HttpRequest) -> bool {
+    pub(super) fn note_response(&self, response: &ServiceResponse) -> bool {
+        let request = response.request();
+        // It may end in a drain, long after its head was sent.
+        let is_event_stream =
+            response.response().body().size() == BodySize::Stream && *self.class.lock() == Class::Waiting;
         let Draining { all, followers, .. } = &self.sockets.0.draining;
         let stops =
             |node: &ForwardingNode| followers.read().get(&node.id).is_some_and(|at| at.elapsed() < DEPARTURE);
-        let response = if POLLING_PATHS.contains(&request.path()) {
+        let last = if POLLING_PATHS.contains(&request.path()) {
             LastResponse::Polling
-        } else if all.load(Ordering::Relaxed) || request.conn_data().is_some_and(stops) {
+        } else if is_event_stream || all.load(Ordering::Relaxed) || request.conn_data().is_some_and(stops) {
             LastResponse::Close
         } else {
             LastResponse::KeepAlive
         };
-        *self.last_response.lock() = response;
-        response != LastResponse::Close
+        *self.last_response.lock() = last;
+        last != LastResponse::Close
     }
 
     fn is_reusable(&self) -> bool {

@@ -49,7 +49,7 @@ pub(in super::super) async fn shed_load<B: MessageBody + 'static>(
         response = response.into_response(too_many());
     }
     response = replace_unavailable(response);
-    let keeps_alive = socket.is_none_or(|socket| socket.note_response(response.request()));
+    let keeps_alive = socket.is_none_or(|socket| socket.note_response(&response));
     if reserved || !keeps_alive {
         response.response_mut().head_mut().set_connection_type(ConnectionType::Close);
     }

@@ -27,7 +27,7 @@ const BACKOFF_KEPT: Duration = Duration::from_secs(60);
 /// What a query takes beside the name of its topic.
 const QUERY_BYTES: usize = 64;
 
-/// Yields the answer, and how long it was waited for unless it is that to a probe.
+/// Yields the answer, and the time that the request has taken. A probe is not timed.
 type Request = BoxFuture<'static, (Option<HistoryAnswer>, Option<Duration>)>;
 
 pub(crate) struct NatsMirror {
@@ -158,7 +158,7 @@ impl NatsMirror {
     /// the last one did not send.
     pub(crate) fn note_new_origin(&mut self) {
         if self.backoff.take().is_some() {
-            // It may have gone to the last one.
+            // The request may have gone to the former owner, and would be waited for long.
             self.request = None;
         }
         self.give_up_ms = Some(end_of_patience_ms(&self.connection));

@@ -21,7 +21,7 @@ const STEP: Duration = Duration::from_millis(5);
 const NOTICE_PERIOD: Duration = Duration::from_millis(100);
 
 /// How long a client waits for a silent address before it tries another one beside it. A follower
-/// keeps its socket for a second, and a leader for five. Until the next leader serves, all
+/// keeps its socket for 1.25 s, and a leader for 5 s. Until the next leader serves, all
 /// addresses are silent, and more handshakes would only delay it.
 const FOLLOWER_ATTEMPT_DELAY_MS: u64 = 400;
 const LEADER_ATTEMPT_DELAY_MS: u64 = 3_000;

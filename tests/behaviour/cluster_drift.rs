@@ -41,7 +41,7 @@ fn options_that_differ_are_named_without_their_values_until_they_are_the_same() 
         agent().get(url).call().unwrap().body_mut().read_to_string().unwrap()
     };
     wait_for("it is counted", || page("/metrics").contains("\nraft_cluster_drifted_peers 2\n").then_some(()));
-    assert!(page("/ready").contains("ready"), "a rolling change must go on");
+    wait_for("a rolling change can go on", || page("/ready").contains("ready").then_some(()));
     wait_for("it is logged", || cluster.log(0).contains(&keys.join(", ")).then_some(()));
     assert!(!(cluster.log(0) + &cluster.log(2) + &page("/health")).contains("knows it"));
     let mut status = Command::new(env!("CARGO_BIN_EXE_helios"));

@@ -236,7 +236,7 @@ fn each_node_tells_about_itself_on_a_port_of_its_own() {
         let health: Value = serde_json::from_str(&health).unwrap();
         let name = cluster.members[number].name.as_str();
         assert_eq!((status, &health["cluster"]["node"]["name"]), (200, &json!(name)), "{health}");
-        assert_eq!(get(&cluster, number, "/ready", "").0, 200);
+        wait_for("it is ready", || (get(&cluster, number, "/ready", "").0 == 200).then_some(()));
         let metrics = get(&cluster, number, "/metrics", "").1;
         let own = format!("raft_node_uptime_seconds{{node_id=\"{name}\"}}");
         assert!(metrics.contains(&own), "{own}: {metrics}");

@@ -185,7 +185,7 @@ impl Hub {
         self.schedule_idle_check(topic, state);
     }
 
-    /// Not on a mirror, which has a topic only for its own clients.
+    /// Postpones the eviction, except on a mirror, which keeps a topic only for its own clients.
     pub(super) fn count_publication_as_use(&self, topic: &Arc<Topic>, state: &mut TopicState) {
         if !topic.namespace.is_mirror() {
             self.postpone_eviction(topic, state);

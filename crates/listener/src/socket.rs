@@ -63,11 +63,13 @@ impl ListeningSocket {
     }
 
     /// Refuses new connections on all handles of the socket, and calls `serve` with those in its
-    /// backlog, which a close would reset. Needs a Tokio runtime.
+    /// backlog, which a close would reset, as far as file descriptors allow.
+    /// Needs a Tokio runtime.
     ///
     /// Returns `false` if the socket goes on listening until it is dropped, as on macOS.
     pub fn shut_down(&self, mut serve: impl FnMut(TcpStream, SocketAddr)) -> bool {
-        let backlog: Vec<_> = std::iter::from_fn(|| self.tcp.accept().ok()).take(BACKLOG_MAX).collect();
+        let accepted = std::iter::from_fn(|| self.tcp.accept().ok()).take(BACKLOG_MAX);
+        let backlog: Vec<_> = accepted.take_while(|(tcp, _)| crate::leaves_descriptors(tcp)).collect();
         let is_shut_down = SockRef::from(&self.tcp).shutdown(Shutdown::Read).is_ok();
         for (tcp, peer) in backlog {
             if let Ok(tcp) = tcp.set_nonblocking(true).and_then(|()| TcpStream::from_std(tcp)) {

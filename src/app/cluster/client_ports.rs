@@ -23,7 +23,7 @@ use crate::gateway::{ClientAcceptor, GatewayOptions, empty_event_stream};
 const MOVE: Duration = Duration::from_millis(1_250);
 const MOVE_MAX: Duration = Duration::from_secs(5);
 
-/// How often it tells the leader that it stops.
+/// How often a follower tells the leader that it stops.
 const NOTICE_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Time until the next attempt after a connection could not be accepted.
@@ -127,7 +127,7 @@ impl Clients {
         self.running.wait().await;
     }
 
-    /// For clients that were still in their handshake, and for a new leader.
+    /// Announces the stop again, for clients that were in their handshake and for a new leader.
     async fn repeat_notice(&self) -> Infallible {
         loop {
             tokio::time::sleep(NOTICE_INTERVAL).await;

@@ -17,6 +17,7 @@ use super::state::GatewayState;
 use super::{authentication, observe};
 use crate::api::MethodRequest;
 use base::StarlingId;
+use cluster::ForwardingNode;
 use identity::Principal;
 use protocol::{Codec, ErrorCode, Payload, Raw, RequestId};
 use session::DrainPhase;
@@ -35,6 +36,8 @@ pub(super) struct MethodCaller<'a> {
     transport: Transport,
     id: RequestId,
     address: Option<IpAddr>,
+    /// The id of the follower that forwards the request.
+    via: Option<u64>,
     principal: Arc<Principal>,
     /// Whether rate limits apply.
     limited: bool,
@@ -90,7 +93,15 @@ impl<'a> MethodCaller<'a> {
             let caller = observe::RequestCaller { name: name.to_owned(), user: principal.user() };
             request.extensions_mut().insert(caller);
         }
-        Ok(Self { gateway, transport, id, address, principal: Arc::new(principal), limited: true })
+        Ok(Self {
+            gateway,
+            transport,
+            id,
+            address,
+            via: follower_of(request),
+            principal: Arc::new(principal),
+            limited: true,
+        })
     }
 
     /// An anonymous caller, whatever credentials the request has: for methods that issue
@@ -109,7 +120,7 @@ impl<'a> MethodCaller<'a> {
         let everybody = gateway.shared.accounts.as_ref().map(|accounts| accounts.anonymous());
         let address = observe::address_of(request);
         let (id, principal) = (observe::request_id_of(request), Arc::new(everybody.unwrap_or_default()));
-        Ok(Self { gateway, transport, id, address, principal, limited: true })
+        Ok(Self { gateway, transport, id, address, via: follower_of(request), principal, limited: true })
     }
 
     /// For further calls of a request that has passed the rate limits.
@@ -166,6 +177,7 @@ impl<'a> MethodCaller<'a> {
             id: StarlingId::generate(),
             transport: self.transport,
             address: self.address,
+            via: self.via.map(|follower| (follower, self.gateway.http.clone())),
             principal: Arc::clone(&self.principal),
             left: Mutex::default(),
             shared: Arc::clone(shared),
@@ -262,4 +274,8 @@ pub(super) async fn call<A: DeserializeOwned>(
     request: MethodRequest<A>,
 ) -> Result<A, MethodError> {
     MethodCaller::of(gateway, http, Transport::Demo)?.call(request.method, request.payload, None).await.read()
+}
+
+fn follower_of(request: &HttpRequest) -> Option<u64> {
+    request.conn_data::<ForwardingNode>().map(|node| node.id)
 }

@@ -9,6 +9,7 @@ use tokio::sync::mpsc;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio_util::sync::CancellationToken;
 
+use super::http_connections::HttpConnections;
 use base::StarlingId;
 use identity::Principal;
 use protocol::{Codec, Dialect, Outgoing, Raw};
@@ -24,6 +25,8 @@ pub(super) struct HttpPeer {
     pub(super) id: StarlingId,
     pub(super) transport: Transport,
     pub(super) address: Option<IpAddr>,
+    /// The id of the follower that forwards the request, and who knows whether it stops.
+    pub(super) via: Option<(u64, HttpConnections)>,
     pub(super) principal: Arc<Principal>,
     /// The state of the rate limit that admitted the request.
     pub(super) left: Mutex<Option<RateLimitStatus>>,
@@ -93,5 +96,9 @@ impl Peer for HttpPeer {
 
     fn ended(&self) -> CancellationToken {
         self.ended.clone()
+    }
+
+    fn is_behind_stopping_node(&self) -> bool {
+        self.via.as_ref().is_some_and(|(follower, connections)| connections.is_stopping(*follower))
     }
 }

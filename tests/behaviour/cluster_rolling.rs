@@ -143,6 +143,27 @@ fn a_follower_that_stops_gives_notice_to_a_client_that_was_still_in_its_handshak
 }
 
 #[test]
+fn a_follower_that_stops_ends_its_own_long_polls_and_no_others() {
+    let (cluster, token) = start(UNLIMITED);
+    let leader = cluster.leader();
+    let call = |node: usize, method: &str, params| {
+        let answer = cluster.http(node % 3, &format!("POST /api/v1/rpc/{method}"), &token, &params);
+        answer.expect("a response").1["data"].take()
+    };
+    let poll = |node: usize| {
+        call(node, "jobs:lease", json!({ "worker": format!("w{node}"), "types": ["mail"], "waitMs": 60_000 }))
+    };
+    thread::scope(|scope| {
+        let [stopping, other] = [1, 2].map(|number| scope.spawn(move || poll(leader + number)));
+        wait_for("both wait", || (cluster.metric(leader, "helios_requests_in_flight") == 2).then_some(()));
+        cluster.signal((leader + 1) % 3, "-TERM");
+        assert_eq!(stopping.join().unwrap()["jobs"], json!([]));
+        call(leader, "jobs:enqueue", json!({ "type": "mail" }));
+        assert_eq!(other.join().unwrap()["jobs"][0]["type"], "mail");
+    });
+}
+
+#[test]
 fn a_busy_pipe_into_helios_pub_has_each_line_published_once() {
     let log = "[topics.namespaces.log]\npublish = 'users'\nsubscribe = 'users'\ndurable = true\n\
                history_size = 100_000\nhistory_bytes = '64MiB'";

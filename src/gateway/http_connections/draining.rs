@@ -65,6 +65,11 @@ impl HttpConnections {
         self.0.draining.followers.write().insert(follower, Instant::now());
     }
 
+    /// Whether a follower has announced its stop.
+    pub(in crate::gateway) fn is_stopping(&self, follower: u64) -> bool {
+        self.0.draining.followers.read().get(&follower).is_some_and(|at| at.elapsed() < DEPARTURE)
+    }
+
     /// Disables keep-alive, and closes the idle connections that get no request for a while.
     pub(crate) async fn end_keep_alive(&self) {
         self.disable_keep_alive();
@@ -114,12 +119,11 @@ impl HttpConnection {
         // It may end in a drain, long after its head was sent.
         let is_event_stream =
             response.response().body().size() == BodySize::Stream && *self.class.lock() == Class::Waiting;
-        let Draining { all, followers, .. } = &self.sockets.0.draining;
-        let stops =
-            |node: &ForwardingNode| followers.read().get(&node.id).is_some_and(|at| at.elapsed() < DEPARTURE);
+        let is_draining = self.sockets.0.draining.all.load(Ordering::Relaxed)
+            || request.conn_data::<ForwardingNode>().is_some_and(|node| self.sockets.is_stopping(node.id));
         let last = if POLLING_PATHS.contains(&request.path()) {
             LastResponse::Polling
-        } else if is_event_stream || all.load(Ordering::Relaxed) || request.conn_data().is_some_and(stops) {
+        } else if is_event_stream || is_draining {
             LastResponse::Close
         } else {
             LastResponse::KeepAlive

@@ -103,11 +103,13 @@ async fn rest(ctx: Context, deps: JobDeps, params: JobsRestParams) -> Result<Job
 /// How often a call that waits for jobs is checked again.
 const RECHECK: Duration = Duration::from_millis(250);
 
-async fn permission_lost(ctx: &Context) -> MethodError {
+/// Completes when a long poll must end early: its node stops, or its permission is revoked.
+async fn interruption(ctx: &Context) -> Result<(), MethodError> {
     loop {
         tokio::time::sleep(RECHECK).await;
-        if let Err(error) = ctx.recheck_permission() {
-            return error;
+        ctx.recheck_permission()?;
+        if ctx.starling().is_behind_stopping_node() {
+            return Ok(());
         }
     }
 }
@@ -128,7 +130,7 @@ async fn lease(ctx: Context, deps: JobDeps, params: JobsLeaseParams) -> Result<J
         leases = deps.queue.lease(request, wait) => answer(leases)?,
         // The caller has disconnected: leases that it would have got are released.
         _ = ctx.cancelled() => Vec::new(),
-        error = permission_lost(&ctx) => return Err(error),
+        ended = interruption(&ctx) => ended.map(|()| Vec::new())?,
     };
     let answer = JobLeases { jobs: leases.into_iter().map(JobShape::of_lease).collect() };
     if let ([lease], Transport::Socket) = (&*answer.jobs, ctx.starling().transport())

@@ -72,6 +72,10 @@ pub trait Peer: Send + Sync + 'static {
     fn data(&self) -> &SessionData;
     /// Returns a token that is cancelled when the session ends.
     fn ended(&self) -> CancellationToken;
+    /// Whether it waits for an HTTP response through a node of a cluster that stops.
+    fn is_behind_stopping_node(&self) -> bool {
+        false
+    }
     /// Returns the session, if the caller has one.
     fn session(&self) -> Option<&dyn SessionPeer> {
         None

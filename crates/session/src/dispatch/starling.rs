@@ -76,6 +76,12 @@ impl Starling {
         self.0.transport()
     }
 
+    /// Whether it waits for an HTTP response through a node of a cluster that stops. A long poll
+    /// should return then: its connection ends in a few seconds.
+    pub fn is_behind_stopping_node(&self) -> bool {
+        self.0.is_behind_stopping_node()
+    }
+
     pub(super) fn report_rate_limit(&self, left: RateLimitStatus) {
         self.0.report_rate_limit(left);
     }

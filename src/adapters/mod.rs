@@ -1,6 +1,8 @@
 //! What the crates of the wire side need of the store and the cluster: each adapter implements a
 //! trait of such a crate, or reads and writes its state.
 
+mod bulk_deletion;
+mod history_trimming;
 mod leader_tenure;
 mod rate_limit_checkpoints;
 mod session_archive;

@@ -14,6 +14,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
+use super::history_trimming::{HistoryTrimmer, Trim};
 use hub::{AppendFuture, HistoryStore, Hub, NotPersisted, StoredHistory, TopicOptions};
 use store::{
     AtomicCommit, Change, Command, CommandError, CommandOutcome, CommitOutcome, Condition, Expiry, Key,
@@ -61,8 +62,16 @@ impl StoreHistories {
         }))
     }
 
-    /// Passes written publications to the hub until the store is closed.
+    /// Passes written publications to the hub, and trims histories, until the store is closed.
     pub(crate) async fn follow(self, hub: Hub) {
+        let (trimmer, trimming) = HistoryTrimmer::new(self.store.clone());
+        tokio::select! {
+            () = self.watch_log(&hub, trimmer) => {}
+            () = trimming => {}
+        }
+    }
+
+    async fn watch_log(&self, hub: &Hub, mut trimmer: HistoryTrimmer) {
         let mut from = None;
         loop {
             match self.store.watch(LOG.as_bytes(), from) {
@@ -71,7 +80,7 @@ impl StoreHistories {
                         // Publications written before the watch started.
                         hub.catch_up();
                     }
-                    from = match self.forward_changes(&hub, watch).await {
+                    from = match self.forward_changes(hub, &mut trimmer, watch).await {
                         WatchError::Lagged(position) => Some(position),
                         _ => return,
                     };
@@ -90,12 +99,12 @@ impl StoreHistories {
     }
 
     /// Passes the changes of a watch to the hub until the watch ends.
-    async fn forward_changes(&self, hub: &Hub, mut watch: Watch) -> WatchError {
+    async fn forward_changes(&self, hub: &Hub, trimmer: &mut HistoryTrimmer, mut watch: Watch) -> WatchError {
         loop {
             match watch.next().await {
                 Ok(changes) => {
                     for change in &changes.changes {
-                        self.handle_change(hub, change).await;
+                        self.handle_change(hub, trimmer, change).await;
                     }
                 }
                 Err(end) => return end,
@@ -103,7 +112,7 @@ impl StoreHistories {
         }
     }
 
-    async fn handle_change(&self, hub: &Hub, change: &Change) {
+    async fn handle_change(&self, hub: &Hub, trimmer: &mut HistoryTrimmer, change: &Change) {
         match change {
             Change::Put { key, value, .. } => {
                 let place = std::str::from_utf8(&key[LOG.len()..]).ok().and_then(|key| key.split_once('/'));
@@ -111,6 +120,10 @@ impl StoreHistories {
                     return;
                 };
                 hub.deliver_persisted(topic, offset, value.as_bytes()).await;
+                if let Some(bytes_max) = hub.namespace(topic).map(|it| it.options().history_bytes.0) {
+                    let trim = Trim { prefix: log_prefix(topic), delivered: key.clone(), bytes_max };
+                    trimmer.note_growth(value.len(), trim);
+                }
             }
             Change::Clear { .. } => self.start_new_epoch(hub).await,
             Change::Delete { .. } | Change::Expire { .. } | Change::Emit { .. } => {}

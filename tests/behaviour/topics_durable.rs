@@ -11,8 +11,9 @@ use helios::testing::{MockStarling, TestServer};
 use serde_json::{Value, json};
 
 use crate::jobs::{ask, refused};
+use crate::restart_state::Machine;
 use crate::restarts::Server;
-use crate::wait::{PATIENCE, found};
+use crate::wait::{PATIENCE, found, until};
 
 /// `helios serve` with a durable namespace.
 fn start(directory: &Path) -> Server {
@@ -292,4 +293,27 @@ async fn a_commit_does_not_begin_after_its_timeout() {
     let next = json!({ "operations": [set("next")] });
     found("the first call has ended", async || peer.request("kv:commit", &next).await.ok()).await;
     assert_eq!(peer.request("kv:get", &json!({ "key": "late" })).await.unwrap(), Value::Null);
+}
+
+#[tokio::test]
+async fn the_store_keeps_as_much_of_a_history_as_history_bytes_allows() {
+    let machine = Machine::start(|config| {
+        let chat = "subscribe = 'everyone'\npublish = 'everyone'\ndurable = true\nhistory_bytes = '64KiB'";
+        config.topics.namespaces.insert("chat".into(), toml::from_str(chat).unwrap());
+    });
+    let mut ann = peer(machine.server.ws_url()).await;
+    ann.request("topic:publish", &json!({ "topic": "chat:ab", "data": 1 })).await.unwrap();
+    for number in 0..30 {
+        // Over an eighth of the limit, so that each one is followed by a trim.
+        publish(&mut ann, json!([number, "x".repeat(10_000)])).await;
+    }
+    let stored = |prefix: &str| machine.server.store().view().prefix(prefix.as_bytes()).count();
+    until("it is trimmed", || stored("topic:log:chat:a/") == 6).await;
+    assert_eq!(stored("topic:log:chat:ab/"), 1);
+    let machine = machine.crash(0);
+    let mut ann = peer(machine.server.ws_url()).await;
+    let history = ann.request("topic:history", &json!({ "topic": "chat:a" })).await.unwrap();
+    let numbers: Vec<_> =
+        history["publications"].as_array().unwrap().iter().map(|it| &it["data"][0]).collect();
+    assert_eq!(numbers, [27, 28, 29], "in memory, each counts twice");
 }

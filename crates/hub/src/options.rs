@@ -65,7 +65,7 @@ pub struct NamespaceOptions {
     pub history_size: usize,
     /// How long publications stay in the history.
     pub history_age: DurationOption,
-    /// Bytes of the history of each topic in memory. It does not limit what `durable` stores.
+    /// Bytes of the history of each topic in memory, and about as many in the store if `durable`.
     pub history_bytes: ByteSize,
     /// Whether publications are written to disk before subscribers get them, so that the history
     /// survives a restart.

@@ -7,6 +7,7 @@ mod leader_tenure;
 mod rate_limit_checkpoints;
 mod session_archive;
 mod shared_rate_limits;
+mod stale_sessions;
 mod topic_histories;
 mod topic_standby;
 
@@ -14,5 +15,6 @@ pub(crate) use leader_tenure::LeaderTenure;
 pub(crate) use rate_limit_checkpoints::RateLimitCheckpoints;
 pub(crate) use session_archive::SessionArchive;
 pub(crate) use shared_rate_limits::{serve_rate_limits, take_on_leader};
+pub(crate) use stale_sessions::delete_stored_sessions;
 pub(crate) use topic_histories::{StoreHistories, append_command};
 pub(crate) use topic_standby::{TopicReplicator, run_topic_standby};

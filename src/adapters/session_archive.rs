@@ -40,7 +40,8 @@ pub(crate) struct SessionArchive {
 const COMMANDS_MAX: usize = 4_000;
 const BYTES_MAX: usize = 8 << 20;
 
-const RECORDS: &str = "session:id:";
+pub(super) const RECORDS: &str = "session:id:";
+pub(super) const REVOKED: &str = "session:revoked:";
 const UPTIME: &[u8] = b"session:uptime";
 
 /// The prefixes of everything that belongs to a session, apart from its record.
@@ -247,7 +248,7 @@ fn record(id: StarlingId) -> Key {
 }
 
 fn revoked(id: StarlingId) -> Key {
-    format!("session:revoked:{id}").into_bytes().into()
+    format!("{REVOKED}{id}").into_bytes().into()
 }
 
 fn message(id: StarlingId, number: u64) -> Key {

@@ -6,7 +6,9 @@ use super::proxy;
 use super::remote_topics::RemoteTopics;
 use super::start::StartError;
 use super::storage::Storage;
-use crate::adapters::{RateLimitCheckpoints, StoreHistories, TopicReplicator, serve_rate_limits};
+use crate::adapters::{
+    RateLimitCheckpoints, StoreHistories, TopicReplicator, delete_stored_sessions, serve_rate_limits,
+};
 use crate::config::Config;
 use crate::methods::{self, JobAuditTrail, ProxyRecords, TopicDeps};
 use ::proxy::ProxySockets;
@@ -48,6 +50,11 @@ impl ServerDomain {
         let store = &storage.store;
         // The rate limits come first, because read replicas wait for them.
         let (limits, limit_checkpoints) = open_limits(config, storage);
+        if !config.sessions.durable
+            && let Err(error) = delete_stored_sessions(store).await
+        {
+            tracing::error!(%error, "cannot delete the stored sessions");
+        }
         let remote_topics = RemoteTopics::connect(&config.topics, &storage.metrics).await?;
         let (hub, topic_replicator) = open_hub(config, storage, &remote_topics).await?;
         let topics = TopicDeps::new(&hub);

@@ -572,3 +572,15 @@ async fn the_application_is_asked_about_a_restored_subscription_whose_owner_has_
     machine = machine.crash(0);
     until("it has ended", || subscriptions(&machine, &ann).is_empty()).await;
 }
+
+#[tokio::test]
+async fn sessions_end_for_good_with_a_server_that_does_not_store_them() {
+    let machine = Machine::start(|_| {});
+    let mut ann = MockStarling::connect(machine.server.ws_url()).await;
+    ann.request("starling:set", json!({ "name": "cart", "value": 1 })).await.unwrap();
+    let machine = Machine { configure: |config| config.sessions.durable = false, ..machine }.crash(0);
+    assert_eq!(machine.server.store().view().prefix(b"session:").count(), 0);
+    let machine = Machine { configure: |_| {}, ..machine }.crash(0);
+    ann.set_url(machine.server.ws_url());
+    assert!(!ann.resume().await.recovered);
+}

@@ -81,7 +81,7 @@ error_codes! {
     RequestCancelled "REQUEST_CANCELLED" Caller retry false http 499 "The request was cancelled"
     RequestLimitExceeded "REQUEST_LIMIT_EXCEEDED" Caller retry true http 429 "Too many requests are in flight on this connection"
     RateLimitExceeded "RATE_LIMIT_EXCEEDED" Caller retry true http 429 "Rate limit exceeded; try again later"
-    MethodBusy "METHOD_BUSY" Server retry true http 503 "The concurrency limit of the method is reached; try again later"
+    MethodBusy "METHOD_BUSY" Server retry true http 503 "The method is at its concurrency limit or unavailable; try again later"
     ResponseTooLarge "RESPONSE_TOO_LARGE" Server retry false http 500 "The response exceeds the maximum message size"
     InternalError "INTERNAL_ERROR" Server retry false http 500 "Internal error"
     ServerDraining "SERVER_DRAINING" Server retry true http 503 "The server is shutting down; reconnect"

@@ -207,40 +207,6 @@ impl JobStep<'_> {
         }
     }
 
-    /// Takes the deduplication ID again for a job that is retried, unless another job uses it by
-    /// now.
-    pub(super) fn restore_dedup(&mut self, job: &Job) -> Result<(), QueueError> {
-        let Some(dedup) = &job.dedup_id else { return Ok(()) };
-        match self.dedup_holder(&job.kind, (job.created_by.as_deref(), job.owner.as_ref()), dedup) {
-            Some(holder) if holder.id == job.id => Ok(()),
-            Some(holder) => Err(QueueError::Duplicate(holder.id)),
-            None => {
-                let key = keys::dedup(&job.kind, job.created_by.as_deref(), dedup);
-                let until =
-                    Expiry::At(self.now_ms.saturating_add(self.options.dedup_lifetime.as_ms().max(1)));
-                self.put(key, Value::bytes(job.id.to_string().into_bytes()), until);
-                Ok(())
-            }
-        }
-    }
-
-    /// The job of the same type and owner that holds this deduplication ID. Its key alone does not
-    /// prove that: a legacy key is ambiguous, and a name may belong to a new account by now.
-    fn dedup_holder(
-        &self,
-        kind: &JobType,
-        (name, owner): (Option<&str>, Option<&JobOwner>),
-        dedup: &str,
-    ) -> Option<Job> {
-        keys::dedup_and_legacy(kind, name, dedup).find_map(|key| {
-            let id = self.view.value(key.as_bytes())?;
-            let job = read(self.view, std::str::from_utf8(id.as_bytes()).ok()?.parse().ok()?)?;
-            let is_other_account = name.is_some()
-                && job.owner.as_ref().zip(owner).is_some_and(|(one, other)| one.subject != other.subject);
-            (job.kind == *kind && !is_other_account).then_some(job)
-        })
-    }
-
     fn build_job(&mut self, id: JobId, new: NewJob) -> Job {
         let options = self.options;
         let order = self.next_order(&new);
@@ -270,6 +236,7 @@ impl JobStep<'_> {
             worker_id: None,
             dedup_id,
             dedup_release,
+            dedup_until: None,
             error: None,
             result: None,
             completed_at: None,

@@ -168,6 +168,9 @@ pub struct Job {
     /// Whether `dedup_id` can be used again as soon as this job has finished.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) dedup_release: bool,
+    /// When `dedup_id` would expire, if this finished job expires before.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) dedup_until: Option<u64>,
     /// The error of the last attempt that failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,

@@ -3,7 +3,7 @@
 //! | key | value |
 //! |---|---|
 //! | `job:{id}` | the job, JSON; expires with its retention once it has finished |
-//! | `job:dedup:{type}:{length}:{owner}:{dedup id}` | the job ID; expires with its lifetime. The type has `/` for `:` |
+//! | `job:dedup:{type}:{length}:{owner}:{dedup id}` | the job ID; expires with its lifetime or its job. The type has `/` for `:` |
 //! | `queue:payload:{id}` | a long payload, so that changes of its job do not rewrite it |
 //! | `queue:ready:{type}/{priority}{order}{id}` | index: ready. 100 - priority in 3 digits, order in 20 |
 //! | `queue:delayed:{type}/{time}{id}` | index: ready at that time, in 20 digits as all times |
@@ -51,6 +51,9 @@ pub(super) fn payload(id: JobId) -> String {
     with_id(key_prefix(&["queue:payload:"]), id)
 }
 
+/// The prefix of the keys of deduplication IDs.
+pub(super) const DEDUP: &str = "job:dedup:";
+
 /// The key of a deduplication ID. It is scoped by job type and owner, so that callers do not
 /// collide.
 pub(super) fn dedup(kind: &JobType, owner: Option<&str>, id: &str) -> String {
@@ -71,7 +74,7 @@ pub(super) fn dedup_and_legacy(
 fn dedup_of(kind: &str, owner: Option<&str>, id: &str) -> String {
     let owner = owner.unwrap_or_default();
     // With the length, because the name of an owner may contain colons.
-    format!("job:dedup:{kind}:{}:{owner}:{id}", owner.len())
+    format!("{DEDUP}{kind}:{}:{owner}:{id}", owner.len())
 }
 
 /// The key of the number of an owner's waiting jobs.

@@ -19,6 +19,7 @@
 mod ack;
 mod ack_and_lease;
 mod cron;
+mod deduplication;
 mod dispatcher;
 mod enqueue;
 mod error;

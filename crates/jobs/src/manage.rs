@@ -7,7 +7,7 @@ use super::ids::{JobId, JobType};
 use super::job::{AttemptOutcome, Job, Status};
 use super::keys;
 use super::step::{EventKind, JobStep};
-use store::{Command, View};
+use store::View;
 
 /// The highest number of jobs that one step replays or purges; a larger request takes several.
 const BATCH: usize = 500;
@@ -139,7 +139,7 @@ impl JobStep<'_> {
 
     fn requeue(&mut self, mut job: Job) -> Result<(), QueueError> {
         self.check_capacity(job.owner.as_ref())?;
-        self.restore_dedup(&job)?;
+        self.restore_dedup(&mut job)?;
         self.unindex(&job);
         job.status = Status::Pending;
         (job.attempts, job.completed_at, job.lease_until, job.run_at) = (0, None, None, None);
@@ -150,13 +150,7 @@ impl JobStep<'_> {
     /// Deletes selected jobs, at most `limit` and one batch. Returns how many.
     pub(super) fn purge(&mut self, which: &FinishedJobFilter, limit: usize) -> usize {
         let found = finished_keys(self.view, which, limit.min(BATCH));
-        for key in &found {
-            self.commands.push(Command::delete(*key));
-            if let Some(id) = keys::id_of(key) {
-                self.remove(keys::job(id));
-                self.remove(keys::payload(id));
-            }
-        }
+        found.iter().for_each(|key| self.delete_finished(key));
         found.len()
     }
 }

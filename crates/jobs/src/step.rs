@@ -168,16 +168,18 @@ impl<'a> JobStep<'a> {
         job.status = status;
         job.completed_at = Some(self.now_ms);
         job.run_at = None;
-        if let Some(dedup) = job.dedup_id.as_ref().filter(|_| job.dedup_release) {
-            let id = job.id.to_string();
-            for key in keys::dedup_and_legacy(&job.kind, job.created_by.as_deref(), dedup) {
-                // Unless another job uses the ID by now.
-                if self.view.value(key.as_bytes()).is_some_and(|of| of.as_bytes() == id.as_bytes()) {
-                    self.remove(key);
-                }
-            }
-        }
+        self.finish_dedup(&mut job);
         self.save(job, kind, reason);
+    }
+
+    /// Deletes a finished job, by its index key.
+    pub(super) fn delete_finished(&mut self, index_key: &[u8]) {
+        self.commands.push(Command::delete(index_key));
+        if let Some(id) = keys::id_of(index_key) {
+            self.delete_dedup(id);
+            self.remove(keys::job(id));
+            self.remove(keys::payload(id));
+        }
     }
 
     /// After a failed attempt: schedules a retry after at least `wait_ms`, or moves the job into
@@ -211,7 +213,7 @@ impl<'a> JobStep<'a> {
     }
 
     /// When the record of a job expires.
-    fn expiry(&self, job: &Job) -> Expiry {
+    pub(super) fn expiry(&self, job: &Job) -> Expiry {
         let kept_ms = match job.status {
             Status::Pending | Status::InProgress => return Expiry::Never,
             Status::Done | Status::Cancelled => job.retention.saturating_mul(1_000),

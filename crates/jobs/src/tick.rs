@@ -53,13 +53,7 @@ impl JobStep<'_> {
             let old: Vec<Vec<u8>> =
                 self.view.prefix(prefix.as_bytes()).take(beyond).map(|(key, _)| key.to_vec()).collect();
             *left -= old.len();
-            for key in old {
-                if let Some(id) = keys::id_of(&key) {
-                    self.remove(keys::job(id));
-                    self.remove(keys::payload(id));
-                }
-                self.commands.push(store::Command::delete(key));
-            }
+            old.iter().for_each(|key| self.delete_finished(key));
         }
     }
 

@@ -162,3 +162,19 @@ async fn a_deduplication_key_of_an_earlier_version_counts_until_it_is_released()
     queue.cancel(id, None).await.unwrap();
     assert!(!queue.enqueue(new).await.unwrap().duplicate);
 }
+
+#[tokio::test]
+async fn a_deduplication_key_does_not_outlive_its_job() {
+    let queue = queue_in(ByteSize::mib(1));
+    let dedup = Deduplication { id: "x".into(), lifetime_ms: Some(9_000_000), reject: false, release: false };
+    let id =
+        queue.enqueue(NewJob { dedup: Some(dedup), retention: Some(5), ..job_of("1") }).await.unwrap().id;
+    let expiry = || queue.store().view().prefix(b"job:dedup:").next().map(|(_, entry)| entry.expires_at);
+    queue.cancel(id, None).await.unwrap();
+    assert_eq!(expiry(), Some(1_005_000));
+    queue.retry(id).await.unwrap();
+    assert_eq!(expiry(), Some(10_000_000), "its lifetime counts again");
+    queue.cancel(id, None).await.unwrap();
+    queue.purge(FinishedJobFilter { status: Status::Cancelled, kind: None, before: None }, 1).await.unwrap();
+    assert_eq!(expiry(), None);
+}

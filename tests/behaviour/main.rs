@@ -113,6 +113,7 @@ mod rate_limits;
 mod raw;
 mod research;
 mod research_access;
+mod research_quotas;
 mod research_teamwork;
 mod research_work;
 mod rest;

@@ -1,6 +1,6 @@
 //! Studies, and recorded failures.
 
-use super::super::errors;
+use super::super::{errors, universes};
 use super::{Methods, READ, ResearchDeps, WRITE, actor_of, page, reads, sealed, writes};
 use crate::api::{
     self, DONE, Done, OneStudy, ResearchDeleteFailureParams, ResearchFailures, ResearchPageParams,
@@ -26,6 +26,10 @@ pub(super) fn add(to: &mut Methods<'_>) {
 }
 
 async fn create(ctx: Context, deps: ResearchDeps, new: NewStudy) -> Result<Study, MethodError> {
+    let needs_permission = new.universe && deps.research.studies.restricts_universes();
+    if needs_permission && !ctx.principal().has_permission(universes::WRITE) {
+        return Err(MethodError::permission(universes::WRITE));
+    }
     let created = deps.research.studies.create(&actor_of(&ctx), new).await;
     created.map_err(|error| errors::research(&error))
 }

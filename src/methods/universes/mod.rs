@@ -103,7 +103,7 @@ impl UniverseDeps {
 }
 
 const READ: &str = "universe:read";
-const WRITE: &str = "universe:write";
+pub(super) const WRITE: &str = "universe:write";
 
 /// The permission to delete history and to write files on the server.
 const ADMIN: &str = "universe:admin";

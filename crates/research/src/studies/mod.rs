@@ -38,6 +38,11 @@ pub struct Studies {
 }
 
 impl Studies {
+    /// Whether `universes.everyone` is off, so that a universe for a study takes a permission.
+    pub fn restricts_universes(&self) -> bool {
+        self.universes.as_ref().is_some_and(|universes| !universes.options().everyone)
+    }
+
     /// Requests a study.
     ///
     /// # Errors

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use crate::accounts::{admin, logged_in, peer_of, refused, server_with, text};
 use crate::jobs::ask;
+use crate::wait::found;
 
 /// A server with a quota of two records, a user, and an administrator.
 async fn start() -> (TestServer, Client, Client) {
@@ -30,4 +31,33 @@ async fn a_study_creates_universes_only_for_a_caller_who_may() {
     assert_eq!(refused(&mut ann, "research:startStudy", study(1, true)).await.0, "PERMISSION_DENIED");
     ask(&mut ann, "research:startStudy", study(1, false)).await;
     ask(&mut root, "research:startStudy", study(1, true)).await;
+}
+
+#[tokio::test]
+async fn the_hypotheses_of_a_study_count_when_it_is_requested_and_when_it_begins() {
+    let (_server, mut ann, mut root) = start().await;
+    assert_eq!(refused(&mut ann, "research:startStudy", study(3, false)).await.0, "QUOTA_EXCEEDED");
+    ask(&mut root, "jobs:pause", json!({ "type": "research.study", "paused": true })).await;
+    let id = ask(&mut ann, "research:startStudy", study(2, false)).await["id"].take();
+    ask(&mut ann, "research:createHypothesis", json!({ "text": "Caches always help", "domain": "ml" })).await;
+    ask(&mut root, "jobs:pause", json!({ "type": "research.study", "paused": false })).await;
+    let failed = async || {
+        ask(&mut ann, "research:study", json!({ "id": id })).await["error"].as_str().map(str::to_owned)
+    };
+    assert!(found("it fails", failed).await.contains("research.records_per_user"));
+}
+
+#[tokio::test]
+async fn comments_count_until_they_or_their_projects_are_deleted() {
+    let (_server, mut ann, _) = start().await;
+    for _ in 0..2 {
+        let project = ask(&mut ann, "research:createProject", json!({ "name": "p" })).await["id"].take();
+        let comment = || json!({ "id": project, "content": "Hello" });
+        let first = ask(&mut ann, "research:comment", comment()).await;
+        ask(&mut ann, "research:comment", comment()).await;
+        assert_eq!(refused(&mut ann, "research:comment", comment()).await.0, "QUOTA_EXCEEDED");
+        ask(&mut ann, "research:deleteComment", json!({ "id": first["id"] })).await;
+        ask(&mut ann, "research:comment", comment()).await;
+        ask(&mut ann, "research:deleteProject", json!({ "id": project })).await;
+    }
 }

@@ -28,8 +28,8 @@ pub struct ResearchOptions {
     pub budget_max: DurationOption,
     /// Algorithms that run at the same time. More than one disturb each other's times.
     pub workers: usize,
-    /// Hypotheses, studies and projects that one user may have, of each. Administrators may have
-    /// more.
+    /// Hypotheses, studies, projects and comments that one user may have, of each. Administrators
+    /// may have more.
     pub records_per_user: usize,
     /// Networks in which webhooks may call addresses that are not public, such as "127.0.0.0/8".
     pub webhook_networks: Vec<String>,

@@ -72,14 +72,25 @@ impl RecordStore {
         actor: &Actor,
         id: RecordId<T>,
     ) -> Result<Command, ResearchError> {
+        self.check_quota::<T>(view, actor, 1)?;
+        Ok(indexed(&created_by::<T>(actor.subject.as_deref()), id))
+    }
+
+    /// Checks that a user may have so many `more` records of a kind.
+    pub(crate) fn check_quota<T: Record>(
+        &self,
+        view: &View,
+        actor: &Actor,
+        more: usize,
+    ) -> Result<(), ResearchError> {
         let index = created_by::<T>(actor.subject.as_deref());
-        match view.count(index.as_bytes()) >= self.per_user && !actor.is_admin {
+        match view.count(index.as_bytes()) + more > self.per_user && !actor.is_admin {
             true => Err(ResearchError::Full(format!(
                 "a user may have {} records of the kind {} (research.records_per_user): delete some first",
                 self.per_user,
                 T::KIND
             ))),
-            false => Ok(indexed(&index, id)),
+            false => Ok(()),
         }
     }
 

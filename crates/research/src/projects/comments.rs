@@ -105,7 +105,7 @@ impl Comments {
     /// Writes a comment, and notifies whom it mentions or answers.
     ///
     /// # Errors
-    /// If the caller is no member of the project, or the comment is invalid.
+    /// If the caller is no member of the project or has too many comments, or it is invalid.
     pub async fn create(
         &self,
         actor: &Actor,
@@ -143,6 +143,7 @@ impl Comments {
             let text = format!("{} has commented in {}", comment.name, current.name);
             let mut commands =
                 vec![records.put(comment.id, &comment), indexed(&index_of(project), comment.id)];
+            commands.push(records.counted(view, &who, comment.id)?);
             commands.extend(noted(records, view, &who, (project, "comment.create", comment.id.to_string())));
             let about = (&*comment.id.to_string(), Some(project));
             commands.extend(profiles::notify(records, recipients, NotificationKind::Comment, &text, about));
@@ -242,6 +243,7 @@ impl Comments {
             let project = projects.needs(view, &who, comment.project, ProjectRole::Viewer).map_err(hidden)?;
             edit(&mut comment, &project)?;
             let mut commands = vec![records.put(id, &comment)];
+            commands.extend(comment.deleted.then(|| records::uncounted(Some(&comment.user_id), id)));
             commands.extend(noted(records, view, &who, (project.id, action, id.to_string())));
             let entry = AuditEntry::done(action, format!("comment:{id}"));
             let event = ResearchEvent::new("comment.updated", json!(comment), Some(project.id));

@@ -52,6 +52,9 @@ fn contents(records: &RecordStore, view: &View, id: RecordId<Project>) -> (Vec<C
     for one in hypotheses.ids {
         commands.extend([Command::delete(records::key(one).into_bytes()), unindexed(&of_hypotheses, one)]);
     }
+    for (one, comment) in records.each(view, &comments.ids) {
+        commands.push(records::uncounted(Some(&comment.user_id), one));
+    }
     for one in comments.ids {
         commands.extend([Command::delete(records::key(one).into_bytes()), unindexed(&of_comments, one)]);
     }

@@ -17,7 +17,7 @@ use self::work::StudyWork;
 use crate::actor::Actor;
 use crate::error::ResearchError;
 use crate::events::ResearchEvent;
-use crate::hypotheses::{Failures, Hypotheses};
+use crate::hypotheses::{Failures, Hypotheses, Hypothesis};
 use crate::id::{RecordId, Time};
 use crate::records::{self, RecordChange, RecordStore};
 use crate::runs::Runs;
@@ -46,7 +46,7 @@ impl Studies {
     /// Requests a study.
     ///
     /// # Errors
-    /// If it is invalid, or there is no queue.
+    /// If it is invalid, there is no queue, or it would exceed a quota of the caller.
     pub async fn create(&self, actor: &Actor, new: NewStudy) -> Result<Study, ResearchError> {
         let queue = self.queue.as_ref().ok_or(ResearchError::NoJobs)?;
         let length = new.topic.trim().chars().count();
@@ -83,8 +83,8 @@ impl Studies {
             owner_id: actor.subject.clone(),
             job_id: Some(JobId::generate()),
         };
-        let payload = to_raw_value(&StudyWork { study: study.id, strategies: new.strategies });
-        let payload = payload.map_err(|error| ResearchError::invalid("strategies", error))?;
+        let work = StudyWork { study: study.id, strategies: new.strategies, has_quota: !actor.is_admin };
+        let payload = to_raw_value(&work).map_err(|error| ResearchError::invalid("strategies", error))?;
         let kind = STUDY_JOB.parse().map_err(|error| ResearchError::invalid("type", error))?;
         // In one commit: a study without its job would wait for ever.
         let job =
@@ -92,6 +92,7 @@ impl Studies {
         let (job, pending) = queue.enqueue_in_commit(job)?;
         let author = actor.clone();
         let plan = move |records: &RecordStore, view: &View| {
+            records.check_quota::<Hypothesis>(view, &author, study.num_hypotheses)?;
             let counted = records.counted(view, &author, study.id)?;
             let entry = AuditEntry::done("study.create", format!("study:{}", study.id));
             let entry = entry.with_change(None, Some(json!({ "domain": study.domain })));

@@ -25,6 +25,9 @@ pub const STUDY_JOB: &str = "research.study";
 pub(super) struct StudyWork {
     pub(super) study: RecordId<Study>,
     pub(super) strategies: Option<Vec<Strategy>>,
+    /// Whether `records_per_user` applies to its requester.
+    #[serde(default)]
+    pub(super) has_quota: bool,
 }
 
 /// Seeds of each experiment: for a p-value below 0.05, at most one of eight may be lost.
@@ -41,12 +44,18 @@ impl Studies {
                 "jobs of the type {STUDY_JOB} come from research:startStudy"
             )));
         }
-        let StudyWork { study: id, strategies } = context.payload()?;
+        let StudyWork { study: id, strategies, has_quota } = context.payload()?;
         let study = existing(self.get(id))?.filter(|study| !study.has_ended());
         let Some(mut study) = study else { return Ok(JobReply::default()) };
         let is_last = context.job().attempts >= context.job().max_attempts;
+        let work = async {
+            if has_quota && study.hypotheses.is_empty() {
+                self.check_quota(&study)?;
+            }
+            self.advance(&mut study, strategies).await
+        };
         let worked = tokio::select! {
-            worked = self.advance(&mut study, strategies) => worked,
+            worked = work => worked,
             () = context.cancelled() => return Err(JobFailure::retry("the server stops")),
         };
         match worked {
@@ -60,6 +69,14 @@ impl Studies {
                 Err(failure)
             }
         }
+    }
+
+    /// Checks the quota of hypotheses again: other studies may have used it up since the request.
+    fn check_quota(&self, study: &Study) -> Result<(), JobFailure> {
+        let owner = Actor { subject: study.owner_id.clone(), ..Actor::default() };
+        let checked =
+            self.records.check_quota::<Hypothesis>(&self.records.view(), &owner, study.num_hypotheses);
+        checked.map_err(|error| JobFailure::permanent(error.to_string()))
     }
 
     /// Does what is left of a study, and saves it after each step.

@@ -33,7 +33,7 @@ pub(super) fn build(
     methods::add_limits(&mut registry, limits, accounts);
     methods::add_custom_metrics(&mut registry, metrics, store, accounts);
     if let Some(accounts) = accounts {
-        methods::add_accounts(&mut registry, accounts);
+        methods::add_accounts(&mut registry, accounts, domain.research.as_ref());
     }
     methods::add_sessions_admin(&mut registry, accounts);
     methods::add_config(&mut registry, Arc::new(running.clone()), accounts);

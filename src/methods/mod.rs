@@ -169,8 +169,8 @@ pub fn add_research(to: &mut RegistryBuilder, research: &Research, everyone: boo
 }
 
 /// Registers the namespaces of accounts: `auth`, `users`, `roles`, `audit`.
-pub fn add_accounts(to: &mut RegistryBuilder, accounts: &Accounts) {
-    accounts::add(to, accounts);
+pub fn add_accounts(to: &mut RegistryBuilder, accounts: &Accounts, research: Option<&Research>) {
+    accounts::add(to, accounts, research);
 }
 
 /// Registers the namespace `limits`.

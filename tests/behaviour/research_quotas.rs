@@ -61,3 +61,23 @@ async fn comments_count_until_they_or_their_projects_are_deleted() {
         ask(&mut ann, "research:deleteProject", json!({ "id": project })).await;
     }
 }
+
+#[tokio::test]
+async fn a_deleted_account_leaves_no_profile_or_webhook_and_its_projects_can_be_found() {
+    let (server, mut ann, mut root) = start().await;
+    for peer in [&mut ann, &mut root] {
+        ask(peer, "research:updateProfile", json!({ "bio": "Private" })).await;
+        ask(
+            peer,
+            "research:createWebhook",
+            json!({ "url": "https://example.invalid/", "events": ["hypothesis.created"] }),
+        )
+        .await;
+    }
+    let project = ask(&mut ann, "research:createProject", json!({ "name": "p" })).await;
+    ask(&mut root, "users:delete", json!({ "user": "ann" })).await;
+    for prefix in ["research:profile:", "research:webhook:"] {
+        assert_eq!(server.store().view().count(prefix.as_bytes()), 1, "{prefix}");
+    }
+    assert_eq!(ask(&mut root, "research:projects", json!({})).await["projects"][0]["id"], project["id"]);
+}

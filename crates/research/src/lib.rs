@@ -19,6 +19,7 @@ mod blocking_pool;
 mod catalog;
 mod cipher;
 mod domains;
+mod erasure;
 mod error;
 mod events;
 mod examination;

@@ -105,7 +105,7 @@ const TEXT_MAX: usize = 2_000;
 /// How long notifications are kept.
 const KEPT_MS: u64 = 90 * 86_400_000;
 
-fn profile_key(user: &str) -> String {
+pub(crate) fn profile_key(user: &str) -> String {
     format!("{}{}", records::all::<Profile>(), records::name(user))
 }
 

@@ -81,7 +81,9 @@ async fn create(
 async fn delete(ctx: Context, deps: AccountDeps, params: OneUser) -> Result<Deleted, MethodError> {
     let user = deps.user(&params.user)?;
     let accounts = deps.authorized(&ctx, [Requirement::User(user.id)])?;
-    accounts.delete_user(&caller_of(&ctx), user.id).await?;
+    let (research, subject) = (deps.research.clone(), user.id.to_string());
+    let cascade = move |view: &_| research.iter().flat_map(|it| it.erasure_of(view, &subject)).collect();
+    accounts.delete_user_with(&caller_of(&ctx), user.id, cascade).await?;
     Ok(Deleted { deleted: true })
 }
 

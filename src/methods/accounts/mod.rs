@@ -20,12 +20,14 @@ use crate::api::Signature;
 use accounts::{Accounts, AuditCaller, AuditEntry, Requirement, User, UserSummary};
 use identity::{Account, Proof};
 use protocol::ErrorCode;
+use research::Research;
 use session::dispatch::{Context, IntoReply, MethodError, MethodOptions, RegistryBuilder};
 
 /// The dependencies of the account methods.
 #[derive(Clone, Debug)]
 struct AccountDeps {
     accounts: Accounts,
+    research: Option<Arc<Research>>,
     credentials: Arc<CredentialQueues>,
     /// The permission of the method that has these dependencies.
     permission: Option<&'static str>,
@@ -53,8 +55,10 @@ impl AccountMethods<'_> {
     }
 }
 
-pub(super) fn add(to: &mut RegistryBuilder, accounts: &Accounts) {
-    let deps = AccountDeps { accounts: accounts.clone(), credentials: Arc::default(), permission: None };
+pub(super) fn add(to: &mut RegistryBuilder, accounts: &Accounts, research: Option<&Research>) {
+    let research = research.cloned().map(Arc::new);
+    let deps =
+        AccountDeps { accounts: accounts.clone(), research, credentials: Arc::default(), permission: None };
     let mut space = AccountMethods { to, deps: &deps, permission: None };
     auth::add(&mut space);
     keys::add(&mut space);

@@ -225,6 +225,19 @@ impl Accounts {
     /// # Errors
     /// If there is no such user, or no administrator would be left.
     pub async fn delete_user(&self, caller: &AuditCaller, id: UserId) -> Result<(), AccountError> {
+        self.delete_user_with(caller, id, |_| Vec::new()).await
+    }
+
+    /// Deletes a user, and runs the commands of `cascade` in the same commit (cascading delete).
+    ///
+    /// # Errors
+    /// As [`Accounts::delete_user`].
+    pub async fn delete_user_with(
+        &self,
+        caller: &AuditCaller,
+        id: UserId,
+        cascade: impl Fn(&View) -> Vec<Command> + Send + Sync + 'static,
+    ) -> Result<(), AccountError> {
         self.change(caller, move |me, view| {
             let user = me.user_in(view, id)?;
             me.check_admin_left(view, &|other, roles| (other != id).then(|| roles.to_vec()), &Role::clone)?;
@@ -241,6 +254,7 @@ impl Accounts {
                 commands.extend(of.map(|id| Command::delete(api_key_key(id))));
                 commands.push(Command::delete(key));
             }
+            commands.extend(cascade(view));
             let entry = AuditEntry::done("user.delete", target(&user)).with_change(Some(json!(before)), None);
             Ok(PlannedChange { entry, commands, result: () })
         })

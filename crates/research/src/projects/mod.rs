@@ -175,6 +175,7 @@ impl Projects {
             }
             indexes.push(public());
         }
+        indexes.extend(actor.is_admin.then(records::all::<Project>));
         let (mut ids, mut known) = (Vec::new(), HashSet::new());
         for index in indexes {
             for id in records::newest(&view, &index, 0, LISTED_MAX).ids {

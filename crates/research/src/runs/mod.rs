@@ -104,7 +104,7 @@ impl Runs {
 
     /// The algorithms that a user has run.
     pub fn used_by(&self, subject: &str) -> Vec<String> {
-        let prefix = records::index("algorithms-of", &records::name(subject));
+        let prefix = algorithms_index(subject);
         let view = self.records.view();
         let keys = view.prefix(prefix.as_bytes());
         keys.filter_map(|(key, _)| records::unnamed(key.get(prefix.len()..)?)).collect()
@@ -170,7 +170,7 @@ impl Runs {
         let mut commands: Vec<_> = guard.into_iter().chain([request, job]).collect();
         // A benchmark runs every algorithm: it says nothing of what its caller works with.
         if let Some(subject) = actor.subject.as_ref().filter(|_| !benchmark) {
-            let used = records::index("algorithms-of", &records::name(subject));
+            let used = algorithms_index(subject);
             let key = format!("{used}{}", records::name(&work.request.algorithm));
             commands.push(Command::set(key.into_bytes(), Value::bytes(&b""[..])));
         }
@@ -245,4 +245,9 @@ impl Runs {
             self.metrics.speedup.with_label_values(&labels).observe(speedup);
         }
     }
+}
+
+/// The index of the algorithms that a user has run.
+pub(crate) fn algorithms_index(subject: &str) -> String {
+    records::index("algorithms-of", &records::name(subject))
 }

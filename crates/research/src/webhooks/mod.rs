@@ -100,7 +100,7 @@ impl Webhooks {
         own.map(|webhook| self.shown(webhook)).collect()
     }
 
-    fn all(&self, view: &View) -> Vec<Webhook> {
+    pub(crate) fn all(&self, view: &View) -> Vec<Webhook> {
         let ids = records::newest::<Webhook>(view, &records::all::<Webhook>(), 0, WEBHOOKS_MAX).ids;
         self.records.get_all(view, &ids).into_iter().map(|(_, webhook)| webhook).collect()
     }

@@ -14,7 +14,7 @@ use serde_json::json;
 
 use crate::cli::helios;
 use crate::cluster_clients::start;
-use crate::cluster_nodes::{Cluster, addresses, wait_for};
+use crate::cluster_nodes::{Cluster, Member, addresses, http, wait_for};
 use crate::outside::{is_there, nginx};
 
 const UNLIMITED: &str = "limits.enabled = false\n";
@@ -52,8 +52,12 @@ impl Connection {
 
 /// Transfers the leadership, then restarts each node, while a thread runs `client` for each. It
 /// gets the addresses of all nodes, its own first, and whether to go on.
-fn roll<T: Send>(cluster: &mut Cluster, client: impl Fn(&[String], &dyn Fn() -> bool) -> T + Sync) -> Vec<T> {
-    let addresses: Vec<_> = (0..5).map(|node| cluster.members[node % 3].web.clone()).collect();
+pub(crate) fn roll<T: Send>(
+    cluster: &mut Cluster,
+    address: fn(&Member) -> &String,
+    client: impl Fn(&[String], &dyn Fn() -> bool) -> T + Sync,
+) -> Vec<T> {
+    let addresses: Vec<_> = (0..5).map(|node| address(&cluster.members[node % 3]).clone()).collect();
     let (client, runs) = (&client, &AtomicBool::new(true));
     thread::scope(|scope| {
         let spawn = |addresses| scope.spawn(move || client(addresses, &|| runs.load(Ordering::Relaxed)));
@@ -64,7 +68,10 @@ fn roll<T: Send>(cluster: &mut Cluster, client: impl Fn(&[String], &dyn Fn() -> 
             for node in [leader + 2, leader + 1, leader].map(|node| node % 3) {
                 cluster.stop(node);
                 cluster.run(node);
-                cluster.serves(node);
+                wait_for("it is ready", || {
+                    http(&cluster.members[node].metrics, "GET /ready", "", &json!(null))
+                        .filter(|it| it.0 == 200)
+                });
             }
         });
         let rolled = rolled.join();
@@ -76,14 +83,18 @@ fn roll<T: Send>(cluster: &mut Cluster, client: impl Fn(&[String], &dyn Fn() -> 
 
 /// Counts through a rolling restart, on connections that `connect` opens from the nodes' addresses.
 fn count(cluster: &mut Cluster, token: &str, connect: impl Fn(&[String]) -> Option<Connection> + Sync) {
-    let answered = roll(cluster, |addresses, goes_on| {
-        let (mut kept, mut answered) = (None, 0);
-        while goes_on() {
-            kept = kept.or_else(|| connect(addresses)).unwrap().increment(token);
-            answered += 1;
-        }
-        answered
-    });
+    let answered = roll(
+        cluster,
+        |node| &node.web,
+        |addresses, goes_on| {
+            let (mut kept, mut answered) = (None, 0);
+            while goes_on() {
+                kept = kept.or_else(|| connect(addresses)).unwrap().increment(token);
+                answered += 1;
+            }
+            answered
+        },
+    );
     let (_, stored) = cluster.http(0, "POST /api/v1/rpc/kv:get", token, &json!({ "key": "n" })).unwrap();
     assert_eq!(stored["data"]["value"], answered.iter().sum::<u64>(), "{stored}");
 }
@@ -168,19 +179,23 @@ fn a_busy_pipe_into_helios_pub_has_each_line_published_once() {
     let log = "[topics.namespaces.log]\npublish = 'users'\nsubscribe = 'users'\ndurable = true\n\
                history_size = 100_000\nhistory_bytes = '64MiB'";
     let (mut cluster, token) = start(&format!("{UNLIMITED}{log}"));
-    let published = roll(&mut cluster, |addresses, goes_on| {
-        let urls: Vec<_> = addresses.iter().map(|address| format!("ws://{address}/ws")).collect();
-        let mut command = helios(&["pub", "log:a", "--url", &urls.join(","), "--credential", &token]);
-        let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
-        let (mut answers, mut published) = (BufReader::new(child.stdout.take().unwrap()).lines(), 0);
-        while goes_on() {
-            writeln!(child.stdin.as_ref().unwrap(), "1").unwrap();
-            answers.next().expect("it runs").unwrap();
-            published += 1;
-        }
-        assert!(child.wait().unwrap().success());
-        published
-    });
+    let published = roll(
+        &mut cluster,
+        |node| &node.web,
+        |addresses, goes_on| {
+            let urls: Vec<_> = addresses.iter().map(|address| format!("ws://{address}/ws")).collect();
+            let mut command = helios(&["pub", "log:a", "--url", &urls.join(","), "--credential", &token]);
+            let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+            let (mut answers, mut published) = (BufReader::new(child.stdout.take().unwrap()).lines(), 0);
+            while goes_on() {
+                writeln!(child.stdin.as_ref().unwrap(), "1").unwrap();
+                answers.next().expect("it runs").unwrap();
+                published += 1;
+            }
+            assert!(child.wait().unwrap().success());
+            published
+        },
+    );
     let (_, stats) =
         cluster.http(0, "POST /api/v1/rpc/topic:stats", &token, &json!({ "topic": "log:a" })).unwrap();
     assert_eq!(stats["data"]["history"], published.iter().sum::<u64>(), "{stats}");

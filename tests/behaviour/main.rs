@@ -56,6 +56,7 @@ mod cluster_reads;
 mod cluster_recovery;
 mod cluster_roles;
 mod cluster_rolling;
+mod cluster_rolling_redis;
 mod cluster_serve;
 mod cluster_standby;
 mod cluster_universes;

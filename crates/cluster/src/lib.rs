@@ -40,6 +40,7 @@ mod network;
 mod node;
 mod options;
 mod pipe;
+mod pipelined;
 mod predecessor;
 mod proposer;
 mod raft_config;

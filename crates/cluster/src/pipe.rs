@@ -23,7 +23,7 @@ const FAREWELL: Duration = Duration::from_secs(2);
 const STALLED: Duration = Duration::from_secs(60);
 
 /// How long a node that stops waits for the answer to a client.
-const LAST_ANSWER: Duration = Duration::from_secs(5);
+pub(crate) const LAST_ANSWER: Duration = Duration::from_secs(5);
 
 /// An answer may come in several parts: it is complete after such a pause.
 const PAUSE: Duration = Duration::from_millis(200);
@@ -52,7 +52,7 @@ pub(crate) struct LingeringClose {
 }
 
 impl LingeringClose {
-    async fn wait<T>(&self, end: impl Future<Output = io::Result<T>>) {
+    pub(crate) async fn wait<T>(&self, end: impl Future<Output = io::Result<T>>) {
         drop(self.others.run(self.client, FAREWELL, end).await);
     }
 }
@@ -145,7 +145,7 @@ async fn copy_both(
 }
 
 /// Copies until the end, and passes that on.
-async fn copy(
+pub(crate) async fn copy(
     from: &Mutex<impl AsyncRead + Unpin>,
     to: &Mutex<impl AsyncWrite + Unpin>,
     mut arrived: impl FnMut(&[u8]),

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use futures_util::FutureExt;
 use listener::PendingConnections;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::metrics::RaftServerMetrics;
@@ -21,11 +22,11 @@ use tokio_util::sync::CancellationToken;
 use crate::lease::LeaderLease;
 use crate::node::RaftNode;
 use crate::options::FollowerWrites;
-use crate::pipe;
 use crate::raft_types::RaftTypes;
 use crate::tcp::{Dialer, exchange};
 use crate::uplink::Uplink;
 use crate::wire::{ClientPort, Departure, NodeRequest, NodeResponse};
+use crate::{pipe, pipelined};
 
 /// How long a new client waits for a leader: an election takes about a second.
 pub(crate) const LEADER_WAIT: Duration = Duration::from_secs(5);
@@ -213,12 +214,17 @@ impl Relay {
                 Ok((leader, closed)) => {
                     tokio::select! {
                         () = self.uplink.linger(closed, address) => {}
-                        () = pipe::join(client, leader, closing.cancelled(), close()) => {}
+                        () = match port {
+                            ClientPort::Store => pipelined::join(client, leader, closing, close()).left_future(),
+                            _ => pipe::join(client, leader, closing.cancelled(), close()).right_future(),
+                        } => {}
                         () = async { sleep(leader_changed.await).await } => {}
                         () = self.leader_lost() => {}
                     }
                     return Ok(None);
                 }
+                // Redis clients try again after a close, but not after an error.
+                Err(_) if closing.is_cancelled() && port == ClientPort::Store => return Ok(None),
                 Err(error)
                     if Instant::now() >= deadline || closing.is_cancelled() || self.node.is_frozen() =>
                 {

@@ -5,6 +5,7 @@ mod certificates;
 mod descriptors;
 mod expiry;
 mod pending;
+pub mod pipelining;
 mod proxy_protocol;
 mod reloading;
 mod socket;

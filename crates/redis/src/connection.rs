@@ -50,7 +50,7 @@ enum Protocol {
 
 /// A client connection.
 pub(super) struct RedisConnection<S> {
-    stream: S,
+    pub(super) stream: S,
     pub(super) port: Arc<PortState>,
     began: Instant,
     pending_login: Option<PendingLogin>,
@@ -62,6 +62,8 @@ pub(super) struct RedisConnection<S> {
     /// Bytes of the buffer that are known to contain no line break.
     pub(super) searched: usize,
     pub(super) batch: ResponseBatch,
+    /// Bytes that were sent since the last read before the port closed.
+    pub(super) response_bytes: usize,
     /// Cancelled when the port closes.
     pub(super) closing: CancellationToken,
     /// `None` once it only waits for its client to read the last responses.
@@ -88,6 +90,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
             progress: ParseProgress::default(),
             prefetcher: Prefetcher::default(),
             searched: 0,
+            response_bytes: 0,
             batch: ResponseBatch::new(Arc::clone(&port)),
             session: RedisSession::new(&port, id, address, closing.clone()),
             closing,
@@ -98,32 +101,26 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
 
     /// Serves until the client disconnects, the session ends, or the port closes.
     pub(super) async fn serve(mut self) -> io::Result<()> {
-        if !self.receive().await? {
-            return Ok(());
+        while !self.session.closing && self.receive().await? {
+            self.response_bytes = 0;
+            self.answer_received().await?;
         }
-        loop {
-            self.batch.begin();
-            let mut slice = TimeSlice::begin();
-            while self.work(&mut slice).await {
-                self.send().await?;
-            }
-            self.session.show_activity(self.batch.answers.resp3);
-            self.send().await?;
-            if self.session.closing || !self.receive().await? {
-                self.executing = None;
-                return tokio::time::timeout(GRACE, self.close()).await?;
-            }
+        if self.receive_last_requests().await? {
+            self.answer_received().await?;
         }
+        self.executing = None;
+        tokio::time::timeout(GRACE, self.close()).await?
     }
 
-    /// The client reads everything that was sent before it sees the close.
-    async fn close(&mut self) -> io::Result<()> {
-        self.stream.shutdown().await?;
-        if self.session.closing && self.closing.is_cancelled() {
-            // The unread rest of a pipeline would cause a reset, which discards responses.
-            tokio::io::copy(&mut self.stream, &mut tokio::io::sink()).await?;
+    /// Executes the requests that are complete, and sends their responses.
+    async fn answer_received(&mut self) -> io::Result<()> {
+        self.batch.begin();
+        let mut slice = TimeSlice::begin();
+        while self.work(&mut slice).await {
+            self.send().await?;
         }
-        Ok(())
+        self.session.show_activity(self.batch.answers.resp3);
+        self.send().await
     }
 
     /// Reads more bytes. Returns `false` if there are none, or the connection has to close.
@@ -194,6 +191,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
         };
         let grace = async {
             self.closing.cancelled().await;
+            self.port.drain.wait_for_reader().await;
             // The rest of its pipeline is not executed: each response would get this time again.
             (self.session.closing, self.executing) = (true, None);
             tokio::time::sleep(GRACE).await;
@@ -207,6 +205,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
                 return Err(io::ErrorKind::TimedOut.into());
             }
         }
+        self.response_bytes += answers.len();
         answers.clear();
         answers.shrink_to(IDLE_BYTES);
         Ok(())
@@ -233,8 +232,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
             }
             requests += 1;
             if requests.is_multiple_of(REQUESTS_PER_CLOCK_READ) && slice.is_used() {
-                // A port that closes does not wait for the rest of an expensive pipeline.
-                self.session.closing |= self.closing.is_cancelled();
+                // A port that closes does not wait long for the rest of an expensive pipeline.
+                self.session.closing |= self.closing.is_cancelled() && !self.port.drain.is_running();
                 slice.yield_if_used().await;
             }
         }

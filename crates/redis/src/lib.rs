@@ -14,6 +14,7 @@ mod client_list;
 mod commands;
 mod connection;
 mod cursors;
+mod draining;
 mod glob;
 mod http;
 mod info;

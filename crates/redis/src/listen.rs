@@ -11,6 +11,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::channels::{ChannelTopics, Channels};
+use super::draining::DrainDeadline;
 use super::options::AtlasOptions;
 use super::port::PortState;
 use super::relay::{ClientRelay, ClientStream};
@@ -26,6 +27,7 @@ pub struct AtlasPort {
     address: SocketAddr,
     closing: CancellationToken,
     executing: TaskTracker,
+    drain: Arc<DrainDeadline>,
     threads: Vec<JoinHandle<()>>,
     /// To each worker: clients that other nodes of the cluster have forwarded.
     forwarded: Vec<mpsc::UnboundedSender<ForwardedClient>>,
@@ -126,8 +128,8 @@ impl AtlasPort {
             let run = move || work.run(listener, arriving, is_first);
             threads.push(named.spawn(run).map_err(ListenError::Start)?);
         }
-        let executing = port.executing.clone();
-        Ok(Self { address, closing, executing, threads, forwarded, turn: AtomicUsize::new(0) })
+        let (executing, drain) = (port.executing.clone(), Arc::clone(&port.drain));
+        Ok(Self { address, closing, executing, drain, threads, forwarded, turn: AtomicUsize::new(0) })
     }
 
     /// Serves a client that another node of the cluster has forwarded.
@@ -141,14 +143,20 @@ impl AtlasPort {
 
     /// Closes the port without waiting. Requests that have begun are still answered.
     pub fn close(&self) {
+        self.drain.end();
+        self.begin_drain();
+    }
+
+    fn begin_drain(&self) {
+        self.drain.begin();
         self.closing.cancel();
         self.executing.close();
     }
 
-    /// Closes the port, and waits until it executes no more requests. Unlike dropping it, this does
-    /// not wait for clients that read their responses slowly.
+    /// Closes the port, and waits until it executes no more requests; pipelines have a second to
+    /// finish. Unlike dropping it, this does not wait for clients that read their responses slowly.
     pub async fn drain(&self) {
-        self.close();
+        self.begin_drain();
         self.executing.wait().await;
     }
 
@@ -160,7 +168,7 @@ impl AtlasPort {
 
 impl Drop for AtlasPort {
     fn drop(&mut self) {
-        self.close();
+        self.begin_drain();
         for thread in self.threads.drain(..) {
             // A thread that has panicked has reported it.
             let _ = thread.join();

@@ -136,6 +136,10 @@ impl RunningServer {
             warn!(requests, "the drain timeout ended before all requests were done");
         }
         self.stop_work().await;
+        // Before the topics end: its clients may publish on them.
+        if let Some(port) = &self.port {
+            port.drain().await;
+        }
         if keeps_port {
             self.stop_accepting(closing).await;
         }
@@ -152,9 +156,6 @@ impl RunningServer {
             }
         };
         tokio::join!(starlings.persist_or_end_all(), topics);
-        if let Some(port) = &self.port {
-            port.drain().await;
-        }
         self.console = None;
         self.domain.close().await;
         self.storage.tasks.cancel();

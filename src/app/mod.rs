@@ -22,7 +22,7 @@ mod workers;
 pub(crate) use self::proxy::check_proxy_file;
 pub use builder::{Helios, HeliosBuilder};
 pub use cluster::{ClusterServer, ClusterServerError};
-pub(crate) use cluster::{PortRelay, run_backup_turns};
+pub(crate) use cluster::{StorePort, run_backup_turns};
 pub(crate) use dry_run::dry_run;
 pub(crate) use live_options::reload_telemetry;
 pub use run::RunError;

@@ -1,8 +1,8 @@
 //! `helios atlas`: runs the store without the rest of the server.
 
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::process::ExitCode;
-use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
@@ -12,11 +12,12 @@ use toml::Value;
 
 use super::raft_args::RaftArgs;
 use super::serve::{SIGNALS, load};
-use crate::app::{PortRelay, Signaled, Signals, reload_telemetry, run_backup_turns};
+use crate::app::{Signaled, Signals, StorePort, reload_telemetry, run_backup_turns};
 use crate::config::{Config, ConfigFlag, ConfigSources, environment_variables};
 use crate::gateway::{MetricsPort, StartingServer};
 use crate::telemetry;
-use cluster::{ClientPort, ClusterNode, Forwarded};
+use cluster::ClusterNode;
+use listener::ListeningSocket;
 use plugins::Plugins;
 use redis::{AtlasPort, AtlasSocket};
 use store::{Keyspace, Store, StoreDeps};
@@ -88,7 +89,7 @@ pub(super) fn run(args: AtlasArgs) -> anyhow::Result<ExitCode> {
         if sources.file.is_some() {
             signals = signals.with_reload().context(SIGNALS)?;
         }
-        let Some(socket) = AtlasSocket::bind(&config.atlas)? else {
+        let Some(socket) = config.atlas.bind()? else {
             bail!("atlas.listen is empty: set an address to listen on");
         };
         if config.cluster.raft {
@@ -97,7 +98,7 @@ pub(super) fn run(args: AtlasArgs) -> anyhow::Result<ExitCode> {
             return node(&config, sources, socket, signals).await;
         }
         let shutdown = CancellationToken::new();
-        let socket = socket.with_shutdown(&shutdown);
+        let socket = AtlasSocket::new(socket).with_shutdown(&shutdown);
         let deps = StoreDeps::default();
         let metrics_port = MetricsPort::bind(&config.telemetry)?;
         let starting = StartingServer::start(deps.metrics.group(), None, metrics_port.as_ref())?;
@@ -109,7 +110,7 @@ pub(super) fn run(args: AtlasArgs) -> anyhow::Result<ExitCode> {
         let _metrics = metrics_port.map(open).transpose()?;
         let patience = || std::future::ready(Duration::ZERO);
         tokio::spawn(backup::run_schedule(config.backup.clone(), store.clone(), patience));
-        announce(&port);
+        announce(port.address());
         loop {
             tokio::select! {
                 signal = signals.next() => match signal {
@@ -126,32 +127,31 @@ pub(super) fn run(args: AtlasArgs) -> anyhow::Result<ExitCode> {
     })
 }
 
-fn announce(port: &AtlasPort) {
+fn announce(address: SocketAddr) {
     err!("ATLAS {} is ready.", env!("CARGO_PKG_VERSION"));
-    err!("  Port  {}", port.address());
-    err!("  Try   redis-cli -p {} SET hello world", port.address().port());
+    err!("  Port  {address}");
+    err!("  Try   redis-cli -p {} SET hello world", address.port());
 }
 
 /// Runs a node of a cluster.
 async fn node(
     config: &Config,
     sources: ConfigSources,
-    socket: AtlasSocket,
+    socket: ListeningSocket,
     mut signals: Signals,
 ) -> anyhow::Result<ExitCode> {
     let clients = clients_address(config);
     let deps = StoreDeps::default();
     let metrics_port = MetricsPort::bind(&config.telemetry)?;
     let starting = StartingServer::start(deps.metrics.group(), None, metrics_port.as_ref())?;
-    let (node, mut forwarded) = ClusterNode::start(&config.cluster, &config.store, deps, &clients).await?;
+    let (node, forwarded) = ClusterNode::start(&config.cluster, &config.store, deps, &clients).await?;
     drop(starting);
     let own = config.clone();
     node.administrator().watch_drift(move |salt| own.digests("atlas", salt));
-    let (store, socket) = (node.store(), socket.in_cluster(Arc::new(PortRelay::new(&node, &config.atlas))));
+    let store = node.store();
     let plugins = Plugins::open(&store, &config.plugins, Vec::new());
-    let socket = socket.with_plugins(&plugins);
+    let port = StorePort::open(&node, socket, config, &plugins)?;
     tokio::spawn(plugins.follow_snapshots());
-    let port = AtlasPort::open(socket, &store, &config.atlas, None, Keyspace::Everything)?;
     let open = |listener| MetricsPort::open(listener, &config.gateway, &store, Some(node.administrator()));
     let _metrics = metrics_port.map(open).transpose()?;
     tokio::spawn(run_backup_turns(
@@ -160,30 +160,25 @@ async fn node(
         node.administrator(),
         config.cluster.peers.len(),
     ));
-    announce(&port);
+    announce(port.address());
     err!(
         "  Node  {} at {}; helios cluster status --address {}",
         config.cluster.node,
         node.address(),
         node.address()
     );
-    loop {
-        tokio::select! {
-            Some(Forwarded { stream, client, port: wanted, .. }) = forwarded.recv() => match wanted {
-                ClientPort::Store => port.serve(Box::new(stream), client),
-                _ => tracing::error!("a web client is refused: other nodes run helios serve, and their leader helios atlas"),
-            },
-            signal = signals.next() => match signal {
+    let stop = async {
+        loop {
+            match signals.next().await {
                 Signaled::Stop(signal) => break tracing::info!(signal, "stopping"),
                 Signaled::Reload => drop(reload_telemetry(Some(sources.clone()))),
-            },
-            () = store.ended() => bail!("the node has stopped: {}", node.failure().unwrap_or_default()),
+            }
         }
+    };
+    tokio::select! {
+        served = port.serve(forwarded, stop) => served?,
+        () = store.ended() => bail!("the node has stopped: {}", node.failure().unwrap_or_default()),
     }
-    // Other nodes keep their clients until there is another leader.
-    drop(forwarded);
-    node.hand_over().await;
-    drop(port);
     node.close().await;
     Ok(ExitCode::SUCCESS)
 }

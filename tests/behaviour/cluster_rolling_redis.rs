@@ -7,7 +7,7 @@ use std::net::{Shutdown, TcpStream};
 use std::thread;
 use std::time::Duration;
 
-use crate::cluster_nodes::{Cluster, LATE_ELECTIONS};
+use crate::cluster_nodes::{Cluster, LATE_ELECTIONS, wait_for};
 use crate::cluster_rolling::roll;
 
 /// Increments a counter until the connection ends or it is not to go on. Returns how many answers
@@ -70,4 +70,30 @@ fn a_server_runs_a_pipeline_whole_or_not_at_all() {
 #[test]
 fn a_server_answers_each_streamed_command_that_it_runs() {
     only_what_is_answered_has_run("serve", stream);
+}
+
+#[test]
+fn the_store_alone_runs_a_pipeline_whole_or_not_at_all() {
+    only_what_is_answered_has_run("atlas", pipelines);
+}
+
+#[test]
+fn the_store_alone_answers_each_streamed_command_that_it_runs() {
+    only_what_is_answered_has_run("atlas", stream);
+}
+
+#[test]
+fn the_port_of_the_store_keeps_its_config_when_it_leads_again() {
+    let cluster = Cluster::start("atlas", LATE_ELECTIONS);
+    let leader = cluster.leader();
+    cluster.ask(leader, "CONFIG SET notify-keyspace-events KEA");
+    for node in [(leader + 1) % 3, leader] {
+        wait_for("it leads", || cluster.admin(0, &["transfer", &cluster.members[node].name]));
+    }
+    let config = wait_for("it answers", || {
+        let mut tcp = TcpStream::connect(&cluster.members[leader].clients).ok()?;
+        tcp.write_all(b"CONFIG GET notify-keyspace-events\r\nQUIT\r\n").ok()?;
+        std::io::read_to_string(tcp).ok().filter(|it| it.ends_with("+OK\r\n"))
+    });
+    assert!(config.contains("AKE"), "{config}");
 }

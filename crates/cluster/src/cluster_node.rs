@@ -156,7 +156,13 @@ impl ClusterNode {
     /// Makes each leadership transfer wait for the receiver, so that a server can hand its clients
     /// over first. Call it once, and close the receiver before [`ClusterNode::hand_over`].
     pub fn transfer_requests(&self) -> mpsc::Receiver<TransferRequest> {
-        self.node.transfers.subscribe()
+        self.node.transfers.subscribe(true)
+    }
+
+    /// Like [`ClusterNode::transfer_requests`], for a program without sessions. Its leader can
+    /// still be removed without a transfer.
+    pub fn store_transfer_requests(&self) -> mpsc::Receiver<TransferRequest> {
+        self.node.transfers.subscribe(false)
     }
 
     /// Returns the calls that arrive through [`Administrator::channel`]. Call it once.

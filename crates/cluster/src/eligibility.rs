@@ -73,7 +73,7 @@ impl RaftNode {
         }
         // For its clients that would be a crash. It cannot hand over here: it would wait for this
         // request to end.
-        if peer.id == self.id() && self.transfers.has_server() {
+        if peer.id == self.id() && self.transfers.has_sessions() {
             return Err(format!(
                 "{name} serves all clients: let another node lead first (helios cluster transfer)"
             ));

@@ -46,17 +46,25 @@ pub(crate) struct Transfers {
     server: OnceLock<mpsc::Sender<TransferRequest>>,
     /// Whether the server takes new clients although a transfer has begun.
     still_serves: Arc<AtomicBool>,
+    /// Whether the server has sessions, rather than the port of the store alone.
+    has_sessions: AtomicBool,
 }
 
 impl Default for Transfers {
     fn default() -> Self {
-        Self { turn: Semaphore::new(1), server: OnceLock::new(), still_serves: Arc::default() }
+        Self {
+            turn: Semaphore::new(1),
+            server: OnceLock::new(),
+            still_serves: Arc::default(),
+            has_sessions: AtomicBool::new(false),
+        }
     }
 }
 
 impl Transfers {
     /// Makes transfers wait for the receiver, until it is closed. Only the first one gets them.
-    pub(crate) fn subscribe(&self) -> mpsc::Receiver<TransferRequest> {
+    pub(crate) fn subscribe(&self, has_sessions: bool) -> mpsc::Receiver<TransferRequest> {
+        self.has_sessions.store(has_sessions, Ordering::Relaxed);
         let (sender, requests) = mpsc::channel(1);
         self.server.get_or_init(|| sender);
         requests
@@ -77,9 +85,9 @@ impl Transfers {
         Ok(end)
     }
 
-    /// Whether the node has a server, whose clients a transfer hands over.
-    pub(crate) fn has_server(&self) -> bool {
-        self.server.get().is_some()
+    /// Whether the node has a server, whose sessions a transfer hands over.
+    pub(crate) fn has_sessions(&self) -> bool {
+        self.has_sessions.load(Ordering::Relaxed)
     }
 
     /// Whether a transfer has begun and not ended.
@@ -159,8 +167,11 @@ impl RaftNode {
             let _turn = self.transfers.turn.acquire().await.map_err(|error| error.to_string())?;
             let _end = self.transfers.prepare().await?;
             // The server may have taken seconds to finish its requests.
-            if self.check_successor(&successor).await.is_err() {
-                successor = self.successor(name).await?;
+            match self.check_successor(&successor).await {
+                Ok(()) => {}
+                // Nobody is served meanwhile, so a silent node is not asked twice.
+                Err(problem) if name.is_some() => return Err(problem),
+                Err(_) => successor = self.successor(None).await?,
             }
             let (id, limit) = (successor.id, self.transfer_timeout());
             self.raft.trigger().transfer_leader(id).await.map_err(|error| error.to_string())?;

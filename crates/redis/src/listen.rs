@@ -8,10 +8,8 @@ use std::thread::{self, JoinHandle};
 use tokio::sync::mpsc;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 
 use super::channels::{ChannelTopics, Channels};
-use super::draining::DrainDeadline;
 use super::options::AtlasOptions;
 use super::port::PortState;
 use super::relay::{ClientRelay, ClientStream};
@@ -26,8 +24,7 @@ use store::{Keyspace, Store};
 pub struct AtlasPort {
     address: SocketAddr,
     closing: CancellationToken,
-    executing: TaskTracker,
-    drain: Arc<DrainDeadline>,
+    port: Arc<PortState>,
     threads: Vec<JoinHandle<()>>,
     /// To each worker: clients that other nodes of the cluster have forwarded.
     forwarded: Vec<mpsc::UnboundedSender<ForwardedClient>>,
@@ -128,8 +125,7 @@ impl AtlasPort {
             let run = move || work.run(listener, arriving, is_first);
             threads.push(named.spawn(run).map_err(ListenError::Start)?);
         }
-        let (executing, drain) = (port.executing.clone(), Arc::clone(&port.drain));
-        Ok(Self { address, closing, executing, drain, threads, forwarded, turn: AtomicUsize::new(0) })
+        Ok(Self { address, closing, port, threads, forwarded, turn: AtomicUsize::new(0) })
     }
 
     /// Serves a client that another node of the cluster has forwarded.
@@ -143,21 +139,26 @@ impl AtlasPort {
 
     /// Closes the port without waiting. Requests that have begun are still answered.
     pub fn close(&self) {
-        self.drain.end();
+        self.port.drain.end();
         self.begin_drain();
     }
 
     fn begin_drain(&self) {
-        self.drain.begin();
+        self.port.drain.begin();
         self.closing.cancel();
-        self.executing.close();
+        self.port.executing.close();
     }
 
     /// Closes the port, and waits until it executes no more requests; pipelines have a second to
     /// finish. Unlike dropping it, this does not wait for clients that read their responses slowly.
     pub async fn drain(&self) {
         self.begin_drain();
-        self.executing.wait().await;
+        self.port.executing.wait().await;
+    }
+
+    /// Takes over what clients have changed by CONFIG SET on an earlier port of the same store.
+    pub fn inherit_config(&self, earlier: &Self) {
+        self.port.notifications.set(earlier.port.notifications.events(), &self.port.store);
     }
 
     /// The address it listens on.

@@ -54,7 +54,7 @@ pub(super) struct PortState {
     pub(super) clients: AtomicUsize,
     /// The connections that may still execute requests.
     pub(super) executing: TaskTracker,
-    pub(super) drain: Arc<DrainDeadline>,
+    pub(super) drain: DrainDeadline,
     pub(super) pending_logins: PendingLogins,
     pub(super) accepted: AtomicU64,
     pub(super) commands: AtomicU64,
@@ -141,7 +141,7 @@ impl PortState {
             protected_keys: if keyspace == Keyspace::Application { reserved() } else { Arc::new([]) },
             http_logged: AtomicBool::new(false),
             saving: AtomicBool::new(false),
-            drain: Arc::default(),
+            drain: DrainDeadline::default(),
             executing: TaskTracker::new(),
             clients: AtomicUsize::new(0),
             accepted: AtomicU64::new(0),

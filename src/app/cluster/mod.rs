@@ -13,6 +13,7 @@ mod port_relay;
 mod read_port;
 mod read_replica;
 mod serving;
+mod store_port;
 mod supervisor;
 
 use std::net::SocketAddr;
@@ -30,6 +31,7 @@ use self::node_config::NodeConfig;
 pub(crate) use self::port_relay::PortRelay;
 use self::read_port::ReadPort;
 use self::read_replica::ReadReplica;
+pub(crate) use self::store_port::StorePort;
 use self::supervisor::Supervisor;
 use super::builder::HeliosBuilder;
 use super::dry_run::dry_run;

@@ -116,6 +116,31 @@ async fn a_provider_can_make_the_requests_that_its_answer_needs() {
 }
 
 #[tokio::test]
+async fn a_provider_that_always_owes_an_answer_does_not_prolong_the_drain() {
+    let mut server = TestServer::start_with(|config| config.services.everyone = true, |builder| builder);
+    let mut provider = server.peer().await;
+    let methods = json!({ "methods": [{ "name": "shop:buy" }], "concurrency": 10 });
+    provider.request("services:provide", &methods).await.unwrap();
+    let (mut owed, mut drained) = (None, None);
+    // It answers a call of its own when it has the next one, or that is refused.
+    while owed.is_some() || drained.is_none() {
+        provider.send_request("shop:buy", Some(&json!(1))).await.unwrap();
+        let fits =
+            |it: &_| matches!(it, Received::Request { .. } | Received::Response { result: Err(_), .. });
+        let next = match provider.expect(fits).await.unwrap() {
+            Received::Request { id, .. } => Some(id),
+            _ => None,
+        };
+        if let Some(id) = std::mem::replace(&mut owed, next) {
+            provider.respond(&id, &json!(1)).await.unwrap();
+        }
+        drained.get_or_insert_with(|| server.drain());
+    }
+    drop(provider);
+    assert_eq!(drained.unwrap().recv_timeout(PATIENCE).unwrap(), DrainOutcome::Completely);
+}
+
+#[tokio::test]
 async fn an_event_source_gets_an_empty_stream_instead_of_503() {
     let (mut server, gate) = gated_server(|config| config.gateway.drain_timeout = DurationOption::secs(60));
     let mut peer = server.peer().await;

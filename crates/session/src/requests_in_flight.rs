@@ -1,7 +1,7 @@
 //! The count of a server's requests in flight, for which a drain waits.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicU8, Ordering};
 
 use parking_lot::Mutex;
 use prometheus::IntGauge;
@@ -10,16 +10,17 @@ use prometheus::IntGauge;
 #[derive(Debug)]
 pub struct RequestsInFlight {
     all: IntGauge,
-    is_marked: AtomicBool,
-    /// Those that began after [`RequestsInFlight::mark`]. They change `all` under this lock, so
-    /// that the difference is exact.
-    later: Mutex<i64>,
+    /// How many marks are set.
+    marks: AtomicU8,
+    /// For each mark, those that began after it. They change `all` under this lock, so that the
+    /// difference is exact.
+    later: Mutex<Vec<i64>>,
 }
 
 /// When a request began, for [`RequestsInFlight::end`].
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct RequestStart {
-    after_mark: bool,
+    after_marks: u8,
 }
 
 /// Counts as a request in flight until it is dropped.
@@ -28,11 +29,11 @@ pub struct CountedRequest(Arc<RequestsInFlight>, RequestStart);
 
 /// The requests that were in flight at [`RequestsInFlight::mark`].
 #[derive(Debug)]
-pub struct EarlierRequests(Arc<RequestsInFlight>);
+pub struct EarlierRequests(Arc<RequestsInFlight>, usize);
 
 impl RequestsInFlight {
     pub(crate) fn new(all: IntGauge) -> Self {
-        Self { all, is_marked: AtomicBool::new(false), later: Mutex::new(0) }
+        Self { all, marks: AtomicU8::new(0), later: Mutex::default() }
     }
 
     /// The number of requests in flight.
@@ -45,16 +46,20 @@ impl RequestsInFlight {
         CountedRequest(Arc::clone(self), self.begin())
     }
 
-    /// Tells the requests so far from later ones, until the result is dropped. There can be one
-    /// mark at a time.
+    /// Tells the requests so far from later ones, until the result is dropped. Marks nest: drop
+    /// the last one first.
     pub fn mark(self: &Arc<Self>) -> EarlierRequests {
-        self.is_marked.store(true, Ordering::Relaxed);
-        EarlierRequests(Arc::clone(self))
+        let mut later = self.later.lock();
+        let mark = usize::from(self.marks.fetch_add(1, Ordering::Relaxed));
+        if mark == later.len() {
+            later.push(0);
+        }
+        EarlierRequests(Arc::clone(self), mark)
     }
 
     /// [`RequestsInFlight::track`] for the hot path: it clones no `Arc` that all threads share.
     pub(crate) fn begin(&self) -> RequestStart {
-        let start = RequestStart { after_mark: self.is_marked.load(Ordering::Relaxed) };
+        let start = RequestStart { after_marks: self.marks.load(Ordering::Relaxed) };
         self.add(start, 1);
         start
     }
@@ -64,10 +69,16 @@ impl RequestsInFlight {
     }
 
     fn add(&self, start: RequestStart, count: i64) {
-        let mut later = start.after_mark.then(|| self.later.lock());
-        if let Some(later) = &mut later {
-            **later += count;
+        match start.after_marks {
+            0 => self.all.add(count),
+            marks => self.add_later(marks.into(), count),
         }
+    }
+
+    #[cold]
+    fn add_later(&self, marks: usize, count: i64) {
+        let mut later = self.later.lock();
+        later.iter_mut().take(marks).for_each(|it| *it += count);
         self.all.add(count);
     }
 }
@@ -76,12 +87,12 @@ impl EarlierRequests {
     /// Whether any of them is still in flight.
     pub fn are_running(&self) -> bool {
         let later = self.0.later.lock();
-        self.0.get() > *later
+        self.0.get() > later[self.1]
     }
 
     /// Whether no later request is in flight.
     pub fn are_alone(&self) -> bool {
-        *self.0.later.lock() == 0
+        self.0.later.lock()[self.1] == 0
     }
 }
 
@@ -93,7 +104,7 @@ impl Drop for CountedRequest {
 
 impl Drop for EarlierRequests {
     fn drop(&mut self) {
-        self.0.is_marked.store(false, Ordering::Relaxed);
+        self.0.marks.fetch_sub(1, Ordering::Relaxed);
     }
 }
 
@@ -113,7 +124,10 @@ mod tests {
             drop(early);
             assert_eq!((earlier.are_running(), requests.get()), (false, 1));
             assert!(!earlier.are_alone());
+            let second = requests.mark();
+            assert!(second.are_running() && second.are_alone());
             drop(late);
+            assert!(!second.are_running());
             assert!(earlier.are_alone());
         }
     }

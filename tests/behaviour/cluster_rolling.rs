@@ -137,6 +137,16 @@ fn a_leader_that_stops_waits_for_the_request_of_a_new_connection() {
 }
 
 #[test]
+fn a_leader_that_stops_makes_room_for_a_request_behind_silent_connections() {
+    let (cluster, token) = start(&format!("{UNLIMITED}gateway.http_connections_max = 16"));
+    let leader = cluster.leader();
+    let open = || Connection::open(&cluster.members[leader].web).unwrap();
+    let (_silent, waiting) = ([(); 16].map(|()| open()), open());
+    cluster.signal(leader, "-TERM");
+    waiting.increment(&token);
+}
+
+#[test]
 fn a_follower_that_stops_gives_notice_to_a_client_that_was_still_in_its_handshake() {
     let (cluster, _) = start("");
     let follower = (cluster.leader() + 1) % 3;

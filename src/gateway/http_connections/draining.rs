@@ -65,6 +65,10 @@ impl HttpConnections {
         self.0.draining.followers.write().insert(follower, Instant::now());
     }
 
+    pub(super) fn is_draining(&self) -> bool {
+        self.0.draining.all.load(Ordering::Relaxed)
+    }
+
     /// Whether a follower has announced its stop.
     pub(in crate::gateway) fn is_stopping(&self, follower: u64) -> bool {
         self.0.draining.followers.read().get(&follower).is_some_and(|at| at.elapsed() < DEPARTURE)
@@ -119,7 +123,7 @@ impl HttpConnection {
         // It may end in a drain, long after its head was sent.
         let is_event_stream =
             response.response().body().size() == BodySize::Stream && *self.class.lock() == Class::Waiting;
-        let is_draining = self.sockets.0.draining.all.load(Ordering::Relaxed)
+        let is_draining = self.sockets.is_draining()
             || request.conn_data::<ForwardingNode>().is_some_and(|node| self.sockets.is_stopping(node.id));
         let last = if POLLING_PATHS.contains(&request.path()) {
             LastResponse::Polling

@@ -171,10 +171,12 @@ impl HttpConnections {
     /// Whether an address may have another connection. May evict an idle one to make room.
     fn has_room(&self, table: &mut Table, owner: ShareOwner, now_ms: u64) -> bool {
         let mine = table.counts_of(owner).admitted;
+        // A drain waits only a second for the requests of those that have no slot yet.
+        let is_idle = |it: &HttpConnection| it.is_idle(now_ms) || self.is_draining() && it.is_quiet(now_ms);
         if mine >= self.share_of(owner) {
-            table.evict_idle(now_ms, |socket| socket.owner() == owner)
+            table.evict_idle(now_ms, |socket| socket.owner() == owner && is_idle(socket))
         } else {
-            table.all.admitted < self.0.limit || table.evict_idle(now_ms, |_| true)
+            table.all.admitted < self.0.limit || table.evict_idle(now_ms, is_idle)
         }
     }
 
@@ -252,15 +254,14 @@ impl Table {
         }
     }
 
-    /// Evicts the connection that has been idle for longest. Returns whether there was one.
+    /// Evicts the connection that `fits` and has been silent for longest, if there is one.
     fn evict_idle(&mut self, now_ms: u64, fits: impl Fn(&HttpConnection) -> bool) -> bool {
         if now_ms.saturating_sub(self.idle_checked_ms) < IDLE_CHECK_INTERVAL.as_millis() as u64 / 4 {
             return false;
         }
         let admitted =
             |socket: &&Arc<HttpConnection>| *socket.class.lock() == Class::Admitted && fits(socket);
-        let all =
-            self.sockets.iter().map(|(_, socket)| socket).filter(admitted).filter(|it| it.is_idle(now_ms));
+        let all = self.sockets.iter().map(|(_, socket)| socket).filter(admitted);
         let oldest = all.min_by_key(|socket| socket.active_ms.load(Ordering::Relaxed)).map(Arc::clone);
         let Some(oldest) = oldest else {
             self.idle_checked_ms = now_ms;

@@ -75,7 +75,7 @@ pub(super) async fn finish_requests(
     // At first, new requests are still answered. They are refused once no request is running, or
     // after one second (`CALM`), so that clients that keep sending cannot use up the time of the
     // requests already accepted.
-    wait_until(CALM.min(limit), || is_done() && !are_coming()).await;
+    wait_until(CALM.min(limit), || is_done() && !are_coming() && !shared.has_compound_requests()).await;
     // Nested requests are admitted only until those that run now have ended: providers that call
     // each other always owe an answer. The second wait is for what has begun meanwhile.
     let earlier = running.mark();

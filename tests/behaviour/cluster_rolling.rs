@@ -1,4 +1,4 @@
-//! Rolling restarts under load, for clients that cannot resume: plain HTTP and `helios pub`.
+//! Rolling restarts under load, for clients that cannot resume: HTTP, GraphQL and `helios pub`.
 
 // Elsewhere, a leader that stops cannot close its port early.
 #![cfg(target_os = "linux")]
@@ -11,10 +11,12 @@ use std::thread;
 use std::time::Duration;
 
 use serde_json::json;
+use tokio_tungstenite::tungstenite::{self, ClientRequestBuilder, Message};
 
 use crate::cli::helios;
 use crate::cluster_clients::start;
 use crate::cluster_nodes::{Cluster, Member, addresses, http, wait_for};
+use crate::drain::operation;
 use crate::outside::{is_there, nginx};
 
 const UNLIMITED: &str = "limits.enabled = false\n";
@@ -95,6 +97,10 @@ fn count(cluster: &mut Cluster, token: &str, connect: impl Fn(&[String]) -> Opti
             answered
         },
     );
+    assert_counted(cluster, token, &answered);
+}
+
+fn assert_counted(cluster: &Cluster, token: &str, answered: &[u64]) {
     let (_, stored) = cluster.http(0, "POST /api/v1/rpc/kv:get", token, &json!({ "key": "n" })).unwrap();
     assert_eq!(stored["data"]["value"], answered.iter().sum::<u64>(), "{stored}");
 }
@@ -209,4 +215,40 @@ fn a_busy_pipe_into_helios_pub_has_each_line_published_once() {
     let (_, stats) =
         cluster.http(0, "POST /api/v1/rpc/topic:stats", &token, &json!({ "topic": "log:a" })).unwrap();
     assert_eq!(stats["data"]["history"], published.iter().sum::<u64>(), "{stats}");
+}
+
+/// Sends mutations of three fields until the socket ends. Returns how many fields have a result.
+fn mutate(address: &str, token: &str, goes_on: &dyn Fn() -> bool) -> Option<u64> {
+    let request = ClientRequestBuilder::new(format!("ws://{address}/graphql").parse().unwrap())
+        .with_sub_protocol("graphql-transport-ws")
+        .with_header("authorization", format!("Bearer {token}"));
+    let (mut socket, _) = tungstenite::client(request, TcpStream::connect(address).ok()?).ok()?;
+    socket.send(r#"{"type":"connection_init"}"#.into()).ok()?;
+    let fields =
+        ["a", "b", "c"].map(|it| format!(r#"{it}: call(method: "kv:increment", payload: {{key: "n"}})"#));
+    let (mutation, mut answered) = (operation(1, &format!("mutation {{ {} }}", fields.join(" "))), 0);
+    while let Ok(message) = socket.read() {
+        let Message::Text(text) = message else { continue };
+        assert!(!text.contains("errors"), "{text}");
+        if text.contains("next") {
+            answered += 3;
+        } else if !goes_on() || socket.send(mutation.clone().into()).is_err() {
+            break;
+        }
+    }
+    Some(answered)
+}
+
+#[test]
+fn a_graphql_mutation_runs_whole_and_has_a_result_or_does_not_run() {
+    let (mut cluster, token) = start(UNLIMITED);
+    let client = |addresses: &[String], goes_on: &dyn Fn() -> bool| {
+        let mut answered = 0;
+        while goes_on() {
+            answered += addresses.iter().find_map(|it| mutate(it, &token, goes_on)).unwrap_or(0);
+        }
+        answered
+    };
+    let answered = roll(&mut cluster, |node| &node.web, client);
+    assert_counted(&cluster, &token, &answered);
 }

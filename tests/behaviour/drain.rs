@@ -172,7 +172,7 @@ pub(crate) fn operation(id: usize, query: &str) -> String {
 }
 
 #[tokio::test]
-async fn a_graphql_subscription_that_comes_too_late_is_not_completed() {
+async fn a_graphql_operation_that_comes_too_late_is_not_completed() {
     let (mut server, gate) = gated_server(|config| config.gateway.drain_timeout = DurationOption::secs(60));
     let (mut peer, mut socket) = (server.peer().await, graphql_socket(&server).await);
     peer.send_request("gated:echo", Some(&json!(1))).await.unwrap();
@@ -182,10 +182,8 @@ async fn a_graphql_subscription_that_comes_too_late_is_not_completed() {
     socket.send_text(operation(1, r#"subscription { topic(name: "demo:a") { data } }"#)).await;
     socket.send_text(operation(2, r#"subscription { keyChanges(prefix: "") }"#)).await;
     socket.send_text(operation(3, "{ demoEcho }")).await;
-    for expected in ["SERVER_DRAINING", "complete"] {
-        let MockFrame::Text(text) = socket.receive().await else { panic!("it is closed") };
-        assert!(text.contains(r#""id":"3""#) && text.contains(expected), "{text}");
-    }
+    socket.send_text(r#"{"type":"ping"}"#).await;
+    assert!(matches!(socket.receive().await, MockFrame::Text(text) if text.contains("pong")));
     gate.add_permits(1);
     assert!(matches!(socket.receive().await, MockFrame::Close { code: 1012, .. }));
 }
@@ -224,4 +222,44 @@ async fn a_slow_reader_of_graphql_gets_the_results_that_were_finished() {
         }
     };
     assert_eq!((completed, end), (50, MockFrame::Close { code: 1012, reason: "the server restarts".into() }));
+}
+
+#[tokio::test]
+async fn an_interrupted_graphql_mutation_gets_a_result_so_that_it_is_not_repeated() {
+    let (mut server, _gate) = gated_server(|config| config.gateway.drain_timeout = DurationOption::secs(1));
+    let mut socket = graphql_socket(&server).await;
+    socket.send_text(operation(1, r#"mutation { call(method: "gated:echo", payload: 1) }"#)).await;
+    until("it runs", || server.connection_metrics().in_flight.get() == 1).await;
+    let _drained = server.drain();
+    assert!(matches!(socket.receive().await, MockFrame::Text(text) if text.contains("CONNECTION_CLOSED")));
+}
+
+#[tokio::test]
+async fn the_backlog_of_a_graphql_client_waits_for_its_turn() {
+    let (server, gate) = gated_server(|_| {});
+    let mut socket = graphql_socket(&server).await;
+    for id in 0..150 {
+        socket.send_text(operation(id, r#"mutation { call(method: "gated:echo", payload: 1) }"#)).await;
+    }
+    until("the limit is reached", || server.connection_metrics().in_flight.get() == 100).await;
+    gate.add_permits(150);
+    for _ in 0..2 * 150 {
+        assert!(matches!(socket.receive().await, MockFrame::Text(text) if !text.contains("errors")));
+    }
+    for id in 0..=100 {
+        socket.send_text(operation(id, r#"subscription { topic(name: "demo:a") { data } }"#)).await;
+    }
+    assert!(matches!(socket.receive().await, MockFrame::Close { code: 4400, .. }), "these never end");
+}
+
+#[tokio::test]
+async fn the_backlog_of_a_graphql_client_ends_with_its_socket() {
+    let (server, _gate) = gated_server(|_| {});
+    let mut socket = graphql_socket(&server).await;
+    for id in 0..110 {
+        socket.send_text(operation(id, r#"mutation { call(method: "gated:echo", payload: 1) }"#)).await;
+    }
+    until("the limit is reached", || server.connection_metrics().in_flight.get() == 100).await;
+    drop(socket);
+    until("its session has ended", || server.starlings().count() == 0).await;
 }

@@ -1,37 +1,64 @@
 //! The operations that run on one WebSocket.
+//!
+//! After a reconnect, a client repeats each operation that has no result. So a server that stops
+//! ignores new ones, and gives a result to each mutation that has begun.
 
-use std::collections::HashSet;
+use std::collections::HashMap;
 use std::sync::Arc;
+use std::time::Duration;
 
+use async_graphql::dynamic::ResolverContext;
 use async_graphql::http::ClientMessage;
+use async_graphql::parser::types::OperationType;
 use parking_lot::Mutex;
 use serde::Deserialize;
 use serde::de::Error as _;
+use tokio::sync::Notify;
 
 use super::request::prepare;
-use session::MethodFailure;
+use session::{CompoundRequest, CompoundRequests, Link, MethodFailure};
 
 /// The most operations that run at the same time.
 const OPERATIONS_MAX: usize = 100;
 
-/// The limit for their ids, which are kept and repeated in each result.
+/// How often one that waits beyond that looks whether its socket is closed.
+const CLOSE_CHECK: Duration = Duration::from_millis(250);
+
+/// The limit for the ids of operations, which are kept and repeated in each result.
 const ID_BYTES_MAX: usize = 256;
 
 /// Close codes of the protocol.
 const INVALID_MESSAGE: u16 = 4400;
 const ALREADY_EXISTS: u16 = 4409;
 
-/// The ids of the operations that run, and why the connection must end.
-#[derive(Clone, Default)]
-pub(crate) struct Operations(Arc<Mutex<State>>);
+/// The operations that run, and why the connection must end.
+pub(crate) struct Operations {
+    state: Mutex<State>,
+    socket: Arc<Link>,
+    requests: CompoundRequests,
+    /// Notified when an operation ends, or turns out to be a subscription.
+    changed: Notify,
+}
 
 #[derive(Default)]
 struct State {
-    running: HashSet<String>,
+    running: HashMap<String, Operation>,
     refusal: Option<(u16, String)>,
-    /// The operations that a graceful shutdown has interrupted; `None` while the session runs.
-    interrupted: Option<HashSet<String>>,
+    /// Whether the session has ended in a graceful shutdown.
+    is_draining: bool,
 }
+
+#[derive(Default)]
+struct Operation {
+    /// `None` for a subscription, which does not end by itself.
+    request: Option<CompoundRequest>,
+    is_mutation: bool,
+    /// Whether its result was withheld, so that the client repeats it.
+    is_interrupted: bool,
+}
+
+/// In the data of a request: the operations of its socket, and its id there.
+struct OperationHandle(Arc<Operations>, String);
 
 /// A message to the client that ends an operation.
 #[derive(Deserialize)]
@@ -57,66 +84,106 @@ pub fn has_lost_session(result: &async_graphql::Response) -> bool {
     codes.any(|code| *code == MethodFailure::CLOSED.into())
 }
 
-impl Operations {
-    /// Reads a message of the client.
-    pub(crate) fn read(&self, text: &str) -> serde_json::Result<ClientMessage> {
-        let mut state = self.0.lock();
-        match protocol::parse_json(text)? {
-            ClientMessage::Start { id, payload } => {
-                let admitted = if state.running.len() >= OPERATIONS_MAX {
-                    Err((
-                        INVALID_MESSAGE,
-                        format!("at most {OPERATIONS_MAX} operations run at the same time"),
-                    ))
-                } else if id.len() > ID_BYTES_MAX {
-                    Err((INVALID_MESSAGE, format!("the id of an operation has at most {ID_BYTES_MAX} bytes")))
-                } else if !state.running.insert(id.clone()) {
-                    Err((ALREADY_EXISTS, format!("Subscriber for {id} already exists")))
-                } else {
-                    prepare(payload).map_err(|text| (INVALID_MESSAGE, text))
-                };
-                admitted.map(|payload| ClientMessage::Start { id, payload }).map_err(|refusal| {
-                    state.refusal = Some(refusal);
-                    serde_json::Error::custom("refused")
-                })
+/// Notes the type of the operation that a root field belongs to. That of a persisted query is not
+/// known earlier.
+pub(crate) fn note_operation_type(context: &ResolverContext<'_>) {
+    let Some(OperationHandle(operations, id)) = context.data_opt() else { return };
+    if let Some(operation) = operations.state.lock().running.get_mut(id) {
+        match context.query_env.operation.node.ty {
+            OperationType::Query => {}
+            OperationType::Mutation => operation.is_mutation = true,
+            OperationType::Subscription => {
+                operation.request = None;
+                operations.changed.notify_one();
             }
-            message => Ok(message),
         }
+    }
+}
+
+impl Operations {
+    pub(crate) fn new(socket: Arc<Link>, requests: CompoundRequests) -> Arc<Self> {
+        Arc::new(Self { state: Mutex::default(), socket, requests, changed: Notify::new() })
+    }
+
+    /// Reads a message of the client; `None` if it is ignored. An operation beyond the limit waits
+    /// for the end of another (backpressure): a client sends all at once after a reconnect.
+    pub(crate) async fn read(self: Arc<Self>, text: String) -> Option<serde_json::Result<ClientMessage>> {
+        let (id, payload) = match protocol::parse_json(&text) {
+            Ok(ClientMessage::Start { id, payload }) => (id, payload),
+            other => return Some(other),
+        };
+        while self.state.lock().is_full_for_now() {
+            let _late = tokio::time::timeout(CLOSE_CHECK, self.changed.notified()).await;
+            if !self.socket.is_open() {
+                // The client repeats all that wait on its next socket.
+                return Some(Ok(ClientMessage::ConnectionTerminate));
+            }
+        }
+        let (request, mut state) = (self.requests.begin()?, self.state.lock());
+        let payload = payload.data(OperationHandle(Arc::clone(&self), id.clone()));
+        let admitted =
+            state.add(&id, request).and_then(|()| prepare(payload).map_err(|text| (INVALID_MESSAGE, text)));
+        Some(admitted.map(|payload| ClientMessage::Start { id, payload }).map_err(|refusal| {
+            state.refusal = Some(refusal);
+            serde_json::Error::custom("refused")
+        }))
     }
 
     /// Notices the end of an operation in a message to the client, and returns whether to send it.
     /// An interrupted operation gets no end, so that the client repeats it after its reconnect.
     pub(crate) fn passes(&self, text: &str) -> bool {
-        let State { running, interrupted, .. } = &mut *self.0.lock();
+        let State { running, is_draining, .. } = &mut *self.state.lock();
         if text.starts_with(r#"{"type":"complete""#)
             && let Ok(Complete { id }) = protocol::parse_json(text)
         {
-            running.remove(&id);
-            return !interrupted.as_ref().is_some_and(|all| all.contains(&id));
+            self.changed.notify_one();
+            return !running.remove(&id).is_some_and(|it| it.is_interrupted);
         }
-        let Some(interrupted) = interrupted else { return true };
+        if !*is_draining {
+            return true;
+        }
         let Ok(Next { id, payload }) = protocol::parse_json(text) else { return true };
-        let is_closed =
+        let Some(operation) = running.get_mut(&id).filter(|it| !it.is_mutation) else { return true };
+        operation.is_interrupted |=
             payload.errors.iter().any(|error| error["extensions"]["code"] == MethodFailure::CLOSED);
-        interrupted.extend(is_closed.then_some(id));
-        !is_closed
+        !operation.is_interrupted
     }
 
     /// Notes that the session has ended in a graceful shutdown. Returns whether results may be left
     /// to send.
     pub(crate) fn begin_drain(&self) -> bool {
-        self.0.lock().interrupted = Some(HashSet::new());
+        self.state.lock().is_draining = true;
         !self.are_drained()
     }
 
     /// Whether the last operation has ended after [`Operations::begin_drain`].
     pub(crate) fn are_drained(&self) -> bool {
-        let state = self.0.lock();
-        state.interrupted.is_some() && state.running.is_empty()
+        let state = self.state.lock();
+        state.is_draining && state.running.is_empty()
     }
 
     /// Why the connection ends, if that was decided here.
     pub(crate) fn refusal(&self) -> Option<(u16, String)> {
-        self.0.lock().refusal.take()
+        self.state.lock().refusal.take()
+    }
+}
+
+impl State {
+    fn is_full_for_now(&self) -> bool {
+        self.running.len() >= OPERATIONS_MAX && self.running.values().any(|it| it.request.is_some())
+    }
+
+    /// Adds an operation, or returns the code and the reason with which the socket is closed.
+    fn add(&mut self, id: &str, request: CompoundRequest) -> Result<(), (u16, String)> {
+        let operation = Operation { request: Some(request), ..Operation::default() };
+        if self.running.len() >= OPERATIONS_MAX {
+            Err((INVALID_MESSAGE, format!("at most {OPERATIONS_MAX} operations run at the same time")))
+        } else if id.len() > ID_BYTES_MAX {
+            Err((INVALID_MESSAGE, format!("the id of an operation has at most {ID_BYTES_MAX} bytes")))
+        } else if self.running.insert(id.to_owned(), operation).is_some() {
+            Err((ALREADY_EXISTS, format!("Subscriber for {id} already exists")))
+        } else {
+            Ok(())
+        }
     }
 }

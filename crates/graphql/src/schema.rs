@@ -10,6 +10,7 @@ use async_graphql::{Error, ErrorExtensions, Value};
 use serde_json::{Map, Value as Json, json};
 
 use super::cost_limits::CostLimits;
+use super::operations::note_operation_type;
 use super::options::GraphQlOptions;
 use super::persisted::PersistedQueries;
 use super::request::ResultBytes;
@@ -131,6 +132,7 @@ async fn call<'a>(
     method: &str,
     payload: Option<Json>,
 ) -> Result<Option<FieldValue<'a>>, Error> {
+    note_operation_type(context);
     let answered = context.data::<Caller>()?.call_raw(method, payload).await;
     let results = context.data::<ResultBytes>()?;
     match answered.and_then(|answer| results.admit(&answer)) {

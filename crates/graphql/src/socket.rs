@@ -35,8 +35,8 @@ pub async fn serve_socket(
 ) {
     let (caller, commands) = Caller::new();
     let (started, refused) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicBool::new(false)));
-    let operations = Operations::default();
-    let reader = operations.clone();
+    let operations = Operations::new(Arc::clone(&link), connection.compound_requests());
+    let reader = Arc::clone(&operations);
     let mut data = Data::default();
     data.insert(caller.clone());
     let texts = stream::unfold(messages, async |messages| {
@@ -48,7 +48,7 @@ pub async fn serve_socket(
     let mut replies = Box::pin(
         WebSocket::from_message_stream(
             schema,
-            Box::pin(texts.map(move |text| reader.read(&text))),
+            Box::pin(texts.filter_map(move |text| Arc::clone(&reader).read(text))),
             WebSocketProtocols::GraphQLWS,
         )
         .connection_data(data)

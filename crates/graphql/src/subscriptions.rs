@@ -10,6 +10,7 @@ use async_graphql::{Error, Value};
 use futures_util::{FutureExt, Stream, StreamExt};
 use serde_json::json;
 
+use super::operations::note_operation_type;
 use super::schema::error;
 use super::types::{SchemaPlace, SchemaTypes, TypeDirection};
 use protocol::ErrorCode;
@@ -111,6 +112,7 @@ fn field<S: Stream<Item = FeedResult> + Send + 'static>(
 ) -> SubscriptionField {
     SubscriptionField::new(name, ty, move |context| {
         SubscriptionFieldFuture::new(async move {
+            note_operation_type(&context);
             let results = follow(&context, context.data::<Caller>()?.clone())?.filter_map(ready);
             Ok(results.map(|result| Ok(FieldValue::value(Value::from_json(result.map_err(error)?)?))))
         })

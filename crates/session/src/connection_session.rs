@@ -17,6 +17,7 @@ use super::manager::{ConnectionSlot, Starlings};
 use super::message_counters::close_code_label;
 use super::recovery::{OpenedSession, ResumeRequest};
 use super::resume_message::parse_resume_request;
+use super::session::CompoundRequests;
 use base::{StarlingId, TimeSlice};
 use identity::Principal;
 use protocol::{Dialect, TOPIC_AUTH_EXPIRED};
@@ -112,6 +113,13 @@ impl ConnectionSession {
             State::Ready(inbound) => Some(inbound.starling.id()),
             _ => None,
         }
+    }
+
+    pub(super) fn compound_requests(&self) -> CompoundRequests {
+        CompoundRequests(match &self.state {
+            State::Ready(inbound) => Some(Arc::clone(&inbound.session)),
+            _ => None,
+        })
     }
 
     fn handle_frame(&mut self, frame: BufferedFrame) {

@@ -9,6 +9,7 @@ use std::time::Duration;
 use parking_lot::RwLock;
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
 
 use super::account_sessions::AccountSessions;
 use super::capabilities::Features;
@@ -55,6 +56,7 @@ pub struct ServerState {
     /// Cancelled with [`DrainPhase::Refusing`].
     pub(crate) refusing: CancellationToken,
     nested_requests: AtomicBool,
+    pub(crate) compound_requests: TaskTracker,
     drain_window_ms: AtomicU64,
 }
 
@@ -132,6 +134,7 @@ impl ServerState {
             drain: AtomicU8::new(0),
             refusing: CancellationToken::new(),
             nested_requests: AtomicBool::new(false),
+            compound_requests: TaskTracker::new(),
             drain_window_ms: AtomicU64::new(0),
             deps,
         }
@@ -197,6 +200,11 @@ impl ServerState {
 
     pub(crate) fn admits_nested_requests(&self) -> bool {
         self.nested_requests.load(Ordering::SeqCst) && !self.is_deposed()
+    }
+
+    /// Whether a [`CompoundRequest`](crate::CompoundRequest) may still make calls.
+    pub fn has_compound_requests(&self) -> bool {
+        !self.compound_requests.is_empty()
     }
 
     /// Starts the graceful shutdown: clients are asked to reconnect within `window`.

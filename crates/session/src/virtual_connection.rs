@@ -14,6 +14,7 @@ use super::connection_session::ConnectionSession;
 use super::connection_traits::ConnectionHandler;
 use super::heartbeat::{self, Liveness};
 use super::link::{Forwarder, Link, NextWrite};
+use super::session::CompoundRequests;
 use super::shared::ServerState;
 use base::{Clock, StarlingId};
 use protocol::{Codec, EncodeError, Outgoing, Raw, RequestId};
@@ -66,6 +67,11 @@ impl VirtualConnection {
     /// The id of the session.
     pub fn session_id(&self) -> Option<StarlingId> {
         self.handler.session_id()
+    }
+
+    /// Returns what tells a drain of requests that consist of several calls.
+    pub fn compound_requests(&self) -> CompoundRequests {
+        self.handler.compound_requests()
     }
 
     /// Passes a message of the peer on, unless the server has closed the connection.

@@ -51,12 +51,18 @@ impl Session {
             // Existing clients do not send a request again, and most would not get its answer on a
             // new connection.
             let deadline = Instant::now() + LAST_ANSWERS;
-            while !self.is_idle(&self.state.lock()) && Instant::now() < deadline {
+            let is_busy = || self.has_compound_requests() || !self.is_idle(&self.state.lock());
+            while is_busy() && Instant::now() < deadline {
                 sleep(STEP).await;
             }
             self.mark_sent_away();
             link.close(CloseCode::Restart, "the server restarts");
         });
+    }
+
+    /// Whether the follower of one of its connections has announced its stop.
+    pub(super) fn was_told_to_move(&self) -> bool {
+        self.extensions.with(|Announced(last)| last.is_some())
     }
 
     fn ask_to_move(self: &Arc<Self>, after: Duration, urls: &[String], attempt_delay_ms: u64) {

@@ -4,6 +4,7 @@
 //! performs the effects. `outbound` sends messages, `replay_buffer` keeps them for a resume,
 //! `request_log` deduplicates requests. `resume_state` is persisted, `restore` loads it.
 
+mod compound_requests;
 #[cfg(any(debug_assertions, feature = "testing"))]
 mod consistency;
 mod draining;
@@ -40,6 +41,7 @@ use parking_lot::{Mutex, Once};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
+pub use compound_requests::{CompoundRequest, CompoundRequests};
 pub(super) use inbound_counter::ConnectionEpoch;
 pub use options::SessionOptions;
 pub use outbound::write_message_frame;

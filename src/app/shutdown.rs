@@ -76,12 +76,13 @@ pub(super) async fn finish_requests(
     // after one second (`CALM`), so that clients that keep sending cannot use up the time of the
     // requests already accepted.
     wait_until(CALM.min(limit), || is_done() && !are_coming() && !shared.has_compound_requests()).await;
+    shared.set_nested_requests(true);
+    shared.drain(DrainPhase::Refusing);
     // Nested requests are admitted only until those that run now have ended: providers that call
     // each other always owe an answer. The second wait is for what has begun meanwhile.
     let earlier = running.mark();
     for nested in [true, false] {
         shared.set_nested_requests(nested);
-        shared.drain(DrainPhase::Refusing);
         let is_done = || is_done() || nested && !earlier.are_running();
         while !is_done() && started.elapsed() < limit {
             starlings.fail_calls_to_disconnected();

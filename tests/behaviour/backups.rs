@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 
 use crate::cli::{Process, helios};
 use crate::cluster_nodes::wait_for;
+use crate::signals::send_signal;
 use crate::wait::found;
 
 /// Runs a command of `helios`.
@@ -113,8 +114,8 @@ fn the_store_alone_makes_backups_too_and_its_log_follows_a_signal() {
     let newest = || list(&path("backups"), "").pop();
     wait_for("there is a backup", newest);
     config("error");
-    let hang_up = Command::new("kill").args(["-HUP", &atlas.0.id().to_string()]).status().unwrap();
-    assert!(hang_up.success() && atlas.0.try_wait().unwrap().is_none());
+    send_signal(&atlas.0, "-HUP");
+    assert!(atlas.0.try_wait().unwrap().is_none());
     let lines = || std::fs::read_to_string(path("log")).unwrap().matches("a backup was made").count();
     wait_for("it says nothing more about backups", || {
         let (before, made) = (lines(), newest());

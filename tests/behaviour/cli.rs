@@ -10,6 +10,7 @@ use helios::client::{Client, ClientError, ClientOptions};
 use helios::testing::TestServer;
 use serde_json::{Value, json};
 
+use crate::signals::send_signal;
 use crate::wait::PATIENCE;
 
 pub(crate) fn helios(arguments: &[&str]) -> Command {
@@ -76,8 +77,7 @@ impl Process {
     }
 
     pub(crate) fn signal(&self, name: &str) {
-        let sent = Command::new("kill").args([name, &self.child.id().to_string()]).status().unwrap();
-        assert!(sent.success());
+        send_signal(&self.child, name);
     }
 
     pub(crate) async fn exit_code(&mut self) -> i32 {

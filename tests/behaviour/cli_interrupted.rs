@@ -12,6 +12,7 @@ use serde_json::json;
 use crate::backups::{get, run, start};
 use crate::cli::helios;
 use crate::jobs::ask;
+use crate::signals::send_signal;
 use crate::wait::until;
 
 /// Runs a command that can write no file longer than so many blocks of 512 bytes, and must fail.
@@ -136,11 +137,9 @@ async fn a_hangup_stops_a_server_gracefully_unless_it_is_ignored() {
         let mut child = serve.current_dir(&home).stdout(fs::File::create(&log).unwrap()).spawn().unwrap();
         let logged = |text: &str| fs::read_to_string(&log).unwrap().contains(text);
         until("it listens", || logged("listening")).await;
-        let send =
-            |name: &str| Command::new("kill").args(["-s", name, &child.id().to_string()]).status().unwrap();
-        send("HUP");
+        send_signal(&child, "-HUP");
         if signal == "SIGTERM" {
-            send("TERM");
+            send_signal(&child, "-TERM");
         }
         assert!(child.wait().unwrap().success());
         assert!(logged(signal));
@@ -162,7 +161,7 @@ async fn an_interrupted_command_leaves_no_decrypted_copy_of_a_backup() {
     let mut verify = helios(&["backup", "verify", backup.to_str().unwrap()]);
     let mut child = verify.env("HELIOS__BACKUP__KEY", key).env("TMPDIR", temporary.path()).spawn().unwrap();
     until("the copy is there", || !names_in(temporary.path()).is_empty()).await;
-    assert!(Command::new("kill").args(["-INT", &child.id().to_string()]).status().unwrap().success());
+    send_signal(&child, "-INT");
     assert!(!child.wait().unwrap().success());
     assert_eq!(names_in(temporary.path()), [""; 0]);
 }

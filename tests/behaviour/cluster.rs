@@ -13,6 +13,7 @@ use helios::store::{Store, StoreDeps, StoreOptions};
 use serde_json::Value;
 
 use crate::cluster_nodes::{Cluster, ask, wait_for};
+use crate::signals::send_signal;
 
 #[test]
 fn three_processes_are_one_store_that_survives_the_loss_of_each() {
@@ -146,7 +147,7 @@ fn the_data_of_a_single_store_becomes_that_of_a_cluster() {
     single.args(["atlas", "--listen", &cluster.members[0].clients, "--data-dir"]).arg(&first);
     let mut single = single.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
     assert_eq!(cluster.ask(0, "SET old data"), "+OK");
-    assert!(Command::new("kill").args(["-TERM", &single.id().to_string()]).status().unwrap().success());
+    send_signal(&single, "-TERM");
     single.wait().unwrap();
     (0..3).for_each(|number| cluster.run(number));
     cluster.leader();

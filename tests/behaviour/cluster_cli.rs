@@ -2,7 +2,7 @@
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
 use helios::base::DurationOption;
@@ -16,6 +16,7 @@ use crate::cli::{Process, helios};
 use crate::cluster_clients::{connect, start};
 use crate::cluster_nodes::Cluster;
 use crate::jobs::{ask, enqueue, job, workers};
+use crate::signals::send_signal;
 use crate::wait::{found, slow_disk, until};
 
 /// A command that is killed with the test.
@@ -27,7 +28,7 @@ impl Running {
     }
 
     fn signal(&self, name: &str) {
-        assert!(Command::new("kill").args([name, &self.0.id().to_string()]).status().unwrap().success());
+        send_signal(&self.0, name);
     }
 
     async fn succeeds(&mut self) -> bool {

@@ -15,6 +15,7 @@ use std::time::{Duration, Instant};
 
 use helios::base::Random;
 
+use crate::signals::send_signal;
 use crate::wait::PATIENCE;
 
 const NODES: u32 = 3;
@@ -103,8 +104,7 @@ impl Machines {
     }
 
     fn signal(&self, node: u32, signal: &str) {
-        let pid = self.nodes[node as usize - 1].as_ref().unwrap().id().to_string();
-        assert!(Command::new("kill").args([signal, &pid]).status().unwrap().success());
+        send_signal(self.nodes[node as usize - 1].as_ref().unwrap(), signal);
     }
 
     /// Does something to a node, and ends it after a while.

@@ -15,6 +15,7 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 
 use crate::http::agent;
+use crate::signals::send_signal;
 use crate::wait::PATIENCE;
 
 /// For tests with large writes, which take longer than the default election timeout in a debug
@@ -205,8 +206,7 @@ impl Cluster {
 
     /// Sends a signal such as "-HUP" to a node.
     pub(crate) fn signal(&self, number: usize, name: &str) {
-        let process = self.members[number].child.as_ref().unwrap().id().to_string();
-        assert!(Command::new("kill").args([name, &process]).status().unwrap().success());
+        send_signal(self.members[number].child.as_ref().unwrap(), name);
     }
 
     /// Writes another configuration file, which all nodes have.

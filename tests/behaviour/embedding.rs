@@ -19,6 +19,7 @@ use parking_lot::Mutex;
 use serde_json::{Map, Value, json};
 
 use crate::http::agent;
+use crate::signals::send_signal;
 use crate::wait::until;
 
 /// A method that returns a token with a claim, for one minute.
@@ -254,7 +255,6 @@ async fn a_program_runs_a_server_until_it_is_told_to_stop() {
     let message = json!({ "room": "lobby", "text": "hello" });
     assert_eq!(ann.request("chat:send", message).await.unwrap()["reached"], 1);
     assert_eq!(ann.expect_notification("chat:lobby").await["text"], "hello");
-    let pid = child.id().to_string();
-    assert!(Command::new("kill").args(["-INT", &pid]).status().unwrap().success());
+    send_signal(&child, "-INT");
     assert!(child.wait().unwrap().success(), "it ends in order");
 }

@@ -15,6 +15,7 @@ use serde_json::{Value, json};
 use crate::accounts::{admin, logged_in, server_with};
 use crate::jobs::{ask, text};
 use crate::rest::with;
+use crate::signals::send_signal;
 use crate::wait::{found, until};
 
 /// A job from its beginning to its end.
@@ -460,8 +461,7 @@ impl Hand {
     /// SIGTERM. Gives the exit code, and what was said.
     fn stop(mut self) -> (Option<i32>, String) {
         let child = self.0.take().unwrap();
-        let pid = child.id().to_string();
-        Command::new("kill").args(["-TERM", &pid]).status().unwrap();
+        send_signal(&child, "-TERM");
         let output = child.wait_with_output().unwrap();
         (output.status.code(), String::from_utf8_lossy(&output.stderr).into_owned())
     }

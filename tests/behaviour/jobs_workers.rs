@@ -10,6 +10,7 @@ use tokio::net::TcpStream;
 
 use crate::accounts::{admin, peer_of, server_with};
 use crate::jobs::{ask, enqueue, job, lease, refused, workers};
+use crate::signals::send_signal;
 use crate::wait::{found, until};
 
 #[tokio::test]
@@ -136,8 +137,7 @@ async fn a_worker_with_a_login_works_on_when_its_token_ends() {
     let id = enqueue(&mut boss, "noop", json!({})).await;
     let done = async || (job(&mut boss, &id).await["status"] == "DONE").then_some(());
     found("it is worked on", done).await;
-    let pid = worker.id().to_string();
-    Command::new("kill").args(["-TERM", &pid]).status().unwrap();
+    send_signal(&worker, "-TERM");
     let ended = tokio::task::spawn_blocking(move || worker.wait()).await.unwrap().unwrap();
     assert!(ended.success());
 }

@@ -125,6 +125,7 @@ mod second_user;
 mod secrets;
 mod server_events;
 mod sessions;
+mod signals;
 mod slow_handlers;
 mod subscription_rechecks;
 mod time_slices;

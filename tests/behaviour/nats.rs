@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 
 use crate::cluster_nodes::{Cluster, addresses};
 use crate::outside::{Killed, is_there};
+use crate::signals::send_signal;
 use crate::wait::{PATIENCE, found, until};
 
 pub(crate) const TOPIC: &str = "chat:lobby";
@@ -196,7 +197,7 @@ async fn a_subscription_that_nats_refuses_is_a_gap_until_it_is_permitted() {
     let mut bob = subscriber(&there).await;
     publish(&here, "meanwhile").await;
     deny("another");
-    assert!(Command::new("kill").args(["-HUP", &process.0.id().to_string()]).status().unwrap().success());
+    send_signal(&process.0, "-HUP");
     assert_eq!(bob.expect_publication(TOPIC).await, "meanwhile");
 }
 

@@ -10,6 +10,7 @@ use helios::client::{Client, ClientError, ClientOptions, Received, Resume, Token
 use helios::testing::MockStarling;
 use serde_json::{Value, json};
 
+use crate::signals::send_signal;
 use crate::wait::until;
 
 /// `helios serve` as users run it.
@@ -58,8 +59,7 @@ impl Server {
 
     /// As an operator does it.
     pub(crate) async fn stop(mut self) {
-        let pid = self.child.id().to_string();
-        assert!(Command::new("kill").args(["-TERM", &pid]).status().unwrap().success());
+        send_signal(&self.child, "-TERM");
         while self.child.try_wait().unwrap().is_none() {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }

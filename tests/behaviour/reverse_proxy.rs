@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 use crate::accounts::{admin, logged_in, server_with, text};
 use crate::rest::with;
 use crate::restarts::Server;
+use crate::signals::send_signal;
 use crate::wait::{found, until};
 
 /// A server that answers every request with a text.
@@ -239,7 +240,7 @@ async fn a_proxy_starts_with_one_command() {
         lines.find_map(|line| line.split_once("Proxy  ").map(|(_, url)| url.trim().to_owned())).unwrap();
     let proxy = reported.trim_start_matches("http://").trim_end_matches('/').parse().unwrap();
     assert_eq!(get(proxy).await, (200, "one".into()));
-    assert!(Command::new("kill").args(["-TERM", &child.id().to_string()]).status().unwrap().success());
+    send_signal(&child, "-TERM");
     assert!(tokio::task::spawn_blocking(move || child.wait()).await.unwrap().unwrap().success());
 }
 

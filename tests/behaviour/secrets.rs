@@ -6,6 +6,8 @@ use std::process::{Command, Stdio};
 use helios::client::{Client, ClientOptions, Credential};
 use serde_json::{Value, json};
 
+use crate::signals::send_signal;
+
 const PASSWORD: &str = "a very secret password";
 
 #[tokio::test]
@@ -68,7 +70,7 @@ async fn the_logs_of_a_whole_story_hold_no_secret() {
     assert_eq!(asked.await.unwrap(), 200);
     drop((peer, other));
     // In order: a killed server has lines that are not written yet.
-    assert!(Command::new("kill").args(["-TERM", &child.id().to_string()]).status().unwrap().success());
+    send_signal(&child, "-TERM");
     child.wait().unwrap();
     let logs = reader.join().unwrap();
     assert!(logs.lines().count() > 20, "at trace level there is much");

@@ -48,6 +48,17 @@ async fn the_hypotheses_of_a_study_count_when_it_is_requested_and_when_it_begins
 }
 
 #[tokio::test]
+async fn a_deleted_study_leaves_no_waiting_job() {
+    let (_server, mut ann, mut root) = start().await;
+    ask(&mut root, "jobs:pause", json!({ "type": "research.study", "paused": true })).await;
+    let study = ask(&mut ann, "research:startStudy", study(1, false)).await;
+    for method in ["research:cancelStudy", "research:deleteStudy"] {
+        ask(&mut ann, method, json!({ "id": study["id"] })).await;
+    }
+    assert_eq!(ask(&mut root, "jobs:get", json!({ "id": study["jobId"] })).await["status"], "CANCELLED");
+}
+
+#[tokio::test]
 async fn comments_count_until_they_or_their_projects_are_deleted() {
     let (_server, mut ann, _) = start().await;
     for _ in 0..2 {

@@ -22,7 +22,7 @@ use crate::id::{RecordId, Time};
 use crate::records::{self, RecordChange, RecordStore};
 use crate::runs::Runs;
 use crate::webhooks::outbox;
-use jobs::{JobId, JobQueue, NewJob};
+use jobs::{JobId, JobQueue, NewJob, QueueError};
 use store::{Command, View};
 use universes::Universes;
 
@@ -126,15 +126,17 @@ impl Studies {
     /// # Errors
     /// If there is none, it has not ended, or it belongs to somebody else.
     pub async fn delete(&self, actor: &Actor, id: RecordId<Study>) -> Result<(), ResearchError> {
+        // The job of a cancelled study may still wait, and no quota would count it any more.
+        let study = deletable(&self.records, &self.records.view(), actor, id)?;
+        if let (Some(queue), Some(job), None) = (&self.queue, study.job_id, study.started_at) {
+            match queue.cancel(job, Some("its study was deleted".to_owned())).await {
+                Ok(_) | Err(QueueError::NotFound(_) | QueueError::Status { .. }) => {}
+                Err(error) => return Err(error.into()),
+            }
+        }
         let who = actor.clone();
         let plan = move |records: &RecordStore, view: &View| {
-            let study = records.get::<Study>(view, id)?.with_failure_of_job(view);
-            if !who.owns(study.owner_id.as_ref()) {
-                return Err(ResearchError::Denied("only who has requested a study may delete it".to_owned()));
-            }
-            if !study.has_ended() {
-                return Err(ResearchError::Conflict("the study has not ended: cancel it first".to_owned()));
-            }
+            let study = deletable(records, view, &who, id)?;
             let entry = AuditEntry::done("study.delete", format!("study:{id}"));
             let gone = Command::delete(records::key(id).into_bytes());
             Ok(RecordChange {
@@ -166,6 +168,23 @@ impl Studies {
         };
         self.records.change(&actor.caller, plan).await
     }
+}
+
+/// Reads a study that the caller may delete.
+fn deletable(
+    records: &RecordStore,
+    view: &View,
+    actor: &Actor,
+    id: RecordId<Study>,
+) -> Result<Study, ResearchError> {
+    let study = records.get::<Study>(view, id)?.with_failure_of_job(view);
+    if !actor.owns(study.owner_id.as_ref()) {
+        return Err(ResearchError::Denied("only who has requested a study may delete it".to_owned()));
+    }
+    if !study.has_ended() {
+        return Err(ResearchError::Conflict("the study has not ended: cancel it first".to_owned()));
+    }
+    Ok(study)
 }
 
 impl Study {

@@ -74,6 +74,22 @@ async fn comments_count_until_they_or_their_projects_are_deleted() {
 }
 
 #[tokio::test]
+async fn old_deleted_comments_are_purged_and_their_threads_go_on() {
+    let (server, mut ann, _) = start().await;
+    let project = ask(&mut ann, "research:createProject", json!({ "name": "p" })).await["id"].take();
+    let mut last = Value::Null;
+    for _ in 0..5 {
+        let answer = json!({ "id": project, "content": "Hello", "parentId": last });
+        last = ask(&mut ann, "research:comment", answer).await["id"].take();
+        ask(&mut ann, "research:deleteComment", json!({ "id": last })).await;
+    }
+    assert_eq!(ask(&mut ann, "research:comments", json!({ "id": project })).await["total"], 2);
+    assert_eq!(server.store().view().count(b"research:comment:"), 2);
+    ask(&mut ann, "research:deleteProject", json!({ "id": project })).await;
+    assert_eq!(server.store().view().count(b"research:deleted-comments-by:"), 0);
+}
+
+#[tokio::test]
 async fn a_deleted_account_leaves_no_profile_or_webhook_and_its_projects_can_be_found() {
     let (server, mut ann, mut root) = start().await;
     for peer in [&mut ann, &mut root] {

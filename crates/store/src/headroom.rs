@@ -44,7 +44,7 @@ const PREFIXES: [(&[&str], Headroom); 7] = [
     (&OBJECT_PREFIXES, Headroom::Maintenance),
     (&["queue:", "session:revoked:"], Headroom::Maintenance),
     // Deletions in the research workspace write these.
-    (&["research:activity", "research:outbox"], Headroom::Users),
+    (&["research:activity", "research:deleted-", "research:outbox"], Headroom::Users),
     (&["session:id:", "session:call:"], Headroom::Requests),
     (&["session:"], Headroom::Sessions),
 ];

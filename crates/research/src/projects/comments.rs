@@ -14,8 +14,8 @@ use crate::error::ResearchError;
 use crate::events::ResearchEvent;
 use crate::id::{Record, RecordId, Time};
 use crate::profiles::{self, NotificationKind};
-use crate::records::{self, RecordChange, RecordStore, indexed};
-use store::View;
+use crate::records::{self, RecordChange, RecordStore, indexed, unindexed};
+use store::{Command, View};
 
 /// A comment.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
@@ -63,6 +63,26 @@ pub struct Comments {
 /// The index of the comments of a project.
 pub(super) fn index_of(project: RecordId<Project>) -> String {
     records::index("comments-of", &project.digits())
+}
+
+/// The index of the deleted comments of a user.
+pub(super) fn tombstones_of(user: &str) -> String {
+    records::index("deleted-comments-by", &records::name(user))
+}
+
+/// The commands that take a deleted comment out of its author's quota. Tombstones have the same
+/// limit: beyond it, the oldest one is purged.
+fn tombstone(records: &RecordStore, view: &View, comment: &Comment) -> Vec<Command> {
+    let own = tombstones_of(&comment.user_id);
+    let mut commands =
+        vec![records::uncounted(Some(&comment.user_id), comment.id), indexed(&own, comment.id)];
+    let oldest = records::newest::<Comment>(view, &own, records.per_user.saturating_sub(1), 1).ids;
+    commands.extend(oldest.iter().map(|id| unindexed(&own, *id)));
+    for (id, old) in records.each(view, &oldest) {
+        commands
+            .extend([Command::delete(records::key(id).into_bytes()), unindexed(&index_of(old.project), id)]);
+    }
+    commands
 }
 
 fn checked(content: &str) -> Result<String, ResearchError> {
@@ -241,9 +261,12 @@ impl Comments {
             let mut comment: Comment = records.get(view, id)?;
             let hidden = |_| ResearchError::NotFound(Comment::KIND, id.to_string());
             let project = projects.needs(view, &who, comment.project, ProjectRole::Viewer).map_err(hidden)?;
+            let was_deleted = comment.deleted;
             edit(&mut comment, &project)?;
             let mut commands = vec![records.put(id, &comment)];
-            commands.extend(comment.deleted.then(|| records::uncounted(Some(&comment.user_id), id)));
+            if comment.deleted && !was_deleted {
+                commands.extend(tombstone(records, view, &comment));
+            }
             commands.extend(noted(records, view, &who, (project.id, action, id.to_string())));
             let entry = AuditEntry::done(action, format!("comment:{id}"));
             let event = ResearchEvent::new("comment.updated", json!(comment), Some(project.id));
@@ -267,7 +290,8 @@ fn thread(
     let (mut depth, mut above) = (2, answered.parent_id);
     while let Some(next) = above {
         depth += 1;
-        above = records.get::<Comment>(view, next)?.parent_id;
+        // It may have been purged.
+        above = records.get::<Comment>(view, next).ok().and_then(|it| it.parent_id);
     }
     match depth {
         ..=DEPTH_MAX => Ok(answered),

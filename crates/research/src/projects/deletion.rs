@@ -54,6 +54,7 @@ fn contents(records: &RecordStore, view: &View, id: RecordId<Project>) -> (Vec<C
     }
     for (one, comment) in records.each(view, &comments.ids) {
         commands.push(records::uncounted(Some(&comment.user_id), one));
+        commands.extend(comment.deleted.then(|| unindexed(&comments::tombstones_of(&comment.user_id), one)));
     }
     for one in comments.ids {
         commands.extend([Command::delete(records::key(one).into_bytes()), unindexed(&of_comments, one)]);

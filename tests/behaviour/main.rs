@@ -44,6 +44,7 @@ mod cluster_drift;
 mod cluster_embedded;
 mod cluster_events;
 mod cluster_faults;
+mod cluster_follower_drain;
 mod cluster_handover;
 mod cluster_lame_duck;
 mod cluster_lease;

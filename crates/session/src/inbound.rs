@@ -205,8 +205,7 @@ impl InboundMessages {
 
     fn delay(&self, frame: BufferedFrame) {
         let number = Some(self.session.received());
-        let arrived_in_time =
-            self.arrived_in_time || self.session.shared.drain_phase() != DrainPhase::Refusing;
+        let arrived_in_time = self.arrived_in_time || !self.refuses_requests();
         let (inbound, length) = (Self { number, arrived_in_time, ..self.clone() }, frame.len());
         self.sequencer.enqueue(length, Box::new(move || inbound.handle_delayed(&frame)));
     }

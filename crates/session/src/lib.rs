@@ -86,8 +86,8 @@ pub use recovery::{
 pub use requests_in_flight::{CountedRequest, EarlierRequests, RequestsInFlight};
 pub use session::write_message_frame;
 pub use session::{
-    CompoundRequest, CompoundRequests, Session, SessionLoad, SessionOptions, SessionSubscribeError,
-    SubscribeOptions, SubscribeResult, SubscriptionAuthorization,
+    CompoundRequest, CompoundRequests, ConnectionDrain, Session, SessionLoad, SessionOptions,
+    SessionSubscribeError, SubscribeOptions, SubscribeResult, SubscriptionAuthorization,
 };
 pub use session_caller::{SessionCaller, SessionEnd};
 pub use shared::{DrainPhase, Leadership, ServerState, SessionDeps};

@@ -53,7 +53,6 @@ impl InboundMessages {
 
     fn request(&self, request: &Request<'_>) {
         let Request { id, payload, .. } = *request;
-        let shared = &self.session.shared;
         let idempotent = match self.needs_deduplication(request) {
             true => match self.begin_idempotent(request) {
                 Some(idempotent) => Some(idempotent),
@@ -68,7 +67,7 @@ impl InboundMessages {
             return self.reject(id, too_many_requests(&self.session));
         };
         // Checked only after the request was counted: the drain waits until no request is counted.
-        if shared.drain_phase() == DrainPhase::Refusing && !self.runs_during_drain() {
+        if self.refuses_requests() && !self.runs_during_drain() {
             self.forget_call(idempotent);
             return self.reject(id, ErrorCode::ServerDraining.into());
         }
@@ -92,10 +91,16 @@ impl InboundMessages {
         }
     }
 
+    /// Whether the drain of the server, or of this connection, admits no new requests.
+    pub(super) fn refuses_requests(&self) -> bool {
+        self.session.shared.drain_phase() == DrainPhase::Refusing || self.link.is_refusing()
+    }
+
     /// Whether a request runs although the server refuses new ones. One that has only waited in the
     /// queue does: writes behind it were admitted when they arrived, and must not overtake it.
     fn runs_during_drain(&self) -> bool {
-        (self.arrived_in_time && !self.session.shared.is_deposed()) || self.session.admit_nested_request()
+        (self.arrived_in_time && !self.session.shared.is_deposed())
+            || self.session.admit_nested_request(&self.link)
     }
 
     /// Responds with an error to a request that does not become a call.

@@ -118,7 +118,7 @@ async fn free_slot(
         if waiting.is_some() || !tried.is_empty() {
             ctx.recheck_permission()?;
         }
-        match service.take(tried) {
+        match service.take(ctx.starling().id(), tried) {
             Ok(_) if !service.has_rules_of(admitted_as) => {
                 return Err(busy().with_message(format!("{} has changed; call it again", ctx.method())));
             }

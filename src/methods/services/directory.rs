@@ -20,7 +20,7 @@ use session::dispatch::{DynamicMethods, MethodOptions, RegistryError, Starling};
 /// Methods that one session may provide.
 const METHODS_MAX: usize = 100;
 
-/// How long after the start calls wait for the providers of the previous process.
+/// How long calls wait for the providers of the previous process, or of a node that has stopped.
 const RETURN: Duration = Duration::from_secs(15);
 
 /// The services of a server. Clones refer to the same ones.
@@ -159,11 +159,14 @@ impl ServiceDirectory {
             actix_rt::spawn(async move {
                 let mut guard = ServerEndGuard(Some(&directory));
                 ended.cancelled().await;
-                guard.0 = None;
-                // Those that a stopping server disconnects return to the next one.
                 if starling.server().drain_phase() != DrainPhase::Running {
+                    // Those that a stopping server disconnects return to the next one.
                     directory.0.catalog.close();
+                } else if !starling.is_connected() && starling.is_behind_stopping_node() {
+                    // Its methods stay, for the session with which it returns.
+                    tokio::time::sleep(RETURN).await;
                 }
+                guard.0 = None;
                 directory.remove_ended_page(&mut directory.0.state.lock(), id);
             });
             page

@@ -131,8 +131,13 @@ impl Service {
         nobody
     }
 
-    /// Takes a slot of the provider with the fewest calls. Those in `tried` are left out.
-    pub(super) fn take(self: &Arc<Self>, tried: &[StarlingId]) -> Result<ProviderSlot, Unavailable> {
+    /// Takes a slot of the provider with the fewest calls. Those in `tried` are left out, and those
+    /// whose node stops, unless they call themselves: their answer may depend on that.
+    pub(super) fn take(
+        self: &Arc<Self>,
+        caller: StarlingId,
+        tried: &[StarlingId],
+    ) -> Result<ProviderSlot, Unavailable> {
         let providers = self.providers.lock();
         let left = providers.iter().filter(|it| !tried.contains(&it.starling.id()));
         let mut left = left.filter(|it| it.may_provide()).peekable();
@@ -143,15 +148,18 @@ impl Service {
                 None => Unavailable::Nobody,
             });
         }
-        let connected: Vec<&Arc<Provider>> = left.filter(|it| it.starling.is_connected()).collect();
+        let (leaving, mut connected): (Vec<_>, Vec<_>) =
+            left.partition(|it| it.starling.is_behind_stopping_node() && it.starling.id() != caller);
+        connected.retain(|it| it.starling.is_connected());
         let free = connected.iter().filter(|provider| provider.running() < provider.concurrency);
         match free.min_by_key(|provider| (provider.hung.load(Ordering::Relaxed), provider.running())) {
             Some(best) => {
                 best.running.fetch_add(1, Ordering::Relaxed);
                 Ok(ProviderSlot { service: Arc::clone(self), provider: Arc::clone(best) })
             }
-            None if connected.is_empty() => Err(Unavailable::Disconnected),
-            None => Err(Unavailable::Busy),
+            None if !connected.is_empty() => Err(Unavailable::Busy),
+            None if !leaving.is_empty() => Err(Unavailable::Expected),
+            None => Err(Unavailable::Disconnected),
         }
     }
 

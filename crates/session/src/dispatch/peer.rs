@@ -72,7 +72,7 @@ pub trait Peer: Send + Sync + 'static {
     fn data(&self) -> &SessionData;
     /// Returns a token that is cancelled when the session ends.
     fn ended(&self) -> CancellationToken;
-    /// Whether it waits for an HTTP response through a node of a cluster that stops.
+    /// Whether its connection ends, or has ended, with a node that stops.
     fn is_behind_stopping_node(&self) -> bool {
         false
     }

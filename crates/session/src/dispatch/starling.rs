@@ -76,8 +76,8 @@ impl Starling {
         self.0.transport()
     }
 
-    /// Whether it waits for an HTTP response through a node of a cluster that stops. A long poll
-    /// should return then: its connection ends in a few seconds.
+    /// Whether its connection ends in a few seconds, or has ended, with a node that stops. A long
+    /// poll should return then, and the peer should get no more calls.
     pub fn is_behind_stopping_node(&self) -> bool {
         self.0.is_behind_stopping_node()
     }

@@ -115,6 +115,15 @@ impl Link {
         written
     }
 
+    pub(crate) fn set_refusing(&self, is_refusing: bool) {
+        self.is_refusing.store(is_refusing, Ordering::SeqCst);
+    }
+
+    /// Whether new requests are refused, because the node that forwards the connection stops.
+    pub(crate) fn is_refusing(&self) -> bool {
+        self.is_refusing.load(Ordering::SeqCst)
+    }
+
     /// Notes that the client opens another connection when it is asked to move.
     pub fn set_can_move(&self) {
         self.can_move.store(true, Ordering::Relaxed);

@@ -46,6 +46,7 @@ pub struct Link {
     can_move: AtomicBool,
     /// Whether it has a forwarder; saves other connections the lock.
     is_forwarded: AtomicBool,
+    is_refusing: AtomicBool,
     pub(crate) backlog_bytes: BacklogBytes,
 }
 
@@ -106,7 +107,7 @@ impl Link {
         metrics: Arc<ConnectionMetrics>,
         now: Liveness,
     ) -> Self {
-        let (state, heard_count, is_watched, can_move, is_forwarded) = Default::default();
+        let (state, heard_count, is_watched, can_move, is_forwarded, is_refusing) = Default::default();
         Self {
             id: ConnectionId::next(),
             address,
@@ -118,6 +119,7 @@ impl Link {
             is_watched,
             can_move,
             is_forwarded,
+            is_refusing,
             backlog_bytes: BacklogBytes::default(),
         }
     }

@@ -3,15 +3,17 @@
 use super::Session;
 use super::state::SessionState;
 use crate::dispatch::Peer;
+use crate::link::Link;
 use crate::shared::DrainPhase;
+use base::ConnectionId;
 
 /// Kept among the extensions of a session, which cost nothing until they are used.
 #[derive(Default)]
 struct Draining {
     /// The node that forwards its connection stops or is lost, and it cannot be resumed.
     sent_away: bool,
-    /// One of its requests was refused. Later ones must not overtake it.
-    refused: bool,
+    /// The connection on which a request was refused. Later ones must not overtake it.
+    refused: Option<ConnectionId>,
 }
 
 impl Session {
@@ -21,17 +23,28 @@ impl Session {
         state.backlog.as_ref().is_none_or(|backlog| backlog.is_done()) && self.requests.is_empty()
     }
 
-    /// Decides whether a request runs although the server refuses new ones: the drain waits for an
-    /// answer of this peer, which may depend on it.
-    pub(crate) fn admit_nested_request(&self) -> bool {
-        let is_awaited = || {
-            self.shared.admits_nested_requests()
-                && (!self.pending.is_empty() || self.shared.proxied.waits_for(self.id))
+    /// Whether the server or another peer waits for a response of this one.
+    pub(super) fn owes_answers(&self) -> bool {
+        !self.pending.is_empty() || self.shared.proxied.waits_for(self.id)
+    }
+
+    /// Decides whether a request runs although new ones are refused: the drain waits for something
+    /// of this peer, which may depend on it.
+    pub(crate) fn admit_nested_request(&self, link: &Link) -> bool {
+        let is_awaited = match self.shared.drain_phase() {
+            DrainPhase::Refusing => self.shared.admits_nested_requests() && self.owes_answers(),
+            _ => self.owes_answers() || self.has_compound_requests(),
         };
         self.extensions().with(|draining: &mut Draining| {
-            draining.refused = draining.refused || !is_awaited();
-            !draining.refused
+            if !is_awaited {
+                draining.refused = Some(link.id());
+            }
+            draining.refused != Some(link.id())
         })
+    }
+
+    pub(super) fn forget_drain(&self) {
+        self.extensions().with(|draining: &mut Draining| *draining = Draining::default());
     }
 
     pub(crate) fn mark_sent_away(&self) {

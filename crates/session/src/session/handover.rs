@@ -5,17 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::json;
-use tokio::time::{Instant, sleep};
+use tokio::time::sleep;
 
-use super::Session;
+use super::{ConnectionDrain, Session};
 use crate::link::Link;
 use base::ConnectionId;
 use protocol::{CloseCode, TOPIC_DRAINING};
-
-/// How long the close frame waits for running requests, and how often it looks. The follower waits
-/// longer.
-const LAST_ANSWERS: Duration = Duration::from_secs(5);
-const STEP: Duration = Duration::from_millis(5);
 
 /// Time for a client to stop sending: a request that crosses the close frame gets no answer.
 const NOTICE_PERIOD: Duration = Duration::from_millis(100);
@@ -32,7 +27,7 @@ struct Announced(Option<ConnectionId>);
 
 impl Session {
     /// If `node` forwards the connection: asks a client that can move to do so after a while. Any
-    /// other connection is closed then.
+    /// other connection is drained and closed then.
     pub(crate) fn announce_move(self: Arc<Self>, node: u64, after: Duration, urls: &[String]) {
         let Some(link) = self.link().filter(|link| link.forwarding_node() == Some(node)) else { return };
         if self.extensions.with(|Announced(last)| last.replace(link.id())) == Some(link.id()) {
@@ -48,14 +43,9 @@ impl Session {
                 let _ = self.starling().notify(TOPIC_DRAINING, &json!({ "reconnect_after_ms": 0 }));
                 sleep(NOTICE_PERIOD).await;
             }
-            // Existing clients do not send a request again, and most would not get its answer on a
-            // new connection.
-            let deadline = Instant::now() + LAST_ANSWERS;
-            let is_busy = || self.has_compound_requests() || !self.is_idle(&self.state.lock());
-            while is_busy() && Instant::now() < deadline {
-                sleep(STEP).await;
-            }
-            self.mark_sent_away();
+            let drain = ConnectionDrain::new(self, Arc::clone(&link));
+            drain.wait_for_calm().await;
+            drain.finish().await;
             link.close(CloseCode::Restart, "the server restarts");
         });
     }

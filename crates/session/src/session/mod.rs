@@ -5,6 +5,7 @@
 //! `request_log` deduplicates requests. `resume_state` is persisted, `restore` loads it.
 
 mod compound_requests;
+mod connection_drain;
 #[cfg(any(debug_assertions, feature = "testing"))]
 mod consistency;
 mod draining;
@@ -42,6 +43,7 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 pub use compound_requests::{CompoundRequest, CompoundRequests};
+pub use connection_drain::ConnectionDrain;
 pub(super) use inbound_counter::ConnectionEpoch;
 pub use options::SessionOptions;
 pub use outbound::write_message_frame;

@@ -80,6 +80,10 @@ impl Peer for Session {
         token.clone()
     }
 
+    fn is_behind_stopping_node(&self) -> bool {
+        self.link().map_or_else(|| self.is_sent_away(), |link| link.is_refusing())
+    }
+
     fn session(&self) -> Option<&dyn SessionPeer> {
         Some(self)
     }

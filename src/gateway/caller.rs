@@ -276,6 +276,7 @@ pub(super) async fn call<A: DeserializeOwned>(
     MethodCaller::of(gateway, http, Transport::Demo)?.call(request.method, request.payload, None).await.read()
 }
 
-fn follower_of(request: &HttpRequest) -> Option<u64> {
+/// The id of the follower that forwards a request.
+pub(super) fn follower_of(request: &HttpRequest) -> Option<u64> {
     request.conn_data::<ForwardingNode>().map(|node| node.id)
 }

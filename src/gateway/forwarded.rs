@@ -116,7 +116,9 @@ async fn move_clients(gateway: GatewayState, mut departures: broadcast::Receiver
         match departures.recv().await {
             Ok(Departure { node, window_ms, urls }) => {
                 gateway.http.disable_keep_alive_via(node);
-                gateway.starlings.announce_move(node, Duration::from_millis(window_ms), &urls);
+                let window = Duration::from_millis(window_ms);
+                gateway.starlings.announce_move(node, window, &urls);
+                gateway.socket_io.iter().for_each(|io| io.announce_move(node, window));
             }
             // Their clients reconnect as after any lost connection.
             Err(RecvError::Lagged(_)) => {}

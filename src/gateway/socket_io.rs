@@ -12,6 +12,7 @@ use actix_web::{HttpMessage, HttpRequest, HttpResponse};
 use serde::Deserialize;
 use serde_json::json;
 
+use super::caller::follower_of;
 use super::client_address::client_address;
 use super::handshake_rejection::HandshakeRejection;
 use super::http_connections::HttpConnection;
@@ -107,6 +108,7 @@ pub(super) fn serves(gateway: &GatewayState, request: &RequestHead) -> bool {
 pub(super) async fn negotiate(
     gateway: &GatewayState,
     request: &RequestHead,
+    via: Option<ForwardingNode>,
 ) -> Result<(Response<()>, EngineSocket, Option<IpAddr>), HandshakeRejection> {
     let refused = |refusal: Refusal| {
         HandshakeRejection::new("handshake", StatusCode::BAD_REQUEST, refusal.code_and_text().1)
@@ -128,7 +130,7 @@ pub(super) async fn negotiate(
         }
         None => EngineSocket::new(io, admit(gateway, request, address).await?),
     };
-    Ok((response, socket, address))
+    Ok((response, socket.via(via.map(|node| node.id)), address))
 }
 
 /// Decides about the handshake of a client that sends and gets `{event, data}`.
@@ -259,7 +261,7 @@ async fn poll(request: &HttpRequest, number: u64, engine: &Arc<Engine>) -> HttpR
     }
     request.extensions_mut().insert(LongPoll);
     tokio::select! {
-        packets = engine.poll(number) => match packets {
+        packets = engine.poll(number, follower_of(request)) => match packets {
             Ok(packets) => text("text/plain; charset=UTF-8", packets),
             Err(_) => Refusal::Unknown.response(),
         },

@@ -51,7 +51,8 @@ async fn open<T: SocketStream>(
 ) -> io::Result<()> {
     let (head, via) = (request.head(), framed.io_ref().via.clone());
     if socket_io::serves(&gateway, head) {
-        return other_protocol::begin(&gateway, framed, id, socket_io::negotiate(&gateway, head).await).await;
+        return other_protocol::begin(&gateway, framed, id, socket_io::negotiate(&gateway, head, via).await)
+            .await;
     }
     if graphql::serves(&gateway, head) {
         return other_protocol::begin(&gateway, framed, id, graphql::negotiate(&gateway, head, via).await)

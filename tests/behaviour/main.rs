@@ -59,6 +59,7 @@ mod cluster_roles;
 mod cluster_rolling;
 mod cluster_rolling_redis;
 mod cluster_serve;
+mod cluster_socket_io;
 mod cluster_standby;
 mod cluster_universes;
 mod config_changes;

@@ -17,7 +17,7 @@ use super::manager::{ConnectionSlot, Starlings};
 use super::message_counters::close_code_label;
 use super::recovery::{OpenedSession, ResumeRequest};
 use super::resume_message::parse_resume_request;
-use super::session::CompoundRequests;
+use super::session::Session;
 use base::{StarlingId, TimeSlice};
 use identity::Principal;
 use protocol::{Dialect, TOPIC_AUTH_EXPIRED};
@@ -115,11 +115,12 @@ impl ConnectionSession {
         }
     }
 
-    pub(super) fn compound_requests(&self) -> CompoundRequests {
-        CompoundRequests(match &self.state {
+    /// The session, once it is known.
+    pub(super) fn session(&self) -> Option<Arc<Session>> {
+        match &self.state {
             State::Ready(inbound) => Some(Arc::clone(&inbound.session)),
             _ => None,
-        })
+        }
     }
 
     fn handle_frame(&mut self, frame: BufferedFrame) {

@@ -14,7 +14,7 @@ use super::connection_session::ConnectionSession;
 use super::connection_traits::ConnectionHandler;
 use super::heartbeat::{self, Liveness};
 use super::link::{Forwarder, Link, NextWrite};
-use super::session::CompoundRequests;
+use super::session::{CompoundRequests, ConnectionDrain};
 use super::shared::ServerState;
 use base::{Clock, StarlingId};
 use protocol::{Codec, EncodeError, Outgoing, Raw, RequestId};
@@ -71,7 +71,12 @@ impl VirtualConnection {
 
     /// Returns what tells a drain of requests that consist of several calls.
     pub fn compound_requests(&self) -> CompoundRequests {
-        self.handler.compound_requests()
+        CompoundRequests(self.handler.session())
+    }
+
+    /// Begins a graceful drain, for a protocol that ends its transport itself.
+    pub fn drain(&self) -> Option<ConnectionDrain> {
+        Some(ConnectionDrain::new(self.handler.session()?, Arc::clone(&self.link)))
     }
 
     /// Passes a message of the peer on, unless the server has closed the connection.

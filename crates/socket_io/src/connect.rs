@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use tokio::sync::oneshot;
 
 use super::client::NamespaceClient;
+use super::draining::NamespaceDrain;
 use super::engine::Engine;
 use super::engine_packet::EnginePacket;
 use super::packet::{Packet, PacketKind, WaitingPacket};
@@ -23,6 +24,8 @@ pub(super) enum ClientEvent {
     /// It has received all that was sent before this time.
     Seen(Instant),
     Disconnect,
+    /// The follower that forwards its WebSocket stops.
+    Drain(NamespaceDrain),
 }
 
 /// The events of a client, from its connection.

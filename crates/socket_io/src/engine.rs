@@ -61,6 +61,8 @@ pub struct Engine {
     pub(super) probe: Mutex<Option<Arc<Link>>>,
     /// The client has opened a WebSocket for an upgrade.
     pub(super) was_probed: AtomicBool,
+    /// Its WebSocket ends once all calls are answered.
+    pub(super) is_draining: AtomicBool,
 }
 
 impl Engine {
@@ -105,6 +107,7 @@ impl Engine {
             assembler: Mutex::default(),
             probe: Mutex::default(),
             was_probed: AtomicBool::new(false),
+            is_draining: AtomicBool::new(false),
         });
         engine.send(EnginePacket::Open(hello.to_string()));
         actix_rt::spawn(heartbeat::beat(Arc::clone(&engine)));
@@ -142,11 +145,11 @@ impl Engine {
     }
 
     /// Waits for packets, as the body of a long-polling request. `request` is its number if the
-    /// client has one.
+    /// client has one, and `via` the follower that forwards it.
     ///
     /// # Errors
     /// If the connection is over, or another request waits already, which ends the connection.
-    pub async fn poll(&self, request: u64) -> Result<String, PollError> {
+    pub async fn poll(&self, request: u64, via: Option<u64>) -> Result<String, PollError> {
         let (number, packets_max) =
             if self.own.is_some() { (request, usize::MAX) } else { (0, PAYLOAD_PACKETS_MAX) };
         let started = {
@@ -154,7 +157,7 @@ impl Engine {
             if let Some(again) = self.own.as_ref().and_then(|own| own.answer_to(request)) {
                 return Ok(again);
             }
-            state.begin_poll(number)
+            state.begin_poll(number).inspect(|_| state.via = via)
         };
         let id = started.inspect_err(|error| {
             if *error == PollError::Twice {

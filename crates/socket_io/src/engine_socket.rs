@@ -16,6 +16,7 @@ pub struct EngineSocket {
     link: Option<Arc<Link>>,
     /// Its place among the connections of the server, until it is the transport of one.
     slot: Option<ConnectionSlot>,
+    via: Option<u64>,
 }
 
 #[derive(Debug)]
@@ -33,12 +34,18 @@ enum Role {
 impl EngineSocket {
     /// The socket of a new connection.
     pub fn new(io: &SocketIo, handshake: SocketIoHandshake) -> Self {
-        Self { role: Role::New(io.clone(), Some(Box::new(handshake))), link: None, slot: None }
+        Self { role: Role::New(io.clone(), Some(Box::new(handshake))), link: None, slot: None, via: None }
     }
 
     /// A socket to which an existing connection may change. See [`Engine::count_probe`].
     pub fn upgrading(engine: Arc<Engine>, slot: Option<ConnectionSlot>) -> Self {
-        Self { role: Role::Probe(engine), link: None, slot }
+        Self { role: Role::Probe(engine), link: None, slot, via: None }
+    }
+
+    /// Notes the follower that forwards the socket, for [`SocketIo::announce_move`].
+    #[must_use]
+    pub fn via(self, via: Option<u64>) -> Self {
+        Self { via, ..self }
     }
 
     fn receive(&mut self, packet: Option<EnginePacket>) {
@@ -53,6 +60,7 @@ impl EngineSocket {
                 if !engine.complete_upgrade(link) {
                     return link.close(CloseCode::Policy, "the connection has ended");
                 }
+                engine.state.lock().via = self.via;
                 (self.role, self.slot) = (Role::Transport(Arc::clone(engine)), None);
                 true
             }
@@ -70,7 +78,9 @@ impl ConnectionHandler for EngineSocket {
         match &mut self.role {
             Role::New(io, handshake) => {
                 if let Some(handshake) = handshake.take() {
-                    self.role = Role::Transport(io.open(*handshake, Some(Arc::clone(link))));
+                    let engine = io.open(*handshake, Some(Arc::clone(link)));
+                    engine.state.lock().via = self.via;
+                    self.role = Role::Transport(engine);
                 }
             }
             Role::Probe(engine) => {

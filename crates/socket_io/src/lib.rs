@@ -14,6 +14,7 @@ mod asked_calls;
 mod binary;
 mod client;
 mod connect;
+mod draining;
 mod ending;
 mod engine;
 mod engine_packet;

@@ -49,6 +49,8 @@ impl Engine {
                 return self
                     .refuse_connect(namespace, &format!("auth has more than {CONNECT_BYTES_MAX} bytes"));
             }
+            // The client asks again on its next connection.
+            PacketKind::Connect if self.is_draining.load(Ordering::Relaxed) => return,
             PacketKind::Connect => {
                 if !namespaces.contains_key(namespace) {
                     self.connected.store(true, Ordering::Relaxed);

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::net::IpAddr;
 use std::sync::{Arc, Weak};
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use serde_json::{Value, json};
@@ -15,6 +16,7 @@ use super::events::EventMeaning;
 use super::options::{EventAction, EventRule, SocketIoOptions};
 use super::polling_client::PollingClient;
 use super::transport::PAYLOAD_BYTES_MAX;
+use base::Random;
 use identity::Principal;
 use session::{
     ConnectionSession, ConnectionSlot, Link, Mailbox, MessageSocket, ServerState, SocketMessages, Starlings,
@@ -118,8 +120,19 @@ impl SocketIo {
 
     /// Whether any client uses long polling.
     pub fn has_polling_clients(&self) -> bool {
-        let engines: Vec<_> = self.0.engines.lock().values().filter_map(Weak::upgrade).collect();
-        engines.iter().any(|engine| engine.is_polling())
+        self.engines().iter().any(|engine| engine.is_polling())
+    }
+
+    /// Makes the clients that a follower forwards leave it, each at a random time within `window`.
+    pub fn announce_move(&self, node: u64, window: Duration) {
+        let mut random = Random::from_system();
+        for engine in self.engines() {
+            engine.announce_move(node, random.up_to(window));
+        }
+    }
+
+    fn engines(&self) -> Vec<Arc<Engine>> {
+        self.0.engines.lock().values().filter_map(Weak::upgrade).collect()
     }
 
     /// Forgets a connection.

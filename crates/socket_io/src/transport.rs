@@ -23,6 +23,8 @@ pub(super) struct TransportState {
     polls: u64,
     /// The client probes a WebSocket: polls end at once, so that it can go on there.
     pub(super) upgrading: bool,
+    /// The follower that forwards the WebSocket or the last poll, until it announces its stop.
+    pub(super) via: Option<u64>,
 }
 
 /// How packets reach the client.
@@ -63,7 +65,7 @@ pub enum PollError {
 
 impl TransportState {
     pub(super) fn new(transport: PacketTransport) -> Self {
-        Self { transport, queue: VecDeque::new(), queued_bytes: 0, polls: 0, upgrading: false }
+        Self { transport, queue: VecDeque::new(), queued_bytes: 0, polls: 0, upgrading: false, via: None }
     }
 
     /// Lets a request wait for packets, and returns its id. It takes the place of an earlier one

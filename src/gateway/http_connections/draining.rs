@@ -123,11 +123,13 @@ impl HttpConnection {
         // It may end in a drain, long after its head was sent.
         let is_event_stream =
             response.response().body().size() == BodySize::Stream && *self.class.lock() == Class::Waiting;
-        let is_draining = self.sockets.is_draining()
-            || request.conn_data::<ForwardingNode>().is_some_and(|node| self.sockets.is_stopping(node.id));
-        let last = if POLLING_PATHS.contains(&request.path()) {
+        let is_draining = self.sockets.is_draining();
+        let follower_stops =
+            request.conn_data::<ForwardingNode>().is_some_and(|node| self.sockets.is_stopping(node.id));
+        // A polling session outlives its follower, but not this server.
+        let last = if POLLING_PATHS.contains(&request.path()) && (is_draining || !follower_stops) {
             LastResponse::Polling
-        } else if is_event_stream || is_draining {
+        } else if is_event_stream || is_draining || follower_stops {
             LastResponse::Close
         } else {
             LastResponse::KeepAlive

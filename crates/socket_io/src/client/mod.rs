@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep_until};
+use tokio_util::task::AbortOnDropHandle;
 
 use self::admission::{AdmissionRetries, AdmissionStep};
 use super::asked_calls::AskedCalls;
@@ -47,6 +48,8 @@ pub(super) struct NamespaceClient {
     calls: HashMap<RequestId, Call>,
     /// Calls of the server, by the number of the acknowledgement that answers them.
     asked: AskedCalls,
+    /// The drain of its connection, until it has another one.
+    drain: Option<AbortOnDropHandle<()>>,
 }
 
 /// Events follow the answer to a new client after this time: some clients listen to events only
@@ -86,6 +89,7 @@ impl NamespaceClient {
             begins_at: None,
             calls: HashMap::new(),
             asked: AskedCalls::default(),
+            drain: None,
         };
         if !client.io.options().recovery.is_zero() {
             client.to.private_id = Some(client.io.register_resumable(Arc::clone(&client.returns)));
@@ -126,6 +130,7 @@ impl NamespaceClient {
                     Some(ClientEvent::Packet(_)) => {}
                     Some(ClientEvent::Seen(time)) => self.to.missed.forget_until(time),
                     Some(ClientEvent::Disconnect) => break connection.close(),
+                    Some(ClientEvent::Drain(part)) => self.drain = connection.drain().map(|it| part.start(it)),
                     None if self.to.private_id.is_some() && self.to.connected && !self.has_left() => {
                         self.slot = self.to.engine.take().and_then(|engine| engine.slot.lock().take());
                         patience = Some(Instant::now() + self.io.options().recovery.get());

@@ -26,7 +26,7 @@ impl NamespaceClient {
         self.had_credentials |= back.claimant.name().is_some();
         adopt_newer_token(&session, back.claimant);
         drop(back.accepted.send(Ok(())));
-        self.slot = None;
+        (self.slot, self.drain) = (None, None);
         let events = std::mem::replace(&mut self.events, back.events);
         events.abandon();
         if let Some(before) = self.to.engine.replace(back.engine) {

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use clap::{Args, Subcommand};
 use serde_json::json;
 
-use super::backup_staging::with_staging;
+use super::backup_staging::{staging_place, with_staging};
 use super::progress::during;
 use super::server::ServerArgs;
 use crate::api::{self, BackupsVerifyParams};
@@ -148,12 +148,11 @@ pub(super) fn run(args: &BackupArgs) -> anyhow::Result<ExitCode> {
         Command::Restore { backup, data_dir, until } => {
             let until = until.map(|until| until.as_millisecond().max(0) as u64);
             let (place, name) = place_and_name(backup);
-            let beside = data_dir.parent().unwrap_or(Path::new("."));
             let restored = match in_parts(place)? {
                 Some(backups) => {
                     let to = data_dir.clone();
                     let restore = move |staging: &Path| backups.restore(&name, staging, &to, until);
-                    during(Path::new(backup), || with_staging(beside, restore))?
+                    during(Path::new(backup), || with_staging(staging_place(data_dir)?, restore))?
                 }
                 None => during(Path::new(backup), || {
                     tools::restore_backup_until(Path::new(backup), data_dir, until)

@@ -146,20 +146,40 @@ async fn a_hangup_stops_a_server_gracefully_unless_it_is_ignored() {
     }
 }
 
+const BACKUP_KEY: &str = "a passphrase that is long enough for a key";
+
+async fn encrypted_backup_in(place: &Path) -> std::path::PathBuf {
+    let data = tempfile::tempdir().unwrap();
+    let create = ["backup", "create", "--data-dir", store_in(data.path()).await, place.to_str().unwrap()];
+    let (is_done, text) = run(&create, BACKUP_KEY);
+    assert!(is_done, "{text}");
+    place.join(&names_in(place)[0])
+}
+
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn an_encrypted_backup_is_restored_into_a_new_volume_of_a_read_only_system() {
+    let [place, volume] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let backup = encrypted_backup_in(place.path()).await;
+    fs::create_dir(volume.path().join("lost+found")).unwrap();
+    // Not even root can write beside this path.
+    let mut restore =
+        helios(&["backup", "restore", backup.to_str().unwrap(), "--data-dir", "/proc/self/cwd"]);
+    assert!(restore.env("HELIOS__BACKUP__KEY", BACKUP_KEY).current_dir(&volume).status().unwrap().success());
+    assert!(names_in(volume.path()).iter().all(|name| !name.starts_with(".helios")));
+    assert!(String::from_utf8_lossy(&restore.output().unwrap().stderr).contains("is not empty"));
+}
+
 #[tokio::test]
 async fn an_interrupted_command_leaves_no_decrypted_copy_of_a_backup() {
-    let [data, place, temporary] = [(); 3].map(|()| tempfile::tempdir().unwrap());
-    let key = "a passphrase that is long enough for a key";
-    let create =
-        ["backup", "create", "--data-dir", store_in(data.path()).await, place.path().to_str().unwrap()];
-    let (is_done, text) = run(&create, key);
-    assert!(is_done, "{text}");
-    let backup = place.path().join(&names_in(place.path())[0]);
+    let [place, temporary] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let backup = encrypted_backup_in(place.path()).await;
     // The last part is never read to its end.
     fs::create_dir(backup.join("z")).unwrap();
     assert!(Command::new("mkfifo").arg(backup.join("z/00000")).status().unwrap().success());
     let mut verify = helios(&["backup", "verify", backup.to_str().unwrap()]);
-    let mut child = verify.env("HELIOS__BACKUP__KEY", key).env("TMPDIR", temporary.path()).spawn().unwrap();
+    let mut child =
+        verify.env("HELIOS__BACKUP__KEY", BACKUP_KEY).env("TMPDIR", temporary.path()).spawn().unwrap();
     until("the copy is there", || !names_in(temporary.path()).is_empty()).await;
     send_signal(&child, "-INT");
     assert!(!child.wait().unwrap().success());

@@ -5,10 +5,13 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use super::super::disk::{self, RealDisk, private};
-use super::ToolError;
+use super::{ToolError, name};
 
 /// What a copy leaves free: the log of a running store may be on the same disk.
 const RESERVED_BYTES: u64 = 16 << 20;
+
+/// How the name of a directory begins that has a backup while it is restored or verified.
+pub const STAGING_PREFIX: &str = ".helios-backup-";
 
 /// Creates a directory, or accepts an empty one. Nobody else can claim it while the result lives.
 pub(super) fn claim_empty(directory: &Path) -> Result<File, ToolError> {
@@ -18,10 +21,17 @@ pub(super) fn claim_empty(directory: &Path) -> Result<File, ToolError> {
     if let Err(fs::TryLockError::WouldBlock) = claim.try_lock() {
         return Err(ToolError::invalid(directory, "another backup or restore is writing to the directory"));
     }
-    let mut entries = fs::read_dir(directory).map_err(ToolError::io(directory, "read"))?;
-    match entries.next() {
-        None => Ok(claim),
-        Some(_) => Err(ToolError::invalid(directory, "the directory is not empty")),
+    check_empty(directory).map(|()| claim)
+}
+
+/// Checks that a directory can be the target of a backup or restore.
+///
+/// # Errors
+/// If it cannot be read, or has anything but `lost+found` and staging directories.
+pub fn check_empty(directory: &Path) -> Result<(), ToolError> {
+    match files_of(directory)?.is_empty() {
+        true => Ok(()),
+        false => Err(ToolError::invalid(directory, "the directory is not empty")),
     }
 }
 
@@ -35,6 +45,8 @@ pub(super) fn clear(directory: &Path) -> Result<(), ToolError> {
 pub(super) fn files_of(directory: &Path) -> Result<Vec<PathBuf>, ToolError> {
     let entries = fs::read_dir(directory).and_then(|all| all.map(|one| one.map(|it| it.path())).collect());
     let mut paths: Vec<PathBuf> = entries.map_err(ToolError::io(directory, "read"))?;
+    // The root of a new ext4 volume has `lost+found`.
+    paths.retain(|path| !path.ends_with("lost+found") && !name(path).starts_with(STAGING_PREFIX));
     paths.sort();
     Ok(paths)
 }

@@ -20,6 +20,7 @@ pub use backup::{
     verify_backup,
 };
 pub use check::{CheckReport, DamageReport, FileReport, check};
+pub use files::{STAGING_PREFIX, check_empty};
 pub use listing::{ListedBackup, list_backups};
 pub use repair::{Repair, repair};
 

@@ -27,6 +27,10 @@ data:
     [store]
     data_dir = "/data"
 
+    # The default place of backups is read-only here.
+    # [backup]
+    # to = "s3://bucket/helios"
+
     [cluster]
     raft = true
     listen = "0.0.0.0:7001"
@@ -126,7 +130,10 @@ spec:
             - { name: data, mountPath: /data }
             - { name: config, mountPath: /etc/helios }
             - { name: certificates, mountPath: /certificates }
+            - { name: tmp, mountPath: /tmp }
       volumes:
+        # For CPU profiles, and to verify encrypted backups.
+        - { name: tmp, emptyDir: {} }
         - { name: config, configMap: { name: helios } }
         - { name: certificates, secret: { secretName: helios-certificates, defaultMode: 0440 } }
   volumeClaimTemplates:

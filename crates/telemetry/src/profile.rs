@@ -31,6 +31,9 @@ pub enum ProfileError {
     /// Another one is being recorded.
     #[error("another profile is being recorded")]
     Busy,
+    /// There is no place for the samples.
+    #[error("the profiler cannot create a temporary file: set TMPDIR to a writable directory")]
+    TemporaryFile,
     /// The system does not allow it.
     #[error("the system does not allow CPU profiling")]
     Unavailable,
@@ -46,6 +49,7 @@ impl CpuProfile {
         match builder.build() {
             Ok(guard) => Ok(Self(guard)),
             Err(pprof::Error::Running) => Err(ProfileError::Busy),
+            Err(pprof::Error::CreatingError) => Err(ProfileError::TemporaryFile),
             Err(_) => Err(ProfileError::Unavailable),
         }
     }

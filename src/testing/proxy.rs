@@ -72,7 +72,7 @@ impl TestProxy {
         server.clone_into(&mut self.state.server.lock());
     }
 
-    /// Makes new connections slow: each piece of up to 16 KiB waits so long, in both directions.
+    /// Makes all connections slow: each piece of up to 16 KiB waits so long, in both directions.
     pub fn delay(&self, delay: Duration) {
         *self.state.delay.lock() = delay;
     }
@@ -118,15 +118,21 @@ async fn listen(listener: TcpListener, state: Arc<ProxyState>) {
     while let Ok((client, _)) = listener.accept().await {
         let server = state.server.lock().clone();
         let state = Arc::clone(&state);
-        let (cut, delay) = (state.cut.lock().clone(), *state.delay.lock());
+        let cut = state.cut.lock().clone();
         tokio::spawn(async move {
             let Ok(server) = TcpStream::connect(server).await else { return };
             let _ = (client.set_nodelay(true), server.set_nodelay(true));
             let (mut from_client, mut to_client) = client.into_split();
             let (mut from_server, mut to_server) = server.into_split();
-            let up = copy_until_cut(&mut from_client, &mut to_server, &state.up, &state.carried_up, delay);
-            let down =
-                copy_until_cut(&mut from_server, &mut to_client, &state.down, &state.carried_down, delay);
+            let up =
+                copy_until_cut(&mut from_client, &mut to_server, &state.up, &state.carried_up, &state.delay);
+            let down = copy_until_cut(
+                &mut from_server,
+                &mut to_client,
+                &state.down,
+                &state.carried_down,
+                &state.delay,
+            );
             tokio::select! {
                 () = cut.cancelled() => {}
                 whole = up => if !whole && !cut.is_cancelled() { state.cut() },
@@ -142,11 +148,12 @@ async fn copy_until_cut(
     to: &mut (impl AsyncWriteExt + Unpin),
     left: &AtomicU64,
     carried: &AtomicU64,
-    delay: Duration,
+    delay: &Mutex<Duration>,
 ) -> bool {
     let mut buffer = [0; 16 * 1024];
     loop {
         let Ok(count @ 1..) = from.read(&mut buffer).await else { return true };
+        let delay = *delay.lock();
         if !delay.is_zero() {
             tokio::time::sleep(delay).await;
         }

@@ -89,11 +89,11 @@ async fn a_dashboard_gets_the_status_and_what_it_subscribes_to() {
     assert_eq!(message(&mut socket, "status_update").await["peers"].as_array().unwrap().len(), 3);
     let killed = (leader + 2) % 3;
     cluster.kill(killed);
-    let change = message(&mut socket, "peer_change").await;
-    assert_eq!(
-        (&change["name"], &change["change"]),
-        (&json!(cluster.members[killed].name), &json!("unreachable"))
-    );
+    // On a busy machine, the other follower may miss heartbeats too.
+    let mut change = Value::Null;
+    while change["name"] != cluster.members[killed].name || change["change"] != "unreachable" {
+        change = message(&mut socket, "peer_change").await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -216,7 +216,7 @@ async fn a_slow_client_without_positions_holds_nobody_up_and_gets_each_publicati
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_transfer_moves_clients_and_topics_and_the_former_leader_goes_on_as_a_follower() {
-    let cluster = Cluster::start("serve", TOPICS);
+    let cluster = Cluster::start("serve", &format!("{LATE_ELECTIONS}{TOPICS}"));
     let first = cluster.leader();
     let second = (first + 1) % 3;
     let mut ann = absent_subscriber(&cluster, second, &["chat:a"]).await;

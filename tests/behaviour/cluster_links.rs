@@ -59,7 +59,7 @@ async fn subscribers(url: &str, count: usize) -> Vec<MockStarling> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_publication_crosses_the_link_once_for_all_subscribers_of_a_follower() {
-    let cluster = Cluster::start("serve", NEWS);
+    let cluster = Cluster::start("serve", &format!("{LATE_ELECTIONS}{NEWS}"));
     let leader = cluster.leader();
     let follower = (leader + 1) % 3;
     cluster.serves(follower);
@@ -202,8 +202,10 @@ async fn read_across_cuts(
 /// Cuts the connection of a link in the middle of publications. Unless the follower
 /// `can_reconnect`, the link ends.
 async fn cut_links(can_reconnect: bool) {
-    let mut cluster =
-        Cluster::planned("serve", &format!("{NEWS}history_size = 100\n[limits]\nenabled = false"));
+    let mut cluster = Cluster::planned(
+        "serve",
+        &format!("{LATE_ELECTIONS}{NEWS}history_size = 100\n[limits]\nenabled = false"),
+    );
     let cables = cluster.add_cables().await;
     (0..3).for_each(|number| cluster.run(number));
     let leader = cluster.leader();

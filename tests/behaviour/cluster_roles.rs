@@ -22,7 +22,7 @@ fn call(cluster: &Cluster, number: usize, method: &str, payload: &Value) -> Valu
 
 #[test]
 fn the_console_is_on_its_own_port_of_each_node_and_only_there() {
-    let mut cluster = Cluster::planned("serve", "");
+    let mut cluster = Cluster::planned("serve", LATE_ELECTIONS);
     let consoles = addresses::<3>();
     for (number, address) in consoles.iter().enumerate() {
         cluster.members[number].environment.push(("HELIOS__CONSOLE__LISTEN", address.clone()));
@@ -49,7 +49,7 @@ async fn nodes_keep_their_certificate_through_a_change_of_the_leader_while_its_f
     std::fs::write(&cert, made.cert.pem()).unwrap();
     std::fs::write(&key, made.signing_key.serialize_pem()).unwrap();
     let files = format!("{{ cert = {cert:?}, key = {key:?} }}");
-    cluster.configure(&format!("gateway.tls = {files}\natlas.tls = {files}"));
+    cluster.configure(&format!("{LATE_ELECTIONS}gateway.tls = {files}\natlas.tls = {files}"));
     (0..3).for_each(|number| cluster.run(number));
     let leader = cluster.leader();
     std::fs::remove_file(key).unwrap();

@@ -136,9 +136,8 @@ fn a_leader_that_stops_waits_for_the_request_of_a_new_connection() {
     let new = [leader, (leader + 1) % 3].map(|node| Connection::open(&cluster.members[node].web).unwrap());
     cluster.signal(leader, "-TERM");
     wait_for("it drains", || cluster.log(leader).contains("draining").then_some(()));
-    for connection in new {
-        connection.increment(&token);
-    }
+    // At once: the leader waits only a second, which a slow commit of the first could use up.
+    thread::scope(|scope| drop(new.map(|connection| scope.spawn(|| connection.increment(&token)))));
     cluster.wait_for_exit(leader);
 }
 

@@ -9,7 +9,7 @@ use helios::protocol::RequestId;
 use helios::testing::MockStarling;
 use serde_json::{Value, json};
 
-use crate::cluster_nodes::{Cluster, ask, wait_for};
+use crate::cluster_nodes::{Cluster, LATE_ELECTIONS, ask, wait_for};
 use crate::http::agent;
 use crate::jobs::held;
 
@@ -128,7 +128,7 @@ async fn a_request_runs_once_although_its_node_is_lost() {
 
 #[test]
 fn administrators_see_and_change_the_nodes() {
-    let mut cluster = Cluster::start("serve", "");
+    let mut cluster = Cluster::start("serve", LATE_ELECTIONS);
     let leader = cluster.leader();
     let token = cluster.login(leader);
     let get = |cluster: &Cluster, path: &str| {
@@ -250,6 +250,17 @@ fn each_node_tells_about_itself_on_a_port_of_its_own() {
     });
 }
 
+#[test]
+fn a_follower_makes_the_backup() {
+    let place = tempfile::tempdir().unwrap();
+    let cluster =
+        Cluster::start("serve", &format!("{LATE_ELECTIONS}[backup]\nevery = '1m'\nto = {:?}", place.path()));
+    let leader = cluster.leader();
+    let made = |node: usize| cluster.metric(node % 3, "helios_backups_total");
+    wait_for("one is made", || (made(leader + 1) + made(leader + 2) > 0).then_some(()));
+    assert_eq!(made(leader), 0, "the leader has other work");
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn backups_go_on_when_the_node_that_makes_them_is_lost() {
     let place = tempfile::tempdir().unwrap();
@@ -262,10 +273,6 @@ async fn backups_go_on_when_the_node_that_makes_them_is_lost() {
         || std::fs::read_dir(place.path()).unwrap().filter_map(|it| it.ok()?.file_name().into_string().ok());
     let made = || names().filter(|name| name.starts_with("backup-")).max();
     let first = wait_for("a backup is made", made);
-    let page = format!("http://{}/metrics", cluster.members[leader].metrics);
-    let metrics = agent().get(&page).call().unwrap().body_mut().read_to_string().unwrap();
-    let made_by_leader = metrics.lines().find_map(|line| line.strip_prefix("helios_backups_total "));
-    assert_eq!(made_by_leader, Some("0"), "the leader has other work");
     cluster.kill((leader + 1) % 3);
     let second = wait_for("somebody else goes on", || made().filter(|last| *last > first));
     let third = wait_for("and again", || made().filter(|last| *last > second));

@@ -92,6 +92,21 @@ fn transfer(cluster: &Cluster, to: usize) {
 }
 
 #[test]
+fn a_hangup_during_a_handover_is_not_lost() {
+    let cluster = Cluster::start("serve", LATE_ELECTIONS);
+    let leader = cluster.leader();
+    cluster.serves(leader);
+    cluster.configure(&format!("{LATE_ELECTIONS}connections.max = 77"));
+    let has_logged = |text: &str| cluster.log(leader).contains(text).then_some(());
+    std::thread::scope(|scope| {
+        scope.spawn(|| transfer(&cluster, (leader + 1) % 3));
+        wait_for("it drains", || has_logged("draining"));
+        cluster.signal(leader, "-HUP");
+    });
+    wait_for("it has read the file", || has_logged("this node follows: its options"));
+}
+
+#[test]
 fn a_change_of_the_configuration_reaches_a_node_that_is_starting() {
     let mut cluster = Cluster::start("serve", &format!("{LATE_ELECTIONS}{ADMINISTRATED}"));
     let leader = cluster.leader();

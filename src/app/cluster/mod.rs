@@ -137,8 +137,8 @@ impl ClusterServer {
         let open =
             |socket| ReadPort::open(socket, ReadReplica::new(&config, &node), Arc::clone(&make), &stop);
         let read_port = OptionFuture::from(read_socket.map(open)).await.transpose()?;
-        let supervisor = Supervisor { node, sockets, read_port, config, make, reloads, stop: stop.clone() };
-        let supervisor = Some(tokio::spawn(supervisor.run(forwarded)));
+        let supervisor = Supervisor { node, sockets, read_port, config, make, stop: stop.clone() };
+        let supervisor = Some(tokio::spawn(supervisor.run(forwarded, reloads)));
         Ok(Self {
             address,
             atlas_address,

@@ -35,8 +35,6 @@ pub(super) struct Supervisor {
     pub(super) read_port: Option<ReadPort>,
     pub(super) config: NodeConfig,
     pub(super) make: Arc<MakeBuilder>,
-    /// Why the configuration is to be read again.
-    pub(super) reloads: watch::Receiver<&'static str>,
     pub(super) stop: CancellationToken,
 }
 
@@ -54,14 +52,20 @@ enum Next {
 struct BetweenRoles {
     arriving: Arriving,
     transfers: mpsc::Receiver<TransferRequest>,
+    /// Why the configuration is to be read again.
+    reloads: watch::Receiver<&'static str>,
     /// The server of an earlier time as leader, while it ends.
     former: Option<Leading>,
 }
 
 impl Supervisor {
-    pub(super) async fn run(self, others: mpsc::Receiver<Forwarded>) -> Result<(), ClusterServerError> {
+    pub(super) async fn run(
+        self,
+        others: mpsc::Receiver<Forwarded>,
+        reloads: watch::Receiver<&'static str>,
+    ) -> Result<(), ClusterServerError> {
         let (arriving, transfers) = (Arriving::new(others), self.node.transfer_requests());
-        let mut state = BetweenRoles { arriving, transfers, former: None };
+        let mut state = BetweenRoles { arriving, transfers, reloads, former: None };
         let ended = self.serve(&mut state).await;
         // Other nodes keep their clients until there is another leader. New ones are refused, so
         // that they and their balancers try the next node at once.
@@ -98,8 +102,8 @@ impl Supervisor {
 
     /// Forwards clients to the leader until this node is the one.
     async fn follow(&self, state: &mut BetweenRoles) -> Result<Next, ClusterServerError> {
-        let BetweenRoles { arriving, transfers, .. } = state;
-        let (relay, store, mut reloads) = (self.node.relay(), self.node.store(), self.reloads());
+        let BetweenRoles { arriving, transfers, reloads, .. } = state;
+        let (relay, store) = (self.node.relay(), self.node.store());
         let (clients, open) = self.forward_clients(arriving)?;
         let mut link = pin!(relay.keep_link());
         loop {
@@ -129,10 +133,8 @@ impl Supervisor {
     async fn lead(
         &self,
         first: Option<Forwarded>,
-        BetweenRoles { arriving, transfers, former }: &mut BetweenRoles,
+        BetweenRoles { arriving, transfers, reloads, former }: &mut BetweenRoles,
     ) -> Result<Next, ClusterServerError> {
-        // Also while the server starts.
-        let mut reloads = self.reloads();
         // Two servers on one node would share its store.
         if let Some(mut server) = former.take() {
             server.abandon();
@@ -216,13 +218,6 @@ impl Supervisor {
                 }
             }
         }
-    }
-
-    /// Those from now on.
-    fn reloads(&self) -> watch::Receiver<&'static str> {
-        let mut reloads = self.reloads.clone();
-        reloads.mark_unchanged();
-        reloads
     }
 
     fn stopped(&self) -> ClusterServerError {

@@ -11,6 +11,7 @@ use helios::testing::{MockFrame, MockStarling, MockWebSocket, TestServer};
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 
+use crate::cluster_follower_drain::next_text;
 use crate::http::{ask, get};
 use crate::wait::{PATIENCE, found, gated_server, slow_disk, until};
 
@@ -156,6 +157,26 @@ async fn an_event_source_gets_an_empty_stream_instead_of_503() {
     let metrics = get(&server, "/metrics").await.2;
     let is_refusals = |line: &str| line.contains("/stream") && line.contains("503") && line.ends_with(" 4");
     assert!(metrics.lines().any(is_refusals), "{metrics}");
+    gate.add_permits(1);
+}
+
+#[tokio::test]
+async fn the_only_call_of_a_socket_io_client_is_refused_without_an_acknowledgement() {
+    let (mut server, gate) = gated_server(|config| config.gateway.drain_timeout = DurationOption::secs(60));
+    let url = format!("ws://{}/socket.io/?EIO=4&transport=websocket", server.address());
+    let (mut peer, mut socket) = (server.peer().await, MockWebSocket::connect(&url).await);
+    socket.send_text("40").await;
+    while !next_text(&mut socket).await.starts_with("40") {}
+    peer.send_request("gated:echo", Some(&json!(1))).await.unwrap();
+    until("it runs", || server.connection_metrics().in_flight.get() == 1).await;
+    let _drained = server.drain();
+    while peer.request("system:ping", &json!(null)).await.is_ok() {}
+    socket.send_text(r#"421["system:ping"]"#).await;
+    let mut packet = String::new();
+    while !packet.contains("SERVER_DRAINING") {
+        packet = next_text(&mut socket).await;
+    }
+    assert!(packet.starts_with(r#"42["exception""#), "{packet}");
     gate.add_permits(1);
 }
 

@@ -22,8 +22,10 @@ use super::outgoing::OutgoingPackets;
 use super::packet::{Packet, PacketKind};
 use super::server::SocketIo;
 use base::TimeSlice;
-use protocol::{CloseCode, Decoded, Dialect, Incoming, Notification, RequestId, Response, TOPIC_HELLO};
-use session::{ConnectionSlot, Mailbox, VirtualConnection, VirtualEvent};
+use protocol::{
+    CloseCode, Decoded, Dialect, ErrorCode, Incoming, Notification, RequestId, Response, TOPIC_HELLO,
+};
+use session::{ConnectionSlot, DrainPhase, Mailbox, VirtualConnection, VirtualEvent};
 
 /// One client in one namespace.
 pub(super) struct NamespaceClient {
@@ -238,17 +240,26 @@ impl NamespaceClient {
         true
     }
 
+    /// Whether the client may send a failed call again on its next connection. With the option
+    /// `retries` it has one call at a time, and takes any acknowledgement for a delivery.
+    fn may_retry(&self, code: &str) -> bool {
+        let is_closing = self.drain.is_some() || self.io.shared().drain_phase() != DrainPhase::Running;
+        is_closing && self.calls.is_empty() && code == ErrorCode::ServerDraining.as_str()
+    }
+
     fn receive_result(&mut self, response: Response<'_>, connection: &mut VirtualConnection) -> bool {
         match (self.calls.remove(&response.id), response.result) {
             (Some(Call::Admission(step)), result) => return self.step_ended(step, result.err(), connection),
-            (Some(Call::Event(_, Some(ack))), result) => {
+            (Some(Call::Event(_, Some(ack))), result)
+                if !result.as_ref().is_err_and(|it| self.may_retry(&it.code)) =>
+            {
                 let arguments = match result {
                     Ok(data) => events::arguments_of(data),
                     Err(failure) => vec![json!({ "error": events::error(&failure) })],
                 };
                 self.to.acknowledge(ack, arguments);
             }
-            (Some(Call::Event(event, None)), Err(failure)) => {
+            (Some(Call::Event(event, _)), Err(failure)) => {
                 let mut error = events::error(&failure);
                 error["event"] = event.into();
                 self.to.emit("exception", vec![error], None);

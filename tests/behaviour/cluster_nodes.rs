@@ -222,6 +222,8 @@ impl Cluster {
             command.arg("--certs").arg(certs);
         }
         let output = command.stdin(Stdio::null()).output().unwrap();
+        // Shown if the test fails.
+        eprint!("{}", String::from_utf8_lossy(&output.stderr));
         output.status.success().then(|| serde_json::from_slice(&output.stdout).unwrap())
     }
 

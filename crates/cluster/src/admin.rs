@@ -1,6 +1,7 @@
 //! Administration: the state of the cluster, and changes that somebody asks for.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use openraft::{ChangeMembers, Instant};
 use serde::Serialize;
@@ -16,6 +17,9 @@ use crate::reports::{
     StatisticsReset,
 };
 use crate::wire::{NodeRequest, NodeResponse};
+
+/// How long a change waits for the end of an election.
+const ELECTION_WAIT: Duration = Duration::from_secs(1);
 
 impl RaftNode {
     /// Executes a request of the operator of the cluster.
@@ -34,10 +38,7 @@ impl RaftNode {
             AdminRequest::Snapshot => {
                 self.take_snapshot().await.map_or_else(error, |revision| done(SnapshotTaken { revision }))
             }
-            _ if !self.raft.is_leader() => {
-                let leader = self.leader().map(|(_, member)| member.address);
-                NodeResponse::Error { text: "another node leads the cluster".to_owned(), leader }
-            }
+            _ if !self.leads_after_election().await => self.redirect(),
             AdminRequest::Add { node, address } => {
                 self.add(node.as_deref(), &address).await.map_or_else(error, done)
             }
@@ -45,6 +46,24 @@ impl RaftNode {
             AdminRequest::Remove { node } => self.remove(&node).await.map_or_else(error, done),
             AdminRequest::Transfer { node } => self.transfer(node.as_deref()).await.map_or_else(error, done),
         }
+    }
+
+    /// Whether this node is the leader, once an election is over. After a transfer, the winner can
+    /// be the last to know.
+    async fn leads_after_election(&self) -> bool {
+        let waiting = self.raft.wait(Some(ELECTION_WAIT));
+        let elected = waiting.metrics(|now| now.current_leader.is_some(), "an election").await;
+        elected.is_ok() && self.raft.is_leader()
+    }
+
+    /// The response of a follower to a request for the leader.
+    pub(crate) fn redirect(&self) -> NodeResponse {
+        let leader = self.leader().map(|(_, member)| member.address);
+        let text = match leader {
+            Some(_) => "another node leads the cluster",
+            None => "this node knows no leader; try again",
+        };
+        NodeResponse::Error { text: text.to_owned(), leader }
     }
 
     /// Finds a node by its name or id.

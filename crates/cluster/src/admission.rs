@@ -30,8 +30,7 @@ impl RaftNode {
     /// does, so each call is one step.
     pub(crate) async fn admit(&self, node: u64, member: Member) -> NodeResponse {
         if !self.raft.is_leader() {
-            let leader = self.leader().map(|(_, member)| member.address);
-            return NodeResponse::Error { text: "another node leads the cluster".to_owned(), leader };
+            return self.redirect();
         }
         let _changing = self.changing.lock().await;
         let changed = match self.next_step(node, &member).await {

@@ -127,6 +127,21 @@ fn another_follower_leads_if_the_chosen_one_stops_during_the_handover() {
 }
 
 #[test]
+fn a_change_waits_for_the_end_of_an_election() {
+    in_simulated_time(async {
+        let (world, leader, followers) = whole(3, 1).await;
+        let next = world.node(followers[0]).unwrap();
+        let remove = async {
+            next.raft.wait(None).metrics(|now| now.current_leader.is_none(), "it stands").await.unwrap();
+            next.administer(AdminRequest::Remove { node: leader.member.name.clone() }).await
+        };
+        let (_, removed) = tokio::join!(leader.transfer(Some(&next.member.name)), remove);
+        assert!(matches!(removed, NodeResponse::Done(_)), "{removed:?}");
+        world.stop().await;
+    });
+}
+
+#[test]
 fn a_follower_that_stops_does_not_stand_for_election() {
     for seed in 1..=3 {
         in_simulated_time(async {

@@ -1,5 +1,5 @@
 //! Graceful drain of one connection, before the follower that forwards it stops. Its client cannot
-//! resume, so each request that runs gets its answer, in both directions, and no other one runs.
+//! move, so new requests are refused, and running ones in both directions get time to finish.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,7 +15,7 @@ const CALM: Duration = Duration::from_secs(4);
 
 const STEP: Duration = Duration::from_millis(5);
 
-/// A drain of a connection. If it is dropped and the connection is open, that is served again.
+/// The drain of a connection. Dropping it makes an open connection accept requests again.
 #[derive(Debug)]
 pub struct ConnectionDrain {
     session: Arc<Session>,

@@ -42,6 +42,26 @@ impl Nats {
         self.run_with(&["--pass", password]).await;
     }
 
+    /// Restarts it without the permission to subscribe to `subject`. The result grants that.
+    pub(crate) async fn deny(&mut self, subject: &str) -> impl Fn() + use<'_> {
+        let (file, address) = (tempfile::NamedTempFile::new().unwrap(), &self.address);
+        let config = move |subject: &str| {
+            let user = format!(
+                "user: helios, password: secret, permissions: {{ subscribe: {{ deny: {subject:?} }} }}"
+            );
+            format!("listen: {address:?}\nauthorization {{ users: [{{ {user} }}] }}")
+        };
+        std::fs::write(&file, config(subject)).unwrap();
+        self.process = None;
+        let process = Command::new("nats-server").arg("-c").arg(file.path()).stderr(Stdio::null()).spawn();
+        let process = self.process.insert(Killed(process.unwrap()));
+        until("NATS listens", || TcpStream::connect(address).is_ok()).await;
+        move || {
+            std::fs::write(&file, config("another")).unwrap();
+            send_signal(&process.0, "-HUP");
+        }
+    }
+
     async fn run_with(&mut self, flags: &[&str]) {
         let (host, port) = self.address.split_once(':').unwrap();
         let mut command = Command::new("nats-server");
@@ -177,28 +197,30 @@ async fn who_subscribes_during_an_outage_gets_a_gap_at_its_end() {
 #[tokio::test]
 async fn a_subscription_that_nats_refuses_is_a_gap_until_it_is_permitted() {
     let Some(mut nats) = Nats::start().await else { return };
-    let file = tempfile::NamedTempFile::new().unwrap();
-    let deny = |subject: &str| {
-        let user =
-            format!("user: helios, password: secret, permissions: {{ subscribe: {{ deny: {subject:?} }} }}");
-        std::fs::write(
-            &file,
-            format!("listen: {:?}\nauthorization {{ users: [{{ {user} }}] }}", nats.address),
-        )
-        .unwrap();
-    };
-    deny("helios.chat.live");
-    nats.process = None;
-    let process =
-        Killed(Command::new("nats-server").arg("-c").arg(file.path()).stderr(Stdio::null()).spawn().unwrap());
-    until("NATS listens", || TcpStream::connect(&nats.address).is_ok()).await;
-    let (here, there) = (server(&nats.address, hasty), server(&nats.address, hasty));
+    let address = nats.address.clone();
+    let permit = nats.deny("helios.chat.live").await;
+    let (here, there) = (server(&address, hasty), server(&address, hasty));
     until("it is reported", || metric(&there, "connected") == 1 && metric(&there, "gaps_total") > 0).await;
     let mut bob = subscriber(&there).await;
     publish(&here, "meanwhile").await;
-    deny("another");
-    send_signal(&process.0, "-HUP");
+    permit();
     assert_eq!(bob.expect_publication(TOPIC).await, "meanwhile");
+}
+
+#[tokio::test]
+async fn fetches_work_once_nats_permits_them() {
+    for subject in ["helios.chat.fetch.*", "helios._inbox.>"] {
+        let Some(mut nats) = Nats::start().await else { return };
+        let (address, cable) = (nats.address.clone(), TestProxy::to(&nats.address).await);
+        let permit = nats.deny(subject).await;
+        let (here, there) = (server(&address, |_| {}), server(&cable.address().to_string(), |_| {}));
+        let mut bob = subscriber(&there).await;
+        cable.cut_after_sent_to_client(1);
+        publish(&here, "missed").await;
+        until("it fetches in vain", || metric(&there, "fetches_total") > 1).await;
+        permit();
+        assert_eq!(bob.expect_publication(TOPIC).await, "missed", "{subject}");
+    }
 }
 
 #[tokio::test]

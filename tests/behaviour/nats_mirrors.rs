@@ -304,3 +304,16 @@ async fn a_mirror_evicts_a_busy_topic_that_none_of_its_clients_reads() {
     assert_eq!(edge.hub().totals().history_bytes, 0);
     assert_eq!(bob.request("topic:subscribe", since).await.unwrap()["recovered"], true);
 }
+
+#[tokio::test]
+async fn the_owner_answers_queries_once_nats_permits_them() {
+    let Some(mut nats) = Nats::start().await else { return };
+    let address = nats.address.clone();
+    let permit = nats.deny("helios.chat.history").await;
+    let (owner, edge) = (owner(&address, |_| {}).await, edge(&address, |_| {}));
+    until("it has heard the owner", || metric(&edge, "fetches_total") > 0).await;
+    permit();
+    let mut bob = subscriber(&edge).await;
+    publish(&owner, 0).await;
+    expect_all(&mut bob, 0..1).await;
+}

@@ -1,6 +1,6 @@
 //! What NATS reports about a connection: its log lines, its gauge, and refused subscriptions.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -17,8 +17,8 @@ const WARNINGS_MAX: usize = 8;
 /// The subscriptions that NATS has refused. It keeps the connection open.
 #[derive(Debug, Default)]
 pub(crate) struct Denials {
-    /// In lower case.
-    subjects: Mutex<HashSet<String>>,
+    /// The watched subjects in lower case, and whether each was refused.
+    subjects: Mutex<HashMap<String, bool>>,
     /// This connection has exceeded `max_subscriptions`. NATS does not say with which one.
     over_limit: AtomicBool,
 }
@@ -33,9 +33,14 @@ pub(crate) struct ConnectionEvents {
 }
 
 impl Denials {
+    /// Notes refusals of this subject from now on. Not of all: each request has one of its own.
+    pub(crate) fn watch(&self, subject: &str) {
+        self.subjects.lock().entry(subject.to_lowercase()).or_default();
+    }
+
     /// Whether NATS has refused or ended a subscription to this subject since the last call.
     pub(crate) fn take(&self, subject: &str) -> bool {
-        self.subjects.lock().remove(&subject.to_lowercase())
+        self.subjects.lock().get_mut(&subject.to_lowercase()).is_some_and(std::mem::take)
     }
 
     /// Whether any subscription of this connection may be missing.
@@ -73,7 +78,10 @@ impl ConnectionEvents {
 
     fn note_denial(&self, error: &str) {
         if let Some((_, rest)) = error.split_once("violation for subscription to \"") {
-            self.denials.subjects.lock().extend(rest.split('"').next().map(str::to_owned));
+            let subject = rest.split('"').next().unwrap_or_default();
+            if let Some(is_denied) = self.denials.subjects.lock().get_mut(subject) {
+                *is_denied = true;
+            }
         } else if error.contains("maximum subscriptions exceeded") {
             self.denials.over_limit.store(true, Ordering::Relaxed);
             self.metrics.connected.set(0);

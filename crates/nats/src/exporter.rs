@@ -4,7 +4,8 @@
 use std::pin::pin;
 use std::sync::Arc;
 
-use futures_util::StreamExt;
+use futures_util::FutureExt;
+use futures_util::future::{Fuse, FusedFuture};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::{MissedTickBehavior, interval};
@@ -13,6 +14,7 @@ use tokio_util::sync::CancellationToken;
 use crate::connection::NatsConnection;
 use crate::history_reader::read_histories;
 use crate::send_buffer::SendBuffer;
+use crate::subscription::NatsSubscription;
 use crate::wire::{Encoded, Fetch, HistoryAnswer, OriginMessage};
 use hub::{HistoryQuery, Hub, NatsOptions};
 
@@ -45,19 +47,27 @@ impl Exporter {
 
     pub(crate) async fn run(self: Arc<Self>, hub: Hub, closing: CancellationToken) {
         let subject = self.connection.fetch_subject(&self.namespace, &self.connection.origin);
-        let Some(mut fetches) = self.connection.subscribe(subject).await else { return };
+        let Some(mut fetches) = NatsSubscription::open(&self.connection, subject).await else { return };
         let subject = self.connection.history_subject(&self.namespace);
-        let Some(queries) = self.connection.subscribe(subject).await else { return };
-        let mut histories = pin!(queries.filter_map(|request| self.read_histories(&hub, request)));
+        let Some(mut queries) = NatsSubscription::open(&self.connection, subject).await else { return };
+        let mut histories = pin!(Fuse::terminated());
         let mut heartbeats = interval(self.connection.heartbeat);
         heartbeats.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut next = 0;
         loop {
             tokio::select! {
                 () = self.pushed.notified() => self.broadcast(&mut next, false).await,
-                _ = heartbeats.tick() => self.broadcast(&mut next, false).await,
+                _ = heartbeats.tick() => {
+                    fetches.retry_if_denied().await;
+                    queries.retry_if_denied().await;
+                    self.broadcast(&mut next, false).await;
+                }
                 Some(request) = fetches.next() => self.answer(request).await,
-                Some((inbox, answer)) = histories.next() => {
+                Some(request) = queries.next(), if histories.is_terminated() => {
+                    histories.set(self.read_histories(&hub, request).fuse());
+                }
+                read = &mut histories => {
+                    let Some((inbox, answer)) = read else { continue };
                     // Otherwise the mirror would fetch the publications that come before it.
                     self.flush(&mut next).await;
                     self.connection.send(inbox, None, &answer).await;

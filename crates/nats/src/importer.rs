@@ -4,9 +4,8 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use async_nats::Subscriber;
+use futures_util::FutureExt;
 use futures_util::future::OptionFuture;
-use futures_util::{FutureExt, StreamExt};
 use serde_json::value::RawValue;
 use tokio::task::coop::unconstrained;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until, timeout};
@@ -14,6 +13,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until, timeout};
 use crate::connection::{NatsConnection, QUEUE_MAX};
 use crate::mirror::NatsMirror;
 use crate::receive_window::{Arrival, PATIENCE_HEARTBEATS, ReceiveWindow};
+use crate::subscription::NatsSubscription;
 use crate::wire::{HistoryAnswer, OriginMessage, decode_publication, is_in};
 use hub::{Hub, PublishError, SequencedPublication};
 
@@ -72,8 +72,10 @@ impl Importer {
 
     pub(crate) async fn run(mut self) {
         let subject = self.connection.live_subject(&self.namespace);
-        let Some(mut answers) = self.connection.subscribe(self.inbox.clone()).await else { return };
-        let Some(mut live) = self.connection.subscribe(subject.clone()).await else { return };
+        let Some(mut answers) = NatsSubscription::open(&self.connection, self.inbox.clone()).await else {
+            return;
+        };
+        let Some(mut live) = NatsSubscription::open(&self.connection, subject).await else { return };
         let mut ticks = interval(self.connection.heartbeat);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
@@ -85,12 +87,9 @@ impl Importer {
                 // next hole.
                 biased;
                 _ = ticks.tick() => {
-                    let is_denied = self.connection.denials.take(&subject);
-                    let may_be_denied = is_denied || self.connection.denials.is_over_limit();
+                    answers.retry_if_denied().await;
+                    let may_be_denied = live.retry_if_denied().await || self.connection.denials.is_over_limit();
                     self.tick(self.connection.is_connected() && !may_be_denied);
-                    if is_denied {
-                        self.subscribe_again(&mut live).await;
-                    }
                 }
                 Some(answer) = answers.next() => self.receive(&answer.payload, Arrival::Fetched).await,
                 Some(answer) = OptionFuture::from(answered) => self.defer(answer, &mut live).await,
@@ -100,17 +99,9 @@ impl Importer {
         }
     }
 
-    /// NATS never grants a subscription that it has refused, even if the permissions change.
-    async fn subscribe_again(&mut self, live: &mut Subscriber) {
-        let subject = self.connection.live_subject(&self.namespace);
-        if let Ok(Some(new)) = timeout(SEND_WAIT, self.connection.subscribe(subject)).await {
-            *live = new;
-        }
-    }
-
     /// Holds an answer of the owner back until the publications before it have arrived: in a topic
     /// without a history, overtaking them would be a gap.
-    async fn defer(&mut self, answer: HistoryAnswer, live: &mut Subscriber) {
+    async fn defer(&mut self, answer: HistoryAnswer, live: &mut NatsSubscription) {
         for _ in 0..QUEUE_MAX {
             let Some(Some(message)) = unconstrained(live.next()).now_or_never() else { break };
             self.receive(&message.payload, Arrival::Broadcast).await;

@@ -8,7 +8,7 @@
 //!
 //! Reading order: `wire`, `send_buffer`, `receive_window` (the protocol: pure, and independent of
 //! NATS); `exporter`, `importer` (a task for each namespace); `mirror`, `history_reader` (the two
-//! ends of those requests); `connection`.
+//! ends of those requests); `connection`, `subscription`.
 
 mod connection;
 mod connection_events;
@@ -21,6 +21,7 @@ mod receive_window;
 mod send_buffer;
 #[cfg(test)]
 mod simulation;
+mod subscription;
 mod wire;
 
 use std::collections::HashMap;

@@ -12,6 +12,7 @@ use serde_json::json;
 use crate::backups::{get, run, start};
 use crate::cli::helios;
 use crate::jobs::ask;
+use crate::outside::Killed;
 use crate::signals::send_signal;
 use crate::wait::until;
 
@@ -170,18 +171,38 @@ async fn an_encrypted_backup_is_restored_into_a_new_volume_of_a_read_only_system
     assert!(String::from_utf8_lossy(&restore.output().unwrap().stderr).contains("is not empty"));
 }
 
-#[tokio::test]
-async fn an_interrupted_command_leaves_no_decrypted_copy_of_a_backup() {
-    let [place, temporary] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+/// Starts to verify a backup whose last part never comes. Returns when its copy has begun.
+async fn endless_verification(temporary: &Path) -> (Killed, tempfile::TempDir) {
+    let (place, before) = (tempfile::tempdir().unwrap(), names_in(temporary));
     let backup = encrypted_backup_in(place.path()).await;
-    // The last part is never read to its end.
     fs::create_dir(backup.join("z")).unwrap();
     assert!(Command::new("mkfifo").arg(backup.join("z/00000")).status().unwrap().success());
     let mut verify = helios(&["backup", "verify", backup.to_str().unwrap()]);
-    let mut child =
-        verify.env("HELIOS__BACKUP__KEY", BACKUP_KEY).env("TMPDIR", temporary.path()).spawn().unwrap();
-    until("the copy is there", || !names_in(temporary.path()).is_empty()).await;
-    send_signal(&child, "-INT");
-    assert!(!child.wait().unwrap().success());
+    let child =
+        Killed(verify.env("HELIOS__BACKUP__KEY", BACKUP_KEY).env("TMPDIR", temporary).spawn().unwrap());
+    let is_new = |name: &String| !before.contains(name) && temporary.join(name).join("files").exists();
+    until("the copy is there", || names_in(temporary).iter().any(is_new)).await;
+    (child, place)
+}
+
+#[tokio::test]
+async fn the_decrypted_copy_of_a_killed_command_is_removed_by_the_next_command_or_server() {
+    let temporary = tempfile::tempdir().unwrap();
+    let copies = || names_in(temporary.path()).iter().filter(|name| name.starts_with(".helios")).count();
+    let _running = endless_verification(temporary.path()).await;
+    for _ in 0..2 {
+        drop(endless_verification(temporary.path()).await);
+        assert_eq!(copies(), 2);
+    }
+    store_in(temporary.path()).await;
+    assert_eq!(copies(), 1);
+}
+
+#[tokio::test]
+async fn an_interrupted_command_leaves_no_decrypted_copy_of_a_backup() {
+    let temporary = tempfile::tempdir().unwrap();
+    let (mut child, _place) = endless_verification(temporary.path()).await;
+    send_signal(&child.0, "-INT");
+    assert!(!child.0.wait().unwrap().success());
     assert_eq!(names_in(temporary.path()), [""; 0]);
 }

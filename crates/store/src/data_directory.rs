@@ -36,6 +36,7 @@ pub(super) fn lock_and_clean(
             let _ = std::fs::remove_dir_all(&path);
         }
     }
+    crate::tools::remove_abandoned_staging(directory);
     Ok(lock)
 }
 

@@ -5,13 +5,11 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use super::super::disk::{self, RealDisk, private};
-use super::{ToolError, name};
+use super::staging::is_staging;
+use super::ToolError;
 
 /// What a copy leaves free: the log of a running store may be on the same disk.
 const RESERVED_BYTES: u64 = 16 << 20;
-
-/// How the name of a directory begins that has a backup while it is restored or verified.
-pub const STAGING_PREFIX: &str = ".helios-backup-";
 
 /// Creates a directory, or accepts an empty one. Nobody else can claim it while the result lives.
 pub(super) fn claim_empty(directory: &Path) -> Result<File, ToolError> {
@@ -46,7 +44,7 @@ pub(super) fn files_of(directory: &Path) -> Result<Vec<PathBuf>, ToolError> {
     let entries = fs::read_dir(directory).and_then(|all| all.map(|one| one.map(|it| it.path())).collect());
     let mut paths: Vec<PathBuf> = entries.map_err(ToolError::io(directory, "read"))?;
     // The root of a new ext4 volume has `lost+found`.
-    paths.retain(|path| !path.ends_with("lost+found") && !name(path).starts_with(STAGING_PREFIX));
+    paths.retain(|path| !path.ends_with("lost+found") && !is_staging(path));
     paths.sort();
     Ok(paths)
 }

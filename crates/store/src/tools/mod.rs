@@ -7,6 +7,7 @@ mod listing;
 mod node;
 mod objects;
 mod repair;
+mod staging;
 mod state;
 
 use std::io;
@@ -20,9 +21,11 @@ pub use backup::{
     verify_backup,
 };
 pub use check::{CheckReport, DamageReport, FileReport, check};
-pub use files::{STAGING_PREFIX, check_empty};
+pub use files::check_empty;
 pub use listing::{ListedBackup, list_backups};
 pub use repair::{Repair, repair};
+pub use staging::BackupStaging;
+pub(crate) use staging::remove_abandoned_staging;
 
 use super::disk::RealDisk;
 use super::error::OpenError;

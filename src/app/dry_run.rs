@@ -49,7 +49,7 @@ fn isolated(config: &Config) -> Config {
     let mut config = config.clone();
     config.topics.nats = hub::NatsOptions::default();
     config.plugins.dir.clear();
-    config.auth.admin_user.clear();
+    (config.auth.admin_user, config.auth.admin_password) = Default::default();
     if config.cluster.raft {
         // A leader has this namespace even if the topics of the application are disabled.
         match config.topics.enabled {

@@ -21,6 +21,9 @@ impl RemoteTopics {
     }
 
     pub(super) async fn connect(options: &TopicOptions, metrics: &Metrics) -> Result<Self, StartError> {
+        if options.nats.has_namespaces() && !options.nats.enabled() {
+            tracing::warn!("topics.nats.export, import and mirror are ignored: set topics.nats.servers too");
+        }
         if !options.enabled || !options.nats.enabled() {
             return Ok(Self::default());
         }

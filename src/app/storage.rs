@@ -145,6 +145,8 @@ async fn open_accounts(
             }
             Err(error) => return Err(OpenAccountsError::Admin(error).into()),
         }
+    } else if !config.auth.admin_password.is_empty() {
+        tracing::warn!("auth.admin_password is ignored: set auth.admin_user (HELIOS_ADMIN_USER) too");
     }
     Ok(Some(accounts))
 }

@@ -100,6 +100,18 @@ impl Drop for Process {
     }
 }
 
+#[cfg(feature = "nats")]
+#[tokio::test]
+async fn options_that_need_another_one_are_not_ignored_silently() {
+    let (log, mut command) = (tempfile::NamedTempFile::new().unwrap(), helios(&[]));
+    command.env("HELIOS_ADMIN_PASSWORD", "root password").env("HELIOS__TOPICS__NATS__EXPORT", "chat");
+    command.env("HELIOS__TOPICS__NAMESPACES__CHAT__PUBLISH", "everyone");
+    let _server = Process::spawn("ignored", command, log.reopen().unwrap().into());
+    for advice in ["set auth.admin_user", "set topics.nats.servers"] {
+        crate::wait::until(advice, || std::fs::read_to_string(&log).unwrap().contains(advice)).await;
+    }
+}
+
 #[tokio::test]
 async fn without_a_subcommand_it_is_the_playground() {
     let mut process = Process::start("playground", &[]);

@@ -62,13 +62,21 @@ impl NatsOptions {
         !self.servers.is_empty()
     }
 
+    /// Whether any namespace is to be exported, imported or mirrored.
+    pub fn has_namespaces(&self) -> bool {
+        !self.export.is_empty() || !self.import.is_empty() || !self.mirror.is_empty()
+    }
+
     /// Validates the options. Returns each problem with its key.
     pub(super) fn problems(&self, namespaces: &BTreeMap<String, NamespaceOptions>) -> Vec<(&str, String)> {
         let mut problems = Vec::new();
         let mut check =
             |key, fine: bool, text: &str| problems.extend((!fine).then(|| (key, text.to_owned())));
-        let shares = !self.export.is_empty() || !self.import.is_empty() || !self.mirror.is_empty();
-        check("servers", shares || !self.enabled(), "needs namespaces in export, import or mirror");
+        check(
+            "servers",
+            self.has_namespaces() || !self.enabled(),
+            "needs namespaces in export, import or mirror",
+        );
         let plain = !self.servers.iter().any(|server| server.contains('@'));
         check("servers", plain, "must have no name and password: they belong in user and password");
         let is_websocket =

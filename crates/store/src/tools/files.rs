@@ -5,8 +5,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use super::super::disk::{self, RealDisk, private};
-use super::staging::is_staging;
 use super::ToolError;
+use super::staging::is_staging;
 
 /// What a copy leaves free: the log of a running store may be on the same disk.
 const RESERVED_BYTES: u64 = 16 << 20;

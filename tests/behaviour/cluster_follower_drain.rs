@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::cluster_clients::{connect, start};
 use crate::cluster_nodes::Cluster;
-use crate::jobs::ask;
+use crate::jobs::{ask, enqueue, held};
 
 /// A cluster, its leader and a follower, and a client of the leader.
 pub(crate) async fn start_with(config: &str) -> (Cluster, [usize; 2], Client) {
@@ -110,4 +110,23 @@ async fn a_provider_finishes_its_calls_and_later_ones_wait_for_its_return() {
     let answer = take_call(&mut provider).await;
     provider.send_text(answer).await;
     assert_eq!(caller.answer(&waiting).await.unwrap(), "bought");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_lease_is_renewed_while_other_calls_are_refused() {
+    let (cluster, [_, follower], mut provider) = start_with("jobs.everyone = true").await;
+    ask(&mut provider, "services:provide", shop()).await;
+    enqueue(&mut provider, "mail", json!({})).await;
+    let poll = json!({ "worker": "w", "types": ["mail"], "waitMs": 60_000 });
+    let mut worker = events_socket(&cluster, follower).await;
+    emit(&mut worker, "jobs:lease", poll.clone(), Some(1)).await;
+    let leased: Value = serde_json::from_str(&next_text(&mut worker).await).unwrap();
+    // The drain waits for this call, which gets no answer.
+    emit(&mut worker, "shop:buy", Value::Null, Some(2)).await;
+    provider.expect(|it| matches!(it, Received::Request { .. })).await.unwrap();
+    cluster.signal(follower, "-TERM");
+    succeed(&mut worker, "jobs:lease", poll).await;
+    emit(&mut worker, "system:ping", Value::Null, Some(3)).await;
+    assert!(next_text(&mut worker).await.contains("SERVER_DRAINING"));
+    succeed(&mut worker, "jobs:extend", held(&leased["data"]["jobs"][0])).await;
 }

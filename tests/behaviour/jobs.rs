@@ -765,3 +765,22 @@ async fn an_attempt_takes_no_longer_than_its_timeout_however_often_it_is_extende
     let over = job(&mut boss, &id).await;
     assert_eq!((&over["status"], &over["error"]), (&json!("DLQ"), &json!("it took longer than its timeout")));
 }
+
+#[tokio::test]
+async fn in_a_drain_a_lease_ends_only_by_the_timeout_of_its_job() {
+    let (mut server, clock) = at_will(|_| {});
+    let (mut worker, mut busy) = (server.peer().await, server.peer().await);
+    // The drain waits for this call, which gets no answer.
+    busy.send_request("demo:callme", Some(&json!({ "method": "page:wait" }))).await.unwrap();
+    busy.expect(|it| matches!(it, Received::Request { .. })).await.unwrap();
+    ask(&mut worker, "jobs:work", json!({ "worker": "w", "concurrency": 2 })).await;
+    for limit in [json!({ "visibilityTimeout": 5 }), json!({ "timeout": 10 })] {
+        enqueue(&mut worker, "a", limit).await;
+    }
+    let (_, limited) = (lease(&mut worker).await, lease(&mut worker).await);
+    let _drained = server.drain();
+    found("it refuses requests", async || worker.request("demo:echo", &json!(1)).await.err()).await;
+    clock.advance_ms(10_000);
+    assert_eq!(lost(&mut worker).await["id"], limited["id"]);
+    assert_eq!(server.store().view().count(b"queue:leased:"), 1);
+}

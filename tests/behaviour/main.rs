@@ -46,6 +46,7 @@ mod cluster_events;
 mod cluster_faults;
 mod cluster_follower_drain;
 mod cluster_handover;
+mod cluster_jobs;
 mod cluster_lame_duck;
 mod cluster_lease;
 mod cluster_links;

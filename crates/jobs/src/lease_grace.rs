@@ -1,5 +1,5 @@
-//! A grace period for leases after a restart or a fail-over: no worker could renew its lease while
-//! no server ran. A new leader of etcd does the same.
+//! A grace period for leases that a worker could not renew: no server ran, or its node was lost.
+//! A new leader of etcd does the same.
 
 use super::ids::JobId;
 use super::job::Status;
@@ -20,21 +20,34 @@ impl JobQueue {
             .filter(|(key, _)| keys::time_of(key).is_some_and(|at| at < until))
             .filter_map(|(key, _)| keys::id_of(key))
             .collect();
-        for batch in ending.chunks(BATCH).map(<[JobId]>::to_vec) {
+        self.grant_grace_to(&ending).await;
+    }
+
+    /// As [`JobQueue::grant_lease_grace`], for a registered worker whose node was lost.
+    pub async fn grant_worker_grace(&self, worker: &str) {
+        let held = (self.0.workers.table.lock().find_by_name(worker))
+            .map(|(_, entry)| Vec::from_iter(entry.held.values().copied()));
+        self.grant_grace_to(&held.unwrap_or_default()).await;
+    }
+
+    async fn grant_grace_to(&self, jobs: &[JobId]) {
+        for batch in jobs.chunks(BATCH).map(<[JobId]>::to_vec) {
             let extended = self.transact(move |step| {
-                batch.into_iter().for_each(|id| step.grant_grace(id, until));
+                batch.into_iter().for_each(|id| step.grant_grace(id));
                 Ok(())
             });
             if let Err(error) = extended.await {
-                return tracing::warn!(%error, "leases cannot be extended after the start: their jobs may run again");
+                return tracing::warn!(%error, "leases cannot be extended: their jobs may run again");
             }
         }
     }
 }
 
 impl JobStep<'_> {
-    fn grant_grace(&mut self, id: JobId, until: u64) {
-        if let Some(job) = read(self.view, id).filter(|job| job.status == Status::InProgress) {
+    pub(super) fn grant_grace(&mut self, id: JobId) {
+        let until = self.now_ms.saturating_add(GRACE_MS);
+        let running = read(self.view, id).filter(|job| job.status == Status::InProgress);
+        if let Some(job) = running.filter(|job| job.lease_until < Some(until)) {
             self.set_lease_end(job, until);
         }
     }

@@ -309,7 +309,7 @@ impl JobQueue {
     }
 
     /// Begins to drain the queue: no more leases are given out, and waiting lease requests end
-    /// empty.
+    /// empty. Leases expire only by the timeout of their job.
     pub fn drain(&self) {
         self.0.draining.cancel();
         self.0.workers.wake();

@@ -45,7 +45,8 @@ impl JobQueue {
             let mut wait = due.map_or(LOOK_EVERY, |at| Duration::from_millis(at.saturating_sub(now_ms)));
             wait = wait.clamp(Duration::from_millis(1), LOOK_EVERY);
             if due.is_some_and(|at| at <= now_ms) {
-                match self.transact(move |step| Ok(step.tick(batch))).await {
+                let is_draining = self.0.draining.is_cancelled();
+                match self.transact(move |step| Ok(step.tick(batch, is_draining))).await {
                     // Delayed jobs may be ready now.
                     Ok(_) => {
                         (refused, batch) = (false, (2 * batch).min(tick::BATCH));

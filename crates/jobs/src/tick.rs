@@ -12,21 +12,23 @@ pub(super) const BATCH: usize = 500;
 
 impl JobStep<'_> {
     /// Handles what is due, at most so many jobs. Returns whether there may be more.
-    pub(super) fn tick(&mut self, mut left: usize) -> bool {
-        self.expire_leases(&mut left);
+    pub(super) fn tick(&mut self, mut left: usize, is_draining: bool) -> bool {
+        self.expire_leases(&mut left, is_draining);
         self.promote_delayed(&mut left);
         self.fire_schedules(&mut left);
         self.forget_beyond(&mut left);
         left == 0
     }
 
-    fn expire_leases(&mut self, left: &mut usize) {
+    fn expire_leases(&mut self, left: &mut usize, is_draining: bool) {
         for key in self.due_in(keys::LEASED, left) {
             let job = keys::id_of(&key).and_then(|id| read(self.view, id));
             match job.filter(|job| job.status == Status::InProgress) {
                 Some(job) if job.lease_until == job.deadline() => {
                     self.expire(job, "it took longer than its timeout")
                 }
+                // The server may have refused its renewal.
+                Some(job) if is_draining => self.grant_grace(job.id),
                 Some(job) => self.expire(job, "the lease has expired"),
                 None => self.commands.push(store::Command::delete(key)),
             }

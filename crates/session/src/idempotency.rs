@@ -39,7 +39,7 @@ impl InboundMessages {
     }
 
     /// Whether the method of a request exists, and has an option.
-    fn has_option(&self, request: &Request<'_>, option: impl Fn(&MethodOptions) -> bool) -> bool {
+    pub(super) fn has_option(&self, request: &Request<'_>, option: impl Fn(&MethodOptions) -> bool) -> bool {
         let registry = &self.session.shared.registry;
         registry.id_of(&request.method).is_some_and(|id| option(registry.method(&id).options()))
     }

@@ -67,7 +67,7 @@ impl InboundMessages {
             return self.reject(id, too_many_requests(&self.session));
         };
         // Checked only after the request was counted: the drain waits until no request is counted.
-        if self.refuses_requests() && !self.runs_during_drain() {
+        if self.refuses_requests() && !self.runs_during_drain(request) {
             self.forget_call(idempotent);
             return self.reject(id, ErrorCode::ServerDraining.into());
         }
@@ -98,8 +98,11 @@ impl InboundMessages {
 
     /// Whether a request runs although the server refuses new ones. One that has only waited in the
     /// queue does: writes behind it were admitted when they arrived, and must not overtake it.
-    fn runs_during_drain(&self) -> bool {
-        (self.arrived_in_time && !self.session.shared.is_deposed())
+    fn runs_during_drain(&self, request: &Request<'_>) -> bool {
+        let shared = &self.session.shared;
+        let is_keepalive = request.peer.is_none() && self.has_option(request, |options| options.keepalive);
+        (self.arrived_in_time && !shared.is_deposed())
+            || (is_keepalive && shared.drain_phase() != DrainPhase::Refusing)
             || self.session.admit_nested_request(&self.link)
     }
 

@@ -23,7 +23,12 @@ pub(super) fn add(jobs: &mut MethodNamespace<'_, JobDeps>) {
     jobs.method(api::JOBS_ACK_EACH, WORK, about(text).run_to_completion(), ack_each);
     jobs.method(api::JOBS_NACK, WORK, about("Reports a failed attempt at a job."), nack);
     jobs.method(api::JOBS_RELEASE, WORK, about("Releases a job unprocessed, for another worker."), release);
-    jobs.method(api::JOBS_EXTEND, WORK, about("Renews a lease."), extend);
+    jobs.method(
+        api::JOBS_EXTEND,
+        WORK,
+        MethodOptions { keepalive: true, ..about("Renews a lease.") },
+        extend,
+    );
     let text = "Adds a line to the log of a job, which is kept as long as the job.";
     jobs.method(api::JOBS_LOG, WORK, about(text), log);
     jobs.method(api::JOBS_PROGRESS, WORK, about("Reports the progress of a job.").idempotent(), progress);

@@ -62,9 +62,17 @@ impl LeaseDelivery {
         let mut presence = starling.presence();
         // The session may have lost its connection before it got the response.
         session.set_away(!*presence.borrow_and_update());
+        let lost_nodes = || client.as_ref().map(|it| it.lost_nodes());
+        let mut lost_before = lost_nodes();
+        let mut has_lost_node = || std::mem::replace(&mut lost_before, lost_nodes()) != lost_before;
         let gone = loop {
             tokio::select! {
-                Ok(()) = presence.changed() => session.set_away(!*presence.borrow_and_update()),
+                Ok(()) = presence.changed() => {
+                    session.set_away(!*presence.borrow_and_update());
+                    if has_lost_node() {
+                        self.deps.queue.grant_worker_grace(&self.worker).await;
+                    }
+                }
                 message = session.next() => match message {
                     // Another session has taken over the worker, or the worker was unregistered.
                     None => break false,
@@ -76,17 +84,26 @@ impl LeaseDelivery {
             }
         };
         if gone {
-            let is_expected_back = self.reconnects || client.is_some_and(|it| it.is_sent_away());
-            if is_expected_back && !starling.is_connected() {
-                // After a timeout the worker counts as gone.
-                let _ = tokio::time::timeout(RETURN, self.wait_for_takeover(&mut session)).await;
+            if has_lost_node() {
+                session.set_away(true);
+                self.deps.queue.grant_worker_grace(&self.worker).await;
             }
-            starling.extensions().with(|workers: &mut WorkerNames| workers.0.remove(&self.worker));
-            // Its jobs may have been started.
-            if let Err(error) = session.unregister(false).await {
-                let worker = self.worker;
-                tracing::warn!(%error, worker, "the leases of a disconnected worker could not be ended: they end when they expire");
-            }
+            self.end(session, self.reconnects || client.is_some_and(|it| it.is_sent_away())).await;
+        }
+    }
+
+    /// Unregisters a worker whose session or page has ended, unless it comes back.
+    async fn end(&self, mut session: WorkerSession, is_expected_back: bool) {
+        let starling = self.ctx.starling();
+        if is_expected_back && !starling.is_connected() {
+            // After a timeout the worker counts as gone.
+            let _ = tokio::time::timeout(RETURN, self.wait_for_takeover(&mut session)).await;
+        }
+        starling.extensions().with(|workers: &mut WorkerNames| workers.0.remove(&self.worker));
+        // Its jobs may have been started.
+        if let Err(error) = session.unregister(false).await {
+            let worker = &self.worker;
+            tracing::warn!(%error, worker, "the leases of a disconnected worker could not be ended: they end when they expire");
         }
     }
 

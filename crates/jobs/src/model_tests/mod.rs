@@ -236,7 +236,7 @@ impl Run {
 
     fn tick(&mut self, queue: &JobQueue) -> bool {
         loop {
-            match self.rt.block_on(queue.transact(|step| Ok(step.tick(tick::BATCH)))) {
+            match self.rt.block_on(queue.transact(|step| Ok(step.tick(tick::BATCH, false)))) {
                 Ok(true) => {}
                 Ok(false) => break,
                 Err(_) => return false,

@@ -51,6 +51,9 @@ pub struct MethodOptions {
     /// others in the process already do. It still counts for `concurrency`; a shutdown does not
     /// wait for it.
     pub runs_to_completion: bool,
+    /// The method renews something that would expire, so it still runs while the follower of its
+    /// caller stops. Its answer may be lost then.
+    pub keepalive: bool,
     /// The handler validates the payload itself; the schema is only listed.
     pub validates_itself: bool,
     /// One sentence for people.

@@ -16,6 +16,10 @@ struct Draining {
     refused: Option<ConnectionId>,
 }
 
+/// See [`Session::lost_nodes`].
+#[derive(Default)]
+struct LostNodes(u64);
+
 impl Session {
     /// Whether no request is running, and no message waits in a queue.
     pub(super) fn is_idle(&self, state: &SessionState) -> bool {
@@ -49,6 +53,13 @@ impl Session {
 
     pub(crate) fn mark_sent_away(&self) {
         self.extensions().with(|draining: &mut Draining| draining.sent_away = !self.is_resumable());
+        self.extensions().with(|LostNodes(count)| *count += 1);
+    }
+
+    /// How often the node that forwarded its connection was lost, or has sent it away. The number
+    /// grows before the session is disconnected.
+    pub fn lost_nodes(&self) -> u64 {
+        self.extensions().with(|LostNodes(count)| *count)
     }
 
     /// Whether this server stops, or the session ends with the node that forwards it.

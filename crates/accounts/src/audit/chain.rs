@@ -10,7 +10,6 @@ use tokio::sync::{Mutex, OwnedMutexGuard};
 
 use super::record::{AuditCaller, AuditEntry, AuditRecord, hash, no_hash};
 use super::segments::{SegmentReader, Segments};
-use super::verify::{AuditVerification, AuditVerifyError, verify};
 use super::{HEAD, key_of};
 use crate::error::StoreFailure;
 use store::{
@@ -100,14 +99,6 @@ impl AuditLog {
     /// Locks the log: no record is written until the guard is dropped.
     pub async fn write_lock(&self) -> OwnedMutexGuard<()> {
         Arc::clone(&self.write_lock).lock_owned().await
-    }
-
-    /// Verifies the hash chain of the whole log. Blocks.
-    ///
-    /// # Errors
-    /// With the first inconsistency.
-    pub fn verify(&self) -> Result<AuditVerification, AuditVerifyError> {
-        verify(&self.view(), &self.store.archive())
     }
 
     /// The current version of the store.

@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use super::chain::AuditHead;
+use super::chain::{AuditHead, AuditLog};
 use super::record::{AuditRecord, hash, no_hash};
 use super::segments::Segments;
 use super::{HEAD, LOG, key_of};
@@ -43,6 +43,24 @@ pub enum AuditVerifyError {
     /// There is a record outside the range of the log.
     #[error("the audit log has a record outside its range: {0}")]
     Stray(String),
+}
+
+impl AuditLog {
+    /// Verifies the hash chain of the whole log. Blocks.
+    ///
+    /// # Errors
+    /// With the first inconsistency.
+    pub fn verify(&self) -> Result<AuditVerification, AuditVerifyError> {
+        let oldest = |view: &View| AuditHead::of(view).0.oldest();
+        loop {
+            let view = self.view();
+            match verify(&view, &self.store().archive()) {
+                // A segment has expired meanwhile.
+                Err(_) if oldest(&self.view()) > oldest(&view) => {}
+                verified => return verified,
+            }
+        }
+    }
 }
 
 /// Verifies the log in a version of a store and in the segments of its archive. Blocks.

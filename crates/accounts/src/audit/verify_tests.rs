@@ -157,6 +157,17 @@ async fn segments_go_for_their_age_alone() {
 }
 
 #[tokio::test]
+async fn a_segment_that_expires_during_a_verification_is_not_missing() {
+    let (_directory, store) = store();
+    let audit = filled(&store, 1, 200).await;
+    while audit.seal_or_delete().await.unwrap() {}
+    let verifier = tokio::task::spawn_blocking(move || while audit.verify().unwrap().first < 200 {});
+    let expiring = AuditLog::new(&store, 1, 1);
+    while expiring.seal_or_delete().await.unwrap() {}
+    verifier.await.unwrap();
+}
+
+#[tokio::test]
 async fn every_touch_is_found() {
     let (_directory, store) = store();
     filled(&store, 1_000, 8).await;

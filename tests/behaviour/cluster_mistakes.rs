@@ -93,6 +93,23 @@ fn a_copy_of_a_running_node_does_not_take_its_place() {
 }
 
 #[test]
+fn a_node_with_a_duplicate_name_does_not_replace_a_member_that_restarts() {
+    let mut cluster = Cluster::start("atlas", LATE_ELECTIONS);
+    let leader = cluster.leader();
+    let (original, join) = ((leader + 1) % 3, cluster.members[leader].address.clone());
+    cluster.add_member();
+    cluster.members[3].name = cluster.members[original].name.clone();
+    cluster.run_with(3, &["--join", &join]);
+    wait_for("it gives up", || cluster.log(3).contains("gives up joining").then_some(()));
+    cluster.stop(original);
+    let stopped = std::time::Instant::now();
+    wait_for("it counts as lost", || (stopped.elapsed().as_secs() >= 4).then_some(()));
+    cluster.run_with(original, &["--join", &join]);
+    cluster.ask(leader, "SET a 1");
+    catches_up(&cluster, original, leader);
+}
+
+#[test]
 fn a_follower_that_returns_with_an_old_copy_of_its_directory_gets_the_log_again() {
     let mut cluster = Cluster::start("atlas", LATE_ELECTIONS);
     let leader = cluster.leader();

@@ -19,6 +19,9 @@ use crate::wire::NodeResponse;
 /// A node that has not answered for so long may be replaced by another one of its name.
 const LOST: Duration = Duration::from_secs(2);
 
+/// How the refusal of a duplicate name begins. Nodes of all versions know it by this text.
+const NAME_TAKEN: &str = "another node is named";
+
 /// A new node votes once it lacks no more than so many entries.
 const LAG_MAX: u64 = 100;
 
@@ -80,10 +83,7 @@ impl RaftNode {
         };
         if let Some(old) = former.iter().find(|old| lives(old)) {
             let known = membership.get_node(old).map_or("", |known| &known.address);
-            return Err(format!(
-                "another node is named {}, at {known}: each node needs its own name",
-                member.name
-            ));
+            return Err(format!("{NAME_TAKEN} {}, at {known}: each node needs its own name", member.name));
         }
         if member.level < self.level() {
             return Err(format!("{} runs an older version than the cluster already needs", member.name));
@@ -125,6 +125,12 @@ impl RaftNode {
         tracing::info!(?change, "the members of the cluster change");
         self.raft.change_membership(change, retain).await.map(drop)
     }
+}
+
+/// Whether a new node that was refused for so long has the name of one that still runs. If it went
+/// on asking, it would replace that node during its next restart.
+pub(crate) fn has_duplicate_name(refusal: &str, lasted: Duration) -> bool {
+    refusal.starts_with(NAME_TAKEN) && lasted > 3 * LOST
 }
 
 /// The next change by which a learner takes the place of the `former` nodes of its name.

@@ -10,6 +10,7 @@ use futures_util::future::BoxFuture;
 use openraft::Membership;
 
 use crate::admin_request::AdminRequest;
+use crate::admission::has_duplicate_name;
 use crate::description::Description;
 use crate::error::ClusterError;
 use crate::handler::error;
@@ -46,7 +47,7 @@ pub(crate) fn ask_anyone<D: Dial>(dial: &Arc<D>) -> AskAnyone {
 impl RaftNode {
     /// Begins a cluster or joins one, until this node has its place in it. Harmless at every start.
     pub(crate) async fn find_cluster(&self) {
-        let mut reported = String::new();
+        let (mut reported, mut since) = (String::new(), tokio::time::Instant::now());
         loop {
             let waiting_for = self.try_to_belong().await;
             match waiting_for {
@@ -57,7 +58,15 @@ impl RaftNode {
                         true => tracing::info!(reason, "this node waits for its cluster"),
                         false => tracing::warn!(reason, "this node does not belong to a cluster yet"),
                     }
-                    reported = reason;
+                    (reported, since) = (reason, tokio::time::Instant::now());
+                }
+                Some(reason) if has_duplicate_name(&reason, since.elapsed()) && !self.is_member() => {
+                    tracing::error!(
+                        reason,
+                        "this node gives up joining: rename it or stop the other, then restart it"
+                    );
+                    // The process stays, or a service manager would start it again.
+                    return;
                 }
                 Some(_) => {}
             }

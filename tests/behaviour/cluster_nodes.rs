@@ -48,7 +48,7 @@ pub(crate) struct Cluster {
     /// The subcommand that runs a node.
     program: &'static str,
     /// The most file descriptors of each node, if there is a limit (`ulimit -n`).
-    descriptors_max: Option<u32>,
+    pub(crate) descriptors_max: Option<u32>,
     directory: tempfile::TempDir,
 }
 

@@ -20,24 +20,53 @@ fn call(cluster: &Cluster, number: usize, method: &str, payload: &Value) -> Valu
     answer["data"].take()
 }
 
-#[test]
-fn the_console_is_on_its_own_port_of_each_node_and_only_there() {
-    let mut cluster = Cluster::planned("serve", LATE_ELECTIONS);
-    let consoles = addresses::<3>();
+/// Starts the nodes, and returns the addresses of their consoles.
+fn run_with_consoles(cluster: &mut Cluster) -> [String; 3] {
+    let consoles = addresses();
     for (number, address) in consoles.iter().enumerate() {
         cluster.members[number].environment.push(("HELIOS__CONSOLE__LISTEN", address.clone()));
         cluster.run(number);
     }
-    let status =
-        |address: &str| agent().get(format!("http://{address}/console")).call().unwrap().status().as_u16();
+    consoles
+}
+
+fn console_status(address: &str) -> u16 {
+    agent().get(format!("http://{address}/console")).call().unwrap().status().as_u16()
+}
+
+#[test]
+fn the_console_is_on_its_own_port_of_each_node_and_only_there() {
+    let mut cluster = Cluster::planned("serve", LATE_ELECTIONS);
+    let consoles = run_with_consoles(&mut cluster);
     for _ in 0..2 {
         let leader = cluster.leader();
         for (number, address) in consoles.iter().enumerate() {
             cluster.serves(number);
-            assert_eq!((status(address), status(&cluster.members[number].web)), (200, 404));
+            assert_eq!((console_status(address), console_status(&cluster.members[number].web)), (200, 404));
         }
         cluster.admin(leader, &["transfer"]).unwrap();
     }
+}
+
+#[cfg(target_os = "linux")]
+#[tokio::test(flavor = "multi_thread")]
+async fn idle_connections_of_one_address_do_not_fill_the_console_port_of_a_follower() {
+    let mut cluster = Cluster::planned("serve", LATE_ELECTIONS);
+    cluster.descriptors_max = Some(1_024);
+    let consoles = run_with_consoles(&mut cluster);
+    let follower = (cluster.leader() + 1) % 3;
+    cluster.serves(follower);
+    let mut idle = Vec::new();
+    for _ in 0..150 {
+        let socket = tokio::net::TcpSocket::new_v4().unwrap();
+        socket.bind("127.0.0.2:0".parse().unwrap()).unwrap();
+        let mut stream = socket.connect(consoles[follower].parse().unwrap()).await.unwrap();
+        // It is answered or closed.
+        let _ = stream.write_all(b"HEAD /console HTTP/1.1\r\nhost: localhost\r\n\r\n").await;
+        let _ = stream.read_u8().await;
+        idle.push(stream);
+    }
+    assert_eq!(console_status(&consoles[follower]), 200);
 }
 
 #[tokio::test(flavor = "multi_thread")]

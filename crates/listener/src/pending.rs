@@ -23,6 +23,9 @@ const STALE_AFTER: Duration = Duration::from_secs(2);
 /// The age at which a handshake that has begun is stale: later, because it has cost a signature.
 const BEGUN_STALE_AFTER: Duration = Duration::from_secs(5);
 
+/// A connection that is being served does not become stale.
+const NEVER: Duration = Duration::from_secs(365 * 86_400);
+
 /// The most TLS handshakes of a port that wait for their clients.
 const HANDSHAKES_MAX: usize = 4_096;
 
@@ -156,6 +159,19 @@ impl PendingConnections {
         let counted =
             count(&self.table, Capacity::Total(self.max), (address, STALE_AFTER), timeout(limit, work));
         async move { counted.await? }
+    }
+
+    /// Counts a connection for its whole life. It yields only as the newest one of an address that
+    /// has more than its share.
+    ///
+    /// # Errors
+    /// If the connection has to make room.
+    pub fn serve<F: Future>(
+        &self,
+        address: IpAddr,
+        work: F,
+    ) -> impl Future<Output = io::Result<F::Output>> + use<F> {
+        count(&self.table, Capacity::Total(self.max), (address, NEVER), async { Ok(work.await) })
     }
 }
 

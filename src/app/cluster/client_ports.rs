@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use ::cluster::{ClientPort, Forwarded, Relay};
+use futures_util::TryFutureExt;
 use listener::{ListeningSocket, PendingConnections};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
@@ -69,7 +70,10 @@ impl ClientPortListener {
         // Half the places may be taken by clients that wait on the leader, for a login or a slot.
         let acceptor = ClientAcceptor::new(&socket, limit.max / 2);
         let lingering = PendingConnections::for_closes(limit.max);
-        let forward = move |stream: TcpStream, address| {
+        // The console's port is full long before the leader would shed any of its connections.
+        let shedding =
+            (port == ClientPort::Console).then(|| PendingConnections::new(limit.max - limit.max.div_ceil(8)));
+        let forward = move |stream: TcpStream, address: SocketAddr| {
             let Some(place) = limit.admit().filter(|_| listener::leaves_descriptors(&stream)) else {
                 if port == ClientPort::Store {
                     // Does not block: a client that does not read the error sees the close.
@@ -78,12 +82,17 @@ impl ClientPortListener {
                 return;
             };
             let (port, acceptor, to) = ((port, lingering.clone()), acceptor.clone(), clients.clone());
-            clients.running.spawn(async move {
+            let served = async move {
                 let _place = place;
                 if let Err(error) = to.forward(stream, address, port, acceptor).await {
                     tracing::debug!(%error, %address, "a forwarded connection has failed");
                 }
-            });
+            };
+            let warn = move |_| tracing::warn!(%address, "console.listen is full: a connection is closed");
+            match &shedding {
+                Some(all) => drop(clients.running.spawn(all.serve(address.ip(), served).map_err(warn))),
+                None => drop(clients.running.spawn(served)),
+            }
         };
         (socket, forward)
     }

@@ -170,6 +170,30 @@ async fn a_revoked_login_changes_no_password() {
 }
 
 #[tokio::test]
+async fn a_logout_holds_if_the_password_change_before_it_fails() {
+    let server = server();
+    let token = text(&logged_in(&server, "ann").await["accessToken"]);
+    until("no other session is left", || server.starlings().count() == 0).await;
+    let mut ann = peer_of(&server, &token).await;
+    let session = server.starlings().filter(|it| it.principal().account().is_some()).remove(0);
+    let login = || session.principal().account().cloned();
+    let (before, disk) = (login(), slow_disk(&server).await);
+    // The commit of the change conflicts with this one.
+    let head = server.store().view().value(b"audit:head").unwrap().clone();
+    let mut conflict = Box::pin(server.store().run(helios::store::Command::set(*b"audit:head", head)));
+    assert!(futures_util::FutureExt::now_or_never(&mut conflict).is_none());
+    let change = json!({ "currentPassword": PASSWORD, "newPassword": "it is never stored" });
+    let change = ann.send_request("auth:changePassword", Some(&change)).await.unwrap();
+    until("it has the new login", || login() != before).await;
+    let logout = ann.send_request("auth:logout", None).await.unwrap();
+    until("it has none", || login().is_none()).await;
+    drop(disk);
+    ann.answer(&change).await.unwrap_err();
+    ann.answer(&logout).await.unwrap();
+    assert_eq!(with(&server, &token).post("/api/v1/rpc/auth:me", json!({})).await.0, 401);
+}
+
+#[tokio::test]
 async fn a_batch_begins_no_operation_after_a_logout() {
     let server = server();
     let mut root = peer_of(&server, &admin(&server).await).await;

@@ -116,9 +116,14 @@ async fn me(ctx: Context, _: AccountDeps, _: Option<EmptyParams>) -> Result<Me, 
 async fn logout(ctx: Context, deps: AccountDeps, _: Option<EmptyParams>) -> Result<Done, MethodError> {
     let logout = async {
         let (caller, account) = (caller_of(&ctx), login_of(&ctx)?);
+        let replaced = deps.credentials.replaced_login(ctx.starling().id());
         let pending = PendingLogout::begin(&ctx, &deps.accounts);
         // A call before this one may have replaced the login since this one was admitted.
-        let done = deps.accounts.logout(&caller, pending.owner.account().unwrap_or(&account)).await;
+        let current = pending.owner.account().unwrap_or(&account);
+        let mut done = deps.accounts.logout(&caller, current).await;
+        if let Some(replaced) = replaced.filter(|it| it != current && done.is_ok()) {
+            done = deps.accounts.logout(&caller, &replaced).await;
+        }
         pending.finish(done)
     };
     deps.credentials.supersede(ctx.starling().id(), logout).await
@@ -140,13 +145,14 @@ async fn change_password(
     params: AuthChangePasswordParams,
 ) -> Result<Tokens, MethodError> {
     let account = login_of(&ctx)?;
-    let _change = begin_change(&ctx, &deps).await?;
+    let change = begin_change(&ctx, &deps).await?;
     let AuthChangePasswordParams { current_password, new_password } = &params;
     let both = (current_password.as_str(), new_password.as_str());
     let before = owner(&ctx);
     if !before.is_same(&ctx.principal()) {
         return Err(session_taken());
     }
+    change.replaces(before.account());
     let adopt = {
         let (ctx, before) = (ctx.clone(), Arc::clone(&before));
         move |principal: &Principal| {

@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use base::StarlingId;
 use futures_util::FutureExt;
+use identity::Account;
 use parking_lot::Mutex;
 use tokio::sync::OwnedMutexGuard;
 use tokio::task::unconstrained;
@@ -24,6 +25,8 @@ struct Queue {
     /// First in, first out.
     turn: Arc<tokio::sync::Mutex<()>>,
     logouts: AtomicU64,
+    /// See [`CredentialChange::replaces`].
+    replaced: Mutex<Option<Account>>,
 }
 
 /// One call, until it ends or is cancelled.
@@ -51,6 +54,11 @@ impl CredentialQueues {
         CredentialChange { queues: self, session, queue: Arc::clone(queue), logouts_before, turn: None }
     }
 
+    /// The login that a running call of the session replaces.
+    pub(super) fn replaced_login(&self, session: StarlingId) -> Option<Account> {
+        self.0.lock().get(&session)?.0.replaced.lock().clone()
+    }
+
     /// Runs a logout at once. Later calls wait for it.
     pub(super) async fn supersede<T>(&self, session: StarlingId, logout: impl Future<Output = T>) -> T {
         let change = self.begin(session);
@@ -68,6 +76,12 @@ impl CredentialChange<'_> {
         unconstrained(Arc::clone(&self.queue.turn).lock_owned()).await
     }
 
+    /// Notes a login that the session gives up before a commit revokes it. That commit may fail, so
+    /// a logout meanwhile has to revoke it too.
+    pub(super) fn replaces(&self, login: Option<&Account>) {
+        *self.queue.replaced.lock() = login.cloned();
+    }
+
     /// Whether a logout has followed this call.
     pub(super) fn is_superseded(&self) -> bool {
         self.queue.logouts.load(Ordering::SeqCst) != self.logouts_before
@@ -76,6 +90,9 @@ impl CredentialChange<'_> {
 
 impl Drop for CredentialChange<'_> {
     fn drop(&mut self) {
+        if self.turn.is_some() {
+            self.replaces(None);
+        }
         let mut queues = self.queues.0.lock();
         match queues.get_mut(&self.session) {
             Some((_, calls @ 2..)) => *calls -= 1,

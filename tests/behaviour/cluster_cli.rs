@@ -107,6 +107,21 @@ async fn long_running_commands_outlast_their_access_token() {
 }
 
 #[tokio::test]
+async fn a_worker_that_stops_still_renews_its_login() {
+    let (server, file) = short_login().await;
+    let mut command = helios(&["worker", "--shell", "--grace", "1m", "--url", server.ws_url(), "--login"]);
+    let mut worker = Running(command.arg(file.path()).stderr(Stdio::piped()).spawn().unwrap());
+    let (_, running) = running_job(&mut peer_of(&server, &admin(&server).await).await).await;
+    worker.signal("-TERM");
+    let expiry = Instant::now() + Duration::from_secs(9);
+    until("its token has expired", || Instant::now() > expiry).await;
+    drop(running);
+    assert!(worker.succeeds().await);
+    let said = std::io::read_to_string(worker.0.stderr.take().unwrap()).unwrap();
+    assert!(!said.contains("the connection is lost"), "{said}");
+}
+
+#[tokio::test]
 async fn a_subscriber_reconnects_with_a_renewed_login() {
     let (server, file) = short_login().await;
     let path = file.path().to_str().unwrap();

@@ -37,8 +37,7 @@ const ANSWER_MAX: Duration = Duration::from_secs(35);
 /// The error code for a lease that has expired or belongs to another worker.
 const LEASE_LOST: &str = "LEASE_LOST";
 
-const UNAUTHORIZED: &str = "the server does not accept the credentials of this worker: log in with `helios auth login \
-                            NAME`, or use an API key (helios key create)";
+const UNAUTHORIZED: &str = "the server does not accept the credentials of this worker";
 
 /// Makes a call that the server must answer within [`ANSWER_MAX`].
 async fn call<A: DeserializeOwned>(peer: &mut Client, request: MethodRequest<A>) -> Result<A, ClientError> {

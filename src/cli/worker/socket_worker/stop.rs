@@ -85,6 +85,7 @@ impl SocketWorker {
         let worker = self.name.clone();
         let rest = |finish| api::JOBS_REST.with(&JobsRestParams { worker: worker.clone(), finish }).untyped();
         peer.call(rest(true)).await?;
+        let mut renewal = super::LoginRenewal::new(&self.server).await;
         while !self.running.is_empty() {
             let due = self.next_extension();
             tokio::select! {
@@ -100,6 +101,7 @@ impl SocketWorker {
                     }
                 }
                 () = sleep_until(until) => break,
+                () = renewal.due() => renewal.renew(peer).await,
                 received = peer.receive() => self.decline(peer, received?).await?,
             }
         }

@@ -170,6 +170,45 @@ async fn a_worker_keeps_its_leases_through_a_pause_of_its_only_server() {
     assert_eq!(attempts_when_done(&mut peer, &id).await, 1);
 }
 
+/// A worker that is slow to retry, and what waits for its next failure to connect.
+fn hesitant_worker(proxy: &TestProxy) -> (Running, impl FnMut()) {
+    let mut command = helios(&["worker", "--shell", "--poll-interval", "1m", "--url", &proxy.ws_url()]);
+    let mut worker = Running(command.stderr(Stdio::piped()).spawn().unwrap());
+    let mut log = BufReader::new(worker.0.stderr.take().unwrap()).lines();
+    (worker, move || assert!(log.any(|line| line.unwrap().contains("cannot be reached"))))
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_worker_that_stops_without_a_connection_releases_the_lease_that_it_has_missed() {
+    let server = TestServer::start();
+    let (proxy, mut peer) = (TestProxy::to(server.address()).await, server.peer().await);
+    let (mut worker, mut is_refused) = hesitant_worker(&proxy);
+    let first = enqueue(&mut peer, "noop", json!({})).await;
+    attempts_when_done(&mut peer, &first).await;
+    proxy.forward_to("127.0.0.1:1");
+    proxy.cut_after_sent_to_client(1_000);
+    let id = enqueue(&mut peer, "noop", json!({ "maxAttempts": 1, "payload": "x".repeat(2_000) })).await;
+    is_refused();
+    proxy.forward_to(server.address());
+    worker.signal("-TERM");
+    assert!(worker.succeeds().await);
+    assert_eq!(job(&mut peer, &id).await["status"], "PENDING");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_worker_with_leases_does_not_wait_for_its_poll_interval() {
+    let server = TestServer::start();
+    let (proxy, mut peer) = (TestProxy::to(server.address()).await, server.peer().await);
+    let (_worker, mut is_refused) = hesitant_worker(&proxy);
+    let (id, running) = running_job(&mut peer).await;
+    proxy.forward_to("127.0.0.1:1");
+    proxy.cut();
+    is_refused();
+    proxy.forward_to(server.address());
+    drop(running);
+    assert_eq!(attempts_when_done(&mut peer, &id).await, 1);
+}
+
 #[tokio::test]
 async fn a_worker_keeps_its_leases_through_a_restart_of_a_proxy() {
     let server = TestServer::start();

@@ -33,7 +33,8 @@ pub(super) struct WorkerArgs {
     /// Accepts only jobs of this type; may be repeated.
     #[arg(long = "type", value_name = "TYPE")]
     types: Vec<String>,
-    /// How long to wait after a failed attempt to connect. Jobs are pushed, so nothing is polled.
+    /// How long to wait after a failed attempt to connect, unless jobs are running. Jobs are
+    /// pushed, so nothing is polled.
     #[arg(long, value_name = "SPAN", default_value = "5s")]
     poll_interval: DurationOption,
     /// Graceful shutdown: how long running jobs may take to finish.
@@ -79,6 +80,7 @@ pub(super) fn run(args: WorkerArgs) -> anyhow::Result<ExitCode> {
     if let Some(unknown) = types.iter().find(|kind| !known.contains(&kind.as_str())) {
         anyhow::bail!("there is no handler for {unknown} here: there are {}", known.join(", "));
     }
+    let has_given_name = args.worker_id.is_some();
     let name = args.worker_id.unwrap_or_else(|| {
         // In each container the first process has the same number, so a random part keeps the names
         // unique.
@@ -87,7 +89,8 @@ pub(super) fn run(args: WorkerArgs) -> anyhow::Result<ExitCode> {
     });
     err!("working as {name} on {}", types.join(", "));
     let types = types.iter().map(|kind| kind.parse()).collect::<Result<_, _>>()?;
-    let socket_worker = SocketWorker::new(name, types, args.concurrency, handlers, args.server);
+    let socket_worker =
+        SocketWorker::new(name, has_given_name, types, args.concurrency, handlers, args.server);
     let (every, grace): (Duration, Duration) = (args.poll_interval.get(), args.grace.get());
     let stopped = runtime.block_on(socket_worker.work(every, grace));
     // A blocking thread may still wait for a request or for the lock of the login file.

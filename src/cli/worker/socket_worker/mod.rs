@@ -21,7 +21,7 @@ use crate::cli::typed::{TypedCalls, read};
 use client::{Client, ClientError, Received};
 use jobs::{JobId, JobType, LeaseToken};
 
-/// The delay before the first attempt to reconnect.
+/// The delay before the first attempt to reconnect, and before all while leases run out.
 const AGAIN: Duration = Duration::from_millis(500);
 
 /// The delay before a report is repeated that the server could not take.
@@ -63,6 +63,7 @@ type FinishedJob = (HeldLease, Result<HandlerOutput, HandlerError>);
 
 pub(super) struct SocketWorker {
     name: String,
+    has_given_name: bool,
     types: Vec<JobType>,
     concurrency: usize,
     handlers: Handlers,
@@ -70,6 +71,8 @@ pub(super) struct SocketWorker {
     running: HashMap<JobId, Running>,
     /// Whether `running` has each live lease that a worker of this name has received.
     knows_all_leases: bool,
+    /// Whether a server may have this worker registered, and give it leases.
+    is_registered: bool,
     ended: (mpsc::Sender<FinishedJob>, mpsc::Receiver<FinishedJob>),
     /// A connection that has timed out. It stays open until the next one has taken the leases over:
     /// a server that was only paused would end them with it.
@@ -79,6 +82,7 @@ pub(super) struct SocketWorker {
 impl SocketWorker {
     pub(super) fn new(
         name: String,
+        has_given_name: bool,
         types: Vec<JobType>,
         concurrency: usize,
         handlers: Handlers,
@@ -87,12 +91,14 @@ impl SocketWorker {
         let (running, ended) = (HashMap::new(), mpsc::channel(1_024));
         Self {
             name,
+            has_given_name,
             types,
             concurrency,
             handlers,
             server,
             running,
             knows_all_leases: false,
+            is_registered: false,
             ended,
             silent: None,
         }
@@ -102,7 +108,7 @@ impl SocketWorker {
     async fn run(&mut self, retry: Duration, stopping: &CancellationToken) -> anyhow::Result<Option<Client>> {
         loop {
             let Some(connected) = stopping.run_until_cancelled(self.connect()).await else { return Ok(None) };
-            let delay = if connected.is_ok() { retry.min(AGAIN) } else { retry };
+            let delay = if connected.is_ok() || !self.running.is_empty() { retry.min(AGAIN) } else { retry };
             match connected {
                 Ok(mut peer) => match self.serve(&mut peer, stopping).await {
                     Ok(()) => return Ok(Some(peer)),
@@ -133,6 +139,7 @@ impl SocketWorker {
             reconnects: true,
             together: false,
         };
+        self.is_registered = true;
         for id in call(&mut peer, api::JOBS_WORK.with(&params)).await?.lost {
             self.abort_job(id);
         }

@@ -4,7 +4,7 @@ use std::cell::Cell;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 use tokio_util::sync::CancellationToken;
 
 use super::{AGAIN, SocketWorker, after};
@@ -16,6 +16,10 @@ use client::{Client, ClientError, Received};
 
 /// How long after the grace period the server may take to release the remaining jobs.
 const RELEASE: Duration = Duration::from_secs(5);
+
+/// How long a worker without jobs tries to unregister. That is enough to pass over a silent node.
+const UNREGISTER: Duration = Duration::from_secs(4);
+const UNREGISTER_ATTEMPTS: usize = 3;
 
 impl SocketWorker {
     /// Runs jobs until a signal. Then lets running jobs finish for `grace`, and releases the rest.
@@ -53,6 +57,16 @@ impl SocketWorker {
                 self.leave(peer, &error);
             }
             if self.running.is_empty() {
+                let deadline = after(UNREGISTER).min(until + UNREGISTER);
+                // A name that was given may be that of its successor by now.
+                if self.is_registered
+                    && !self.has_given_name
+                    && timeout_at(deadline, self.unregister()).await != Ok(true)
+                {
+                    err!(
+                        "the server cannot be reached: any job that was on its way here counts as attempted"
+                    );
+                }
                 return;
             }
             sleep(AGAIN).await;
@@ -64,6 +78,19 @@ impl SocketWorker {
                 .inspect_err(|error| err!("the server cannot be reached: {error:#}"))
                 .ok();
         }
+    }
+
+    /// Releases the leases that were lost with the connection. Returns whether that has succeeded.
+    async fn unregister(&mut self) -> bool {
+        for _ in 0..UNREGISTER_ATTEMPTS {
+            sleep(AGAIN).await;
+            if let Ok(mut peer) = self.server.connect(UNREGISTER).await
+                && self.finish(&mut peer, Instant::now()).await.is_ok()
+            {
+                return true;
+            }
+        }
+        false
     }
 
     /// Handles a message, but releases a new job instead of starting it.
@@ -109,6 +136,7 @@ impl SocketWorker {
         // Lets the runtime drop the aborted tasks, so that no released job still runs here.
         tokio::task::yield_now().await;
         peer.call(rest(false)).await?;
+        self.is_registered = false;
         if let left @ 1.. = self.running.drain().count() {
             err!("{left} jobs were released");
         }

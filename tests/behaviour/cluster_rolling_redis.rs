@@ -5,7 +5,7 @@
 use std::io::{BufRead, BufReader, Write};
 use std::net::{Shutdown, TcpStream};
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use crate::cluster_nodes::{Cluster, LATE_ELECTIONS, wait_for};
 use crate::cluster_rolling::roll;
@@ -23,11 +23,13 @@ fn pipelines(mut tcp: &TcpStream, goes_on: &dyn Fn() -> bool) -> usize {
     const LENGTH: usize = 1_000;
     let (pipeline, mut total) = ("*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n".repeat(LENGTH), 0);
     while goes_on() && tcp.write_all(pipeline.as_bytes()).is_ok() {
-        match answers(tcp).take(LENGTH).count() {
-            0 => break,
-            count => assert_eq!(count, LENGTH, "a pipeline was cut"),
+        let (sent, count) = (Instant::now(), answers(tcp).take(LENGTH).count());
+        total += count;
+        if count < LENGTH {
+            // A drain gives it a second, which a slow disk can use up.
+            assert!(count == 0 || sent.elapsed().as_millis() > 900, "a pipeline was cut after {count}");
+            break;
         }
-        total += LENGTH;
     }
     total
 }

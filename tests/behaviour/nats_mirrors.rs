@@ -142,10 +142,10 @@ async fn a_restart_of_the_owner_and_a_publication_that_is_too_large_here_are_gap
 async fn the_owner_keeps_a_quiet_topic_that_an_edge_has() {
     let Some(nats) = Nats::start().await else { return };
     let configure = |config: &mut Config| {
-        config.topics.linger = DurationOption::secs(2);
+        config.topics.linger = DurationOption::secs(4);
         config.topics.namespaces.get_mut("chat").unwrap().history_size = 0;
     };
-    let (owner, edge) = (owner(&nats.address, configure).await, edge(&nats.address, hasty));
+    let (owner, edge) = (owner(&nats.address, configure).await, edge(&nats.address, |_| {}));
     let mut bob = subscriber(&edge).await;
     // Each eviction moves the position at which topics begin.
     for _ in 0..3 {

@@ -1,3 +1,5 @@
+import { CancelledError } from './errors.js';
+
 /** The first and the longest delay before a failed registration is retried, in ms. */
 const RETRY_MS = 1_000;
 const RETRY_MAX_MS = 60_000;
@@ -24,6 +26,11 @@ export class Registration {
     this.failures = 0;
     /** @type {any} */
     this.timer = null;
+    /** @type {(outcome: Promise<any>) => void} */
+    this.settle = () => {};
+    /** Settles with the first attempt, or when it is stopped before that. @type {Promise<void>} */
+    this.ready = new Promise((resolve, reject) => (this.settle = (outcome) => outcome.then(() => resolve(), reject)));
+    this.ready.catch(() => {});
     let replayed = 0;
     this.off = [
       client.events.on('recovered', ({ same, restarted, recovered, replayed: count }) => {
@@ -53,6 +60,7 @@ export class Registration {
     clearTimeout(this.timer);
     const registered = (this.current = this.register(this.previous));
     this.previous = true;
+    this.settle(registered);
     registered.then(() => {
       this.failures = 0;
     }, () => {
@@ -71,6 +79,7 @@ export class Registration {
   }
 
   stop() {
+    this.settle(this.current ?? Promise.reject(new CancelledError('Stopped before it was registered')));
     clearTimeout(this.timer);
     for (const off of this.off) off();
   }

@@ -35,22 +35,17 @@ import { Registration } from './registration.js';
  */
 export function serve(client, name, handler, { concurrency, ...method } = {}) {
   const remove = client.methods.add(name, /** @type {import('./methods.js').Handler} */ (handler));
-  /** @type {Registration | undefined} */
-  let registration;
-  /** @type {Promise<void>} */
-  const ready = new Promise((resolve, reject) => {
-    registration = new Registration(/** @type {any} */ (client), () => {
-      const provided = client.request('services:provide', { methods: [{ name, ...method }], concurrency }, { idempotent: true });
-      provided.then(() => resolve(), reject);
-      return provided;
-    });
-  });
-  ready.catch((error) => client.events.emit('error', error) || console.error(`${name} is not provided: ${error.message}`));
+  const provide = () => client.request('services:provide', { methods: [{ name, ...method }], concurrency }, { idempotent: true });
+  const registration = new Registration(/** @type {any} */ (client), provide);
+  const { ready } = registration;
+  let stopped = false;
+  ready.catch((error) => stopped || client.events.emit('error', error) || console.error(`${name} is not provided: ${error.message}`));
   return {
     ready,
     /** Withdraws the method. Running calls are finished. Without a connection, the server learns of it after the next one. */
     async stop() {
-      registration?.stop();
+      stopped = true;
+      registration.stop();
       if (client.state === 'disconnected') return remove();
       const withdrawn = client.request('services:withdraw', { methods: [name] }, { idempotent: true }).catch(() => {});
       if (client.state === 'connected') await withdrawn;

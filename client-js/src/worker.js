@@ -51,15 +51,9 @@ export class Worker {
       client.on('jobs:leases', ({ workerId, jobs }) => void (workerId === name && jobs.forEach((/** @type {any} */ job) => this.run(job)))),
       client.on('jobs:lost', ({ id, reason }) => this.running.get(id)?.abort(reason)),
     ];
-    /** Settles once the worker is registered, or cannot be. @type {Promise<void>} */
-    this.ready = new Promise((resolve, reject) => {
-      this.registration = new Registration(client, () => {
-        const registered = this.register();
-        registered.then(resolve, reject);
-        return registered;
-      });
-    });
-    this.ready.catch(() => {});
+    this.registration = new Registration(client, () => this.register());
+    /** Settles once the worker is registered, or cannot be. */
+    this.ready = this.registration.ready;
   }
 
   /**
@@ -77,7 +71,7 @@ export class Worker {
     if (graceMs > 0) await within(graceMs, stopLeasing(true).then(() => Promise.all([...this.running.values()].map(({ done }) => done))));
     for (const entry of this.running.values()) entry.abort('stopped');
     await within(5_000, stopLeasing(false));
-    this.registration?.stop();
+    this.registration.stop();
     for (const off of this.off) off();
   }
 

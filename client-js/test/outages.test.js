@@ -110,6 +110,15 @@ test('a worker that was stopped while disconnected gets no jobs in the resumed s
   assert.equal(await job.result(), 'running');
 });
 
+test('nobody waits for a worker or a service that is stopped before it was registered', async () => {
+  const client = await connected();
+  client.disconnect();
+  for (const early of [new Worker(client, { early: () => {} }), serve(client, 'early:work', () => {})]) {
+    await early.stop();
+    await assert.rejects(early.ready, { code: 'REQUEST_CANCELLED' });
+  }
+});
+
 test('a job whose acknowledgement is cancelled by a short disconnect has not failed', async () => {
   const [{ client, line }, owner] = [await wired(), await connected()];
   new Worker(client, {

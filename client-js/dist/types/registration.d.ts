@@ -20,6 +20,10 @@ export class Registration {
     failures: number;
     /** @type {any} */
     timer: any;
+    /** @type {(outcome: Promise<any>) => void} */
+    settle: (outcome: Promise<any>) => void;
+    /** Settles with the first attempt, or when it is stopped before that. @type {Promise<void>} */
+    ready: Promise<void>;
     off: (() => void)[];
     run(): void;
     /** Registers again, after the server has ended the registration. */

@@ -20,9 +20,9 @@ export class Worker {
     stopped: boolean;
     ack: (item: object) => Promise<any>;
     off: (() => void)[];
-    /** Settles once the worker is registered, or cannot be. @type {Promise<void>} */
-    ready: Promise<void>;
     registration: Registration;
+    /** Settles once the worker is registered, or cannot be. */
+    ready: Promise<void>;
     /**
      * Stops leasing jobs and waits for running ones. After `graceMs`, the remaining ones return to the queue.
      * @param {{ graceMs?: number }} [options]

@@ -33,6 +33,19 @@ async fn a_stop_does_not_overtake_the_registration() {
 }
 
 #[tokio::test]
+async fn a_worker_that_was_taken_over_does_not_stop_its_successor() {
+    let server = TestServer::start();
+    let (mut old, mut new) = (server.peer().await, server.peer().await);
+    for peer in [&mut old, &mut new] {
+        ask(peer, "jobs:work", json!({ "worker": "w", "concurrency": 1 })).await;
+    }
+    for finish in [true, false] {
+        ask(&mut old, "jobs:rest", json!({ "worker": "w", "finish": finish })).await;
+        assert_eq!(workers(&ask(&mut new, "jobs:stats", json!({})).await)[0]["concurrency"], 1);
+    }
+}
+
+#[tokio::test]
 async fn concurrent_registrations_count_against_the_limit_of_a_session() {
     let server = TestServer::start();
     let work = |number| ("jobs:work", json!({ "worker": format!("w{number}"), "concurrency": 1 }));

@@ -93,6 +93,13 @@ pub(super) struct WorkerEntry {
     pub(super) sink: mpsc::UnboundedSender<WorkerMessage>,
 }
 
+impl super::JobQueue {
+    /// The session that has registered a worker.
+    pub fn session_of_worker(&self, worker: &str) -> Option<StarlingId> {
+        self.0.workers.table.lock().find_by_name(worker)?.1.request.session
+    }
+}
+
 impl WorkerEntry {
     /// Whether the worker is available, as far as is known.
     pub(super) fn is_available(&self) -> bool {

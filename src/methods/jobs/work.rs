@@ -93,8 +93,13 @@ async fn rest(ctx: Context, deps: JobDeps, params: JobsRestParams) -> Result<Job
     check_name(&params.worker)?;
     let by = ctx.principal().name().map(str::to_owned);
     let _lock = lock_registrations(&ctx).await;
-    if !params.finish {
-        ctx.starling().extensions().with(|workers: &mut WorkerNames| workers.0.remove(&params.worker));
+    let was_own = ctx.starling().extensions().with(|WorkerNames(names)| match params.finish {
+        true => names.contains(&params.worker),
+        false => names.remove(&params.worker),
+    });
+    // A worker that was taken over must not stop its successor.
+    if was_own && deps.queue.session_of_worker(&params.worker).is_some_and(|it| it != ctx.starling().id()) {
+        return Ok(JobsRunning { running: 0 });
     }
     let left = answer(deps.queue.rest(&params.worker, by.as_deref(), params.finish).await)?;
     Ok(JobsRunning { running: left as u64 })

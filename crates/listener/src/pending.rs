@@ -1,5 +1,6 @@
 //! Load shedding for connections that hold a socket without being served, such as those in a TLS
 //! handshake. A plain limit would let one client with idle connections (slowloris) take all places.
+//! A small port can also count the connections that it serves, for their whole life.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashMap};

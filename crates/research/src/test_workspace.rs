@@ -1,10 +1,11 @@
-//! A workspace for tests: encrypted, with a queue, without workers.
+//! A workspace for tests: encrypted, with a queue and universes, without workers.
 
 use accounts::AuditLog;
 use jobs::JobQueue;
 use serde_json::json;
 use store::{Store, StoreDeps, StoreOptions};
 use tempfile::TempDir;
+use universes::Universes;
 
 use crate::{Actor, Project, ProjectEdit, Research, ResearchOptions};
 
@@ -16,7 +17,8 @@ pub(crate) fn open() -> (TempDir, Research) {
     let options = ResearchOptions { keys, everyone: true, ..ResearchOptions::default() };
     let queue = JobQueue::new(&store, &Default::default(), base::Random::from_system());
     let audit = AuditLog::new(&store, 1_000, 0);
-    (dir, Research::open(&store, &options, &audit, None, Some(&queue), (None, None)).unwrap())
+    let universes = Universes::open(&store, &Default::default()).unwrap();
+    (dir, Research::open(&store, &options, &audit, None, Some(&queue), (None, Some(&universes))).unwrap())
 }
 
 pub(crate) fn user(name: &str) -> Actor {

@@ -40,8 +40,18 @@ impl Studies {
         self.universes.as_ref().ok_or_else(disabled)
     }
 
-    async fn create_universe(&self, request: CreateRequest) -> Result<UniverseId, JobFailure> {
-        let created = self.universes()?.create(CreateRequest { count: 1, ..request }).await;
+    /// Creates the universe of a record, unless an interrupted attempt has done so.
+    async fn create_once(&self, record: String, request: CreateRequest) -> Result<UniverseId, JobFailure> {
+        let (universes, metadata) = (self.universes()?, object(json!({ "record": record })));
+        // Forks come after their parent.
+        let from = request.parent.and_then(|id| universes.get(id).ok()).map_or(0, |it| it.head.index);
+        let earlier = universes.list(from, usize::MAX).into_iter().find(|it| {
+            it.head.parent == request.parent && it.head.kind == KIND && it.head.metadata.to_map() == metadata
+        });
+        if let Some(earlier) = earlier {
+            return Ok(earlier.head.id);
+        }
+        let created = universes.create(CreateRequest { count: 1, metadata, ..request }).await;
         let none = || JobFailure::retry("no universe was created");
         created.map_err(|error| failed(&error))?.first().copied().ok_or_else(none)
     }
@@ -55,10 +65,8 @@ impl Studies {
         let topic = Some(&study.topic).filter(|_| self.records.cipher.is_none()).cloned();
         let state = object(json!({ "study": study.id, "topic": topic, "accepted": {} }));
         let (name, kind) = (topic.or_else(|| Some(study.id.to_string())), Some(KIND.to_owned()));
-        study.universe = Some(
-            self.create_universe(CreateRequest { state, name, kind, ..CreateRequest::default() }).await?,
-        );
-        // Saved at once: after a restart, the study goes on with this one.
+        let request = CreateRequest { state, name, kind, ..CreateRequest::default() };
+        study.universe = Some(self.create_once(study.id.to_string(), request).await?);
         self.save(study).await
     }
 
@@ -75,7 +83,7 @@ impl Studies {
         let name = text.map(|text| text.chars().take(NAME_CHARS).collect());
         let name = name.or_else(|| Some(hypothesis.id.to_string()));
         let request = CreateRequest { parent: Some(parent), state, name, ..CreateRequest::default() };
-        hypothesis.universe = Some(self.create_universe(request).await?);
+        hypothesis.universe = Some(self.create_once(hypothesis.id.to_string(), request).await?);
         Ok(())
     }
 

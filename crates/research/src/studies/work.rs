@@ -98,7 +98,6 @@ impl Studies {
                 let mut examined = self.state(&author, study, proposal, &options).await?;
                 self.branch(study, &mut examined).await?;
                 study.hypotheses.push(examined);
-                // Or a restart during its experiment would fork its branch again.
                 if !self.save(study).await? {
                     return Ok(());
                 }
@@ -246,7 +245,7 @@ mod tests {
     async fn steps_that_are_repeated_after_a_restart_create_nothing_twice() {
         let (_directory, research) = open();
         let (studies, ann) = (&research.studies, user("ann"));
-        let new = json!({ "topic": "alloys", "domain": "materials", "numHypotheses": 2 });
+        let new = json!({ "topic": "alloys", "domain": "materials", "numHypotheses": 2, "universe": true });
         let queued = studies.create(&ann, serde_json::from_value(new).unwrap()).await.unwrap();
         // Each attempt begins as if nothing of the study had been saved.
         let attempt = async || {
@@ -264,7 +263,7 @@ mod tests {
                 supported: false,
             };
             studies.learn(&ann, first, &refuted).await.unwrap();
-            keys(&research)
+            (keys(&research), studies.universes().unwrap().count())
         };
         assert_eq!(attempt().await, attempt().await);
     }

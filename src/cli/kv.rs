@@ -16,7 +16,7 @@ use crate::api::{
 };
 use crate::gateway::ThreadRuntime;
 use base::DurationOption;
-use client::{Client, Received};
+use client::{Client, ClientError, Received};
 
 /// Reads, writes and watches keys of a running server, with the methods `kv:*`.
 #[derive(Args, Debug)]
@@ -115,7 +115,7 @@ async fn work(command: Command, server: &ServerArgs, peer: &mut Client) -> anyho
             }
         }
         Command::Scan { prefix, keys_only } => {
-            scan(peer, KvScanParams { prefix, keys_only, limit: PAGE, ..Default::default() }).await?;
+            scan(peer, &mut KvScanParams { prefix, keys_only, limit: PAGE, ..Default::default() }).await?;
         }
         Command::Folders { prefix } => {
             folders(peer, KvFoldersParams { prefix, ..Default::default() }).await?
@@ -145,10 +145,10 @@ async fn folders(peer: &mut Client, mut params: KvFoldersParams) -> anyhow::Resu
     }
 }
 
-/// Prints the entries of a page and of all pages after it.
-async fn scan(peer: &mut Client, mut params: KvScanParams) -> anyhow::Result<()> {
+/// Prints the entries of a page and of all pages after it, and advances the cursor.
+async fn scan(peer: &mut Client, params: &mut KvScanParams) -> anyhow::Result<()> {
     loop {
-        let page = peer.call(api::KV_SCAN.with(&params)).await?;
+        let page = peer.call(api::KV_SCAN.with(params)).await?;
         print_json_lines(&page.entries)?;
         params.cursor = page.cursor;
         if params.cursor.is_none() {
@@ -166,14 +166,16 @@ async fn watch(
     let params = |from| KvWatchParams { prefix: prefix.clone(), key: None, from, limit: PAGE };
     let started = peer.call(api::KV_WATCH.with(&params(from))).await.context("cannot start the watch")?;
     print_json_lines(&started.entries.unwrap_or_default())?;
-    if let cursor @ Some(_) = started.cursor.flatten() {
-        scan(peer, KvScanParams { prefix: prefix.clone(), cursor, limit: PAGE, ..Default::default() })
-            .await?;
-    }
+    let (cursor, mut position) = (started.cursor.flatten(), started.position);
+    let mut listing = KvScanParams { prefix: prefix.clone(), cursor, limit: PAGE, ..Default::default() };
     peer.start_heartbeat(RECONNECT_AFTER);
-    let mut position = started.position;
     loop {
-        print_changes(server, peer, &mut position).await?;
+        let listed = if listing.cursor.is_some() { scan(peer, &mut listing).await } else { Ok(()) };
+        match listed {
+            Ok(()) => print_changes(server, peer, &mut position).await?,
+            Err(error) if error.is::<ClientError>() && !is_permanent(&error) => err!("{error:#}"),
+            Err(error) => return Err(error),
+        }
         err!("the connection is lost; reconnecting");
         loop {
             *peer = server.reconnect().await?;

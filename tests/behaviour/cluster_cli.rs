@@ -351,3 +351,24 @@ async fn a_watch_resumes_after_a_lost_connection_and_fails_on_another_store() {
     proxy.cut();
     assert!(!watch.succeeds().await);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_watch_continues_its_first_listing_after_a_lost_connection() {
+    let server = TestServer::start();
+    let (proxy, mut peer) = (TestProxy::to(server.address()).await, server.peer().await);
+    // Each is a page.
+    for key in ["k:a", "k:b", "k:c"] {
+        ask(&mut peer, "kv:set", json!({ "key": key, "value": "x".repeat(400_000) })).await;
+    }
+    let mut command = helios(&["kv", "watch", "k:", "--url", &proxy.ws_url()]);
+    let mut watch = Running(command.stdout(Stdio::piped()).spawn().unwrap());
+    let mut output = BufReader::new(watch.0.stdout.take().unwrap());
+    // The first line does not fit into the pipe, so the command waits here.
+    output.fill_buf().unwrap();
+    proxy.cut();
+    ask(&mut peer, "kv:set", json!({ "key": "k:a", "value": 1 })).await;
+    let mut lines = output.lines();
+    let mut next = || serde_json::from_str::<Value>(&lines.next().unwrap().unwrap()).unwrap();
+    assert_eq!([(); 3].map(|()| next()["key"].take()), ["k:a", "k:b", "k:c"]);
+    assert_eq!(next()["changes"][0]["value"], 1);
+}

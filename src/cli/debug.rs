@@ -10,6 +10,7 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use serde_json::{Value as Json, json};
 
+use super::error_chain::with_causes;
 use super::server::ServerArgs;
 use crate::api::{self, MethodRequest, SystemProfileParams};
 
@@ -84,7 +85,7 @@ fn bundle(server: &ServerArgs) -> anyhow::Result<Vec<u8>> {
     for (name, request) in parts() {
         // A part that is missing is a hint too.
         let part = server.call(request);
-        bundle[name] = part.unwrap_or_else(|error| json!({ "error": format!("{error:#}") }));
+        bundle[name] = part.unwrap_or_else(|error| json!({ "error": with_causes(&error) }));
         if let Some(Json::String(error)) = bundle[name].get("error") {
             err!("{name} is missing: {error}");
         }

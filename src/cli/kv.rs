@@ -7,6 +7,7 @@ use anyhow::{Context, ensure};
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 
+use super::error_chain::with_causes;
 use super::login_renewal::LoginRenewal;
 use super::server::{RECONNECT_AFTER, ServerArgs, is_permanent};
 use super::typed::{TypedCalls, print_json, print_json_lines};
@@ -173,7 +174,9 @@ async fn watch(
         let listed = if listing.cursor.is_some() { scan(peer, &mut listing).await } else { Ok(()) };
         match listed {
             Ok(()) => print_changes(server, peer, &mut position).await?,
-            Err(error) if error.is::<ClientError>() && !is_permanent(&error) => err!("{error:#}"),
+            Err(error) if error.is::<ClientError>() && !is_permanent(&error) => {
+                err!("{}", with_causes(&error))
+            }
             Err(error) => return Err(error),
         }
         err!("the connection is lost; reconnecting");
@@ -183,7 +186,7 @@ async fn watch(
             match resumed.context("cannot resume the watch") {
                 Ok(_) => break,
                 Err(error) if is_permanent(&error) => return Err(error),
-                Err(error) => err!("{error:#}"),
+                Err(error) => err!("{}", with_causes(&error)),
             }
         }
     }

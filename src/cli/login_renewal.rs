@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep_until};
 
+use super::error_chain::with_causes;
 use super::login_file;
 use super::server::ServerArgs;
 use client::{Client, ClientError, Received};
@@ -37,7 +38,7 @@ impl LoginRenewal {
     /// Renews the login. A failure is printed, and the renewal is due again soon.
     pub(super) async fn renew(&mut self, peer: &mut Client) {
         let Some((file, at)) = &mut self.0 else { return };
-        let due_in = login_file::renew(file, peer).await.inspect_err(|error| err!("{error:#}"));
+        let due_in = login_file::renew(file, peer).await.inspect_err(|error| err!("{}", with_causes(error)));
         *at = Instant::now() + due_in.unwrap_or(AGAIN).max(SOONEST);
     }
 

@@ -35,6 +35,7 @@ mod config;
 mod debug;
 mod default_config;
 mod doctor;
+mod error_chain;
 mod health;
 mod jobs;
 mod kv;
@@ -177,7 +178,7 @@ pub fn main() -> ExitCode {
         if error.downcast_ref::<std::io::Error>().is_some_and(closed) {
             return ExitCode::SUCCESS;
         }
-        err!("error: {error:#}");
+        err!("error: {}", error_chain::with_causes(&error));
         if let Some(advice) = server::hint(&error) {
             err!("  {advice}");
         }

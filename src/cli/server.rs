@@ -12,6 +12,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tokio_tungstenite::tungstenite::Error as SocketError;
 
+use super::error_chain::with_causes;
 use super::login_renewal::LoginRenewal;
 use super::typed::{TypedCalls, print_json, read};
 use super::{login_file, urls};
@@ -125,7 +126,7 @@ impl ServerArgs {
         loop {
             tokio::time::sleep(Duration::from_secs(1)).await;
             match self.connect_with_heartbeat(RECONNECT_AFTER).await {
-                Err(error) if !is_permanent(&error) => err!("{error:#}"),
+                Err(error) if !is_permanent(&error) => err!("{}", with_causes(&error)),
                 connected => return connected,
             }
         }

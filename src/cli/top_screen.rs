@@ -12,6 +12,7 @@ use ratatui::style::{Color, Style, Stylize};
 use ratatui::text::Line;
 use ratatui::widgets::{Block, Paragraph, Row, Sparkline, Table};
 
+use super::error_chain::with_causes;
 use super::terminal_guard::restore_terminal_on_signal;
 use super::top::{MetricsReading, ServerActivity};
 
@@ -67,7 +68,7 @@ pub(super) fn run(
                 screen.show(ServerActivity::between(&before, &now));
                 before = now;
             }
-            Err(error) => screen.problem = Some(format!("{error:#}")),
+            Err(error) => screen.problem = Some(with_causes(&error)),
         }
     };
     ratatui::restore();

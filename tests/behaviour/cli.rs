@@ -417,3 +417,9 @@ fn manual_pages_are_written_for_all_subcommands() {
     let page = std::fs::read_to_string(path.join("helios-serve.1")).unwrap();
     assert!(page.contains("data\\-dir") && page.contains("Starts the server"), "{page}");
 }
+
+#[test]
+fn an_error_names_its_cause_once() {
+    let text = err(&run(&["call", "demo:echo", "--url", "ws://127.0.0.1:1/ws"]));
+    assert_eq!(text.matches("Connection refused").count(), 1, "{text}");
+}

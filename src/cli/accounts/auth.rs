@@ -11,6 +11,7 @@ use super::super::server::{ServerArgs, is_unauthorized};
 use super::super::typed::print_json;
 use super::password;
 use crate::api::{self, AuthExplainParams, Credentials, Explanation, Tokens};
+use crate::cli::error_chain::with_causes;
 
 /// Registers accounts, logs in and out, and explains permissions.
 ///
@@ -116,7 +117,11 @@ fn logout(server: &ServerArgs) -> anyhow::Result<ExitCode> {
     std::fs::remove_file(&file).with_context(|| format!("{} cannot be deleted", file.display()))?;
     if let Err(error) = revoked {
         // A login that the server rejects needs no revocation.
-        ensure!(is_unauthorized(&error), "the login was deleted here, but not revoked: {error:#}");
+        ensure!(
+            is_unauthorized(&error),
+            "the login was deleted here, but not revoked: {}",
+            with_causes(&error)
+        );
     }
     out!("Logged out of {}.", server.url);
     Ok(ExitCode::SUCCESS)

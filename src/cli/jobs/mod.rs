@@ -16,6 +16,7 @@ use crate::api::{
     self, FinishedJobsParams, JobStats, JobStatus, JobsCancelParams, JobsEnqueueParams, JobsListParams,
     JobsPauseParams, MethodRequest, OneJob,
 };
+use crate::cli::error_chain::with_causes;
 use base::DurationOption;
 use jobs::{JobCounts, JobId, Status, WorkerStatus};
 
@@ -191,7 +192,7 @@ fn each(
             Ok(done) => out!("{id} {}", done.status),
             Err(error) => {
                 failed += 1;
-                err!("{id}: {error:#}");
+                err!("{id}: {}", with_causes(&error));
             }
         }
     }

@@ -20,6 +20,7 @@ use crate::api::{
     UniverseLogParams, UniverseMergeParams, UniverseRestoreParams, UniverseTagParams, UniverseUpdateParams,
     UniversesMade,
 };
+use crate::cli::error_chain::with_causes;
 use crate::gateway::ThreadRuntime;
 use client::Client;
 use universes::DiffStats;
@@ -52,7 +53,7 @@ pub(super) fn run(args: UniverseArgs) -> anyhow::Result<ExitCode> {
         {
             return Err(error);
         }
-        err!("error: {error:#}");
+        err!("error: {}", with_causes(&error));
         Ok(ExitCode::from(FAILED))
     })
 }

@@ -15,6 +15,7 @@ use tokio_util::sync::CancellationToken;
 use self::outcome::{may_repeat, send_outcome};
 use super::handlers::{HandlerError, HandlerOutput, Handlers};
 use crate::api::{self, HeldLease, JobShape, JobsExtendParams, JobsWorkParams, MethodRequest};
+use crate::cli::error_chain::with_causes;
 use crate::cli::login_renewal::LoginRenewal;
 use crate::cli::server::{RECONNECT_AFTER, ServerArgs, is_unauthorized};
 use crate::cli::typed::{TypedCalls, read};
@@ -121,7 +122,7 @@ impl SocketWorker {
                     }
                     Ok(error) => err!("the server cannot be reached: {error}"),
                     Err(error) if is_unauthorized(&error) => return Err(error).context(UNAUTHORIZED),
-                    Err(error) => err!("the server cannot be reached: {error:#}"),
+                    Err(error) => err!("the server cannot be reached: {}", with_causes(&error)),
                 },
             }
             stopping.run_until_cancelled(tokio::time::sleep(delay)).await;

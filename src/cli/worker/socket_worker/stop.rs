@@ -10,6 +10,7 @@ use tokio_util::sync::CancellationToken;
 use super::{AGAIN, SocketWorker, after};
 use crate::api::{self, JobShape, JobsRestParams};
 use crate::app::Signals;
+use crate::cli::error_chain::with_causes;
 use crate::cli::serve::SIGNALS;
 use crate::cli::typed::{TypedCalls, read};
 use client::{Client, ClientError, Received};
@@ -75,7 +76,7 @@ impl SocketWorker {
             peer = self
                 .connect()
                 .await
-                .inspect_err(|error| err!("the server cannot be reached: {error:#}"))
+                .inspect_err(|error| err!("the server cannot be reached: {}", with_causes(error)))
                 .ok();
         }
     }

@@ -90,6 +90,8 @@ pub(super) fn run(args: &BackupArgs) -> anyhow::Result<ExitCode> {
     match &args.command {
         Command::Create { data_dir, to } => {
             if let Some(backups) = in_parts(to)? {
+                // Staging would create it.
+                anyhow::ensure!(data_dir.is_dir(), "{}: there is no store here", data_dir.display());
                 let source = BackupSource::Files(data_dir.clone());
                 let create = move |staging: &Path| backups.create(&source, staging, &Clock::default());
                 let made = during(data_dir, || with_staging(data_dir, create))?;

@@ -206,3 +206,14 @@ async fn an_interrupted_command_leaves_no_decrypted_copy_of_a_backup() {
     assert!(!child.0.wait().unwrap().success());
     assert_eq!(names_in(temporary.path()), [""; 0]);
 }
+
+#[test]
+fn a_failed_encrypted_backup_or_restore_does_not_create_its_data_directory() {
+    let [place, home] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let (backup, data) = (place.path().join("none"), home.path().join("a/b"));
+    for command in ["create", "restore"] {
+        let arguments = ["backup", command, "--data-dir", data.to_str().unwrap(), backup.to_str().unwrap()];
+        assert!(!run(&arguments, BACKUP_KEY).0);
+        assert_eq!(names_in(home.path()), [""; 0], "{command}");
+    }
+}

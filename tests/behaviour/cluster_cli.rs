@@ -170,25 +170,60 @@ async fn a_worker_keeps_its_leases_through_a_pause_of_its_only_server() {
     assert_eq!(attempts_when_done(&mut peer, &id).await, 1);
 }
 
-/// A worker that is slow to retry, and what waits for its next failure to connect.
-fn hesitant_worker(proxy: &TestProxy) -> (Running, impl FnMut()) {
+/// A worker that is slow to retry, and what waits for its first failure to connect.
+fn hesitant_worker(proxy: &TestProxy, arguments: &[&str]) -> (Running, impl Future<Output = ()> + use<>) {
     let mut command = helios(&["worker", "--shell", "--poll-interval", "1m", "--url", &proxy.ws_url()]);
-    let mut worker = Running(command.stderr(Stdio::piped()).spawn().unwrap());
-    let mut log = BufReader::new(worker.0.stderr.take().unwrap()).lines();
-    (worker, move || assert!(log.any(|line| line.unwrap().contains("cannot be reached"))))
+    let log = NamedTempFile::new().unwrap();
+    let worker = Running(command.args(arguments).stderr(log.reopen().unwrap()).spawn().unwrap());
+    let is_refused = move || std::fs::read_to_string(&log).unwrap().contains("cannot be reached");
+    (worker, until("it is refused", is_refused))
+}
+
+async fn has_worker(peer: &mut Client) -> bool {
+    workers(&ask(peer, "jobs:stats", json!({})).await)[0]["concurrency"].as_u64() > Some(0)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_named_worker_that_stops_without_a_connection_leaves_its_successor_alone() {
+    let server = TestServer::start();
+    let (proxy, mut peer) = (TestProxy::to(server.address()).await, server.peer().await);
+    let (mut worker, refusal) = hesitant_worker(&proxy, &["--worker-id", "w"]);
+    found("it registers", async || has_worker(&mut peer).await.then_some(())).await;
+    proxy.forward_to("127.0.0.1:1");
+    proxy.cut();
+    refusal.await;
+    ask(&mut peer, "jobs:work", json!({ "worker": "w", "concurrency": 1 })).await;
+    proxy.forward_to(server.address());
+    worker.signal("-TERM");
+    assert!(worker.succeeds().await);
+    assert!(has_worker(&mut peer).await);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_idle_worker_that_cannot_unregister_stops_without_an_error() {
+    let (server, silent) = (TestServer::start(), TcpListener::bind("127.0.0.1:0").unwrap());
+    let (proxy, mut peer) = (TestProxy::to(server.address()).await, server.peer().await);
+    let (mut worker, refusal) = hesitant_worker(&proxy, &["--grace", "1s"]);
+    found("it registers", async || has_worker(&mut peer).await.then_some(())).await;
+    proxy.forward_to("127.0.0.1:1");
+    proxy.cut();
+    refusal.await;
+    proxy.forward_to(&silent.local_addr().unwrap().to_string());
+    worker.signal("-TERM");
+    assert!(worker.succeeds().await);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_worker_that_stops_without_a_connection_releases_the_lease_that_it_has_missed() {
     let server = TestServer::start();
     let (proxy, mut peer) = (TestProxy::to(server.address()).await, server.peer().await);
-    let (mut worker, mut is_refused) = hesitant_worker(&proxy);
+    let (mut worker, refusal) = hesitant_worker(&proxy, &[]);
     let first = enqueue(&mut peer, "noop", json!({})).await;
     attempts_when_done(&mut peer, &first).await;
     proxy.forward_to("127.0.0.1:1");
     proxy.cut_after_sent_to_client(1_000);
     let id = enqueue(&mut peer, "noop", json!({ "maxAttempts": 1, "payload": "x".repeat(2_000) })).await;
-    is_refused();
+    refusal.await;
     proxy.forward_to(server.address());
     worker.signal("-TERM");
     assert!(worker.succeeds().await);
@@ -199,11 +234,11 @@ async fn a_worker_that_stops_without_a_connection_releases_the_lease_that_it_has
 async fn a_worker_with_leases_does_not_wait_for_its_poll_interval() {
     let server = TestServer::start();
     let (proxy, mut peer) = (TestProxy::to(server.address()).await, server.peer().await);
-    let (_worker, mut is_refused) = hesitant_worker(&proxy);
+    let (_worker, refusal) = hesitant_worker(&proxy, &[]);
     let (id, running) = running_job(&mut peer).await;
     proxy.forward_to("127.0.0.1:1");
     proxy.cut();
-    is_refused();
+    refusal.await;
     proxy.forward_to(server.address());
     drop(running);
     assert_eq!(attempts_when_done(&mut peer, &id).await, 1);

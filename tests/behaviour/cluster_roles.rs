@@ -51,22 +51,30 @@ fn the_console_is_on_its_own_port_of_each_node_and_only_there() {
 #[cfg(target_os = "linux")]
 #[tokio::test(flavor = "multi_thread")]
 async fn idle_connections_of_one_address_do_not_fill_the_console_port_of_a_follower() {
+    use futures_util::{SinkExt, StreamExt};
+    use tokio_tungstenite::{client_async, tungstenite::Message};
     let mut cluster = Cluster::planned("serve", LATE_ELECTIONS);
     cluster.descriptors_max = Some(1_024);
     let consoles = run_with_consoles(&mut cluster);
     let follower = (cluster.leader() + 1) % 3;
     cluster.serves(follower);
-    let mut idle = Vec::new();
-    for _ in 0..150 {
+    let connect = async || {
         let socket = tokio::net::TcpSocket::new_v4().unwrap();
         socket.bind("127.0.0.2:0".parse().unwrap()).unwrap();
-        let mut stream = socket.connect(consoles[follower].parse().unwrap()).await.unwrap();
+        socket.connect(consoles[follower].parse().unwrap()).await.unwrap()
+    };
+    let (mut oldest, _) = client_async("ws://localhost/ws", connect().await).await.unwrap();
+    let mut idle = Vec::new();
+    for _ in 0..150 {
+        let mut stream = connect().await;
         // It is answered or closed.
         let _ = stream.write_all(b"HEAD /console HTTP/1.1\r\nhost: localhost\r\n\r\n").await;
         let _ = stream.read_u8().await;
         idle.push(stream);
     }
     assert_eq!(console_status(&consoles[follower]), 200);
+    oldest.send(Message::Ping(Default::default())).await.unwrap();
+    while !oldest.next().await.unwrap().expect("a WebSocket is not idle").is_pong() {}
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -2,9 +2,13 @@
 
 use std::path::Path;
 use std::process::{Command, Output};
+use std::time::Duration;
 
-use helios::testing::TestServer;
+use helios::testing::{MockStarling, TestProxy, TestServer};
 use serde_json::{Value, json};
+use tokio::task::{JoinHandle, spawn_blocking};
+
+use crate::universes::{ask, create};
 
 fn helios(server: &TestServer, args: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_helios"));
@@ -123,4 +127,34 @@ async fn nothing_of_a_universe_is_written_into_a_git_directory() {
     assert!(String::from_utf8_lossy(&written.stderr).contains(".git/config is left out"), "{written:?}");
     let names = Vec::from_iter(std::fs::read_dir(out.path()).unwrap().map(|it| it.unwrap().file_name()));
     assert_eq!(names, ["a.txt"]);
+}
+
+/// Commits a folder over a slow connection. Returns when the upload has begun.
+async fn slow_import(server: &TestServer, universe: &str) -> (TestProxy, JoinHandle<Output>) {
+    let (proxy, folder) = (TestProxy::to(server.address()).await, tempfile::tempdir().unwrap());
+    proxy.delay(Duration::from_millis(300));
+    write(folder.path(), "a.txt", "hello");
+    let mut watcher = MockStarling::connect(server.ws_url()).await;
+    watcher.request("universes:subscribe", json!(null)).await.unwrap();
+    let mut command =
+        crate::cli::helios(&["universe", "--url", &proxy.ws_url(), "commit", universe, "--work"]);
+    let import = spawn_blocking(move || command.arg(folder.path()).output().unwrap());
+    while watcher.expect_publication("universe:operation").await["operation"] != "write" {}
+    (proxy, import)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_import_keeps_what_others_change_meanwhile() {
+    let server = TestServer::start();
+    let mut peer = server.peer().await;
+    let id = create(&mut peer, json!({ "gone": { "a": 1 }, "kept": 1 })).await;
+    let (proxy, import) = slow_import(&server, &id).await;
+    ask(&mut peer, "universe:update", json!({ "universe": id, "updates": { "gone": null, "new": 2 } })).await;
+    proxy.delay(Duration::ZERO);
+    reported(&import.await.unwrap());
+    assert_eq!(json_of(&helios(&server, &["get", &id])), json!({ "kept": 1, "new": 2 }));
+    assert_eq!(
+        ask(&mut peer, "universe:read", json!({ "universe": id, "path": "a.txt" })).await["text"],
+        "hello"
+    );
 }

@@ -796,3 +796,28 @@ async fn a_hole_in_a_history_is_no_end_of_it() {
         "nothing is swept behind it"
     );
 }
+
+#[tokio::test]
+async fn restored_files_and_the_current_json_are_one_state_also_after_a_restart() {
+    let directory = tempfile::tempdir().unwrap();
+    let (store, universes) = open(directory.path()).await;
+    let write = async |id, path: &str| {
+        let file = FileChange { path: path.to_owned(), content: Some(path.into()), append: false };
+        universes.write_files(id, vec![file]).await.unwrap();
+    };
+    let (id, expected) =
+        (one(&universes, json!({ "a": 1 })).await, one(&universes, json!({ "a": { "b": 2 } })).await);
+    write(id, "old").await;
+    let commit = universes.commit(id, CommitNote::default()).await.unwrap().commit;
+    write(id, "newer").await;
+    set(&universes, id, json!({ "a": { "b": 2 } })).await;
+    universes.restore_files(id, commit.to_string()).await.unwrap();
+    universes.close().await;
+    drop(universes);
+    let universes = Universes::open(&store, &UniverseOptions::default()).unwrap();
+    universes.verify(id).unwrap();
+    let file = FileChange { path: "old".to_owned(), content: Some("old".into()), append: false };
+    universes.write_files(expected, vec![file]).await.unwrap();
+    let state = |id| universes.get(id).map(|it| (it.head.root, it.head.sizes)).unwrap();
+    assert_eq!(state(id), state(expected));
+}

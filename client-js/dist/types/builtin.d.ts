@@ -2299,6 +2299,8 @@ export interface BuiltinMethods {
   }; answer: UniverseFilePart };
   /** Resets the state to that of an earlier commit. */
   "universe:restore": { params: {
+    /** Whether only the files are restored, and the JSON and the keys stay as they are. */
+    filesOnly?: boolean;
     /** The snapshot, commit, alias or tag to restore. */
     to: string;
     /** The universe. */

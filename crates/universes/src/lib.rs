@@ -202,28 +202,6 @@ impl Universes {
         self.grow(0, move |engine| engine.commit_state(id, note)).await
     }
 
-    /// Resets the state of a universe to that of a snapshot, commit, alias or tag. Returns the id
-    /// of the state.
-    ///
-    /// # Errors
-    /// If the universe or the commit is unknown, or a read or write fails.
-    pub async fn restore(&self, id: UniverseId, to: String) -> Result<ContentId, UniverseError> {
-        self.run(0, move |engine| engine.restore(id, &to)).await
-    }
-
-    /// As [`Universes::restore`], for a caller who may write only some of the application's keys.
-    ///
-    /// # Errors
-    /// With [`UniverseError::NotAllowed`] if another key would change.
-    pub async fn restore_permitted(
-        &self,
-        id: UniverseId,
-        to: String,
-        may_write: MayWrite,
-    ) -> Result<ContentId, UniverseError> {
-        self.run(0, move |engine| engine.guarded(id, &may_write, |engine| engine.restore(id, &to))).await
-    }
-
     /// Merges the states of other universes into one universe and commits the result.
     ///
     /// # Errors

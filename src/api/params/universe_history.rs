@@ -41,12 +41,15 @@ pub(crate) struct UniverseLogParams {
 
 /// Parameters of `universe:restore`.
 #[derive(Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(crate) struct UniverseRestoreParams {
     /// The universe.
     pub(crate) universe: String,
     /// The snapshot, commit, alias or tag to restore.
     pub(crate) to: String,
+    /// Whether only the files are restored, and the JSON and the keys stay as they are.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) files_only: bool,
 }
 
 /// Parameters of `universe:diff`.

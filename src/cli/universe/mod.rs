@@ -118,7 +118,7 @@ async fn work(command: UniverseCommand, peer: &mut Client) -> anyhow::Result<Exi
             .await;
         }
         UniverseCommand::Restore { universe, to } => {
-            api::UNIVERSE_RESTORE.with(&UniverseRestoreParams { universe, to }).untyped()
+            api::UNIVERSE_RESTORE.with(&UniverseRestoreParams { universe, to, files_only: false }).untyped()
         }
         UniverseCommand::Materialize { universe, at, out } => {
             return folder::export_folder(peer, universe, at, &out).await;
@@ -185,7 +185,7 @@ async fn import_folder(peer: &mut Client, universe: &str, work: &std::path::Path
         let message = "import of a folder".to_owned();
         let params = UniverseCommitParams { universe: fork.clone(), message, ..Default::default() };
         let to = peer.call(api::UNIVERSE_COMMIT.with(&params)).await?.snapshot_id;
-        let params = UniverseRestoreParams { universe: universe.to_owned(), to };
+        let params = UniverseRestoreParams { universe: universe.to_owned(), to, files_only: true };
         peer.call(api::UNIVERSE_RESTORE.with(&params).untyped()).await?;
         anyhow::Ok(())
     }

@@ -89,7 +89,10 @@ pub(super) async fn restore(
     params: UniverseRestoreParams,
 ) -> Result<UniverseRestored, MethodError> {
     let (began, universe) = (Instant::now(), id("universe", &params.universe)?);
-    let restored = deps.universes.restore_permitted(universe, params.to, deps.may_write_keys(&ctx)).await;
+    let restored = match params.files_only {
+        true => deps.universes.restore_files(universe, params.to).await,
+        false => deps.universes.restore_permitted(universe, params.to, deps.may_write_keys(&ctx)).await,
+    };
     let snapshot = restored.map_err(|error| errors::universe(&error))?.to_string();
     let report = json!({ "type": "restore", "universeId": universe, "snapshotId": snapshot });
     deps.publish_operation(universe, "restore", &report, began.elapsed()).await;

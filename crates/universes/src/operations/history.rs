@@ -1,4 +1,4 @@
-//! Commits, restores and tags.
+//! Commits and tags.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::super::commit::CommitNote;
 use super::super::engine::UniverseEngine;
 use super::super::error::UniverseError;
-use super::super::universe::{ResidentState, UniverseHead, UniverseId};
+use super::super::universe::{UniverseHead, UniverseId};
 use store::StoreEntry;
 use trie::{ContentId, Tree};
 
@@ -83,22 +83,6 @@ impl UniverseEngine {
         let (snapshot, resident) = (head.committed, universe.resident.lock().clone());
         self.put(head, resident, None);
         Ok(CommitResult { commit, snapshot, insight })
-    }
-
-    /// Resets the state of a universe to that of a commit. The history stays as it is.
-    pub(in super::super) fn restore(&mut self, id: UniverseId, to: &str) -> Result<ContentId, UniverseError> {
-        let universe = self.universe(id)?;
-        let found = self.find_commit_of(&universe, to)?;
-        let (before, committed) = (self.tree(&universe)?, universe.resident.lock().committed.clone());
-        let tree = self.commit_tree(&universe, &found, &before)?;
-        let head = UniverseHead {
-            sizes: found.1.sizes,
-            last_modified: self.now_ms,
-            operations: universe.head.operations + 1,
-            ..universe.head.clone()
-        };
-        self.put(head, ResidentState::new(tree.clone(), committed), Some(tree));
-        Ok(found.1.tree)
     }
 
     /// Sets a tag on the commit that `at` names, or on the last commit of a universe.

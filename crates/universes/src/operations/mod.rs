@@ -6,6 +6,7 @@ mod edit;
 mod history;
 mod keys;
 mod merging;
+mod restore;
 
 pub use create::CreateRequest;
 pub use edit::{FileChange, UpdateResult};

@@ -158,3 +158,14 @@ async fn an_import_keeps_what_others_change_meanwhile() {
         "hello"
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_import_that_loses_its_connection_leaves_no_fork() {
+    let server = TestServer::start();
+    let id = create(&mut server.peer().await, json!({})).await;
+    let (proxy, import) = slow_import(&server, &id).await;
+    proxy.cut();
+    proxy.delay(Duration::ZERO);
+    import.await.unwrap();
+    assert_eq!(json_of(&helios(&server, &["list"]))["id"], id);
+}

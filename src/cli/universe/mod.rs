@@ -12,7 +12,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 
 use self::args::UniverseCommand;
-use super::server::ServerArgs;
+use super::server::{ServerArgs, is_permanent};
 use super::typed::{TypedCalls, parse, print_json_lines, read};
 use crate::api::{
     self, MethodRequest, UniverseCommitParams, UniverseCommitted, UniverseCreateParams, UniverseDeleteParams,
@@ -45,6 +45,12 @@ fn choice<T: DeserializeOwned>(value: impl ValueEnum) -> anyhow::Result<T> {
 /// The exit code for errors: 1 already means differences (diff) or conflicts (merge).
 const FAILED: u8 = 2;
 
+/// The name of the temporary fork of `commit --work`.
+const IMPORT: &str = "import of a folder";
+
+/// How long the deletion of that fork waits for a server. That is enough for a fail-over.
+const CLEANUP: Duration = Duration::from_secs(15);
+
 pub(super) fn run(args: UniverseArgs) -> anyhow::Result<ExitCode> {
     connected(args).or_else(|error| {
         if error
@@ -61,7 +67,7 @@ pub(super) fn run(args: UniverseArgs) -> anyhow::Result<ExitCode> {
 fn connected(args: UniverseArgs) -> anyhow::Result<ExitCode> {
     ThreadRuntime::block_on(async {
         let mut peer = args.server.connect(Duration::from_secs(60)).await?;
-        let code = work(args.command, &mut peer).await?;
+        let code = work(args.command, &args.server, &mut peer).await?;
         // The result is already printed: a server that does not complete the close handshake is no
         // failure.
         let _ = tokio::time::timeout(Duration::from_secs(1), peer.close()).await;
@@ -69,7 +75,7 @@ fn connected(args: UniverseArgs) -> anyhow::Result<ExitCode> {
     })?
 }
 
-async fn work(command: UniverseCommand, peer: &mut Client) -> anyhow::Result<ExitCode> {
+async fn work(command: UniverseCommand, server: &ServerArgs, peer: &mut Client) -> anyhow::Result<ExitCode> {
     let request = match command {
         UniverseCommand::Create { state, name, count } => {
             let state = object("the state", state.as_deref())?;
@@ -94,7 +100,7 @@ async fn work(command: UniverseCommand, peer: &mut Client) -> anyhow::Result<Exi
         }
         UniverseCommand::Commit { universe, message, work, tag } => {
             if let Some(folder) = work {
-                import_folder(peer, &universe, &folder).await?;
+                import_folder(server, peer, &universe, &folder).await?;
             }
             return commit(peer, UniverseCommitParams { universe, message, ..Default::default() }, tag).await;
         }
@@ -176,13 +182,22 @@ async fn log(peer: &mut Client, universe: String, mut left: usize) -> anyhow::Re
 
 /// Replaces the files of a universe by those of a folder. Works on a temporary fork, so that a
 /// failure leaves the universe unchanged.
-async fn import_folder(peer: &mut Client, universe: &str, work: &std::path::Path) -> anyhow::Result<()> {
-    let params = UniverseForkParams { from: Some(universe.to_owned()), ..Default::default() };
+async fn import_folder(
+    server: &ServerArgs,
+    peer: &mut Client,
+    universe: &str,
+    work: &std::path::Path,
+) -> anyhow::Result<()> {
+    let params = UniverseForkParams {
+        from: Some(universe.to_owned()),
+        name: Some(IMPORT.to_owned()),
+        ..Default::default()
+    };
     let made = peer.call(api::UNIVERSE_FORK.with(&params)).await?;
     let fork = made.universes.first().context("the server has made no fork")?.id.to_string();
     let taken = async {
         folder::import_folder(peer, &fork, work).await?;
-        let message = "import of a folder".to_owned();
+        let message = IMPORT.to_owned();
         let params = UniverseCommitParams { universe: fork.clone(), message, ..Default::default() };
         let to = peer.call(api::UNIVERSE_COMMIT.with(&params)).await?.snapshot_id;
         let params = UniverseRestoreParams { universe: universe.to_owned(), to, files_only: true };
@@ -190,8 +205,21 @@ async fn import_folder(peer: &mut Client, universe: &str, work: &std::path::Path
         anyhow::Ok(())
     }
     .await;
-    peer.call(api::UNIVERSE_DELETE.with(&UniverseDeleteParams { universe: fork }).untyped()).await?;
+    if !matches!(tokio::time::timeout(CLEANUP, delete_fork(server, peer, &fork)).await, Ok(Ok(()))) {
+        err!("a temporary fork may be left: helios universe delete {fork}");
+    }
     taken
+}
+
+/// Deletes a fork, over a new connection if this one is lost.
+async fn delete_fork(server: &ServerArgs, peer: &mut Client, fork: &str) -> anyhow::Result<()> {
+    let params = UniverseDeleteParams { universe: fork.to_owned() };
+    loop {
+        match peer.call(api::UNIVERSE_DELETE.with(&params).untyped()).await.map_err(Into::into) {
+            Err(error) if !is_permanent(&error) => *peer = server.reconnect().await?,
+            deleted => return deleted.map(drop),
+        }
+    }
 }
 
 async fn commit(
@@ -203,7 +231,8 @@ async fn commit(
         peer.call(api::UNIVERSE_COMMIT.with(&params)).await?;
     if let Some(name) = tag {
         let params = UniverseTagParams { name, at: Some(commit_id.clone()), ..Default::default() };
-        peer.call(api::UNIVERSE_TAG.with(&params).untyped()).await?;
+        let tagged = peer.call(api::UNIVERSE_TAG.with(&params).untyped()).await;
+        tagged.with_context(|| format!("the commit {commit_id} was made, but not tagged"))?;
     }
     out!("{}", json!({ "snapshot_id": snapshot_id, "commit_id": commit_id, "insight": insight }));
     Ok(ExitCode::SUCCESS)

@@ -72,13 +72,14 @@ impl UniversesShared {
             return;
         }
         let mut oldest: Vec<_> = table.all().filter(|universe| own_memory(universe) > 0).collect();
-        oldest.sort_by_key(|universe| universe.last_used_ms());
+        // Cached: readers change the keys meanwhile, and a sort panics on an inconsistent order.
+        oldest.sort_by_cached_key(|universe| universe.last_used_ms());
         for universe in oldest {
             if sum <= limit {
                 break;
             }
             *universe.resident.lock() = ResidentState::default();
-            sum -= universe.own_memory.swap(0, Ordering::Relaxed);
+            sum = sum.saturating_sub(universe.own_memory.swap(0, Ordering::Relaxed));
         }
     }
 }

@@ -527,12 +527,15 @@ async fn where_history_was_cut_off_nobody_guesses() {
 async fn states_of_others_do_not_take_memory_for_ever() {
     let directory = tempfile::tempdir().unwrap();
     let (_store, universes) = open(directory.path()).await;
-    let mut ids = Vec::new();
+    let (mut ids, mut forks) = (Vec::new(), Vec::new());
     for number in 0..50 {
         ids.push(one(&universes, json!({ "text": format!("{number} {}", "x".repeat(2_000)) })).await);
+        forks.push(fork(&universes, ids[number]).await);
     }
+    // Newer than all forks, and too large to stay.
+    one(&universes, json!({ "text": "x".repeat(4_000) })).await;
     let begin = std::time::Instant::now();
-    while ids.iter().filter(|id| universes.is_resident(**id)).count() > 2 {
+    while ids.iter().chain(&forks).filter(|id| universes.is_resident(**id)).count() > 2 {
         assert!(begin.elapsed() < std::time::Duration::from_secs(20), "they are let go of");
         tokio::time::sleep(std::time::Duration::from_millis(20)).await;
     }
@@ -820,4 +823,26 @@ async fn restored_files_and_the_current_json_are_one_state_also_after_a_restart(
     universes.write_files(expected, vec![file]).await.unwrap();
     let state = |id| universes.get(id).map(|it| (it.head.root, it.head.sizes)).unwrap();
     assert_eq!(state(id), state(expected));
+}
+
+#[tokio::test]
+async fn forks_share_their_memory_after_a_restart_although_their_parent_is_not_read() {
+    let directory = tempfile::tempdir().unwrap();
+    let (store, universes) = open(directory.path()).await;
+    let mut forks = Vec::new();
+    for letter in ["x", "y"] {
+        let parent = one(&universes, json!({ "text": letter.repeat(100_000) })).await;
+        forks.push([fork(&universes, parent).await, fork(&universes, parent).await]);
+    }
+    universes.close().await;
+    drop(universes);
+    let universes = Universes::open(&store, &UniverseOptions::default()).unwrap();
+    let is_copied = |id| {
+        universes.state(id, "").unwrap();
+        universes.get(id).unwrap().own_bytes() > 100_000
+    };
+    assert_eq!(
+        [forks[0][0], forks[1][0], forks[0][1], forks[1][1]].map(is_copied),
+        [true, true, false, false]
+    );
 }

@@ -11,6 +11,7 @@ use super::commit::Commit;
 use super::error::UniverseError;
 use super::events::UniverseEvents;
 use super::options::UniverseOptions;
+use super::resident::LastLoaded;
 use super::universe::NODE_BYTES;
 use store::{Key, ObjectStore, ObjectStoreError, Store, StoreEntry};
 use trie::{ContentId, Tree};
@@ -76,12 +77,13 @@ pub(super) struct ObjectArchive {
     /// Keys of the store with an unreadable record. What such a record refers to is unknown, so no
     /// sweep runs while there is one.
     pub(super) unreadable: Mutex<HashSet<Key>>,
+    pub(super) last_loaded: LastLoaded,
 }
 
 impl ObjectArchive {
     pub(super) fn new(objects: ObjectStore) -> Self {
-        let (overlay, write_lock, pinned, unreadable) = Default::default();
-        Self { objects, overlay, write_lock, pinned, unreadable }
+        let (overlay, write_lock, pinned, unreadable, last_loaded) = Default::default();
+        Self { objects, overlay, write_lock, pinned, unreadable, last_loaded }
     }
 
     /// Opens the objects of a store. That may wait for the store, so it has a thread: the caller's

@@ -14,7 +14,7 @@ use super::options::UniverseOptions;
 use super::queue::OperationQueue;
 use super::replica::ReplicatedRecords;
 use super::table::UniverseTable;
-use super::universe::ResidentState;
+use super::universe::{ResidentState, Universe};
 use store::Store;
 
 pub(super) struct UniversesShared {
@@ -66,12 +66,16 @@ impl UniversesShared {
             *main = None;
         }
         let limit = self.options.resident_bytes_max.0 as u64;
-        let own_memory = |universe: &super::universe::Universe| universe.own_memory.load(Ordering::Relaxed);
+        let own_memory = |universe: &Universe| universe.own_memory.load(Ordering::Relaxed);
         let mut sum: u64 = table.all().map(|universe| own_memory(universe)).sum();
         if sum <= limit {
             return;
         }
-        let mut oldest: Vec<_> = table.all().filter(|universe| own_memory(universe) > 0).collect();
+        // An unchanged fork has no memory of its own, but would keep that of an evicted relative.
+        let is_fork_in_memory =
+            |it: &Universe| it.head.keys_base.is_none() && it.resident.lock().tree.is_some();
+        let mut oldest: Vec<_> =
+            table.all().filter(|it| own_memory(it) > 0 || is_fork_in_memory(it)).collect();
         // Cached: readers change the keys meanwhile, and a sort panics on an inconsistent order.
         oldest.sort_by_cached_key(|universe| universe.last_used_ms());
         for universe in oldest {

@@ -69,6 +69,9 @@ impl ServerDomain {
             true => Some(Universes::open(store, &config.universes)?),
             false => None,
         };
+        if let Some(universes) = universes.clone() {
+            storage.tasks.spawn(methods::publish_universe_expirations(universes, hub.clone()));
+        }
         let queue = config.jobs.enabled.then(|| JobQueue::new(store, &config.jobs, Random::from_system()));
         if let Some(queue) = &queue {
             queue.grant_lease_grace().await;

@@ -44,6 +44,7 @@ pub use options::{DemoOptions, KvOptions, ServiceOptions};
 pub use proxy::ProxyRecords;
 pub use research::publish_research_events;
 pub use topics::{TopicDeps, publish_metrics};
+pub use universes::publish_universe_expirations;
 
 use std::sync::Arc;
 

@@ -61,7 +61,7 @@ pub(crate) async fn job(peer: &mut Client, id: &str) -> Value {
 }
 
 /// A server whose clock is moved by hand.
-fn at_will(configure: impl FnOnce(&mut helios::config::Config)) -> (TestServer, Clock) {
+pub(crate) fn at_will(configure: impl FnOnce(&mut helios::config::Config)) -> (TestServer, Clock) {
     let clock = Clock::manual(1_795_000_000_000);
     let hands = clock.clone();
     (TestServer::start_with(configure, move |builder| builder.clock(clock)), hands)

@@ -8,6 +8,7 @@ use helios::protocol::RequestId;
 use helios::testing::{MockStarling, TestServer};
 use serde_json::{Value, json};
 
+use crate::jobs::at_will;
 use crate::wait::found;
 
 pub(crate) async fn ask(peer: &mut Client, method: &str, payload: Value) -> Value {
@@ -576,4 +577,21 @@ async fn a_change_that_commits_after_its_timeout_has_its_event() {
     assert_eq!(crate::jobs::refused(&mut peer, "universe:update", update).await.0, "REQUEST_TIMEOUT");
     drop(disk);
     assert_eq!(watcher.expect_publication("universe:operation").await["operation"], "update");
+}
+
+#[tokio::test]
+async fn subscribers_learn_that_their_universe_has_expired_or_was_deleted_with_its_parent() {
+    let (server, clock) = at_will(|config| config.universes.ttl = helios::base::DurationOption::secs(10));
+    let (mut peer, mut watcher) = (server.peer().await, MockStarling::connect(server.ws_url()).await);
+    for expires in [false, true] {
+        let parent = create(&mut peer, json!({})).await;
+        let id = fork(&mut peer, &parent).await;
+        let subscribed = watcher.request("universes:subscribe", json!({ "universe": id })).await.unwrap();
+        match expires {
+            true => clock.advance_ms(11_000),
+            false => drop(ask(&mut peer, "universe:delete", json!({ "universe": parent })).await),
+        }
+        let event = watcher.expect_publication(subscribed["topics"][0].as_str().unwrap()).await;
+        assert_eq!((&event["universeId"], &event["operation"]), (&json!(id), &json!("delete")));
+    }
 }

@@ -1,24 +1,38 @@
-//! Metrics and log messages of universes.
+//! Metrics, log messages and expiry events of universes.
 
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use tokio::sync::broadcast;
+
 use super::error::UniverseError;
 use super::metrics::UniverseMetrics;
 use super::shared::UniversesShared;
 use super::write_batch::WriteBatch;
+use super::{UniverseId, Universes};
 use store::{ObjectStore, ObjectStoreError};
 use telemetry::Metrics;
+
+/// Commits of expired universes that a receiver may lag behind.
+const EXPIRATIONS_MAX: usize = 1_024;
+
+impl Universes {
+    /// Receives the universes that `ttl` deletes from now on, those of one commit together.
+    pub fn expirations(&self) -> broadcast::Receiver<Vec<UniverseId>> {
+        self.shared().events.expirations.subscribe()
+    }
+}
 
 #[derive(Debug)]
 pub(super) struct UniverseEvents {
     metrics: Arc<UniverseMetrics>,
+    expirations: broadcast::Sender<Vec<UniverseId>>,
 }
 
 impl UniverseEvents {
     pub(super) fn new(metrics: &Arc<Metrics>) -> Self {
-        Self { metrics: metrics.group() }
+        Self { metrics: metrics.group(), expirations: broadcast::Sender::new(EXPIRATIONS_MAX) }
     }
 
     /// Counts the operations of a group commit, as written or failed. `took` has the latency of
@@ -48,6 +62,12 @@ impl UniverseEvents {
 
     pub(super) fn deleted(&self, count: usize) {
         self.metrics.deleted.inc_by(count as u64);
+    }
+
+    pub(super) fn expired(&self, universes: Vec<UniverseId>) {
+        self.deleted(universes.len());
+        // There may be no receiver.
+        let _ = self.expirations.send(universes);
     }
 
     pub(super) fn checkpoint_failed(&self, error: &UniverseError) {

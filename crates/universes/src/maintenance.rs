@@ -45,16 +45,17 @@ impl UniverseWriter {
 
     fn expire(&mut self) {
         self.engine.now_ms = self.shared.store.now_ms().max(self.engine.now_ms);
-        let mut deleted = DELETIONS_MAX;
-        while deleted == DELETIONS_MAX {
-            deleted = self.engine.expire();
-            if deleted == 0 {
+        let mut count = DELETIONS_MAX;
+        while count == DELETIONS_MAX {
+            let deleted = self.engine.expire();
+            count = deleted.len();
+            if count == 0 {
                 return;
             }
             if let Err(error) = self.write() {
                 return tracing::warn!(%error, "expired universes could not be deleted");
             }
-            self.shared.events.deleted(deleted);
+            self.shared.events.expired(deleted);
         }
     }
 

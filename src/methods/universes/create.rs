@@ -3,9 +3,8 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use serde_json::json;
-
 use super::super::errors;
+use super::events::{deletion, publish_deletions};
 use super::{UniverseDeps, id, shapes};
 use crate::api::{
     UniverseCreateParams, UniverseDeleteParams, UniverseForkParams, UniversesDeleted, UniversesMade,
@@ -129,7 +128,7 @@ pub(super) async fn delete(
     let (began, id) = (Instant::now(), id("universe", &params.universe)?);
     let deleted = deps.universes.delete(id).await.map_err(|error| errors::universe(&error))?;
     deps.forget(&deleted);
-    let report = json!({ "type": "deletion", "universeId": id, "removedCount": deleted.len() });
-    deps.publish_operation(id, "delete", &report, began.elapsed()).await;
+    deps.publish_operation(id, "delete", &deletion(id, deleted.len()), began.elapsed()).await;
+    publish_deletions(&deps.topics.hub, &deleted[1..], deps.universes.now_ms()).await;
     Ok(UniversesDeleted { removed_count: deleted.len() as u64, removed: deleted })
 }

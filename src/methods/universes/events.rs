@@ -3,12 +3,13 @@
 use std::time::Duration;
 
 use serde_json::{Value as Json, json};
+use tokio::sync::broadcast::error::RecvError;
 
 use super::UniverseDeps;
 use crate::api::UniverseShape;
-use hub::PublishRequest;
+use hub::{Hub, PublishRequest};
 use protocol::Payload;
-use universes::UniverseId;
+use universes::{UniverseId, Universes};
 
 /// The topic for the creation of universes.
 pub(super) const CREATED: &str = "universes:created";
@@ -51,7 +52,7 @@ impl UniverseDeps {
             short["shortened"] = true.into();
             short
         };
-        self.publish(CREATED, report).await;
+        publish(&self.topics.hub, CREATED, report).await;
     }
 
     /// Counts an operation on a universe and publishes it.
@@ -64,15 +65,7 @@ impl UniverseDeps {
     ) {
         self.count(id, operation);
         let report = || {
-            let report = |result: &Json| {
-                json!({
-                    "universeId": id,
-                    "operation": operation,
-                    "result": result,
-                    "executionTime": took.as_secs_f64() * 1_000.0,
-                    "timestamp": self.now_ms(),
-                })
-            };
+            let report = |result: &Json| operation_event(id, operation, result, took, self.now_ms());
             let whole = report(result);
             if whole.to_string().len() <= self.bytes_max(OPERATION) {
                 return whole;
@@ -82,8 +75,8 @@ impl UniverseDeps {
             short["shortened"] = true.into();
             short
         };
-        self.publish(OPERATION, report).await;
-        self.publish(&topic_of(id), report).await;
+        publish(&self.topics.hub, OPERATION, report).await;
+        publish(&self.topics.hub, &topic_of(id), report).await;
     }
 
     /// Returns the maximum size of a publication on a topic.
@@ -94,18 +87,56 @@ impl UniverseDeps {
     fn now_ms(&self) -> u64 {
         self.universes.now_ms()
     }
+}
 
-    /// Publishes an event if the topic has an audience.
-    async fn publish(&self, topic: &str, report: impl Fn() -> Json) {
-        let hub = &self.topics.hub;
-        let is_exported = [CREATED, OPERATION].contains(&topic) && hub.is_exported(topic);
-        if !is_exported && !hub.has_audience(topic) {
-            return;
+/// Publishes the deletion of universes whose time to live has passed.
+pub fn publish_universe_expirations(universes: Universes, hub: Hub) -> impl Future<Output = ()> {
+    let mut expirations = universes.expirations();
+    async move {
+        loop {
+            match expirations.recv().await {
+                Ok(expired) => publish_deletions(&hub, &expired, universes.now_ms()).await,
+                Err(RecvError::Lagged(_)) => tracing::warn!("some expired universes were not published"),
+                Err(RecvError::Closed) => return,
+            }
         }
-        let Ok(data) = Payload::json(&report()) else { return };
-        let request = PublishRequest::new(topic, data);
-        if let Err(error) = hub.start_publication(request).await {
-            tracing::warn!(%error, topic, "an event of universes could not be published");
-        }
+    }
+}
+
+/// Tells the subscribers of universes that were deleted without a request of their own. Not those
+/// of [`OPERATION`]: thousands of events at once would make them slow consumers.
+pub(super) async fn publish_deletions(hub: &Hub, deleted: &[UniverseId], now_ms: u64) {
+    for id in deleted {
+        let report = || operation_event(*id, "delete", &deletion(*id, 1), Duration::ZERO, now_ms);
+        publish(hub, &topic_of(*id), report).await;
+        tokio::task::coop::consume_budget().await;
+    }
+}
+
+/// The result in the event of a deletion.
+pub(super) fn deletion(id: UniverseId, count: usize) -> Json {
+    json!({ "type": "deletion", "universeId": id, "removedCount": count })
+}
+
+fn operation_event(id: UniverseId, operation: &str, result: &Json, took: Duration, now_ms: u64) -> Json {
+    json!({
+        "universeId": id,
+        "operation": operation,
+        "result": result,
+        "executionTime": took.as_secs_f64() * 1_000.0,
+        "timestamp": now_ms,
+    })
+}
+
+/// Publishes an event if the topic has an audience.
+async fn publish(hub: &Hub, topic: &str, report: impl Fn() -> Json) {
+    let is_exported = [CREATED, OPERATION].contains(&topic) && hub.is_exported(topic);
+    if !is_exported && !hub.has_audience(topic) {
+        return;
+    }
+    let Ok(data) = Payload::json(&report()) else { return };
+    let request = PublishRequest::new(topic, data);
+    if let Err(error) = hub.start_publication(request).await {
+        tracing::warn!(%error, topic, "an event of universes could not be published");
     }
 }

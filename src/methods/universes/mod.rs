@@ -23,6 +23,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
+pub use self::events::publish_universe_expirations;
 pub(super) use self::reader::UniverseReader;
 use super::errors;
 use super::kv::KeyAction;

@@ -233,8 +233,8 @@ impl UniverseEngine {
 
     /// Deletes universes whose time to live has passed since their last change, with their
     /// descendants. A universe with a descendant that was changed since is kept. Deletes as many as
-    /// one commit may, descendants first, and returns how many.
-    pub(in super::super) fn expire(&mut self) -> usize {
+    /// one commit may, descendants first, and returns their ids.
+    pub(in super::super) fn expire(&mut self) -> Vec<UniverseId> {
         let ttl = self.options.ttl.as_ms();
         let limit = self.now_ms.saturating_sub(ttl);
         // Forks come after their parents in the table: in reverse order, each one decides for its
@@ -251,6 +251,6 @@ impl UniverseEngine {
         }
         deleted.truncate(DELETIONS_MAX);
         deleted.iter().for_each(|id| self.remove(*id));
-        deleted.len()
+        deleted
     }
 }

@@ -128,7 +128,12 @@ pub(super) struct ClusterPlace {
 
 pub(super) async fn start(builder: HeliosBuilder) -> Result<RunningServer, StartError> {
     let sockets = ServerSockets::bind(&builder.config)?;
-    start_on(builder, sockets, None).await
+    let server = start_on(builder, sockets, None).await?;
+    if let Err(error) = server.workers_started().await {
+        server.stop().await;
+        return Err(error.into());
+    }
+    Ok(server)
 }
 
 /// Starts a server on the leader of a cluster.
@@ -140,9 +145,10 @@ pub(super) async fn start_in_cluster(
     let departures = relay.departures();
     let cluster = (store, relay, administrator, leadership);
     let mut server = start_on(builder.config(config), sockets, Some(cluster)).await?;
-    if let Err(error) = server.accept_forwarded(departures) {
+    let forwarded = server.accept_forwarded(departures).map_err(ListenError::Start);
+    if let Err(error) = forwarded.and(server.workers_started().await) {
         server.abandon().await;
-        return Err(StartError::Serve(ListenError::Start(error)));
+        return Err(error.into());
     }
     Ok(server)
 }

@@ -3,8 +3,9 @@
 use std::net::SocketAddr;
 
 use actix_server::ServerHandle;
+use tokio::task::JoinHandle;
 
-use super::listen::listen;
+use super::listen::{listen, workers_started};
 use super::state::GatewayState;
 use listener::{ListenError, ListeningSocket};
 
@@ -13,6 +14,7 @@ use listener::{ListenError, ListeningSocket};
 pub struct ConsolePort {
     address: SocketAddr,
     handle: ServerHandle,
+    task: JoinHandle<std::io::Result<()>>,
 }
 
 impl ConsolePort {
@@ -22,8 +24,11 @@ impl ConsolePort {
     /// If its threads cannot be started.
     pub fn open(socket: ListeningSocket, gateway: &GatewayState) -> Result<Self, ListenError> {
         let server = listen(&GatewayState { console: true, ..gateway.clone() }, socket)?;
-        actix_rt::spawn(server.server);
-        Ok(Self { address: server.address, handle: server.handle })
+        Ok(Self { address: server.address, handle: server.handle, task: actix_rt::spawn(server.server) })
+    }
+
+    pub(crate) async fn workers_started(&self) -> Result<(), ListenError> {
+        workers_started(&self.handle, &self.task).await
     }
 
     /// The address on which it listens.

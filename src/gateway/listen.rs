@@ -13,6 +13,7 @@ use actix_server::{Server, ServerHandle};
 use actix_service::{Service, ServiceFactory, ServiceFactoryExt, fn_service, map_config};
 use actix_web::dev::AppConfig;
 use tokio::sync::mpsc;
+use tokio::task::JoinHandle;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 use tokio_util::task::task_tracker::TaskTrackerToken;
@@ -33,6 +34,20 @@ pub struct GatewayServer {
     pub handle: ServerHandle,
     /// The server, as a future to be awaited.
     pub server: Server,
+}
+
+/// Waits until the `task` of a server, on this thread, has started its workers. Without file
+/// descriptors for them it ends, and would leave a port on which nobody accepts.
+pub(crate) async fn workers_started(
+    handle: &ServerHandle,
+    task: &JoinHandle<io::Result<()>>,
+) -> Result<(), ListenError> {
+    // It changes nothing, and is answered after the start.
+    handle.resume().await;
+    match task.is_finished() {
+        true => Err(ListenError::Start(io::Error::other("raise ulimit -n, or lower gateway.workers"))),
+        false => Ok(()),
+    }
 }
 
 /// Keep-alive: how long an HTTP connection may be idle between requests.

@@ -59,6 +59,7 @@ pub use console_options::ConsoleOptions;
 pub(crate) use event_source::empty_event_stream;
 pub use forwarded::ForwardedConnections;
 pub(crate) use leader_rounds::LeaderRounds;
+pub(crate) use listen::workers_started;
 pub use listen::{GatewayServer, listen};
 pub use metrics_port::MetricsPort;
 pub use mounted::MountedRoutes;

@@ -423,3 +423,18 @@ fn an_error_names_its_cause_once() {
     let text = err(&run(&["call", "demo:echo", "--url", "ws://127.0.0.1:1/ws"]));
     assert_eq!(text.matches("Connection refused").count(), 1, "{text}");
 }
+
+#[tokio::test]
+async fn a_server_without_descriptors_for_its_threads_does_not_start() {
+    for port in ["GATEWAY", "ATLAS"] {
+        let home = tempfile::tempdir().unwrap();
+        let script = r#"ulimit -n 200 && exec "$0" serve --listen :0 --in-memory"#;
+        let mut command = Command::new("sh");
+        command.args(["-c", script, env!("CARGO_BIN_EXE_helios")]).current_dir(&home).stderr(Stdio::piped());
+        command.env("HELIOS__ATLAS__LISTEN", "127.0.0.1:0").env(format!("HELIOS__{port}__WORKERS"), "128");
+        let mut server = crate::outside::Killed(command.spawn().unwrap());
+        crate::wait::found("it ends", async || server.0.try_wait().unwrap()).await;
+        let text = std::io::read_to_string(server.0.stderr.take().unwrap()).unwrap();
+        assert!(text.contains("the worker threads cannot be started"), "{port}: {text}");
+    }
+}

@@ -10,6 +10,7 @@ mod proxy_protocol;
 mod reloading;
 mod socket;
 mod tls;
+mod worker_thread;
 
 use std::io;
 use std::net::{SocketAddr, TcpListener};
@@ -29,6 +30,7 @@ pub use proxy_protocol::ProxyProtocol;
 pub use reloading::ReloadingTls;
 pub use socket::ListeningSocket;
 pub use tls::{TlsError, TlsOptions};
+pub use worker_thread::spawn_worker;
 
 /// Why the server could not start to listen.
 #[derive(Debug, Error)]

@@ -105,16 +105,19 @@ impl Proxy {
             listeners.iter().map(|listener| listener.socket.local_addr()).collect::<Result<_, _>>();
         let runtime = Builder::new_current_thread().enable_all().build().map_err(ProxyStartError::Threads)?;
         let (background, resolver) = (runtime.handle().clone(), Arc::new(resolver(&options.resolvers)?));
-        let health = Arc::clone(&shared);
-        let mut threads =
-            vec![spawn("proxy-health".into(), move || runtime.block_on(maintain_health(health)))?];
+        let (health, named) = (Arc::clone(&shared), thread::Builder::new().name("proxy-health".into()));
+        let health = named.spawn(move || runtime.block_on(maintain_health(health)));
+        let mut threads = vec![health.map_err(ProxyStartError::Threads)?];
         for index in 0..workers {
             let listeners = listeners.iter().map(ProxyListener::try_clone).collect::<Result<Vec<_>, _>>();
             let (listeners, worker) = (
                 listeners.map_err(ProxyStartError::Threads)?,
                 ProxyWorker { index, shared: Arc::clone(&shared) },
             );
-            threads.push(spawn(format!("proxy-{index}"), move || Arc::new(worker).run(listeners))?);
+            let run = move |runtime: &_| Arc::new(worker).run(runtime, listeners);
+            threads.push(
+                listener::spawn_worker(format!("proxy-{index}"), run).map_err(ProxyStartError::Threads)?,
+            );
         }
         let addresses = addresses.map_err(ProxyStartError::Threads)?;
         Ok(Self {
@@ -311,8 +314,4 @@ impl Drop for Proxy {
             let _ = thread.join();
         }
     }
-}
-
-fn spawn(name: String, work: impl FnOnce() + Send + 'static) -> Result<JoinHandle<()>, ProxyStartError> {
-    thread::Builder::new().name(name).spawn(work).map_err(ProxyStartError::Threads)
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use listener::CertificateStore;
 use tokio::net::{TcpListener, TcpStream};
-use tokio::runtime::Builder;
+use tokio::runtime::Runtime;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::task::TaskTracker;
 
@@ -42,11 +42,7 @@ impl ProxyListener {
 
 impl ProxyWorker {
     /// Runs until the proxy has ended.
-    pub(crate) fn run(self: Arc<Self>, listeners: Vec<ProxyListener>) {
-        let runtime = match Builder::new_current_thread().enable_all().build() {
-            Ok(runtime) => runtime,
-            Err(error) => return tracing::error!(%error, "a worker thread of the proxy cannot start"),
-        };
+    pub(crate) fn run(self: Arc<Self>, runtime: &Runtime, listeners: Vec<ProxyListener>) {
         runtime.block_on(async move {
             let connections = TaskTracker::new();
             let accepting = listeners.into_iter().map(|listener| {

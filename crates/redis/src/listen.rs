@@ -3,7 +3,7 @@
 use std::net::{SocketAddr, TcpListener as StdListener};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::thread::{self, JoinHandle};
+use std::thread::JoinHandle;
 
 use tokio::sync::mpsc;
 use tokio_rustls::TlsAcceptor;
@@ -15,7 +15,7 @@ use super::port::PortState;
 use super::relay::{ClientRelay, ClientStream};
 use super::worker::{ForwardedClient, PortWorker};
 use accounts::Accounts;
-use listener::{ListenError, ListeningSocket};
+use listener::{ListenError, ListeningSocket, spawn_worker};
 use plugins::Plugins;
 use store::{Keyspace, Store};
 
@@ -108,24 +108,24 @@ impl AtlasPort {
         let address = listener.local_addr().map_err(ListenError::Start)?;
         let (store, options, accounts) = (store.clone(), options.clone(), accounts.cloned());
         let port = PortState::new(store, options, accounts, keyspace, relay, channels, (shutdown, plugins));
-        let closing = CancellationToken::new();
-        let workers = match port.options.workers {
-            // The writer and the thread that frees old versions need processors too.
-            0 => thread::available_parallelism().map_or(1, |processors| processors.get().div_ceil(2)),
-            workers => workers,
-        };
-        let (mut threads, mut forwarded) = (Vec::new(), Vec::new());
-        for worker in 0..workers {
+        let (closing, threads, forwarded, turn) = Default::default();
+        // If a thread fails, dropping this stops the others.
+        let mut opened = Self { address, closing, port, threads, forwarded, turn };
+        for worker in 0..opened.port.options.worker_threads() {
             let listener = listener.try_clone().map_err(ListenError::Start)?;
             let (forward, arriving) = mpsc::unbounded_channel();
-            forwarded.push(forward);
-            let work = PortWorker { port: Arc::clone(&port), closing: closing.clone(), tls: tls.clone() };
-            let named = thread::Builder::new().name(format!("atlas-port-{worker}"));
-            let is_first = worker == 0;
-            let run = move || work.run(listener, arriving, is_first);
-            threads.push(named.spawn(run).map_err(ListenError::Start)?);
+            opened.forwarded.push(forward);
+            let work = PortWorker {
+                port: Arc::clone(&opened.port),
+                closing: opened.closing.clone(),
+                tls: tls.clone(),
+            };
+            let run = move |runtime: &_| work.run(runtime, listener, arriving, worker == 0);
+            opened
+                .threads
+                .push(spawn_worker(format!("atlas-port-{worker}"), run).map_err(ListenError::Start)?);
         }
-        Ok(Self { address, closing, port, threads, forwarded, turn: AtomicUsize::new(0) })
+        Ok(opened)
     }
 
     /// Serves a client that another node of the cluster has forwarded.

@@ -65,6 +65,15 @@ impl AtlasOptions {
         self.listen.parse().ok()
     }
 
+    /// The number of worker threads.
+    pub fn worker_threads(&self) -> usize {
+        match self.workers {
+            // The writer and the thread that frees old versions need processors too.
+            0 => std::thread::available_parallelism().map_or(1, |processors| processors.get().div_ceil(2)),
+            workers => workers,
+        }
+    }
+
     /// Whether clients must authenticate.
     pub(super) fn requires_auth(&self) -> bool {
         self.accounts || !self.password.is_empty()

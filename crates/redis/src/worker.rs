@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 
 use tokio::io::AsyncWriteExt;
 use tokio::net::{TcpListener, TcpStream};
-use tokio::runtime::Builder;
+use tokio::runtime::Runtime;
 use tokio::sync::mpsc;
 use tokio::task::LocalSet;
 use tokio_rustls::TlsAcceptor;
@@ -38,16 +38,13 @@ pub(super) struct PortWorker {
 impl PortWorker {
     pub(super) fn run(
         self,
+        runtime: &Runtime,
         listener: StdListener,
         arriving: mpsc::UnboundedReceiver<ForwardedClient>,
         is_first: bool,
     ) {
-        let runtime = match Builder::new_current_thread().enable_io().enable_time().build() {
-            Ok(runtime) => runtime,
-            Err(error) => return tracing::error!(%error, "a worker thread of the atlas port cannot start"),
-        };
         let work = LocalSet::new();
-        work.block_on(&runtime, async move {
+        work.block_on(runtime, async move {
             // Not in the set, which is awaited to its end.
             tokio::spawn(store::deliver_replies());
             if is_first {

@@ -4,6 +4,7 @@
 use std::io;
 use std::sync::Arc;
 
+use actix_server::ServerHandle;
 use listener::{ListenError, ListeningSocket};
 use session::DrainPhase;
 use tokio::sync::oneshot;
@@ -42,9 +43,10 @@ impl ReadPort {
             actix_rt::System::new().block_on(async move {
                 let listen = |state| Ok((gateway::listen(&state, socket.try_clone()?)?, state));
                 match replica.start(make().hooks).and_then(listen) {
-                    Ok((server, state)) => {
-                        drop(started.send(Ok(())));
-                        serve(server, &socket, &state, &stop).await;
+                    Ok((GatewayServer { handle, server, .. }, state)) => {
+                        let workers = gateway::workers_started(&handle, &actix_rt::spawn(server)).await;
+                        drop(started.send(workers.map_err(Into::into)));
+                        serve(&handle, &socket, &state, &stop).await;
                     }
                     Err(error) => drop(started.send(Err(error))),
                 }
@@ -65,22 +67,21 @@ impl ReadPort {
 }
 
 async fn serve(
-    listening: GatewayServer,
+    server: &ServerHandle,
     socket: &ListeningSocket,
     gateway: &GatewayState,
     stop: &CancellationToken,
 ) {
-    actix_rt::spawn(listening.server);
     stop.cancelled().await;
     gateway.shared.drain(DrainPhase::Draining);
     gateway.http.end_keep_alive().await;
     let backlog = ForwardedConnections::on_threads(gateway, 1);
     match &backlog {
-        Ok(backlog) => backlog.shut_down_port(&listening.handle, socket).await,
-        Err(_) => listening.handle.pause().await,
+        Ok(backlog) => backlog.shut_down_port(server, socket).await,
+        Err(_) => server.pause().await,
     }
     tokio::time::sleep(NOTICE_PERIOD).await;
     wait_until(CALM, || !gateway.http.owes_responses()).await;
     gateway.close_idle_connections().await;
-    listening.handle.stop(false).await;
+    server.stop(false).await;
 }

@@ -17,10 +17,12 @@ use super::workers::JobWorkers;
 use crate::config::RunningConfig;
 use crate::gateway::{
     ConsolePort, ForwardedConnections, GatewayServer, GatewayState, MetricsPort, MountedRoutes,
+    workers_started,
 };
 use accounts::{Accounts, KeyRing};
 use hub::{Hub, PublishError, PublishReceipt, PublishRequest};
 use jobs::JobQueue;
+use listener::ListenError;
 use protocol::{CloseCode, Payload};
 use redis::AtlasPort;
 use session::dispatch::{DynamicMethods, RateLimiter, TopicHandlers};
@@ -76,6 +78,14 @@ impl RunningServer {
             forwarded_console: None,
             earlier_requests: None,
         }
+    }
+
+    /// Waits until the ports for HTTP have their threads.
+    pub(super) async fn workers_started(&self) -> Result<(), ListenError> {
+        if let Some(console) = &self.console {
+            console.workers_started().await?;
+        }
+        workers_started(&self.handle, &self.server).await
     }
 
     /// The address of the HTTP and WebSocket listener.

@@ -4,8 +4,10 @@ use std::io::{BufRead, BufReader, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::process::Command;
 
+use helios::client::{Client, ClientOptions};
 use socket2::{Domain, Socket, Type};
 
+use crate::cluster_handover::{MOVES, with_token};
 use crate::cluster_nodes::{Cluster, LATE_ELECTIONS, wait_for};
 use crate::outside::is_there;
 use crate::restarts::Server;
@@ -250,4 +252,40 @@ fn one_address_that_waits_for_slots_leaves_a_follower_its_descriptors() {
         waiting.extend(crowd(address, 10, LOGIN_WITHOUT_BODY));
         assert!(answers(&format!("http://{address}/health")), "beside {} connections", waiting.len());
     }
+}
+
+/// Connects clients to a node until it has no descriptor for another one.
+async fn fill(cluster: &Cluster, node: usize) -> Vec<Client> {
+    cluster.serves(node);
+    let mut clients = Vec::new();
+    while let Ok(client) = Client::connect(&cluster.url(node), &ClientOptions::default()).await {
+        clients.push(client);
+    }
+    clients
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_follower_that_is_full_of_clients_has_descriptors_to_lead() {
+    if !can_run() {
+        return;
+    }
+    let config = format!("{LATE_ELECTIONS}gateway.workers = 16\natlas.workers = 4");
+    let cluster = Cluster::start_limited("serve", &config, Some(512));
+    let leader = cluster.leader();
+    let followers = [1, 2].map(|step| (leader + step) % 3);
+    let mut clients = Vec::new();
+    for node in followers {
+        let room = fill(&cluster, node).await.len();
+        wait_for("they have left", || (cluster.metric(node, "helios_link_clients") == 0).then_some(()));
+        // These keep their sockets in a handover. The node may have opened a few files meanwhile.
+        for _ in 10..room {
+            clients.push(with_token(&cluster.url(node), MOVES).await);
+        }
+    }
+    cluster.admin(leader, &["transfer"]).unwrap();
+    let next = cluster.leader();
+    wait_for("it leads", || cluster.log(next).contains("serves all clients").then_some(()));
+    assert!(!cluster.log(next).contains("did not start"));
+    drop(clients);
+    cluster.serves(next);
 }

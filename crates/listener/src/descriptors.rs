@@ -1,5 +1,7 @@
 //! File descriptors: connections must not use up those that the store needs for its files.
 
+use std::sync::atomic::{AtomicU64, Ordering};
+
 /// Descriptors that connections leave to files and to connections with other servers, if the limit
 /// allows.
 #[cfg(unix)]
@@ -8,6 +10,29 @@ const RESERVED: u64 = 256;
 /// What macOS accepts where it names no maximum.
 #[cfg(unix)]
 const UNLIMITED: u64 = 10_240;
+
+/// The sum of all [`DescriptorReserve`]s.
+static FOR_THREADS: AtomicU64 = AtomicU64::new(0);
+
+/// Descriptors that new clients leave to threads that may have to start, until it is dropped.
+/// Clients keep at least half of theirs.
+#[derive(Debug)]
+pub struct DescriptorReserve(u64);
+
+impl DescriptorReserve {
+    /// Reserves those of so many threads: four for the runtime of each, and a listening socket.
+    pub fn for_threads(count: usize) -> Self {
+        let descriptors = 5 * count as u64;
+        FOR_THREADS.fetch_add(descriptors, Ordering::Relaxed);
+        Self(descriptors)
+    }
+}
+
+impl Drop for DescriptorReserve {
+    fn drop(&mut self) {
+        FOR_THREADS.fetch_sub(self.0, Ordering::Relaxed);
+    }
+}
 
 /// Returns the limit of descriptors, and how many of them clients must leave. The first call raises
 /// the limit of the process as far as the system allows without further rights.
@@ -43,8 +68,9 @@ pub fn client_descriptors() -> usize {
 /// many are open.
 #[cfg(unix)]
 pub fn leaves_descriptors(connection: &impl std::os::fd::AsRawFd) -> bool {
-    let (limit, reserved) = limits();
-    u64::try_from(connection.as_raw_fd()).is_ok_and(|number| number < limit - reserved)
+    let for_clients = client_descriptors() as u64;
+    let for_threads = FOR_THREADS.load(Ordering::Relaxed).min(for_clients / 2);
+    u64::try_from(connection.as_raw_fd()).is_ok_and(|number| number < for_clients - for_threads)
 }
 
 /// The same for a connection of another node, which has a part of what clients must leave.

@@ -22,7 +22,8 @@ use thiserror::Error;
 
 pub use certificates::CertificateStore;
 pub use descriptors::{
-    client_descriptors, leaves_descriptors, leaves_descriptors_to_files, probe_leaves_descriptors,
+    DescriptorReserve, client_descriptors, leaves_descriptors, leaves_descriptors_to_files,
+    probe_leaves_descriptors,
 };
 pub use expiry::CertificateExpiry;
 pub use pending::PendingConnections;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ::cluster::{ClientPort, ClusterNode, Forwarded, TransferRequest};
-use listener::client_descriptors;
+use listener::{DescriptorReserve, client_descriptors};
 use session::Leadership;
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::{CancellationToken, DropGuard};
@@ -104,6 +104,7 @@ impl Supervisor {
     async fn follow(&self, state: &mut BetweenRoles) -> Result<Next, ClusterServerError> {
         let BetweenRoles { arriving, transfers, reloads, .. } = state;
         let (relay, store) = (self.node.relay(), self.node.store());
+        let _reserve = DescriptorReserve::for_threads(self.threads_of_leader());
         let (clients, open) = self.forward_clients(arriving)?;
         let mut link = pin!(relay.keep_link());
         loop {
@@ -127,6 +128,15 @@ impl Supervisor {
         // Without free descriptors, the ports close a moment later.
         self.client_ports().into_iter().flatten().for_each(|port| port.shut_down(clients.clone()));
         Ok(Next::Stop(Serving::Follower(clients)))
+    }
+
+    /// The worker threads that this node starts when it leads. In a handover it keeps its clients
+    /// meanwhile.
+    fn threads_of_leader(&self) -> usize {
+        let (config, ServerSockets { atlas, console, .. }) = (self.config.own(), &self.sockets);
+        // One pool for its own clients, and one for those of other nodes.
+        let pools = 2 + usize::from(console.is_some());
+        pools * config.gateway.worker_threads() + atlas.as_ref().map_or(0, |_| config.atlas.worker_threads())
     }
 
     /// Serves all clients until another node leads.

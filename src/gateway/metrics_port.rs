@@ -74,7 +74,7 @@ impl MetricsPort {
         let options = GatewayOptions { listen: address, tls: TlsOptions::default(), ..gateway.clone() };
         let observed =
             Observed { store: store.clone(), administrator, policy: OriginPolicy::new(&options, &[]) };
-        let clients = PendingConnections::new(CONNECTIONS_MAX);
+        let clients = (PendingConnections::new(CONNECTIONS_MAX), PendingConnections::for_reserve());
         let service = move || service(observed.clone(), clients.clone());
         let (started, starting) = std::sync::mpsc::channel();
         let run = move || {
@@ -107,13 +107,14 @@ impl Drop for MetricsPort {
 /// Serves one request on each connection.
 fn service(
     observed: Observed,
-    clients: PendingConnections,
+    (clients, on_reserve): (PendingConnections, PendingConnections),
 ) -> impl ServiceFactory<TcpStream, Config = (), Response = (), Error = DispatchError, InitError = ()> {
     let application = App::new().app_data(Data::new(observed)).default_service(web::get().to(answer));
     let http = HttpService::build().client_request_timeout(REQUEST).keep_alive(KeepAlive::Disabled);
     let http = http.h1(map_config(application, |()| AppConfig::default())).tcp();
     apply_fn_factory(http, move |tcp: TcpStream, http| {
         let peer = tcp.peer_addr().ok().filter(|_| listener::probe_leaves_descriptors(&tcp));
+        let clients = if listener::leaves_descriptors(&tcp) { &clients } else { &on_reserve };
         let serve = |peer: SocketAddr| {
             let serving = http.call(tcp).map_err(|error| io::Error::other(error.to_string()));
             clients.run(peer.ip(), CONNECTION, serving)

@@ -289,3 +289,24 @@ async fn a_follower_that_is_full_of_clients_has_descriptors_to_lead() {
     drop(clients);
     cluster.serves(next);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn strangers_do_not_take_what_a_full_node_reserves_for_nodes_and_probes() {
+    if !can_run() {
+        return;
+    }
+    let mut cluster =
+        Cluster::planned("serve", &format!("{LATE_ELECTIONS}gateway.workers = 2\natlas.workers = 1"));
+    cluster.descriptors_max = Some(256);
+    cluster.use_tls();
+    (0..3).for_each(|number| cluster.run(number));
+    let leader = cluster.leader();
+    let (_clients, node) = (fill(&cluster, leader).await, &cluster.members[leader]);
+    let endless = "GET /livez HTTP/1.1\r\nhost: localhost\r\ntransfer-encoding: chunked\r\n\r\n";
+    let mut idle = Vec::new();
+    for _ in 0..8 {
+        idle.extend([crowd(&node.address, 3, ""), crowd(&node.metrics, 3, endless)]);
+        assert!(cluster.admin(leader, &["status"]).is_some());
+        assert!(answers(&format!("http://{}/livez", node.metrics)));
+    }
+}

@@ -69,6 +69,7 @@ pub(crate) struct NodeServer {
 impl NodeServer {
     pub(crate) async fn run(self, listener: std::net::TcpListener) {
         let (server, handshakes) = (Arc::new(self), PendingConnections::new(HANDSHAKES_MAX));
+        let on_reserve = PendingConnections::for_reserve();
         let listener = match TcpListener::from_std(listener) {
             Ok(listener) => listener,
             Err(error) => return tracing::error!(%error, "this node cannot listen for others"),
@@ -83,6 +84,8 @@ impl NodeServer {
                     tracing::warn!(%address, "no file descriptors are left: a connection was refused");
                 }
                 Ok((stream, address)) => {
+                    let handshakes =
+                        if listener::leaves_descriptors(&stream) { &handshakes } else { &on_reserve };
                     let (server, handshakes) = (Arc::clone(&server), handshakes.clone());
                     tokio::spawn(async move {
                         if let Err(error) = server.serve(stream, address, &handshakes).await {

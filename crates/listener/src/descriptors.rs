@@ -63,6 +63,14 @@ pub fn client_descriptors() -> usize {
     usize::MAX
 }
 
+/// Returns half of the reserved descriptors that only probes have, and a quarter of those of nodes.
+pub(crate) fn reserved_for_strangers() -> usize {
+    #[cfg(unix)]
+    return limits().1 as usize / 16;
+    #[cfg(not(unix))]
+    usize::MAX
+}
+
 /// Whether a new connection leaves enough file descriptors to the rest of the process
 /// (`ulimit -n`). The system assigns the lowest free number, so the number of a new one tells how
 /// many are open.

@@ -15,7 +15,7 @@ use tokio::sync::{Semaphore, oneshot};
 use tokio::time::error::Elapsed;
 use tokio::time::{Instant, timeout};
 
-use crate::client_descriptors;
+use crate::descriptors::{client_descriptors, reserved_for_strangers};
 
 /// A younger connection is not closed for a new one of its own address: in a storm of honest
 /// clients, none would finish.
@@ -102,6 +102,12 @@ impl PendingConnections {
     /// Creates a set for the lingering closes of a port, which may be an eighth of its connections.
     pub fn for_closes(connections_max: usize) -> Self {
         Self::new(connections_max / 8)
+    }
+
+    /// Creates a set for connections on descriptors that are reserved for nodes or probes. It is
+    /// smaller than that reserve, so that one address cannot take all of it.
+    pub fn for_reserve() -> Self {
+        Self::new(reserved_for_strangers())
     }
 
     /// The most connections in the set.

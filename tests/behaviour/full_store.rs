@@ -7,6 +7,7 @@ use helios::testing::MockStarling;
 use serde_json::{Value, json};
 
 use crate::accounts::{PASSWORD, admin, logged_in, peer_of, refused, server_with, text};
+use crate::jobs::{ask, enqueue, held};
 use crate::rest::with;
 use crate::restarts::Server;
 use crate::wait::until;
@@ -214,4 +215,18 @@ async fn a_server_far_beyond_its_limit_starts_and_does_not_confirm_a_revocation(
     for _ in 0..2 {
         assert_eq!(refused(ann.peer(), "starling:end", Value::Null).await.0, "STORE_UNAVAILABLE");
     }
+}
+
+#[tokio::test]
+async fn a_lease_is_renewed_far_beyond_the_limit() {
+    let directory = tempfile::tempdir().unwrap();
+    let everyone = ("HELIOS__JOBS__EVERYONE", "true");
+    let server = Server::start_with(directory.path(), &[everyone]);
+    let mut peer = connect(&server.url).await;
+    enqueue(&mut peer, "a", json!({ "payload": large() })).await;
+    let lease = held(&ask(&mut peer, "jobs:lease", json!({ "worker": "w" })).await["jobs"][0]);
+    server.kill();
+    let server =
+        Server::start_with(directory.path(), &[everyone, ("HELIOS__STORE__DATA_BYTES_MAX", "16KiB")]);
+    ask(&mut connect(&server.url).await, "jobs:extend", lease).await;
 }

@@ -21,7 +21,8 @@ pub enum Headroom {
     /// the epochs of topics.
     Administration,
     /// The record of a stored session, which must be able to say that its changes were refused;
-    /// where garbage collection cuts a history, which it notes before it deletes anything.
+    /// where garbage collection cuts a history, which it notes before it deletes anything; the
+    /// index key of a lease, which each renewal replaces.
     Unlimited,
 }
 
@@ -40,7 +41,7 @@ const PREFIXES: [(&[&str], Headroom); 7] = [
         ],
         Headroom::Administration,
     ),
-    (&["universe:name:cut"], Headroom::Unlimited),
+    (&["universe:name:cut", "queue:leased:"], Headroom::Unlimited),
     (&OBJECT_PREFIXES, Headroom::Maintenance),
     (&["queue:", "session:revoked:"], Headroom::Maintenance),
     // Deletions in the research workspace write these.

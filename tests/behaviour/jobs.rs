@@ -766,13 +766,33 @@ async fn an_attempt_takes_no_longer_than_its_timeout_however_often_it_is_extende
     assert_eq!((&over["status"], &over["error"]), (&json!("DLQ"), &json!("it took longer than its timeout")));
 }
 
+/// A client with a call that gets no answer, and for which a drain waits.
+pub(crate) async fn endless_call(server: &TestServer) -> Client {
+    let mut busy = server.peer().await;
+    busy.send_request("demo:callme", Some(&json!({ "method": "page:wait" }))).await.unwrap();
+    busy.expect(|it| matches!(it, Received::Request { .. })).await.unwrap();
+    busy
+}
+
+#[tokio::test]
+async fn in_a_drain_a_job_is_acknowledged_unless_that_would_overtake_a_refused_request() {
+    let mut server = TestServer::start();
+    let (mut worker, mut other, _busy) =
+        (server.peer().await, server.peer().await, endless_call(&server).await);
+    ask(&mut worker, "jobs:work", json!({ "worker": "w", "concurrency": 1 })).await;
+    enqueue(&mut worker, "a", json!({})).await;
+    let held = held(&lease(&mut worker).await);
+    let _drained = server.drain();
+    found("it refuses requests", async || other.request("demo:echo", &json!(1)).await.err()).await;
+    assert_eq!(refused(&mut other, "jobs:ack", held.clone()).await.0, "SERVER_DRAINING");
+    ask(&mut worker, "jobs:extend", held.clone()).await;
+    assert_eq!(ask(&mut worker, "jobs:ack", held).await["status"], "DONE");
+}
+
 #[tokio::test]
 async fn in_a_drain_a_lease_ends_only_by_the_timeout_of_its_job() {
     let (mut server, clock) = at_will(|_| {});
-    let (mut worker, mut busy) = (server.peer().await, server.peer().await);
-    // The drain waits for this call, which gets no answer.
-    busy.send_request("demo:callme", Some(&json!({ "method": "page:wait" }))).await.unwrap();
-    busy.expect(|it| matches!(it, Received::Request { .. })).await.unwrap();
+    let (mut worker, _busy) = (server.peer().await, endless_call(&server).await);
     ask(&mut worker, "jobs:work", json!({ "worker": "w", "concurrency": 2 })).await;
     for limit in [json!({ "visibilityTimeout": 5 }), json!({ "timeout": 10 })] {
         enqueue(&mut worker, "a", limit).await;

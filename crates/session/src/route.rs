@@ -11,7 +11,7 @@ use super::inbound::{InboundMessages, is_connection_notification};
 use super::proxy;
 use super::responses::{InFlightRequest, too_many_requests};
 use super::shared::DrainPhase;
-use crate::dispatch::{Call, MethodError, Peer, TopicEvent};
+use crate::dispatch::{Call, MethodError, MethodOptions, Peer, TopicEvent};
 use protocol::{
     CloseCode, Decoded, ErrorCode, Foreign, Incoming, InvalidMessage, Notification, Outgoing, Request,
     RequestId, Response, Severity, TOPIC_ACK,
@@ -100,10 +100,11 @@ impl InboundMessages {
     /// queue does: writes behind it were admitted when they arrived, and must not overtake it.
     fn runs_during_drain(&self, request: &Request<'_>) -> bool {
         let shared = &self.session.shared;
-        let is_keepalive = request.peer.is_none() && self.has_option(request, |options| options.keepalive);
+        let has =
+            |option: fn(&MethodOptions) -> bool| request.peer.is_none() && self.has_option(request, option);
         (self.arrived_in_time && !shared.is_deposed())
-            || (is_keepalive && shared.drain_phase() != DrainPhase::Refusing)
-            || self.session.admit_nested_request(&self.link)
+            || (has(|it| it.keepalive) && shared.drain_phase() != DrainPhase::Refusing)
+            || self.session.admit_nested_request(&self.link, has(|it| it.reports_work))
     }
 
     /// Responds with an error to a request that does not become a call.

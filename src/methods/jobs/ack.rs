@@ -16,7 +16,7 @@ use plugins::StoreCommand;
 use session::dispatch::{Context, MethodError, MethodOptions};
 
 pub(super) fn add(jobs: &mut MethodNamespace<'_, JobDeps>) {
-    let about = MethodOptions::described;
+    let about = |text| MethodOptions { reports_work: true, ..MethodOptions::described(text) };
     jobs.method(api::JOBS_ACK, WORK, about("Acknowledges a completed job.").run_to_completion(), ack);
     let text =
         "Acknowledges several completed jobs, each independent of the others. Returns a result for each.";

@@ -54,6 +54,9 @@ pub struct MethodOptions {
     /// The method renews something that would expire, so it still runs while the follower of its
     /// caller stops. Its answer may be lost then.
     pub keepalive: bool,
+    /// The method reports on work that has begun, and begins none. So it still runs while a server
+    /// that stops waits for other calls, unless an earlier request of its connection was refused.
+    pub reports_work: bool,
     /// The handler validates the payload itself; the schema is only listed.
     pub validates_itself: bool,
     /// One sentence for people.

@@ -33,10 +33,12 @@ impl Session {
     }
 
     /// Decides whether a request runs although new ones are refused: the drain waits for something
-    /// of this peer, which may depend on it.
-    pub(crate) fn admit_nested_request(&self, link: &Link) -> bool {
+    /// of this peer, which may depend on it. Or it waits anyway, and the request `reports_work`.
+    pub(crate) fn admit_nested_request(&self, link: &Link, reports_work: bool) -> bool {
         let is_awaited = match self.shared.drain_phase() {
-            DrainPhase::Refusing => self.shared.admits_nested_requests() && self.owes_answers(),
+            DrainPhase::Refusing => {
+                self.shared.admits_nested_requests() && (reports_work || self.owes_answers())
+            }
             _ => self.owes_answers() || self.has_compound_requests(),
         };
         self.extensions().with(|draining: &mut Draining| {

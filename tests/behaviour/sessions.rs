@@ -13,7 +13,7 @@ use helios::testing::{MockStarling, TestProxy, TestServer};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 
-use crate::wait::{gated_server, slow_disk, until};
+use crate::wait::{found, gated_server, slow_disk, until};
 
 /// The options of a peer that shows a token.
 fn showing(token: &str, way: TokenPlacement, plain: bool) -> ClientOptions {
@@ -1090,4 +1090,20 @@ async fn what_is_sent_while_a_token_is_verified_is_kept_in_order() {
         drop(peer);
         until("that one has ended too", || server.starlings().filter(|_| true).is_empty()).await;
     }
+}
+
+#[tokio::test]
+async fn a_session_does_not_expire_while_a_drain_refuses_its_resume() {
+    let mut server = TestServer::start_with(
+        |config| config.sessions.disconnection_ttl = DurationOption::millis(100),
+        |it| it,
+    );
+    let (mut ann, mut other) = (MockStarling::connect(server.ws_url()).await, server.peer().await);
+    let _busy = crate::jobs::endless_call(&server).await;
+    let _drained = server.drain();
+    found("it refuses requests", async || other.request("demo:echo", &json!(1)).await.err()).await;
+    ann.cut();
+    let expiry = std::time::Instant::now() + Duration::from_millis(600);
+    until("its time is over", || std::time::Instant::now() > expiry).await;
+    assert_eq!(server.store().view().count(b"session:id:"), 1);
 }

@@ -11,7 +11,7 @@ use super::AdmissionError;
 use super::messages::Admit;
 use super::slots::{ConnectionSlot, ConnectionSlots};
 use crate::resume_timeouts::TICK;
-use crate::shared::ServerState;
+use crate::shared::{DrainPhase, ServerState};
 use base::TokenBucket;
 
 /// The capacity of the mailbox. Senders wait while it is full.
@@ -59,8 +59,9 @@ impl StarlingsManager {
 
     /// Ends the sessions whose peers have not reconnected in time.
     fn end_expired_sessions(&self) {
-        // The next leader may have resumed them, or reported their end.
-        if self.shared.is_deposed() {
+        // The next leader may have resumed them, or reported their end. In a drain nobody can
+        // resume.
+        if self.shared.is_deposed() || self.shared.drain_phase() != DrainPhase::Running {
             return;
         }
         for (id, disconnect) in self.shared.resume_timeouts.expired() {

@@ -46,10 +46,15 @@ export class Worker {
     /** Whether `running` has each live lease that a worker of this name has received. */
     this.knowsAllLeases = false;
     this.stopped = false;
+    /** During a replay, the jobs that wait for its end: their loss may follow in it. @type {(() => void)[] | null} */
+    this.waiting = null;
     this.ack = createBatcher(client, 'jobs:ack', 'acks', RELIABLE);
     this.off = [
       client.on('jobs:leases', ({ workerId, jobs }) => void (workerId === name && jobs.forEach((/** @type {any} */ job) => this.run(job)))),
       client.on('jobs:lost', ({ id, reason }) => this.running.get(id)?.abort(reason)),
+      client.events.on('recovered', ({ same, replayed }) => void (this.waiting = same && replayed ? [] : null)),
+      client.on('connection:recovered', () => this.endReplay()),
+      client.events.on('disconnected', () => this.endReplay()),
     ];
     this.registration = new Registration(client, () => this.register());
     /** Settles once the worker is registered, or cannot be. */
@@ -72,10 +77,16 @@ export class Worker {
     for (const entry of this.running.values()) entry.abort('stopped');
     await within(5_000, stopLeasing(false));
     this.registration.stop();
+    this.endReplay();
     for (const off of this.off) off();
   }
 
   // Internal
+
+  endReplay() {
+    this.waiting?.forEach((start) => start());
+    this.waiting = null;
+  }
 
   async register() {
     if (this.stopped) return;
@@ -123,6 +134,8 @@ export class Worker {
    * @param {RunningJob} entry
    */
   async work(job, entry) {
+    if (this.waiting) await new Promise((resolve) => this.waiting?.push(() => resolve(null)));
+    if (entry.aborted) return;
     const lease = { id: job.id, leaseToken: job.leaseToken };
     const request = (/** @type {string} */ method, /** @type {object} */ more) => this.client.request(method, { ...lease, ...more }, RELIABLE);
     let extending = false;

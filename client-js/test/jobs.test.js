@@ -411,3 +411,19 @@ test('a handle gets the result of a job whose events a restored server counts ag
   new Worker(await connected({}, own.url), { again: () => 'done' });
   await until('it has its result', () => result === 'done');
 });
+
+test('a lease that is replayed together with its loss does not start its handler', async () => {
+  const [type, started, boss, { line, client }] = [fresh(), [], await connected(), await wired()];
+  await new Worker(client, { [type]: (name) => started.push(name) }, { concurrency: 2 }).ready;
+  line.freeze();
+  const [cancelled, kept] = [await boss.jobs.enqueue(type, 'cancelled'), await boss.jobs.enqueue(type, 'kept')];
+  const isLeased = (job) => until('it is leased', async () => (await job.load()).status === 'IN_PROGRESS');
+  await isLeased(kept);
+  await cancelled.cancel();
+  // It gets the free slot, so the loss was sent before.
+  const next = await boss.jobs.enqueue(type, 'next');
+  await isLeased(next);
+  line.cut();
+  await Promise.all([kept.result(), next.result()]);
+  assert.deepEqual(started, ['kept', 'next']);
+});

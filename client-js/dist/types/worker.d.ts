@@ -18,6 +18,8 @@ export class Worker {
     /** Whether `running` has each live lease that a worker of this name has received. */
     knowsAllLeases: boolean;
     stopped: boolean;
+    /** During a replay, the jobs that wait for its end: their loss may follow in it. @type {(() => void)[] | null} */
+    waiting: (() => void)[] | null;
     ack: (item: object) => Promise<any>;
     off: (() => void)[];
     registration: Registration;
@@ -30,6 +32,7 @@ export class Worker {
     stop({ graceMs }?: {
         graceMs?: number;
     }): Promise<void>;
+    endReplay(): void;
     register(): Promise<void>;
     /**
      * Repeats an outcome that the server cannot take at the moment: the work is done, and must not be done again.

@@ -35,8 +35,13 @@ pub(super) fn speedup(cell: &[&Run], baseline: &[&Run]) -> Option<f64> {
             (false, _) => f64::INFINITY,
         }
     };
-    let (theirs, mine) =
-        (median(baseline.iter().map(until).collect())?, median(cell.iter().map(until).collect())?);
+    // The lower median: half of the baseline's own runs may never reach its median solution.
+    let time_of = |runs: &[&Run]| {
+        let mut times: Vec<f64> = runs.iter().map(until).collect();
+        times.sort_by(f64::total_cmp);
+        times.get(times.len().checked_sub(1)? / 2).copied()
+    };
+    let (theirs, mine) = (time_of(&baseline)?, time_of(&cell)?);
     (theirs.is_finite() && mine.is_finite()).then(|| theirs / mine.max(1.0))
 }
 

@@ -125,3 +125,16 @@ fn nobody_can_choose_the_seeds_that_count() {
     let now = board(&all).entries(Some(domain))[0].quality;
     assert!(honest.is_some() && now <= honest.map(|quality| quality * 1.05), "{now:?} {honest:?}");
 }
+
+#[test]
+fn a_baseline_whose_runs_differ_still_gives_a_speedup() {
+    let domain = Domain::Optimization;
+    let mut all = measured_runs("memetic", domain, 1.0, 2_000);
+    for (half, share) in [(0, 0.8), (1, 0.9)] {
+        let runs = measured_runs("local_search", domain, share, 8_000);
+        all.extend(runs.into_iter().filter(|run| run.seed % 2 == half));
+    }
+    let board = board(&all);
+    let entries = board.entries(Some(domain));
+    assert_eq!(entries.iter().find(|it| it.id == "memetic").unwrap().speedup, Some(4.0));
+}

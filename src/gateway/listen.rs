@@ -42,7 +42,7 @@ pub(crate) async fn workers_started(
     handle: &ServerHandle,
     task: &JoinHandle<io::Result<()>>,
 ) -> Result<(), ListenError> {
-    // It changes nothing, and is answered after the start.
+    // A barrier: the server is not paused, and answers commands only after its start.
     handle.resume().await;
     match task.is_finished() {
         true => Err(ListenError::Start(io::Error::other("raise ulimit -n, or lower gateway.workers"))),

@@ -14,8 +14,8 @@ const UNLIMITED: u64 = 10_240;
 /// The sum of all [`DescriptorReserve`]s.
 static FOR_THREADS: AtomicU64 = AtomicU64::new(0);
 
-/// Descriptors that new clients leave to threads that may have to start, until it is dropped.
-/// Clients keep at least half of theirs.
+/// A reserve of file descriptors for threads that start later. New clients cannot take them until
+/// the reserve is dropped. All reserves together take at most half of [`client_descriptors`].
 #[derive(Debug)]
 pub struct DescriptorReserve(u64);
 
@@ -63,7 +63,7 @@ pub fn client_descriptors() -> usize {
     usize::MAX
 }
 
-/// Returns half of the reserved descriptors that only probes have, and a quarter of those of nodes.
+/// Returns how many reserved descriptors the unauthenticated connections of one port may hold.
 pub(crate) fn reserved_for_strangers() -> usize {
     #[cfg(unix)]
     return limits().1 as usize / 16;

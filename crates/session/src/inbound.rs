@@ -177,6 +177,7 @@ impl InboundMessages {
 
     /// Counts a message when it arrives. `Break` if another connection has taken the session over:
     /// the peer sends uncounted messages again on that one.
+    #[inline]
     fn count_message(&self, decoded: &Decoded<'_>) -> ControlFlow<(), Option<HandlingGuard<'_>>> {
         match decoded {
             Decoded::Foreign(_) => Continue(None),
@@ -198,6 +199,7 @@ impl InboundMessages {
 
     /// Whether a message must wait until the requests before it have started. Requests that are
     /// persisted before they run take a place in the queue themselves.
+    #[inline]
     fn must_wait(&self, decoded: &Decoded<'_>) -> bool {
         self.sequencer.is_blocked()
             && !matches!(decoded, Decoded::Message(Incoming::Request(request)) if self.needs_write_ahead(request))

@@ -188,7 +188,15 @@ impl RequestSequencer {
 
     /// Blocks the queue, when the first message arrives, until the previous connection's backlog is
     /// processed.
+    #[inline]
     fn wait_for_previous(&self) {
+        if self.0.borrow().previous.is_some() {
+            self.block_for_previous();
+        }
+    }
+
+    #[cold]
+    fn block_for_previous(&self) {
         let Some((previous, link)) = self.0.borrow_mut().previous.take() else { return };
         if previous.is_done() {
             return;

@@ -98,6 +98,7 @@ impl InboundMessages {
 
     /// Whether a request runs although the server refuses new ones. One that has only waited in the
     /// queue does: writes behind it were admitted when they arrived, and must not overtake it.
+    #[cold]
     fn runs_during_drain(&self, request: &Request<'_>) -> bool {
         let shared = &self.session.shared;
         let has =

@@ -1,6 +1,7 @@
 //! The path of every call: look up the method, check permissions and limits, run the handler with a
 //! deadline, answer once, record metrics.
 
+use std::any::Any;
 use std::future::Future;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::task::{Context as TaskContext, Poll, Waker};
@@ -243,12 +244,16 @@ impl Call {
         MethodError::of(ErrorCode::RequestTimeout, format!("Method execution timed out after {ms}ms"))
     }
 
+    #[inline]
     fn catch_panic(&self, outcome: Outcome) -> MethodResult {
-        outcome.unwrap_or_else(|_| {
-            let _scope = enter_request(self.labels());
-            events::panicked(&self.context);
-            Err(ErrorCode::MethodError.into())
-        })
+        outcome.unwrap_or_else(|panic| Err(self.report_panic(panic)))
+    }
+
+    #[cold]
+    fn report_panic(&self, _: Box<dyn Any + Send>) -> MethodError {
+        let _scope = enter_request(self.labels());
+        events::panicked(&self.context);
+        ErrorCode::MethodError.into()
     }
 
     /// Records metrics, and closes the request for notifications.

@@ -72,6 +72,22 @@ test('a backend gets another weight', options, async () => {
   await page.answer('Cancel');
 });
 
+test('an open form does not undo the drain of its backend', options, async (t) => {
+  const other = new Starling(server.url);
+  t.after(() => other.disconnect());
+  await other.connect();
+  await other.account.login('root', 'root password');
+  await other.request('proxy:setBackend', { id: 'shared', backend: { address: '127.0.0.1:9' } });
+  await page.view('proxy');
+  await page.locator('tr', { hasText: 'shared' }).getByRole('button', { name: 'Change' }).click();
+  await page.locator('dialog textarea').waitFor();
+  await other.request('proxy:drainBackend', { id: 'shared', draining: true });
+  await page.answer('Save');
+  await page.locator('dialog .problem', { hasText: 'has changed since it was read' }).waitFor();
+  await page.answer('Cancel');
+  assert.equal((await other.request('proxy:getBackend', { id: 'shared' })).draining, true);
+});
+
 test('a failure is recorded and deleted', options, async () => {
   await page.view('research?tab=failures');
   await page.press('Record a failure');

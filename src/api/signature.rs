@@ -32,13 +32,13 @@ impl<P, A> Signature<P, A> {
     }
 
     /// Creates a request. For a method that takes an `Option`, `params` is what is inside.
-    pub(crate) fn with<Q: Serialize + Into<P>>(self, params: &Q) -> MethodRequest<A> {
+    pub(crate) fn with<Q: Serialize + Into<P>>(&self, params: &Q) -> MethodRequest<A> {
         // Parameters are plain data, which JSON can always represent.
         self.with_json(serde_json::to_value(params).unwrap_or_default())
     }
 
     /// Creates a request without a payload.
-    pub(crate) fn without_params(self) -> MethodRequest<A>
+    pub(crate) fn without_params(&self) -> MethodRequest<A>
     where
         P: OptionalParams,
     {
@@ -47,7 +47,7 @@ impl<P, A> Signature<P, A> {
 
     /// Creates a request from JSON that a user has written. The method validates it, and its error
     /// names the place.
-    pub(crate) fn with_json(self, payload: Json) -> MethodRequest<A> {
+    pub(crate) fn with_json(&self, payload: Json) -> MethodRequest<A> {
         MethodRequest { method: self.name, payload, answer: PhantomData }
     }
 }

@@ -271,7 +271,7 @@ pub(super) fn is_permanent(error: &anyhow::Error) -> bool {
 }
 
 /// What the server has answered, if it has refused a call.
-fn failure(error: &anyhow::Error) -> Option<&CallFailure> {
+pub(super) fn failure(error: &anyhow::Error) -> Option<&CallFailure> {
     match error.downcast_ref() {
         Some(ClientError::Failed(failure)) => Some(failure),
         _ => error.downcast_ref().map(|CallError(failure)| failure),

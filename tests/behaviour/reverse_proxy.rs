@@ -270,3 +270,47 @@ async fn backends_and_routes_change_from_the_command_line() {
     assert_eq!(config, "2 backends and 2 routes are in use.\n");
     assert!(run(&["status"], "").await.contains("route api  ->  app-1"));
 }
+
+#[tokio::test]
+async fn concurrent_commands_keep_the_changes_of_each_other() {
+    let server = server();
+    let token = admin(&server).await;
+    let root = with(&server, &token);
+    for id in ["a", "b", "c", "d"] {
+        root.post("/admin/proxy/backends", json!({ "id": id, "address": "127.0.0.1:9" })).await;
+        let lines = [
+            format!("backends set {id} --weight 5"),
+            format!("backends set {id} --health /up"),
+            format!("backends drain {id}"),
+            format!("routes set {id} --to {id} --host {id}.test"),
+            format!("routes set {id} --to {id} --path /{id}"),
+        ];
+        let children = lines.map(|line| {
+            let mut command = crate::cli::helios(&["proxy"]);
+            command.args(line.split(' ')).env("HELIOS_URL", server.ws_url()).env("HELIOS_KEY", &token);
+            command.spawn().unwrap()
+        });
+        assert_eq!(children.map(|mut child| child.wait().unwrap().success()), [true; 5]);
+        let (_, config) = root.get("/admin/proxy/config").await;
+        let (backend, route) = (&config["backends"][id], &config["routes"][id]);
+        assert_eq!(
+            json!([backend["weight"], backend["health"]["path"], backend["draining"]]),
+            json!([5, "/up", true])
+        );
+        assert_eq!(route["host_match"], format!("{id}.test"));
+        assert_eq!(route["path_match"], format!("/{id}"));
+    }
+}
+
+#[tokio::test]
+async fn one_of_two_concurrent_posts_creates_a_record() {
+    let server = server();
+    let root = with(&server, &admin(&server).await);
+    for (path, record) in [
+        ("/admin/proxy/backends", json!({ "id": "app", "address": "127.0.0.1:9" })),
+        ("/admin/proxy/routes", json!({ "id": "all", "backend_pool": ["app"] })),
+    ] {
+        let ((one, _), (other, _)) = tokio::join!(root.post(path, record.clone()), root.post(path, record));
+        assert_eq!((one.min(other), one.max(other)), (200, 409), "{path}");
+    }
+}

@@ -14,23 +14,11 @@ import { Table } from '../ui/table.js';
 const t = texts.proxy;
 const KINDS = { ready: 'good', draining: 'warn', trial: 'warn' };
 
-/** Refuses the name of a new record if there is one of that name, which it would replace. */
-async function free(method, id) {
-  const taken = await call(method, { id }).then(() => true, (error) => {
-    if (error.code === 'NOT_FOUND') return false;
-    throw error;
-  });
-  if (taken) throw new Error(texts.exists(id));
-}
-
 const backend = () => fill({
   title: t.newBackend,
   action: texts.save,
   fields: [{ name: 'id', label: t.id }, { name: 'address', label: t.address, value: '127.0.0.1:3000' }, { name: 'weight', label: t.weight, type: 'number', value: 1, min: 1 }],
-  send: async ({ id, ...values }) => {
-    await free('proxy:getBackend', id);
-    return call('proxy:setBackend', { id, backend: values });
-  },
+  send: ({ id, ...values }) => call('proxy:setBackend', { id, backend: values, create: true }),
 });
 
 /** A backend as JSON: it has more options than most people need. */
@@ -38,17 +26,14 @@ const editBackend = ({ id, ...known }) => fill({
   title: id,
   action: texts.save,
   fields: [{ name: 'backend', label: t.backend, type: 'json', rows: 12, value: known }],
-  send: ({ backend: changed }) => call('proxy:setBackend', { id, backend: changed }),
+  send: ({ backend: changed }) => call('proxy:setBackend', { id, backend: changed, expected: known }),
 });
 
 const editRoute = ({ id, ...known } = { path_match: '/', backend_pool: [] }) => fill({
   title: id ?? t.newRoute,
   action: texts.save,
   fields: [{ name: 'id', label: t.id, value: id ?? '', readonly: Boolean(id) }, { name: 'route', label: t.route, type: 'json', rows: 18, value: known }],
-  send: async (values) => {
-    if (!id) await free('proxy:getRoute', values.id);
-    return call('proxy:setRoute', values);
-  },
+  send: (values) => call('proxy:setRoute', { ...values, ...(id ? { expected: known } : { create: true }) }),
 });
 
 const remove = async (method, id) => (await confirmed(t.deleteTitle(id), t.deleteText, texts.delete)) && call(method, { id });

@@ -14,6 +14,11 @@ pub(crate) struct ProxySetBackendParams {
     pub(crate) id: String,
     /// The backend.
     pub(crate) backend: Backend,
+    /// Fails with `CONFLICT` if the backend exists.
+    #[serde(default)]
+    pub(crate) create: bool,
+    /// The backend as it was read. Fails with `CONFLICT` if it has changed (compare-and-swap).
+    pub(crate) expected: Option<Backend>,
 }
 
 /// Parameters of `proxy:drainBackend`.
@@ -68,4 +73,9 @@ pub(crate) struct ProxySetRouteParams {
     pub(crate) id: String,
     /// The route.
     pub(crate) route: Route,
+    /// Fails with `CONFLICT` if the route exists.
+    #[serde(default)]
+    pub(crate) create: bool,
+    /// The route as it was read. Fails with `CONFLICT` if it has changed (compare-and-swap).
+    pub(crate) expected: Option<Route>,
 }

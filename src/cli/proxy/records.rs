@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use clap::{Subcommand, ValueEnum};
 use serde_json::{Map, Value as Json, json};
 
-use super::super::server::ServerArgs;
+use super::super::server::{ServerArgs, failure};
 use super::super::typed::{print_json, wire_name};
 use crate::api::{self, OneProxyRecord, ProxyDrainBackendParams, RouteRecord, Signature};
 use proxy::{BackendStatus, ProxyStatus};
@@ -107,17 +107,15 @@ pub(super) fn backends(command: Option<BackendCommand>, server: &ServerArgs) -> 
             Ok(ExitCode::SUCCESS)
         }
         BackendCommand::Set { id, address, weight, zone, health, http2 } => {
-            let mut backend = existing(server, api::PROXY_GET_BACKEND, &id)?;
-            let health = health.map(|path| {
-                let mut health = backend.get("health").cloned().unwrap_or_else(|| json!({}));
-                health["path"] = path.into();
-                health
-            });
-            let changes = json!({
-                "address": address, "weight": weight, "zone": zone, "health": health, "http2": http2,
-            });
-            change(&mut backend, &changes);
-            server.print(api::PROXY_SET_BACKEND.with_json(json!({ "id": id, "backend": backend })))
+            update(server, (api::PROXY_GET_BACKEND, api::PROXY_SET_BACKEND), ("backend", &id), |backend| {
+                change(
+                    backend,
+                    &json!({ "address": address, "weight": weight, "zone": zone, "http2": http2 }),
+                );
+                if let Some(path) = &health {
+                    backend.entry("health").or_insert(Json::Null)["path"] = json!(path);
+                }
+            })
         }
         BackendCommand::Drain { id, undo } => {
             server.print(api::PROXY_DRAIN_BACKEND.with(&ProxyDrainBackendParams { id, draining: !undo }))
@@ -139,26 +137,43 @@ pub(super) fn routes(command: Option<RouteCommand>, server: &ServerArgs) -> anyh
             Ok(ExitCode::SUCCESS)
         }
         RouteCommand::Set { id, to, host, path, algorithm } => {
-            let mut route = existing(server, api::PROXY_GET_ROUTE, &id)?;
             let algorithm = algorithm.and_then(|it| Some(it.to_possible_value()?.get_name().to_owned()));
             let changes = json!({
                 "backend_pool": to, "host_match": host, "path_match": path, "algorithm": algorithm,
             });
-            change(&mut route, &changes);
-            server.print(api::PROXY_SET_ROUTE.with_json(json!({ "id": id, "route": route })))
+            let methods = (api::PROXY_GET_ROUTE, api::PROXY_SET_ROUTE);
+            update(server, methods, ("route", &id), |route| change(route, &changes))
         }
         RouteCommand::Delete { id } => server.print(api::PROXY_DELETE_ROUTE.with(&OneProxyRecord { id })),
     }
 }
 
-/// The settings that a record has now; none if it is new.
-fn existing<A>(
+/// How often a change starts over because another one came in between.
+const RETRIES: usize = 20;
+
+/// Creates or changes a record by compare-and-swap, and prints it.
+fn update<P, A>(
     server: &ServerArgs,
-    method: Signature<OneProxyRecord, A>,
-    id: &str,
-) -> anyhow::Result<Map<String, Json>> {
-    let request = method.with(&OneProxyRecord { id: id.to_owned() });
-    Ok(server.find(request.untyped())?.as_ref().map(settings).unwrap_or_default())
+    (get, set): (Signature<OneProxyRecord, A>, Signature<P, A>),
+    (what, id): (&str, &str),
+    edit: impl Fn(&mut Map<String, Json>),
+) -> anyhow::Result<ExitCode> {
+    let mut retries = RETRIES;
+    loop {
+        let request = get.with(&OneProxyRecord { id: id.to_owned() });
+        let read = server.find(request.untyped())?.as_ref().map(settings);
+        let mut record = read.clone().unwrap_or_default();
+        edit(&mut record);
+        let params = json!({ "id": id, what: record, "create": read.is_none(), "expected": read });
+        match server.print(set.with_json(params)) {
+            Err(error) if retries > 0 && is_outdated(&error) => retries -= 1,
+            done => return done,
+        }
+    }
+}
+
+fn is_outdated(error: &anyhow::Error) -> bool {
+    failure(error).is_some_and(|failure| failure.details["reason"] == "precondition")
 }
 
 /// A record without its id.

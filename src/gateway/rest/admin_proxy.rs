@@ -6,14 +6,12 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json, json};
 
-use super::answer::{RestError, RestResult, bare};
+use super::answer::{RestResult, bare};
 use super::body;
 use super::method_route::{AnswerForm, MethodRoute, RouteInput, verbatim};
 use super::own_handler::{OwnHandler, own};
 use super::request::RestRequest;
 use crate::api::{self, BackendRecord, RouteRecord};
-use protocol::ErrorCode;
-use session::dispatch::MethodError;
 
 pub(super) const ROUTES: &[MethodRoute] = &[
     verbatim("status", "get", "/proxy/status", api::PROXY_STATUS.name),
@@ -58,8 +56,9 @@ const ADD_BACKEND: OwnHandler =
 
 async fn add_backend(rest: RestRequest, payload: Payload) -> RestResult {
     rest.check(api::PROXY_SET_BACKEND.name)?;
-    let (id, backend) = new_record(&rest, "backends", payload).await?;
-    rest.forward(api::PROXY_SET_BACKEND.with_json(json!({ "id": id, "backend": backend }))).await
+    let NewRecord { id, settings } = body::read(&rest.request, payload).await?;
+    let params = json!({ "id": id, "backend": settings, "create": true });
+    rest.forward(api::PROXY_SET_BACKEND.with_json(params)).await
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -81,22 +80,15 @@ const ADD_ROUTE: OwnHandler =
 
 async fn add_route(rest: RestRequest, payload: Payload) -> RestResult {
     rest.check(api::PROXY_SET_ROUTE.name)?;
-    let (id, route) = new_record(&rest, "routes", payload).await?;
-    rest.forward(api::PROXY_SET_ROUTE.with_json(json!({ "id": id, "route": route }))).await
+    let NewRecord { id, settings } = body::read(&rest.request, payload).await?;
+    let params = json!({ "id": id, "route": settings, "create": true });
+    rest.forward(api::PROXY_SET_ROUTE.with_json(params)).await
 }
 
-/// Reads the id and the settings of a record that does not exist yet.
-async fn new_record(rest: &RestRequest, kind: &str, payload: Payload) -> Result<(String, Json), RestError> {
-    #[derive(Deserialize)]
-    struct NewRecord {
-        id: String,
-        #[serde(flatten)]
-        settings: Map<String, Json>,
-    }
-    let NewRecord { id, settings } = body::read(&rest.request, payload).await?;
-    if rest.call(api::PROXY_CONFIG.without_params().untyped()).await?[kind].get(&id).is_some() {
-        let text = format!("There is a {} \"{id}\" already: replace it by PUT", kind.trim_end_matches('s'));
-        return Err(RestError::of(&MethodError::of(ErrorCode::Conflict, text), false));
-    }
-    Ok((id, settings.into()))
+/// The body of a POST. The method validates the settings.
+#[derive(Deserialize)]
+struct NewRecord {
+    id: String,
+    #[serde(flatten)]
+    settings: Map<String, Json>,
 }

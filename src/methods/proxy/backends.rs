@@ -2,7 +2,7 @@
 
 use serde_json::{Value as Json, json};
 
-use super::{PERMISSION, ProxyDeps, not_found};
+use super::{PERMISSION, ProxyDeps, check_replaced, not_found};
 use crate::api::{
     self, BackendDraining, BackendPage, BackendRecord, Deleted, OneProxyRecord, PageParams,
     ProxyDrainBackendParams, ProxySetBackendParams,
@@ -19,7 +19,7 @@ pub(super) fn add(to: &mut MethodNamespace<'_, ProxyDeps>) {
     let text = "Returns the settings of a backend of the reverse proxy.";
     to.method(api::PROXY_GET_BACKEND, PERMISSION, about(text).read_only(), get);
     let text = "Creates a backend of the reverse proxy, or replaces it.";
-    to.method(api::PROXY_SET_BACKEND, PERMISSION, about(text), set);
+    to.method(api::PROXY_SET_BACKEND, PERMISSION, MethodOptions::described(text), set);
     let text = "Deletes a backend of the reverse proxy that no route uses.";
     to.method(api::PROXY_DELETE_BACKEND, PERMISSION, MethodOptions::described(text), delete);
     let text = "Drains a backend of the reverse proxy: it finishes its requests and gets no new ones.";
@@ -37,7 +37,7 @@ async fn get(
     deps: ProxyDeps,
     OneProxyRecord { id }: OneProxyRecord,
 ) -> Result<BackendRecord, MethodError> {
-    let backend = deps.records.proxy().backend(&id).ok_or_else(|| not_found("backend", &id))?;
+    let backend = deps.records.backend(&id).ok_or_else(|| not_found("backend", &id))?;
     Ok(BackendRecord { id, backend })
 }
 
@@ -46,25 +46,25 @@ async fn set(
     deps: ProxyDeps,
     params: ProxySetBackendParams,
 ) -> Result<BackendRecord, MethodError> {
-    let ProxySetBackendParams { id, backend } = params;
+    let ProxySetBackendParams { id, backend, create, expected } = params;
     let (after, name) = (json!(backend), id.clone());
     let entry = AuditEntry::done("proxy.backend.set", format!("backend:{id}"));
     let about = move |config: &::proxy::ProxyConfig| json!(config.backends.get(&name));
     let answer = BackendRecord { id: id.clone(), backend: backend.clone() };
     deps.change(&ctx, entry, (about, after), move |config| {
-        config.backends.insert(id.clone(), backend.clone());
+        let replaced = config.backends.insert(id.clone(), backend.clone());
+        check_replaced(("backend", &id), replaced.as_ref(), create, expected.as_ref())
     })
     .await?;
     Ok(answer)
 }
 
 async fn delete(ctx: Context, deps: ProxyDeps, params: OneProxyRecord) -> Result<Deleted, MethodError> {
-    let id = existing(&deps, params.id)?;
-    let name = id.clone();
+    let (id, name) = (params.id.clone(), params.id);
     let entry = AuditEntry::done("proxy.backend.delete", format!("backend:{id}"));
     let about = move |config: &::proxy::ProxyConfig| json!(config.backends.get(&name));
     deps.change(&ctx, entry, (about, Json::Null), move |config| {
-        config.backends.remove(&id);
+        config.backends.remove(&id).map(drop).ok_or_else(|| not_found("backend", &id))
     })
     .await?;
     Ok(Deleted { deleted: true })
@@ -75,22 +75,13 @@ async fn drain(
     deps: ProxyDeps,
     params: ProxyDrainBackendParams,
 ) -> Result<BackendDraining, MethodError> {
-    let (id, draining) = (existing(&deps, params.id)?, params.draining);
+    let ProxyDrainBackendParams { id, draining } = params;
     let answer = BackendDraining { id: id.clone(), draining };
     let entry = AuditEntry::done("proxy.backend.drain", format!("backend:{id}"));
     deps.change(&ctx, entry, (|_: &_| Json::Null, json!({ "draining": draining })), move |config| {
-        if let Some(backend) = config.backends.get_mut(&id) {
-            backend.draining = draining;
-        }
+        config.backends.get_mut(&id).ok_or_else(|| not_found("backend", &id))?.draining = draining;
+        Ok(())
     })
     .await?;
     Ok(answer)
-}
-
-/// Checks that there is such a backend.
-fn existing(deps: &ProxyDeps, id: String) -> Result<String, MethodError> {
-    match deps.records.stored()?.backends.contains_key(&id) {
-        true => Ok(id),
-        false => Err(not_found("backend", &id)),
-    }
 }

@@ -6,9 +6,12 @@ mod probe;
 mod records;
 mod routes;
 
+use std::sync::Arc;
+
 use ::proxy::{InvalidConfig, ProxyConfig, ProxyStatus};
 use accounts::{Accounts, AuditEntry};
 use serde_json::{Value as Json, json};
+use tokio::sync::Mutex;
 
 pub use self::records::ProxyRecords;
 use super::accounts::audit;
@@ -24,10 +27,12 @@ const PERMISSION: &str = "admin:proxy";
 struct ProxyDeps {
     records: ProxyRecords,
     accounts: Option<Accounts>,
+    /// Held during a change, so that the audit log has none that loses against another.
+    changing: Arc<Mutex<()>>,
 }
 
 pub(super) fn add(to: &mut RegistryBuilder, records: &ProxyRecords, accounts: Option<&Accounts>) {
-    let deps = ProxyDeps { records: records.clone(), accounts: accounts.cloned() };
+    let deps = ProxyDeps { records: records.clone(), accounts: accounts.cloned(), changing: Arc::default() };
     let mut space = MethodNamespace { to, deps: &deps, everyone: false };
     let about = |text: &str| MethodOptions::described(text).idempotent();
     let text = "Returns the state of all backends and routes of the reverse proxy.";
@@ -58,7 +63,11 @@ async fn set_config(
     let entry = AuditEntry::done("proxy.config", "proxy");
     let config = params.config;
     let after = json!(config);
-    deps.change(&ctx, entry, (|_| Json::Null, after), move |now| *now = config.clone()).await?;
+    deps.change(&ctx, entry, (|_| Json::Null, after), move |now| {
+        *now = config.clone();
+        Ok(())
+    })
+    .await?;
     Ok(deps.records.proxy().config())
 }
 
@@ -70,17 +79,35 @@ impl ProxyDeps {
         ctx: &Context,
         entry: AuditEntry,
         (about, after): (impl Fn(&ProxyConfig) -> Json, Json),
-        edit: impl Fn(&mut ProxyConfig) + Send + 'static,
+        edit: impl Fn(&mut ProxyConfig) -> Result<(), MethodError> + Send + 'static,
     ) -> Result<(), MethodError> {
+        let _changing = self.changing.lock().await;
         let mut planned = self.records.stored()?;
         let before = about(&planned);
-        edit(&mut planned);
+        edit(&mut planned)?;
         self.records.proxy().check(&planned).map_err(|error| invalid(&error))?;
         // Recorded first, so that nothing happens without an entry in the audit log.
         let of = |value: Json| Some(value).filter(|value| !value.is_null());
         audit(self.accounts.as_ref(), ctx, entry.with_change(of(before), of(after))).await?;
         self.records.change(edit).await
     }
+}
+
+/// Checks the conditions `create` and `expected` against the record that a change replaces.
+fn check_replaced<T: PartialEq>(
+    (what, id): (&str, &str),
+    replaced: Option<&T>,
+    create: bool,
+    expected: Option<&T>,
+) -> Result<(), MethodError> {
+    let text = if create && replaced.is_some() {
+        format!("The {what} \"{id}\" exists already")
+    } else if expected.is_some() && expected != replaced {
+        format!("The {what} \"{id}\" has changed since it was read")
+    } else {
+        return Ok(());
+    };
+    Err(MethodError::of(ErrorCode::Conflict, text).with_details(&json!({ "reason": "precondition" })))
 }
 
 fn not_found(what: &str, id: &str) -> MethodError {

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use ::proxy::{Proxy, ProxyConfig};
+use ::proxy::{Backend, Proxy, ProxyConfig, Route};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::sync::{Mutex, oneshot};
@@ -42,6 +42,20 @@ impl ProxyRecords {
         &self.proxy
     }
 
+    /// A backend as a change would find it: the proxy may lag behind the store.
+    pub(super) fn backend(&self, id: &str) -> Option<Backend> {
+        if self.source.is_some() { self.proxy.backend(id) } else { self.record(BACKENDS, id) }
+    }
+
+    /// A route as a change would find it.
+    pub(super) fn route(&self, id: &str) -> Option<Route> {
+        if self.source.is_some() { self.proxy.route(id) } else { self.record(ROUTES, id) }
+    }
+
+    fn record<T: DeserializeOwned>(&self, prefix: &str, id: &str) -> Option<T> {
+        serde_json::from_slice(self.store.view().value(format!("{prefix}{id}").as_bytes())?.as_bytes()).ok()
+    }
+
     /// The configuration in the store.
     pub(super) fn stored(&self) -> Result<ProxyConfig, MethodError> {
         match &self.source {
@@ -56,14 +70,14 @@ impl ProxyRecords {
     /// Changes the configuration in the store and applies it.
     pub(super) async fn change(
         &self,
-        edit: impl FnOnce(&mut ProxyConfig) + Send + 'static,
+        edit: impl FnOnce(&mut ProxyConfig) -> Result<(), MethodError> + Send + 'static,
     ) -> Result<(), MethodError> {
         let (sender, refused) = oneshot::channel();
         let decide = Transaction::new(move |view| {
             let before = read(view);
             let mut after = before.clone();
-            edit(&mut after);
-            if let Err(error) = after.validate() {
+            let edited = edit(&mut after).and_then(|()| after.validate().map_err(|error| invalid(&error)));
+            if let Err(error) = edited {
                 // Another change came in between.
                 let _ = sender.send(error);
                 return None;
@@ -75,7 +89,7 @@ impl ProxyRecords {
         });
         let done = self.store.run(Command::Transact(decide)).await.map_err(|error| errors::store(&error))?;
         if let Err(error) = done {
-            return Err(refused.await.map_or_else(|_| errors::refusal("/", &error), |error| invalid(&error)));
+            return Err(refused.await.unwrap_or_else(|_| errors::refusal("/", &error)));
         }
         self.apply().await
     }

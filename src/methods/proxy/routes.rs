@@ -2,7 +2,7 @@
 
 use serde_json::{Value as Json, json};
 
-use super::{PERMISSION, ProxyDeps, not_found};
+use super::{PERMISSION, ProxyDeps, check_replaced, not_found};
 use crate::api::{self, Deleted, OneProxyRecord, PageParams, ProxySetRouteParams, RoutePage, RouteRecord};
 use crate::methods::namespace::MethodNamespace;
 use crate::methods::page::PageFilter;
@@ -15,7 +15,7 @@ pub(super) fn add(to: &mut MethodNamespace<'_, ProxyDeps>) {
     let text = "Returns a route of the reverse proxy.";
     to.method(api::PROXY_GET_ROUTE, PERMISSION, MethodOptions::described(text).read_only(), get);
     let text = "Creates a route of the reverse proxy, or replaces it.";
-    to.method(api::PROXY_SET_ROUTE, PERMISSION, MethodOptions::described(text).idempotent(), set);
+    to.method(api::PROXY_SET_ROUTE, PERMISSION, MethodOptions::described(text), set);
     let text = "Deletes a route of the reverse proxy.";
     to.method(api::PROXY_DELETE_ROUTE, PERMISSION, MethodOptions::described(text), delete);
 }
@@ -32,18 +32,19 @@ async fn get(
     deps: ProxyDeps,
     OneProxyRecord { id }: OneProxyRecord,
 ) -> Result<RouteRecord, MethodError> {
-    let route = deps.records.proxy().route(&id).ok_or_else(|| not_found("route", &id))?;
+    let route = deps.records.route(&id).ok_or_else(|| not_found("route", &id))?;
     Ok(RouteRecord { id, route })
 }
 
 async fn set(ctx: Context, deps: ProxyDeps, params: ProxySetRouteParams) -> Result<RouteRecord, MethodError> {
-    let ProxySetRouteParams { id, route } = params;
+    let ProxySetRouteParams { id, route, create, expected } = params;
     let (after, name) = (json!(route), id.clone());
     let entry = AuditEntry::done("proxy.route.set", format!("route:{id}"));
     let about = move |config: &::proxy::ProxyConfig| json!(config.routes.get(&name));
     let answer = RouteRecord { id: id.clone(), route: route.clone() };
     deps.change(&ctx, entry, (about, after), move |config| {
-        config.routes.insert(id.clone(), route.clone());
+        let replaced = config.routes.insert(id.clone(), route.clone());
+        check_replaced(("route", &id), replaced.as_ref(), create, expected.as_ref())
     })
     .await?;
     Ok(answer)
@@ -51,13 +52,10 @@ async fn set(ctx: Context, deps: ProxyDeps, params: ProxySetRouteParams) -> Resu
 
 async fn delete(ctx: Context, deps: ProxyDeps, params: OneProxyRecord) -> Result<Deleted, MethodError> {
     let (id, name) = (params.id.clone(), params.id);
-    if !deps.records.stored()?.routes.contains_key(&id) {
-        return Err(not_found("route", &id));
-    }
     let entry = AuditEntry::done("proxy.route.delete", format!("route:{id}"));
     let about = move |config: &::proxy::ProxyConfig| json!(config.routes.get(&name));
     deps.change(&ctx, entry, (about, Json::Null), move |config| {
-        config.routes.remove(&id);
+        config.routes.remove(&id).map(drop).ok_or_else(|| not_found("route", &id))
     })
     .await?;
     Ok(Deleted { deleted: true })

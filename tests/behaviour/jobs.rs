@@ -222,7 +222,10 @@ async fn what_fails_is_tried_again_later_and_in_the_end_is_a_dead_letter() {
     );
     let failed = ask(&mut peer, "jobs:nack", with(held(&third), json!({ "permanent": true }))).await;
     assert_eq!(failed["status"], "FAILED", "its worker knows that there is no use");
-    assert_eq!(ask(&mut peer, "jobs:replay", json!({ "status": "FAILED" })).await, json!({ "replayed": 1 }));
+    assert_eq!(
+        ask(&mut peer, "jobs:replay", json!({ "status": "FAILED" })).await,
+        json!({ "replayed": 1, "left": 0 })
+    );
     assert_eq!(job(&mut peer, &id).await["status"], "PENDING");
 }
 
@@ -714,7 +717,8 @@ async fn what_is_tried_again_needs_room_and_has_its_dedup_id_again() {
     let (code, details) = refused(&mut peer, "jobs:retry", json!({ "id": first })).await;
     assert_eq!((code.as_str(), &details["id"]), ("CONFLICT", &json!(second)), "that is the same by now");
     let replayed = ask(&mut peer, "jobs:replay", json!({ "status": "CANCELLED" })).await;
-    assert_eq!(replayed, json!({ "replayed": 0 }));
+    assert_eq!([&replayed["replayed"], &replayed["left"]], [0, 1]);
+    assert!(text(&replayed["reason"]).starts_with("CONFLICT"), "{replayed}");
     ask(&mut peer, "jobs:cancel", json!({ "id": second })).await;
     for _ in 0..2 {
         enqueue(&mut peer, "b", json!({})).await;

@@ -143,7 +143,10 @@ async fn dead_letters_and_schedules_are_looked_after_over_http() {
         "PENDING"
     );
     assert_eq!(http.post(&format!("{one}/cancel"), json!({ "reason": "no" })).await.1["status"], "CANCELLED");
-    assert_eq!(http.post("/api/v1/jobs/dlq/replay", json!({ "limit": 1 })).await.1, json!({ "replayed": 1 }));
+    assert_eq!(
+        http.post("/api/v1/jobs/dlq/replay", json!({ "limit": 1 })).await.1,
+        json!({ "replayed": 1, "left": 0 })
+    );
     assert_eq!(http.post("/api/v1/jobs/dlq/purge", Value::Null).await.1, json!({ "purged": 1 }));
     assert_eq!(http.get("/api/v1/jobs/dlq").await.1["jobs"], json!([]));
     let schedule =
@@ -592,4 +595,19 @@ async fn commands_end_with_their_job_and_with_their_worker() {
     let stopped = tokio::task::spawn_blocking(move || hand.stop());
     until("it has ended with its worker", || !runs(&pid)).await;
     assert_eq!(stopped.await.unwrap().0, Some(0));
+}
+
+#[tokio::test]
+async fn a_replay_that_leaves_dead_jobs_fails_and_says_why() {
+    let server = TestServer::start_with(|config| config.jobs.waiting_max = 2, |builder| builder);
+    let mut peer = server.peer().await;
+    for _ in 0..5 {
+        ask(&mut peer, "jobs:enqueue", json!({ "type": "a", "maxAttempts": 1 })).await;
+        let job = &ask(&mut peer, "jobs:lease", json!({ "worker": "w", "types": ["a"] })).await["jobs"][0];
+        let failure = json!({ "id": job["id"], "leaseToken": job["leaseToken"], "reason": "no" });
+        ask(&mut peer, "jobs:nack", failure).await;
+    }
+    let replay = helios(server.ws_url(), &["jobs", "dlq", "replay"]);
+    assert_eq!((replay.status.code(), &replay.stdout[..]), (Some(1), &b"2 replayed\n"[..]), "{replay:?}");
+    assert!(String::from_utf8_lossy(&replay.stderr).contains("3 not replayed: QUEUE_FULL"), "{replay:?}");
 }

@@ -84,7 +84,8 @@ async function all(method, { type, status }) {
   const count = (type ? types[type] : counts)?.[COUNTS[status]] ?? 0;
   const what = `${t.some(count, t.status[status])}${type ? ` · ${type}` : ''}`;
   if (!(await confirmed(replay ? t.replayTitle(what) : t.purgeTitle(what), replay ? t.replayText : t.purgeText, replay ? t.replay : t.purge))) return false;
-  const { replayed, purged } = await call(method, { type: type || undefined, status });
+  const { replayed, left, reason, purged } = await call(method, { type: type || undefined, status });
+  if (left) throw new Error(`${t.replayed(replayed)} ${t.notReplayed(left, reason)}`);
   return replayed ?? purged;
 }
 

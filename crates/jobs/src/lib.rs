@@ -67,7 +67,7 @@ pub use error::QueueError;
 pub use ids::{InvalidJobId, InvalidJobType, JobId, JobType, LeaseToken};
 pub use job::{AttemptOutcome, Backoff, Job, JobAttempt, JobLogLine, JobOwner, Status};
 pub use lease::Lease;
-pub use manage::FinishedJobFilter;
+pub use manage::{FinishedJobFilter, ReplayOutcome};
 pub use metrics::JobMetrics;
 pub use options::{QueueOptions, TypeOptions};
 pub use progress::Progress;

@@ -23,6 +23,17 @@ pub struct FinishedJobFilter {
     pub before: Option<u64>,
 }
 
+/// The result of a dead-letter replay.
+#[derive(Debug)]
+pub struct ReplayOutcome {
+    /// How many jobs wait again.
+    pub replayed: usize,
+    /// How many of the selected jobs were refused, or not tried after an error.
+    pub left: usize,
+    /// Why jobs are left: the last refusal.
+    pub reason: Option<QueueError>,
+}
+
 impl JobQueue {
     /// Cancels a job that has not finished. Its worker is notified, and can no longer acknowledge
     /// it.
@@ -41,27 +52,25 @@ impl JobQueue {
         self.transact(move |step| step.retry(id)).await
     }
 
-    /// Retries the selected jobs (dead-letter replay), at most `limit`. Returns how many.
+    /// Retries the selected jobs (dead-letter replay), at most `limit`.
     ///
     /// # Errors
-    /// If the store cannot write.
-    pub async fn replay(&self, which: FinishedJobFilter, limit: usize) -> Result<usize, QueueError> {
+    /// If none is replayed because the queue is full or the store cannot write.
+    pub async fn replay(&self, which: FinishedJobFilter, limit: usize) -> Result<ReplayOutcome, QueueError> {
         let ids: Vec<JobId> =
             finished_keys(&self.store().view(), &which, limit).into_iter().filter_map(keys::id_of).collect();
-        let (mut replayed, mut refused) = (0, None);
+        let (mut replayed, mut gone, mut skipped, mut refused) = (0, 0, None, None);
         for part in ids.chunks(BATCH) {
             let steps = part.iter().copied().map(|id| self.transaction(0, move |step| step.retry(id)));
             for done in self.transact_each(steps).await {
                 match done {
                     Ok(_) => replayed += 1,
-                    // Another job has the same deduplication ID, its owner has used up its share,
-                    // or another caller was faster: the job stays.
-                    Err(
-                        QueueError::Duplicate(_)
-                        | QueueError::ShareFull { .. }
-                        | QueueError::NotFound(_)
-                        | QueueError::Status { .. },
-                    ) => {}
+                    // Another caller was faster.
+                    Err(QueueError::NotFound(_) | QueueError::Status { .. }) => gone += 1,
+                    // Other jobs may still fit.
+                    Err(error @ (QueueError::Duplicate(_) | QueueError::ShareFull { .. })) => {
+                        skipped = Some(error)
+                    }
                     Err(error) => refused = Some(error),
                 }
             }
@@ -71,7 +80,9 @@ impl JobQueue {
         }
         match refused {
             Some(error) if replayed == 0 => Err(error),
-            _ => Ok(replayed),
+            _ => {
+                Ok(ReplayOutcome { replayed, left: ids.len() - replayed - gone, reason: refused.or(skipped) })
+            }
         }
     }
 

@@ -71,6 +71,10 @@ answers! {
     #[derive(Deserialize)]
     JobsReplayed {
         replayed: u64,
+        /// How many of the selected jobs could not be replayed.
+        left: u64,
+        /// Why, if any are left.
+        reason?: Option<String>,
     }
     #[derive(Deserialize)]
     JobsPurged {

@@ -233,9 +233,11 @@ fn dead_letters(args: &JobsArgs, command: Option<&DlqCommand>, filter: JobsListP
         (&args.server, FinishedJobsParams { r#type: filter.r#type.clone(), ..Default::default() });
     match command {
         None => list(args, JobsListParams { status: Some(Status::Dlq), ..filter }, usize::MAX),
-        Some(DlqCommand::Replay) => print(args, &server.call(api::JOBS_REPLAY.with(&all))?, |done| {
-            format!("{} replayed", done.replayed)
-        }),
+        Some(DlqCommand::Replay) => {
+            let done = server.call(api::JOBS_REPLAY.with(&all))?;
+            print(args, &done, |done| format!("{} replayed", done.replayed))?;
+            done.reason.map_or(Ok(()), |reason| bail!("{} not replayed: {reason}", done.left))
+        }
         Some(DlqCommand::Purge) => {
             print(args, &server.call(api::JOBS_PURGE.with(&all))?, |done| format!("{} purged", done.purged))
         }

@@ -83,8 +83,9 @@ pub(super) async fn replay(
 ) -> Result<JobsReplayed, MethodError> {
     let (filter, limit) = params.filter(true)?;
     deps.trail.record(&ctx, of_many("job.replay", &filter, limit)).await?;
-    let count = deps.queue.replay(filter, limit).await.map_err(|error| errors::queue(&error))?;
-    Ok(JobsReplayed { replayed: count as u64 })
+    let done = deps.queue.replay(filter, limit).await.map_err(|error| errors::queue(&error))?;
+    let reason = done.reason.map(|error| errors::queue(&error).to_string());
+    Ok(JobsReplayed { replayed: done.replayed as u64, left: done.left as u64, reason })
 }
 
 pub(super) async fn purge(

@@ -70,7 +70,7 @@ pub(super) fn run(args: &DebugArgs) -> anyhow::Result<ExitCode> {
             (file, stacks.into_bytes())
         }
     };
-    std::fs::write(file, bytes).with_context(|| format!("cannot write {}", file.display()))?;
+    store::disk::replace_file(file, &bytes).with_context(|| format!("cannot write {}", file.display()))?;
     out!("{}", file.display());
     Ok(ExitCode::SUCCESS)
 }

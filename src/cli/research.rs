@@ -234,7 +234,8 @@ fn export(server: &ServerArgs, kind: &str, file: &Path, domain: Option<String>) 
         Err(error) if is_too_large(&error) => export_in_parts(server, &params)?,
         Err(error) => return Err(error),
     };
-    std::fs::write(file, &bytes).with_context(|| format!("{} cannot be written", file.display()))?;
+    store::disk::replace_file(file, &bytes)
+        .with_context(|| format!("{} cannot be written", file.display()))?;
     out!("{} ({} bytes)", file.display(), bytes.len());
     Ok(ExitCode::SUCCESS)
 }

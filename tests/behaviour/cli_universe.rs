@@ -1,5 +1,6 @@
 //! `helios universe` as people use it.
 
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::process::{Command, Output};
 use std::time::Duration;
@@ -168,4 +169,21 @@ async fn an_import_that_loses_its_connection_leaves_no_fork() {
     proxy.delay(Duration::ZERO);
     import.await.unwrap();
     assert_eq!(json_of(&helios(&server, &["list"]))["id"], id);
+}
+
+#[tokio::test]
+async fn an_export_that_cannot_be_written_keeps_the_previous_file() {
+    let (server, out) = (TestServer::start(), tempfile::tempdir().unwrap());
+    let id = create(&mut server.peer().await, json!({ "text": "x".repeat(10_000) })).await;
+    let export = |setup: &str| {
+        let script = format!("{setup}; exec \"$0\" universe materialize {id} --out .");
+        let mut command = Command::new("sh");
+        command.args(["-c", &script, env!("CARGO_BIN_EXE_helios")]).current_dir(&out);
+        let code = command.env("HELIOS_URL", server.ws_url()).output().unwrap().status.code();
+        let file = out.path().join("state.json").metadata().unwrap();
+        (code, file.len(), file.mode() & 0o777)
+    };
+    assert_eq!(export("umask 027"), (Some(0), 10_017, 0o640));
+    assert_eq!(export("trap '' XFSZ; ulimit -f 1"), (Some(2), 10_017, 0o640));
+    assert_eq!(std::fs::read_dir(&out).unwrap().count(), 1);
 }

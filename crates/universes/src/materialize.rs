@@ -12,6 +12,7 @@ use super::error::UniverseError;
 use super::path::{FILE, display_path};
 
 use super::state::json_at;
+use store::disk::replace_file;
 use trie::Tree;
 
 /// Selects the files to write with glob patterns.
@@ -99,7 +100,7 @@ impl Written<'_> {
         fs::create_dir_all(parent).map_err(failed)?;
         // Somebody may have created a link between the check and the write: check again.
         no_links(self.root, &path)?;
-        fs::write(&path, content).map_err(failed)?;
+        replace_file(&path, content).map_err(failed)?;
         self.files += 1;
         self.bytes += content.len() as u64;
         Ok(())

@@ -16,6 +16,7 @@ use crate::api::{
 use crate::cli::progress::count;
 use crate::cli::typed::TypedCalls;
 use client::Client;
+use store::disk::replace_file;
 use universes::is_protected_path;
 
 /// The maximum size of names and encoded contents in one request, in bytes: a request must fit into
@@ -196,5 +197,5 @@ fn write(out: &Path, name: &str, content: &[u8]) -> anyhow::Result<()> {
     }
     let failed = || format!("{} cannot be written", path.display());
     fs::create_dir_all(path.parent().unwrap_or(out)).with_context(failed)?;
-    fs::write(&path, content).with_context(failed)
+    replace_file(&path, content).with_context(failed)
 }

@@ -1,9 +1,11 @@
 //! Replaces a file of the user, such as a configuration or a key, all or nothing.
 
-use std::fs::{self, File};
+use std::fs::{self, File, Permissions};
 use std::io::{self, Write};
-use std::os::unix::fs::{MetadataExt, fchown};
-use std::path::{self, Path};
+use std::os::unix::fs::{MetadataExt, PermissionsExt, fchown};
+use std::path::{self, Path, PathBuf};
+
+use tempfile::NamedTempFile;
 
 /// Writes a file atomically: after an error or a crash it has its old content or the new one. An
 /// existing file keeps its permissions, and a symbolic link its target; only its owner can read a
@@ -12,16 +14,39 @@ use std::path::{self, Path};
 /// # Errors
 /// If the disk is full or fails, or no file may be created in the directory.
 pub fn write_atomically(path: &Path, bytes: &[u8]) -> io::Result<()> {
+    let (file, path) = stage(path, bytes, 0o600)?;
+    file.as_file().sync_all()?;
+    file.persist(&path)?;
+    File::open(path.parent().unwrap_or(&path))?.sync_all()
+}
+
+/// Like [`fs::write`], but a file keeps its old content after an error. For output that can be made
+/// again: nothing is flushed, and a new file follows the umask. Devices, pipes and symbolic links,
+/// such as /dev/stdout, are written in place.
+///
+/// # Errors
+/// As [`write_atomically`].
+pub fn replace_file(path: &Path, bytes: &[u8]) -> io::Result<()> {
+    if fs::symlink_metadata(path).is_ok_and(|found| !found.is_file()) {
+        return fs::write(path, bytes);
+    }
+    let (file, path) = stage(path, bytes, 0o666)?;
+    file.persist(path)?;
+    Ok(())
+}
+
+/// Writes a temporary file, with `mode` unless it replaces one. Returns it and its destination.
+fn stage(path: &Path, bytes: &[u8], mode: u32) -> io::Result<(NamedTempFile, PathBuf)> {
     let path = path.canonicalize().or_else(|_| path::absolute(path))?;
-    let directory = path.parent().unwrap_or(&path);
-    let mut file = tempfile::Builder::new().prefix(".helios-").tempfile_in(directory)?;
-    if let Ok(old) = fs::metadata(&path) {
+    let (directory, old) = (path.parent().unwrap_or(&path), fs::metadata(&path));
+    let permissions = Permissions::from_mode(if old.is_ok() { 0o600 } else { mode });
+    let mut file =
+        tempfile::Builder::new().prefix(".helios-").permissions(permissions).tempfile_in(directory)?;
+    if let Ok(old) = old {
         // Only root may give a file away, and then a service must still be able to read it.
         let _ = fchown(file.as_file(), Some(old.uid()), Some(old.gid()));
         file.as_file().set_permissions(old.permissions())?;
     }
     file.as_file_mut().write_all(bytes)?;
-    file.as_file().sync_all()?;
-    file.persist(&path)?;
-    File::open(directory)?.sync_all()
+    Ok((file, path))
 }

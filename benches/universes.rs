@@ -91,8 +91,8 @@ fn durable_commits(samples: usize) -> LatencySummary {
         }
         assert_eq!(universes.log(id, samples + 10).unwrap().len(), samples + 1);
         assert_eq!(
-            universes.file(id, None, &format!("src/{}", samples % 100)).unwrap(),
-            Some(content(samples % 100, samples))
+            universes.files(id, None).unwrap().get(&format!("src/{}", samples % 100)).unwrap(),
+            Some(&content(samples % 100, samples)[..])
         );
         LatencySummary::of(&times)
     })

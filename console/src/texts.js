@@ -28,7 +28,7 @@ export const texts = {
     enable: 'Enable', enableTitle: (name) => `Enable ${name}?`, enabled: 'Enabled.', disable: 'Disable', disabled: 'Disabled.', reload: 'Read the directory again', reread: 'Read.',
   },
   files: {
-    title: 'Files', path: 'Path', size: 'Size', text: 'Content', none: 'No files: create or upload one.', create: 'New file', upload: 'Upload', download: 'Download', binary: 'It is not text: download it.', part: 'This is its beginning: download it to see the rest.', removeTitle: (path) => `Delete ${path}?`, removeText: 'It stays in the commits that have it.', replace: 'Replace', replaceTitle: (path) => `Replace ${path}?`,
+    title: 'Files', path: 'Path', size: 'Size', text: 'Content', none: 'No files: create or upload one.', create: 'New file', upload: 'Upload', download: 'Download', binary: 'It is not text: download it.', part: 'This is its beginning: download it to see the rest.', removeTitle: (path) => `Delete ${path}?`, removeText: 'It stays in the commits that have it.', replace: 'Replace', changedMeanwhile: 'The files changed during the download. Try again.', replaceTitle: (path) => `Replace ${path}?`,
   },
   off: { title: 'Turned off', about: 'This server does not have these methods. They are enabled in the configuration.' },
   missing: { title: 'There is no such page', back: 'Back to the overview' },

@@ -187,3 +187,27 @@ async fn an_export_that_cannot_be_written_keeps_the_previous_file() {
     assert_eq!(export("trap '' XFSZ; ulimit -f 1"), (Some(2), 10_017, 0o640));
     assert_eq!(std::fs::read_dir(&out).unwrap().count(), 1);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_export_never_mixes_versions_of_files() {
+    let (server, out) = (TestServer::start(), tempfile::tempdir().unwrap());
+    let (mut peer, proxy) = (server.peer().await, TestProxy::to(server.address()).await);
+    let id = create(&mut peer, json!({})).await;
+    proxy.delay(Duration::from_millis(50));
+    let mut export_during = async |method: &str, change: &dyn Fn(u32) -> Value| {
+        ask(&mut peer, method, change(0)).await;
+        let mut command = crate::cli::helios(&["universe", "--url", &proxy.ws_url(), "materialize", &id]);
+        command.arg("--out").arg(out.path());
+        let export = spawn_blocking(move || command.output().unwrap());
+        for version in (1..).take_while(|_| !export.is_finished()) {
+            ask(&mut peer, method, change(version)).await;
+        }
+        let [a, b] = ["a", "b"].map(|name| std::fs::read_to_string(out.path().join(name)).ok());
+        let output = export.await.unwrap();
+        assert_eq!((&a, a.is_some()), (&b, output.status.success()), "{output:?}");
+        output
+    };
+    let files = |version: u32| ["a", "b"].map(|path| json!({ "path": path, "text": version.to_string() }));
+    export_during("universe:write", &|n| json!({ "universe": id, "files": files(n) })).await;
+    reported(&export_during("universe:update", &|n| json!({ "universe": id, "updates": { "n": n } })).await);
+}

@@ -229,15 +229,11 @@ impl World {
         for (id, model) in &self.models {
             let state = universes.state(*id, "").unwrap().unwrap();
             assert_eq!(state, Value::Object(model.state.clone()), "the state of {id}");
-            let files = universes.files(*id, None, ["", ""], 100).unwrap();
-            let paths: Vec<_> = files.iter().map(|file| file.path.clone()).collect();
+            let files = universes.files(*id, None).unwrap();
+            let paths: Vec<_> = files.list("", "", 100).into_iter().map(|file| file.path).collect();
             assert_eq!(paths, model.files.keys().cloned().collect::<Vec<_>>(), "the files of {id}");
             for (path, content) in &model.files {
-                assert_eq!(
-                    universes.file(*id, None, path).unwrap().as_ref(),
-                    Some(content),
-                    "{path} of {id}"
-                );
+                assert_eq!(files.get(path).unwrap(), Some(&content[..]), "{path} of {id}");
             }
             universes.verify(*id).unwrap();
             let head = &universes.get(*id).unwrap().head;

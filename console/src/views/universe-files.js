@@ -15,8 +15,10 @@ const t = texts.files;
 /** Reads a whole file, part by part. */
 async function contents(universe, path) {
   const parts = [];
-  for (let offset = 0; offset !== null;) {
+  for (let offset = 0, filesId; offset !== null;) {
     const part = await query('universe:read', { universe, path, offset });
+    filesId ??= part.filesId;
+    if (part.filesId !== filesId) throw new Error(t.changedMeanwhile);
     parts.push(part.text ?? Uint8Array.from(atob(part.base64), (letter) => letter.charCodeAt(0)));
     offset = part.next ?? null;
   }

@@ -13,7 +13,7 @@
 //! In reading order: `path`, `draft`, `state`, `strategy`, `path_conflict`, `merge`, `legacy_id`
 //! and `commit` are pure; `universe`, `table`, `engine`, `operations` and `write_batch` build the
 //! next version; `journal`, `archive`, `checkpoint` and `gc` persist it; `queue` and `writer` are
-//! the writer thread; `kv_fork` forks the KV store; `backup` verifies backups; `reads`,
+//! the writer thread; `kv_fork` forks the KV store; `backup` verifies backups; `reads`, `files`,
 //! `history_reads`, `diff` and `materialize` read; `replica` follows the writer of another node.
 
 mod ancestry;
@@ -26,6 +26,7 @@ mod draft;
 mod engine;
 mod error;
 mod events;
+mod files;
 mod gc;
 mod history_reads;
 mod journal;
@@ -68,6 +69,7 @@ pub use commit::{Commit, CommitNote, alias};
 pub use diff::{Diff, DiffEntry, DiffStats, StateRef};
 pub use draft::StateSizes;
 pub use error::{OpenUniversesError, UniverseError};
+pub use files::{FileEntry, FileSnapshot};
 pub use gc::{RetentionPolicy, SweepResult};
 pub use kv_fork::{MayWrite, ReviewWrites};
 pub use materialize::{FileFilter, MaterializeResult, is_protected_path};
@@ -78,7 +80,7 @@ pub use operations::{
 };
 pub use options::UniverseOptions;
 pub use path::PathError;
-pub use reads::{FileEntry, StateShape};
+pub use reads::StateShape;
 pub use replica::UniverseReplica;
 pub use stats::UniverseStats;
 pub use strategy::{ConflictResolution, MergeConflict, MergeSide, MergeStrategy};

@@ -5,29 +5,18 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 use super::Universes;
 use super::error::UniverseError;
+use super::files::FileSnapshot;
 use super::legacy_id::legacy_id;
-use super::path::{FILE, JSON, check_pointer, display_path, file_key};
+use super::path::{JSON, check_pointer};
 use super::resident::load_tree;
 use super::state::json_at;
 use super::universe::{Universe, UniverseId};
 use store::StoreEntry;
 use trie::{ContentId, Tree};
-
-/// A file of a universe.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "UniverseFile")]
-pub struct FileEntry {
-    /// Its path.
-    pub path: String,
-    /// The size in bytes.
-    pub bytes: u64,
-}
 
 impl Universes {
     /// Returns a universe.
@@ -96,41 +85,12 @@ impl Universes {
         Ok((universe, json_at(&tree, pointer)))
     }
 
-    /// Lists the files of a universe or of an earlier state, sorted by path: at most `limit` whose
-    /// path starts with `prefix` and comes after `after`.
+    /// Returns the files of a universe, now or in an earlier state.
     ///
     /// # Errors
     /// If the universe does not exist, or its state cannot be read.
-    pub fn files(
-        &self,
-        id: UniverseId,
-        at: Option<&str>,
-        [prefix, after]: [&str; 2],
-        limit: usize,
-    ) -> Result<Vec<FileEntry>, UniverseError> {
-        let (tree, prefix) = (self.tree_at(id, at)?.1, [FILE, prefix.as_bytes()].concat());
-        let start = if after.is_empty() { prefix.clone() } else { [FILE, after.as_bytes(), b"\0"].concat() };
-        let fitting =
-            tree.range_from(start.as_slice().max(&prefix)).take_while(|(key, _)| key.starts_with(&prefix));
-        let entry = |(key, entry): (&[u8], &StoreEntry)| FileEntry {
-            path: display_path(key),
-            bytes: entry.value.len() as u64,
-        };
-        Ok(fitting.take(limit).map(entry).collect())
-    }
-
-    /// Reads a file, now or in an earlier state; `None` if it does not exist.
-    ///
-    /// # Errors
-    /// If the universe does not exist, the path is invalid, or the state cannot be read.
-    pub fn file(
-        &self,
-        id: UniverseId,
-        at: Option<&str>,
-        path: &str,
-    ) -> Result<Option<Vec<u8>>, UniverseError> {
-        let key = file_key(path, usize::MAX)?;
-        Ok(self.tree_at(id, at)?.1.get(&key).map(|entry| entry.value.as_bytes().to_vec()))
+    pub fn files(&self, id: UniverseId, at: Option<&str>) -> Result<FileSnapshot, UniverseError> {
+        Ok(FileSnapshot::of(&self.tree_at(id, at)?.1))
     }
 
     /// Computes the id that the existing engine gives to the files of a universe.

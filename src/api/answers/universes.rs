@@ -96,12 +96,16 @@ answers! {
     #[derive(Deserialize)]
     UniverseFiles {
         files: Vec<FileEntry>,
+        /// The hash of all files. Pages and parts belong together if it is the same.
+        files_id: String,
         after: Option<String>,
     }
     /// A part of a file.
     #[derive(Deserialize)]
     UniverseFilePart {
         path: String,
+        /// The hash of all files, as in `universe:files`.
+        files_id: String,
         /// The length of the whole file.
         bytes: u64,
         /// Where the next part begins; null at the end.

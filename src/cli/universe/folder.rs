@@ -10,9 +10,8 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::json;
 
-use crate::api::{
-    self, UniverseFilesParams, UniverseGetParams, UniverseReadParams, UniverseWriteParams, WriteFile,
-};
+use super::reader::StateReader;
+use crate::api::{self, UniverseWriteParams, WriteFile};
 use crate::cli::progress::count;
 use crate::cli::typed::TypedCalls;
 use client::Client;
@@ -29,11 +28,14 @@ const PIECE_BYTES: usize = 384 * 1024;
 /// The overhead of a file in a request, beside its name and content, in bytes.
 const FILE_BYTES: usize = 96;
 
+/// The file to which the JSON state is exported.
+const STATE: &str = "state.json";
+
 /// Replaces the files of a universe by those of a folder. A failure leaves the universe partly
 /// changed, so callers use it on a fork.
 pub(super) async fn import_folder(peer: &mut Client, universe: &str, folder: &Path) -> anyhow::Result<()> {
     let found = regular_files(folder)?;
-    let there = listed(peer, universe, None).await?;
+    let there = StateReader::new(peer, universe, None).paths().await?;
     let names: BTreeSet<&str> = found.iter().map(|(name, _)| name.as_str()).collect();
     let mut batch = Batch { universe, files: Vec::new(), bytes: 0 };
     // Deletions come first: a folder may have become a file.
@@ -122,63 +124,32 @@ fn regular_files(folder: &Path) -> anyhow::Result<Vec<(String, PathBuf)>> {
     Ok(found)
 }
 
-/// Lists the paths of all files of a universe.
-async fn listed(peer: &mut Client, universe: &str, at: Option<&str>) -> anyhow::Result<Vec<String>> {
-    let (universe, at) = (universe.to_owned(), at.map(str::to_owned));
-    let (mut all, mut params) =
-        (Vec::new(), UniverseFilesParams { universe, at, limit: Some(1_000), ..Default::default() });
-    loop {
-        let page = peer.call(api::UNIVERSE_FILES.with(&params)).await?;
-        all.extend(page.files.into_iter().map(|file| file.path));
-        let Some(after) = page.after else { return Ok(all) };
-        params.after = after;
-    }
-}
-
-/// Writes the files of a universe into a folder.
+/// Writes the files of a universe into a folder. Reads all of them first, so that a concurrent
+/// change or a lost connection leaves the folder as it is.
 pub(super) async fn export_folder(
     peer: &mut Client,
     universe: String,
     at: Option<String>,
     out: &Path,
 ) -> anyhow::Result<ExitCode> {
-    // This request comes first because it is the most likely to fail. Without `at`, changes that
-    // happen between the requests can mix states.
-    let params = UniverseGetParams { universe, at, ..Default::default() };
-    let state = peer.call(api::UNIVERSE_GET.with(&params)).await?.state.unwrap_or_default();
-    let (universe, at) = (&params.universe, params.at.as_deref());
-    let names = listed(peer, universe, at).await?;
-    let (mut files, mut bytes) = (0, 0);
+    let mut reader = StateReader::new(peer, &universe, at);
+    // The JSON is read between requests that show that the files have stayed the same.
+    let (names, state) = (reader.paths().await?, reader.json().await?);
+    let mut files = Vec::new();
     for name in &names {
         if is_protected_path(name) {
             err!("{name} is left out: nothing is written into .git or .helios");
-            continue;
+        } else {
+            files.push((name.as_str(), reader.file(name).await?));
         }
-        let content = read(peer, universe, at, name).await?;
-        write(out, name, &content)?;
-        (files, bytes) = (files + 1, bytes + content.len());
     }
-    if state != json!({}) && !names.iter().any(|name| name == "state.json") {
-        write(out, "state.json", format!("{state:#}\n").as_bytes())?;
-        files += 1;
+    let bytes: usize = files.iter().map(|(_, content)| content.len()).sum();
+    if !names.iter().any(|name| name == STATE) {
+        files.extend(state.map(|state| (STATE, format!("{state:#}\n").into_bytes())));
     }
-    out!("{}", json!({ "materialized": universe, "out": out, "files": files, "bytes": bytes }));
+    files.iter().try_for_each(|(name, content)| write(out, name, content))?;
+    out!("{}", json!({ "materialized": universe, "out": out, "files": files.len(), "bytes": bytes }));
     Ok(ExitCode::SUCCESS)
-}
-
-/// Reads the content of a file, piece by piece.
-async fn read(peer: &mut Client, universe: &str, at: Option<&str>, name: &str) -> anyhow::Result<Vec<u8>> {
-    let (universe, path, at) = (universe.to_owned(), name.to_owned(), at.map(str::to_owned));
-    let (mut content, mut params) = (Vec::new(), UniverseReadParams { universe, path, at, offset: 0 });
-    loop {
-        let part = peer.call(api::UNIVERSE_READ.with(&params)).await?;
-        match part.base64 {
-            Some(base64) => content.extend(STANDARD.decode(base64)?),
-            None => content.extend(part.text.unwrap_or_default().into_bytes()),
-        }
-        let Some(next) = part.next else { return Ok(content) };
-        params.offset = next.try_into()?;
-    }
 }
 
 /// Writes a file below the folder `out`. Refuses names that would lead out of it, because the

@@ -2,6 +2,7 @@
 
 mod args;
 mod folder;
+mod reader;
 
 use std::process::ExitCode;
 use std::time::Duration;

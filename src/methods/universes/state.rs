@@ -154,10 +154,13 @@ pub(super) async fn files(
     let limit = params.limit.unwrap_or(LIMIT).clamp(1, LIMIT_MAX);
     let universes = deps.universes.clone();
     let UniverseFilesParams { prefix, after, at, .. } = params;
-    let files =
-        deps.read_blocking(move || universes.files(id, at.as_deref(), [&prefix, &after], limit)).await?;
+    let read = move || {
+        let files = universes.files(id, at.as_deref())?;
+        Ok((files.list(&prefix, &after, limit), files.id().to_string()))
+    };
+    let (files, files_id) = deps.read_blocking(read).await?;
     let next = files.last().filter(|_| files.len() == limit).map(|file| file.path.clone());
-    Ok(UniverseFiles { files, after: next })
+    Ok(UniverseFiles { files, files_id, after: next })
 }
 
 /// The maximum bytes of a file in one response: in base64 they must fit into a message.
@@ -171,10 +174,15 @@ pub(super) async fn read(
     let (universes, id) = (deps.universes.clone(), id("universe", &params.universe)?);
     let UniverseReadParams { path, at, offset, .. } = params;
     let wanted = path.clone();
-    let found = deps.read_blocking(move || universes.file(id, at.as_deref(), &wanted)).await?;
-    let Some(bytes) = found else {
-        return Err(MethodError::of(ErrorCode::UniverseNotFound, format!("there is no file \"{path}\"")));
+    let read = move || {
+        let files = universes.files(id, at.as_deref())?;
+        Ok(files.get(&wanted)?.map(|bytes| file_part(wanted, files.id().to_string(), bytes, offset)))
     };
+    let missing = || MethodError::of(ErrorCode::UniverseNotFound, format!("there is no file \"{path}\""));
+    deps.read_blocking(read).await?.ok_or_else(missing)
+}
+
+fn file_part(path: String, files_id: String, bytes: &[u8], offset: usize) -> UniverseFilePart {
     let piece = &bytes[offset.min(bytes.len())..];
     let piece = &piece[..piece.len().min(PIECE_BYTES)];
     let end = offset + piece.len();
@@ -182,5 +190,5 @@ pub(super) async fn read(
     let is_text = |text: &&str| !text.chars().any(|it| it.is_control() && !matches!(it, '\n' | '\r' | '\t'));
     let text = std::str::from_utf8(piece).ok().filter(is_text).map(str::to_owned);
     let base64 = text.is_none().then(|| STANDARD.encode(piece));
-    Ok(UniverseFilePart { path, bytes: bytes.len() as u64, next, text, base64 })
+    UniverseFilePart { path, files_id, bytes: bytes.len() as u64, next, text, base64 }
 }

@@ -211,3 +211,20 @@ async fn an_export_never_mixes_versions_of_files() {
     export_during("universe:write", &|n| json!({ "universe": id, "files": files(n) })).await;
     reported(&export_during("universe:update", &|n| json!({ "universe": id, "updates": { "n": n } })).await);
 }
+
+#[test]
+fn an_exported_state_does_not_come_back_as_a_file_that_hides_the_state() {
+    let (server, folder) = (TestServer::start(), tempfile::tempdir().unwrap());
+    let (id, work) =
+        (reported(&helios(&server, &["create", r#"{"n": 1}"#])), folder.path().to_str().unwrap());
+    let (export, import) = (["materialize", &id, "--out", work], ["commit", &id, "--work", work]);
+    for args in [&export[..], &import, &["update", &id, r#"{"n": 2}"#], &export] {
+        reported(&helios(&server, args));
+    }
+    assert_eq!(std::fs::read_to_string(folder.path().join("state.json")).unwrap(), "{\n  \"n\": 2\n}\n");
+    write(folder.path(), "state.json", "edited");
+    for (args, warning) in [(import, "stored as a file"), (export, "the JSON state is left out")] {
+        let output = helios(&server, &args);
+        assert!(String::from_utf8_lossy(&output.stderr).contains(warning), "{output:?}");
+    }
+}

@@ -13,6 +13,7 @@ use serde_json::json;
 use super::reader::StateReader;
 use crate::api::{self, UniverseWriteParams, WriteFile};
 use crate::cli::progress::count;
+use crate::cli::server::is_too_large;
 use crate::cli::typed::TypedCalls;
 use client::Client;
 use store::disk::replace_file;
@@ -34,8 +35,11 @@ const STATE: &str = "state.json";
 /// Replaces the files of a universe by those of a folder. A failure leaves the universe partly
 /// changed, so callers use it on a fork.
 pub(super) async fn import_folder(peer: &mut Client, universe: &str, folder: &Path) -> anyhow::Result<()> {
-    let found = regular_files(folder)?;
-    let there = StateReader::new(peer, universe, None).paths().await?;
+    let (mut found, mut reader) = (regular_files(folder)?, StateReader::new(peer, universe, None));
+    let there = reader.paths().await?;
+    if !there.iter().any(|name| name == STATE) {
+        skip_exported_state(&mut reader, &mut found).await?;
+    }
     let names: BTreeSet<&str> = found.iter().map(|(name, _)| name.as_str()).collect();
     let mut batch = Batch { universe, files: Vec::new(), bytes: 0 };
     // Deletions come first: a folder may have become a file.
@@ -63,6 +67,27 @@ pub(super) async fn import_folder(peer: &mut Client, universe: &str, folder: &Pa
     }
     count(found.len(), found.len());
     batch.send(peer).await
+}
+
+/// Leaves out a `state.json` that is a copy of the JSON state: as a file, it would hide the state
+/// in all later exports.
+async fn skip_exported_state(
+    reader: &mut StateReader<'_>,
+    found: &mut Vec<(String, PathBuf)>,
+) -> anyhow::Result<()> {
+    let Some(index) = found.iter().position(|(name, _)| name == STATE) else { return Ok(()) };
+    let state = match reader.json().await {
+        Ok(Some(state)) => state,
+        Err(error) if !is_too_large(&error) => return Err(error),
+        // Such a state is not exported.
+        _ => return Ok(()),
+    };
+    if fs::read(&found[index].1).is_ok_and(|text| serde_json::from_slice(&text).ok() == Some(state)) {
+        found.remove(index);
+    } else {
+        err!("{STATE} differs from the JSON state: it is stored as a file, and the state stays as it is");
+    }
+    Ok(())
 }
 
 /// Files that are sent together in one request.
@@ -146,6 +171,8 @@ pub(super) async fn export_folder(
     let bytes: usize = files.iter().map(|(_, content)| content.len()).sum();
     if !names.iter().any(|name| name == STATE) {
         files.extend(state.map(|state| (STATE, format!("{state:#}\n").into_bytes())));
+    } else if state.is_some() {
+        err!("the JSON state is left out: the universe has a file {STATE}");
     }
     files.iter().try_for_each(|(name, content)| write(out, name, content))?;
     out!("{}", json!({ "materialized": universe, "out": out, "files": files.len(), "bytes": bytes }));

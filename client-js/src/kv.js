@@ -13,7 +13,10 @@ const PAGE = 1_000;
  * `value` is undefined if the key was deleted, and if the value is too large for a message.
  * @typedef {{ key: string, value: any, deleted: boolean }} KeyChange
  *
- * @typedef {{ ttlMs?: number, keepTtl?: boolean, ifVersion?: number, ifExists?: boolean }} SetOptions
+ * Whether a value is JSON, or a string that stands for text or bytes.
+ * @typedef {'json' | 'utf8' | 'base64'} Encoding
+ *
+ * @typedef {{ ttlMs?: number, keepTtl?: boolean, ifVersion?: number, ifExists?: boolean, encoding?: Encoding }} SetOptions
  *
  * @typedef {{ change: KeyChange, message: { key: string, value: any }, end: Error | null }} KeyWatchEvents
  */
@@ -36,7 +39,7 @@ export class KeyValue {
   /**
    * Returns the value of a key with its version, or null if the key does not exist.
    * @param {string} key
-   * @returns {Promise<(Entry & { ttlMs?: number | null }) | null>}
+   * @returns {Promise<(Entry & { ttlMs?: number | null, encoding?: Encoding }) | null>}
    */
   entry(key) {
     return /** @type {any} */ (this.client.request('kv:get', { key }, { idempotent: true }));
@@ -72,6 +75,7 @@ export class KeyValue {
 
   /**
    * Changes a value without losing concurrent changes: if there are any, `change` is called again with the new value.
+   * A string keeps the encoding of the entry: text stays text, and bytes come and go in base64.
    * @param {string} key
    * @param {(value: any) => unknown} change receives undefined for a missing key; if it returns undefined, nothing is written
    * @returns {Promise<any>} the value after the change
@@ -81,7 +85,8 @@ export class KeyValue {
       const entry = await this.entry(key);
       const value = await change(entry?.value);
       if (value === undefined) return entry?.value;
-      if (await this.set(key, value, { ifVersion: entry?.version ?? 0, keepTtl: true })) return value;
+      const encoding = typeof value === 'string' ? entry?.encoding : undefined;
+      if (await this.set(key, value, { ifVersion: entry?.version ?? 0, keepTtl: true, encoding })) return value;
     }
   }
 

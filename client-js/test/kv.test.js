@@ -42,6 +42,16 @@ test('changes at the same time are all in the result', async () => {
   assert.equal((await one.update('list', () => undefined)).length, 20, 'nothing is written');
 });
 
+test('an update leaves text as text, and bytes as bytes', async () => {
+  const kv = new KeyValue(await connected());
+  for (const [encoding, before, after] of [['utf8', '40', '41'], ['base64', '/wA=', '/wE='], ['json', 'a', 'b']]) {
+    await kv.set('encoded', before, { encoding });
+    await kv.update('encoded', () => after);
+    const entry = await kv.entry('encoded');
+    assert.deepEqual([entry.value, entry.encoding], [after, encoding]);
+  }
+});
+
 test('a watch has all entries, also those of later pages, and every change', async () => {
   const client = await connected();
   const kv = new KeyValue(client);

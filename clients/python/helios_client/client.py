@@ -160,6 +160,8 @@ class Starling:
         self._lost_registrations = False
         self.registrations: list[Callable[[], Awaitable[None]]] = []
         """Called when the server has lost what was registered in the session, such as a worker."""
+        self.caught_up = asyncio.Event()
+        """Set unless the server still has missed messages to replay."""
 
     # Connection
 
@@ -603,6 +605,7 @@ class Starling:
         elif topic == "starling:ack":
             self._session.handle_ack(int(data))
         elif topic == "connection:recovered":
+            self.caught_up.set()
             self._register()
         elif topic == "system:draining":
             self._reconnect_after = max(0, data["reconnect_after_ms"]) / 1000
@@ -692,7 +695,10 @@ class Starling:
         # The last connection may have ended before its registrations.
         self._lost_registrations |= not same or not recovery or recovery["restarted"] or not recovery["recovered"]
         # Replayed messages belong to the previous registrations. `connection:recovered` follows them.
-        if not (same and recovery and recovery["replayed"]):
+        if same and recovery and recovery["replayed"]:
+            self.caught_up.clear()
+        else:
+            self.caught_up.set()
             self._register()
 
     def _register(self) -> None:

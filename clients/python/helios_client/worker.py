@@ -151,6 +151,8 @@ class Worker:
         job = Job(leased["id"], leased["type"], leased["attempts"], leased, self._client, lease)
         extending = asyncio.create_task(self._extend(lease, leased["visibilityTimeout"] / 3))
         try:
+            # The loss of a replayed lease may follow in the replay.
+            await self._client.caught_up.wait()
             result = self._handlers[job.type](leased.get("payload"), job)
             result = await result if inspect.isawaitable(result) else result
             # The work is done, and must not be done again. The queue recognizes a repeat by its lease.

@@ -188,6 +188,29 @@ class OutageTest(unittest.IsolatedAsyncioTestCase):
         await until("it has run", lambda: attempts)
         self.assertEqual(attempts, [1])
 
+    async def test_a_lease_that_is_replayed_with_its_loss_does_not_start_its_handler(self) -> None:
+        server, proxy = await self.start()
+        client, other, started = await self.client(proxy.url), await self.client(server.url), []
+        await Worker(client, {"work": lambda payload, job: started.append(job.id)}, concurrency=2).start()
+        proxy.freeze()
+
+        async def leased(payload: str) -> str:
+            job = {"id": (await other.request("jobs:enqueue", {"type": "work", "payload": payload}))["id"]}
+
+            async def is_leased() -> bool:
+                return (await other.request("jobs:get", job))["status"] == "IN_PROGRESS"
+
+            await until("it is leased", is_leased)
+            return job["id"]
+
+        # With a large one between them, the lease and its loss arrive in different reads.
+        cancelled, kept = await leased(""), await leased("x" * 200_000)
+        await other.request("jobs:cancel", {"id": cancelled})
+        last = await leased("")
+        proxy.cut()
+        await until("the last one has run", lambda: last in started)
+        self.assertEqual(started, [kept, last])
+
     async def test_a_login_survives_a_cut_right_after_its_answer(self) -> None:
         _, proxy = await self.start("serve", **ADMIN)
         client = await self.client(proxy.url)

@@ -15,13 +15,28 @@ SUITES := test-client test-console test-cluster test-python test-redis test-open
 test: test-rust $(SUITES)
 
 # Most suites leave a core idle, so two run at a time. Clippy and the documentation get the rest, at the lowest priority.
-check: fmt deny test-rust doctest instructions $(NPM) browser
+check: fmt deny check-timed doctest instructions $(NPM) browser
 	$(MAKE) -j2 check-suites check-lints
 
-.PHONY: check-suites check-others check-lints
+.PHONY: check-timed check-untimed check-suites check-others check-lints
+# Tests that assert their own duration run before the lints. The others run beside them, from a list of the binaries.
+# Plain cargo has no such list, so it runs all tests first.
+ifeq ($(TEST),test)
+check-timed: test-rust
+else
+TIMED = $(shell sed -n '/^filter = """/,/^"""/{/"""/!p;}' .config/nextest.toml)
+BINARIES := target/test-binaries.json
+check-timed:
+	mkdir -p target
+	cargo nextest list --workspace --features testing --list-type binaries-only --message-format json >$(BINARIES)
+	cargo $(TEST) --binaries-metadata $(BINARIES) -E '$(TIMED)'
+check-untimed:
+	MAKEFLAGS= cargo $(TEST) --binaries-metadata $(BINARIES) -E 'not ($(TIMED))'
+endif
+
 # Everything is built by now, and cargo would wait for the lock of the lints. The last two need both cores, and a
 # browser drops its requests when the cluster's tests add network interfaces.
-check-suites:
+check-suites: check-untimed
 	MAKEFLAGS= $(MAKE) -j2 BUILD= test-console check-others
 	MAKEFLAGS= $(MAKE) BUILD= test-cluster test-openapi
 

@@ -18,7 +18,7 @@ fi
 venv=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)/target/python-$1
 if ! cmp -s requirements.txt "$venv/requirements.txt"; then
   python3 -m venv --clear "$venv"
-  "$venv/bin/pip" install --quiet --disable-pip-version-check -r requirements.txt
+  "$venv/bin/pip" install --quiet --no-compile --disable-pip-version-check -r requirements.txt
   cp requirements.txt "$venv/requirements.txt"
 fi
 python=$venv/bin/python

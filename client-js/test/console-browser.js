@@ -79,8 +79,10 @@ const axe = () => readFileSync(createRequire(import.meta.url).resolve('axe-core/
 
 /** What axe finds in a page. It is added past the content security policy, which forbids it to the page itself. */
 export async function findings(page) {
-  await page.evaluate(axe());
-  const { violations } = await page.evaluate(() => globalThis.axe.run(document, { rules: { 'target-size': { enabled: true } } }));
+  if (await page.evaluate(() => !globalThis.axe)) await page.evaluate(axe());
+  // Describing and transferring all that has passed would take longer than the checks.
+  const settings = { resultTypes: ['violations'], rules: { 'target-size': { enabled: true } } };
+  const violations = await page.evaluate(async (given) => (await globalThis.axe.run(document, given)).violations, settings);
   return violations.map(({ id, nodes }) => `${id}: ${nodes.slice(0, 3).map(({ target, failureSummary }) => `${target} ${failureSummary}`).join('; ')}`);
 }
 

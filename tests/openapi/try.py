@@ -43,6 +43,12 @@ CHECKS = [
 # What would log the caller out, and what takes its time on purpose.
 LEFT_OUT = "system:profile|auth.logout|auth:logout|auth/password|auth:changePassword|universe:benchmark|jobs/lease|jobs:lease|admin/cluster|cluster:"
 
+# The paths that do not belong to a part.
+OUTSIDE = {"RPC": "^(?!.*/rpc/)", "REST": "/rpc/"}
+
+# The longest first. Others have the same methods, which are tried once for all of them.
+RUNS = [("administrator", "RPC"), ("administrator", "REST"), ("user", "REST"), ("nobody", "REST")]
+
 # What no line of the log may have.
 SECRET = re.compile(r"root password|correct horse|\$2[aby]\$\d\d\$[./\w]{50}|hk_\w{32}_[\w-]{43}|eyJ[\w-]+\.[\w-]+\.[\w-]{43}")
 
@@ -84,24 +90,23 @@ def tried(schemathesis, url, directory, seed, credentials, left_out):
     return ran.returncode == 0, "\n".join(lines[summary:] if ran.returncode == 0 else [*lines, ran.stderr])
 
 
-def try_as(who, schemathesis, seed):
-    """Starts a server and tries its routes as somebody. Returns what was wrong, and the report."""
+def try_as(who, part, schemathesis, seed):
+    """Starts a server and tries a part of its routes as somebody. Returns what was wrong, and the report."""
     with tempfile.TemporaryDirectory(prefix="helios-openapi-") as directory:
         server, url = start(directory)
         try:
             with urllib.request.urlopen(f"{url}/api/v1/openapi.json", timeout=20) as answer:
                 openapi_spec_validator.validate(json.load(answer))
-            # Others have the same methods, which are tried once for all of them.
-            credentials, left_out = {}, LEFT_OUT + "|/rpc/"
+            credentials = {}
             if who == "administrator":
                 token = post(f"{url}/api/v1/auth/login", {"username": "root", "password": "root password"})["token"]
                 key = post(f"{url}/api/v1/auth/keys", {"name": "try", "scopes": ["*"]}, token)["key"]
-                credentials, left_out = {"Authorization": f"Bearer {token}", "X-API-Key": key}, LEFT_OUT
+                credentials = {"Authorization": f"Bearer {token}", "X-API-Key": key}
             elif who == "user":
                 login = {"username": "ann", "password": "correct horse"}
                 post(f"{url}/api/v1/auth/register", login)
                 credentials = {"Authorization": f"Bearer {post(f'{url}/api/v1/auth/login', login)['token']}"}
-            fine, report = tried(schemathesis, url, directory, seed, credentials, left_out)
+            fine, report = tried(schemathesis, url, directory, seed, credentials, f"{LEFT_OUT}|{OUTSIDE[part]}")
             alive = server.poll() is None
         finally:
             server.send_signal(signal.SIGTERM)
@@ -116,15 +121,15 @@ def try_as(who, schemathesis, seed):
         f"secrets in its log: {secrets}" if secrets else None,
         f"it panicked:\n{says[panic:][:4_000]}" if panic >= 0 else None,
     ]
-    return [f"{who}: {one}" for one in wrong if one], f"As {who}:\n{report}"
+    return [f"{who}: {one}" for one in wrong if one], f"{part} as {who}:\n{report}"
 
 
 def main():
     schemathesis = os.path.abspath(sys.argv[1])
     seed = os.environ.get("HELIOS_OPENAPI_SEED") or os.environ.get("HELIOS_SEED") or str(random.randrange(1 << 32))
     # Each with a server of its own, so that they do not wait for each other.
-    with concurrent.futures.ThreadPoolExecutor() as pool:
-        results = list(pool.map(lambda who: try_as(who, schemathesis, seed), ["administrator", "user", "nobody"]))
+    with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
+        results = list(pool.map(lambda run: try_as(*run, schemathesis, seed), RUNS))
     for _, report in results:
         print(report)
     if wrong := [one for found, _ in results for one in found]:

@@ -1137,6 +1137,47 @@ export interface BuiltinMethods {
       /** Where it is. Backends in the zone of the proxy are preferred. */
       zone?: string;
     };
+    /** Fails with `CONFLICT` if the backend exists. */
+    create?: boolean;
+    /** The backend as it was read. Fails with `CONFLICT` if it has changed (compare-and-swap). */
+    expected?: {
+      /** Host and port, such as "127.0.0.1:3000" or "app.internal:80". A name is resolved again when its DNS record expires. */
+      address: string;
+      /** Whether it takes no new requests. Those that run are finished. */
+      draining?: boolean;
+      /** How its health is checked. */
+      health?: {
+        /** A text that the first 64 KiB of the body must contain; "" allows any. */
+        body?: string;
+        /** Failed checks in a row until it gets none. */
+        down?: number;
+        /** The Host header; "" is the address of the backend. */
+        host?: string;
+        /** Time between checks. While the state is changing, checks come every second. */
+        interval?: string;
+        /** The path to request by GET; "" only opens a connection. */
+        path?: string;
+        /** The statuses that count as healthy. */
+        status?: number[];
+        /** How long a check may take. */
+        timeout?: string;
+        /** Successful checks in a row until the backend gets requests again. */
+        up?: number;
+      };
+      /** Whether requests are sent by HTTP/2, without TLS or over it. */
+      http2?: boolean;
+      /** TLS to the backend; without it, the connection is not encrypted. */
+      tls?: {
+        /** PEM file with the certificate authority to trust; "" trusts those of the system. */
+        ca?: string;
+        /** The name in its certificate; "" is the host of the address. */
+        name?: string;
+      } | null;
+      /** Its share of requests relative to the others, from 1 to 1000. */
+      weight?: number;
+      /** Where it is. Backends in the zone of the proxy are preferred. */
+      zone?: string;
+    } | null;
     /** Its id: letters, digits, "-", "_" and ".". */
     id: string;
   }; answer: BackendRecord };
@@ -1247,6 +1288,68 @@ export interface BuiltinMethods {
   }; answer: ProxyConfig };
   /** Creates a route of the reverse proxy, or replaces it. */
   "proxy:setRoute": { params: {
+    /** Fails with `CONFLICT` if the route exists. */
+    create?: boolean;
+    /** The route as it was read. Fails with `CONFLICT` if it has changed (compare-and-swap). */
+    expected?: {
+      /** How a backend is chosen. */
+      algorithm?: "round-robin" | "weighted" | "least-conn" | "power-of-two" | "peak-ewma" | "consistent-hash";
+      /** Address blocks that are allowed; an empty list allows all. */
+      allow?: string[];
+      /** The ids of the backends. */
+      backend_pool?: string[];
+      /** The largest request body; without it, `proxy.body_bytes_max`. */
+      body_bytes_max?: string | null;
+      /** Whether text responses are compressed with gzip if the backend has not done it. */
+      compress?: boolean;
+      /** Address blocks that are denied, also if they are allowed. */
+      deny?: string[];
+      /** What "consistent-hash" goes by: "address", "path", "header:NAME" or "cookie:NAME". */
+      hash_by?: string;
+      /** Headers that the request must have, with their values. */
+      headers?: Record<string, string>;
+      /** The host: exact, `*.example.com` for all names below it, or "" for any. */
+      host_match?: string;
+      /** Methods such as "GET"; an empty list allows any. */
+      methods?: string[];
+      /** The path: exact, `/api/*` for /api and everything below it, or "" for any. */
+      path_match?: string;
+      /** Routes with a higher priority are tried first. */
+      priority?: number;
+      /** Rate limit for each client. */
+      rate_limit?: {
+        /** What identifies a client: "address" or "header:NAME". */
+        by?: string;
+        /** Requests in each window. As many may come at once. */
+        requests: number;
+        /** The window. */
+        window?: string;
+      } | null;
+      /** Whether requests without TLS are redirected to https. */
+      redirect_to_https?: boolean;
+      /** What replaces the matched prefix of the path, such as "/" or "/v2"; without it, the path stays. */
+      replace_prefix?: string | null;
+      /** Changes to the headers of requests. */
+      request_headers?: {
+        /** Headers that are removed. */
+        remove?: string[];
+        /** Headers and their values. They replace those with the same name. */
+        set?: Record<string, string>;
+      };
+      /** Changes to the headers of responses. */
+      response_headers?: {
+        /** Headers that are removed. */
+        remove?: string[];
+        /** Headers and their values. They replace those with the same name. */
+        set?: Record<string, string>;
+      };
+      /** How long a backend may take until its response begins; without it, `proxy.response_timeout`. */
+      response_timeout?: string | null;
+      /** Session affinity: the name of a cookie that keeps a client on its backend; "" is none. */
+      sticky_cookie?: string;
+      /** How long a request may take in all; 0s is no limit. */
+      timeout?: string;
+    } | null;
     /** Its id: letters, digits, "-", "_" and ".". */
     id: string;
     /** The route. */
@@ -3731,6 +3834,10 @@ export type JobsPurged = {
 };
 
 export type JobsReplayed = {
+  /** How many of the selected jobs could not be replayed. */
+  left: number;
+  /** Why, if any are left. */
+  reason?: string | null;
   replayed: number;
 };
 
@@ -5736,6 +5843,8 @@ export type UniverseFilePart = {
   base64?: string | null;
   /** The length of the whole file. */
   bytes: number;
+  /** The hash of all files, as in `universe:files`. */
+  filesId: string;
   /** Where the next part begins; null at the end. */
   next: number | null;
   path: string;
@@ -5745,6 +5854,8 @@ export type UniverseFilePart = {
 export type UniverseFiles = {
   after: string | null;
   files: UniverseFile[];
+  /** The hash of all files. Pages and parts belong together if it is the same. */
+  filesId: string;
 };
 
 export type UniverseHealth = {

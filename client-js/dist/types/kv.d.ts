@@ -5,7 +5,10 @@
  * `value` is undefined if the key was deleted, and if the value is too large for a message.
  * @typedef {{ key: string, value: any, deleted: boolean }} KeyChange
  *
- * @typedef {{ ttlMs?: number, keepTtl?: boolean, ifVersion?: number, ifExists?: boolean }} SetOptions
+ * Whether a value is JSON, or a string that stands for text or bytes.
+ * @typedef {'json' | 'utf8' | 'base64'} Encoding
+ *
+ * @typedef {{ ttlMs?: number, keepTtl?: boolean, ifVersion?: number, ifExists?: boolean, encoding?: Encoding }} SetOptions
  *
  * @typedef {{ change: KeyChange, message: { key: string, value: any }, end: Error | null }} KeyWatchEvents
  */
@@ -22,10 +25,11 @@ export class KeyValue {
     /**
      * Returns the value of a key with its version, or null if the key does not exist.
      * @param {string} key
-     * @returns {Promise<(Entry & { ttlMs?: number | null }) | null>}
+     * @returns {Promise<(Entry & { ttlMs?: number | null, encoding?: Encoding }) | null>}
      */
     entry(key: string): Promise<(Entry & {
         ttlMs?: number | null;
+        encoding?: Encoding;
     }) | null>;
     /**
      * @param {string} key
@@ -48,6 +52,7 @@ export class KeyValue {
     increment(key: string, by?: number): Promise<number>;
     /**
      * Changes a value without losing concurrent changes: if there are any, `change` is called again with the new value.
+     * A string keeps the encoding of the entry: text stays text, and bytes come and go in base64.
      * @param {string} key
      * @param {(value: any) => unknown} change receives undefined for a missing key; if it returns undefined, nothing is written
      * @returns {Promise<any>} the value after the change
@@ -180,7 +185,7 @@ export type Entry = {
     version: number;
 };
 /**
- * The value of a key, and its version: the revision of the commit that changed it last.
+ * Whether a value is JSON, or a string that stands for text or bytes.
  */
 export type KeyChange = {
     key: string;
@@ -190,11 +195,16 @@ export type KeyChange = {
 /**
  * The value of a key, and its version: the revision of the commit that changed it last.
  */
+export type Encoding = "json" | "utf8" | "base64";
+/**
+ * The value of a key, and its version: the revision of the commit that changed it last.
+ */
 export type SetOptions = {
     ttlMs?: number;
     keepTtl?: boolean;
     ifVersion?: number;
     ifExists?: boolean;
+    encoding?: Encoding;
 };
 /**
  * The value of a key, and its version: the revision of the commit that changed it last.

@@ -61,6 +61,14 @@ impl TestServer {
         configure: impl FnOnce(&mut Config),
         build: impl FnOnce(HeliosBuilder) -> HeliosBuilder + Send + 'static,
     ) -> Self {
+        Self::start_boxed(Box::new(configure), Box::new(build))
+    }
+
+    /// Not generic, so that a thread and a runtime are not compiled again for each test.
+    fn start_boxed(
+        configure: Box<dyn FnOnce(&mut Config) + '_>,
+        build: Box<dyn FnOnce(HeliosBuilder) -> HeliosBuilder + Send>,
+    ) -> Self {
         logs::watch();
         let mut config = Config::default();
         config.gateway.listen.set_port(0);

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use crate::api::MethodRequest;
 use client::{Client, ClientError};
-use protocol::{Payload, PayloadError};
+use protocol::{PayloadError, decode_json};
 
 /// Calls built-in methods over an open connection.
 pub(super) trait TypedCalls {
@@ -24,7 +24,7 @@ impl TypedCalls for Client {
 /// Reads an answer or a notification by way of its text: reading from the `Value` would rewrite
 /// numbers.
 pub(super) fn read<A: DeserializeOwned>(data: &Value) -> Result<A, PayloadError> {
-    Payload::json(data)?.read()
+    decode_json(&serde_json::to_vec(data)?)
 }
 
 /// Parses an argument as the type that a method takes, such as the name of a status. `what` names

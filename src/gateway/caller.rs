@@ -57,7 +57,7 @@ impl CallOutcome {
         let answer = answer.as_ref().map_or(Raw::json("null"), Payload::as_raw);
         // The answer of a service is in the codec of its provider, and `A` may be JSON text.
         let json = answer.translate(Codec::Json);
-        json.and_then(|json| Raw { codec: Codec::Json, bytes: json.as_ref() }.read()).map_err(|error| {
+        json.and_then(|json| protocol::decode_json(json.as_ref())).map_err(|error| {
             tracing::error!(%error, "the answer of a method cannot be read");
             ErrorCode::InternalError.into()
         })

@@ -1,9 +1,11 @@
 //! What goes over the wire, byte for byte where existing clients look.
 
+use std::ffi::CString;
 use std::time::Duration;
 
 use helios::client::{ClientError, ClientOptions, Received};
 use helios::dispatch::{Context, MethodError};
+use helios::protocol::{Codec, Outgoing, Raw, RequestId};
 use helios::testing::TestServer;
 use serde_json::{Value, json};
 
@@ -243,4 +245,20 @@ async fn a_caller_that_notifies_nobody_is_told_once() {
         }
     }
     assert!(reported[0].contains("chat:typnig") && reported[1].contains("chat:other"), "{reported:?}");
+}
+
+#[tokio::test]
+async fn binary_data_reaches_the_methods_of_applications_and_those_without_parameters() {
+    let length = async |_: Context, text: CString| Ok::<_, MethodError>(text.count_bytes());
+    let server = TestServer::start_with(|_| {}, move |builder| builder.method("app:length", length));
+    let mut peer = server.connect(&ClientOptions { msgpack: true, ..ClientOptions::default() }).await;
+    let mut call = async |method| {
+        let (id, payload) =
+            (RequestId::generate(), Some(Raw { codec: Codec::MsgPack, bytes: b"\xc4\x02\xff\xfe" }));
+        peer.send(&Outgoing::Request { id: &id, method, payload, peer: None, trace: None }).await.unwrap();
+        peer.answer(&id).await
+    };
+    assert_eq!(call("app:length").await.unwrap(), 2);
+    call("system:ping").await.unwrap();
+    assert!(matches!(call("universe:list").await, Err(ClientError::Failed(_))));
 }

@@ -32,7 +32,7 @@ pub use names::{
 };
 pub use parsed_size::{PARSED_BYTES_MAX, exceeds_when_parsed, parsed_size};
 pub use pattern::{InvalidPattern, TopicPattern};
-pub use payload::{Payload, PayloadError, Raw};
+pub use payload::{Payload, PayloadError, Raw, decode_json, decode_value};
 pub use request_id::RequestId;
 pub use reserved_key::parse_json;
 pub use violation::Violations;

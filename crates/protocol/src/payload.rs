@@ -64,15 +64,15 @@ impl<'a> Raw<'a> {
     /// # Errors
     /// If it does not match the type.
     pub fn read<T: DeserializeOwned>(self) -> Result<T, PayloadError> {
-        self.check_keys()?;
-        Ok(match self.codec {
-            Codec::Json => read_json(self.bytes)?,
+        match self.codec {
+            Codec::Json => decode_json(self.bytes),
             Codec::MsgPack => {
+                self.check_keys()?;
                 let mut reader = rmp_serde::Deserializer::from_read_ref(self.bytes).with_human_readable();
                 reader.set_max_depth(JSON_DEPTH_LIMIT);
-                T::deserialize(&mut reader)?
+                Ok(T::deserialize(&mut reader)?)
             }
-        })
+        }
     }
 
     /// Copies the bytes.
@@ -160,29 +160,46 @@ impl From<Box<RawValue>> for Payload {
     }
 }
 
-/// Decodes JSON. Types that serde buffers first (`tag`, `flatten`, `untagged`) cannot read numbers
-/// that `serde_json` keeps as text. Decoding by way of a [`Value`] turns those that fit a double
-/// into plain numbers.
-fn read_json<T: DeserializeOwned>(text: &[u8]) -> Result<T, PayloadError> {
-    serde_json::from_slice(text).or_else(|error| {
-        let is_repeated = |error: &serde_json::Error| error.to_string().starts_with("duplicate field");
-        match (error.is_data() && !is_repeated(&error)).then(|| serde_json::from_slice::<Value>(text)) {
-            Some(Ok(value)) => serde_path_to_error::deserialize(value).map_err(|again| placed(error, again)),
-            _ => Err(error.into()),
-        }
+/// Decodes JSON text. Unlike [`Raw::read`], it compiles no MessagePack decoder for the type.
+///
+/// # Errors
+/// If the text does not match the type.
+pub fn decode_json<T: DeserializeOwned>(text: &[u8]) -> Result<T, PayloadError> {
+    Raw { codec: Codec::Json, bytes: text }.check_keys()?;
+    serde_json::from_slice(text).or_else(|error| match value_for_retry(text, &error) {
+        Some(value) => decode_value(value).map_err(|again| more_precise(error, again)),
+        None => Err(error.into()),
     })
 }
 
+/// Decodes a value that is parsed already.
+///
+/// # Errors
+/// If it does not match the type. The error names the place.
+pub fn decode_value<T: DeserializeOwned>(value: Value) -> Result<T, PayloadError> {
+    serde_path_to_error::deserialize(value).map_err(placed)
+}
+
+/// Types that serde buffers first (`tag`, `flatten`, `untagged`) cannot read numbers that
+/// `serde_json` keeps as text. Decoding by way of a [`Value`] turns those that fit a double into
+/// plain numbers. It would hide a repeated field, though.
+fn value_for_retry(text: &[u8], error: &serde_json::Error) -> Option<Value> {
+    if !error.is_data() || error.to_string().starts_with("duplicate field") {
+        return None;
+    }
+    serde_json::from_slice(text).ok()
+}
+
 /// The error of a second reading if that knows the place, or else that of the first.
-fn placed(first: serde_json::Error, again: serde_path_to_error::Error<serde_json::Error>) -> PayloadError {
-    match again
-        .path()
-        .iter()
-        .map(|segment| format!("/{}", segment.to_string().trim_matches(['[', ']'])))
-        .collect::<String>()
-    {
-        pointer if pointer.is_empty() => first.into(),
-        pointer => PayloadError::JsonPart { pointer, error: again.into_inner() },
+fn more_precise(first: serde_json::Error, again: PayloadError) -> PayloadError {
+    if matches!(again, PayloadError::JsonPart { .. }) { again } else { first.into() }
+}
+
+fn placed(error: serde_path_to_error::Error<serde_json::Error>) -> PayloadError {
+    let segments = error.path().iter().map(|it| format!("/{}", it.to_string().trim_matches(['[', ']'])));
+    match segments.collect::<String>() {
+        pointer if pointer.is_empty() => error.into_inner().into(),
+        pointer => PayloadError::JsonPart { pointer, error: error.into_inner() },
     }
 }
 

@@ -144,10 +144,7 @@ impl Call {
         let labels = self.labels();
         let scope = enter_request(labels);
         // The validation and the handler may also panic before they return a future.
-        let called = catch_unwind(AssertUnwindSafe(|| {
-            method.check(payload)?;
-            Ok(method.call(self.context.clone(), payload))
-        }));
+        let called = catch_unwind(AssertUnwindSafe(|| method.call(&self.context, payload)));
         let mut work = match called {
             Ok(Ok(work)) => CatchPanic(work),
             Ok(Err(error)) => return answer(self.finish(Err(error)), &self.context),

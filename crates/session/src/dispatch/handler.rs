@@ -1,5 +1,6 @@
 //! The supported signatures of method handlers, and adapters to a common one.
 
+use std::any::TypeId;
 use std::future::Future;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -8,6 +9,7 @@ use futures_util::FutureExt;
 use parking_lot::Mutex;
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
+use serde_json::Value;
 use thiserror::Error;
 use tokio::sync::oneshot;
 
@@ -16,7 +18,11 @@ use super::error::MethodError;
 use super::events;
 use super::method::Handler;
 use super::reply::{IntoReply, Reply};
-use protocol::{ErrorCode, Payload, Raw};
+use super::{BoxFuture, MethodResult};
+use protocol::{Codec, ErrorCode, Payload, PayloadError, Raw, decode_json, decode_value};
+
+/// Stands for a missing payload.
+const NULL: Raw<'_> = Raw { codec: Codec::Json, bytes: b"null" };
 
 /// Parameters of a method that takes none. Any payload is accepted and ignored.
 #[derive(Debug, Clone, Copy, Default)]
@@ -36,23 +42,51 @@ where
     F: Fn(Context, P) -> Fut + Send + Sync + 'static,
     Fut: Future<Output = Result<R, MethodError>> + Send + 'static,
 {
-    Box::new(move |context, payload| {
-        let codec = context.starling().dialect().codec;
-        let params = match payload {
-            Some(payload) => payload.read::<P>(),
-            None => serde_json::from_str("null").map_err(Into::into),
+    Box::new(move |context, payload, _| call(&handler, context, payload.unwrap_or(NULL).read()))
+}
+
+/// Like [`typed`], for parameters that JSON can represent. MessagePack is decoded by way of the
+/// value that was validated: a decoder for each of their types would be megabytes of code.
+pub(super) fn built_in<P, R, F, Fut>(handler: F) -> Handler
+where
+    P: DeserializeOwned + Send + 'static,
+    R: IntoReply + 'static,
+    F: Fn(Context, P) -> Fut + Send + Sync + 'static,
+    Fut: Future<Output = Result<R, MethodError>> + Send + 'static,
+{
+    Box::new(move |context, payload, validated| {
+        let payload = payload.unwrap_or(NULL);
+        let params = match payload.codec {
+            Codec::Json => decode_json(payload.bytes),
+            Codec::MsgPack if TypeId::of::<P>() == TypeId::of::<NoParams>() => decode_value(Value::Null),
+            Codec::MsgPack => decode_value(value_of(payload, validated)),
         };
-        match params {
-            Ok(params) => {
-                let answer = handler(context, params);
-                Box::pin(async move { answer.await?.into_reply(codec) })
-            }
-            Err(error) => {
-                let error = MethodError::invalid([error]);
-                Box::pin(async move { Err(error) })
-            }
-        }
+        call(&handler, context, params)
     })
+}
+
+/// A method without a schema takes any payload: what JSON cannot represent counts as none.
+fn value_of(payload: Raw<'_>, validated: &mut Option<Value>) -> Value {
+    validated.take().or_else(|| payload.read().ok()).unwrap_or_default()
+}
+
+fn call<P, R: IntoReply, Fut: Future<Output = Result<R, MethodError>> + Send + 'static>(
+    handler: &impl Fn(Context, P) -> Fut,
+    context: Context,
+    params: Result<P, PayloadError>,
+) -> BoxFuture<MethodResult> {
+    match params {
+        Ok(params) => {
+            let codec = context.starling().dialect().codec;
+            let answer = handler(context, params);
+            Box::pin(async move { answer.await?.into_reply(codec) })
+        }
+        Err(error) => refuse(error),
+    }
+}
+
+fn refuse(error: PayloadError) -> BoxFuture<MethodResult> {
+    Box::pin(std::future::ready(Err(MethodError::invalid([error]))))
 }
 
 /// Wraps a handler that takes and returns encoded payloads, without decoding them.
@@ -61,7 +95,7 @@ where
     F: Fn(Context, Option<Payload>) -> Fut + Send + Sync + 'static,
     Fut: Future<Output = Result<Reply, MethodError>> + Send + 'static,
 {
-    Box::new(move |context, payload| Box::pin(handler(context, payload.map(Raw::to_owned))))
+    Box::new(move |context, payload, _| Box::pin(handler(context, payload.map(Raw::to_owned))))
 }
 
 /// Sends the answer of a raw handler: once, at any time before the handler returns.
@@ -113,7 +147,7 @@ where
     F: Fn(Context, Option<Payload>, Responder) -> Fut + Send + Sync + 'static,
     Fut: Future<Output = ()> + Send + 'static,
 {
-    Box::new(move |context, payload| {
+    Box::new(move |context, payload, _| {
         let (sender, mut answer) = oneshot::channel();
         let slot = Arc::new(Mutex::new(Some(sender)));
         let responder = Responder { context: context.clone(), slot: Arc::clone(&slot) };

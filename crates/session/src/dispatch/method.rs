@@ -20,12 +20,16 @@ use super::registry::RegistryError;
 use super::reply::Reply;
 use super::schema_graph::SchemaGraph;
 use identity::Principal;
-use protocol::{ErrorCode, MethodName, Raw};
+use protocol::{Codec, ErrorCode, MethodName, Raw};
 use telemetry::CallMetrics;
 
-/// The payload is lent: most handlers decode it before they first wait, and need no copy.
-pub(super) type Handler =
-    Box<dyn Fn(Context, Option<Raw<'_>>) -> BoxFuture<Result<Reply, MethodError>> + Send + Sync>;
+/// The payload is lent: most handlers decode it before they first wait, and need no copy. The
+/// value is that of a MessagePack payload, if it was parsed for its schema.
+pub(super) type Handler = Box<
+    dyn Fn(Context, Option<Raw<'_>>, &mut Option<Value>) -> BoxFuture<Result<Reply, MethodError>>
+        + Send
+        + Sync,
+>;
 
 /// A method, as `system:methods` lists it.
 #[derive(Clone, PartialEq, Debug, Serialize, JsonSchema)]
@@ -191,7 +195,13 @@ impl Method {
         }
     }
 
-    pub(super) fn check(&self, payload: Option<Raw<'_>>) -> Result<(), MethodError> {
+    /// Validates a payload, and calls the handler.
+    pub(super) fn call(
+        &self,
+        context: &Context,
+        payload: Option<Raw<'_>>,
+    ) -> Result<BoxFuture<Result<Reply, MethodError>>, MethodError> {
+        let mut validated = None;
         if !self.options.validates_itself
             && let Some(schema) = self.validator().map_err(|_| ErrorCode::InternalError)?
         {
@@ -200,11 +210,14 @@ impl Method {
                 Err(error) => return Err(MethodError::invalid([error])),
             };
             schema.check(&value, self.options.secret_payload).map_err(MethodError::invalid)?;
+            if matches!(payload, Some(Raw { codec: Codec::MsgPack, .. })) {
+                validated = Some(value);
+            }
         }
-        match &self.options.validator {
-            Some(validator) => validator(payload).map_err(MethodError::invalid),
-            None => Ok(()),
+        if let Some(validator) = &self.options.validator {
+            validator(payload).map_err(MethodError::invalid)?;
         }
+        Ok((self.handler)(context.clone(), payload, &mut validated))
     }
 
     /// Fails a call whose answer is not as it is described.
@@ -222,14 +235,6 @@ impl Method {
                 Err(MethodError::of(ErrorCode::InternalError, text))
             }
         }
-    }
-
-    pub(super) fn call(
-        &self,
-        context: Context,
-        payload: Option<Raw<'_>>,
-    ) -> BoxFuture<Result<Reply, MethodError>> {
-        (self.handler)(context, payload)
     }
 }
 

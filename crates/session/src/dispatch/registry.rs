@@ -180,7 +180,7 @@ impl RegistryBuilder {
     }
 
     /// Adds a method that comes with the server; it may use a reserved namespace. The type of its
-    /// answer describes it for clients.
+    /// answer describes it for clients. Its parameters cannot have binary data.
     pub fn built_in<P, R, F, Fut>(&mut self, name: &str, options: MethodOptions, handler: F) -> &mut Self
     where
         P: DeserializeOwned + Send + 'static,
@@ -189,7 +189,7 @@ impl RegistryBuilder {
         Fut: Future<Output = Result<R, MethodError>> + Send + 'static,
     {
         // Tests have checked its schema.
-        self.add(MethodName::built_in(name), options.with_answer_of::<R>(), handler::typed(handler))
+        self.add(MethodName::built_in(name), options.with_answer_of::<R>(), handler::built_in(handler))
     }
 
     /// Calls `handler` for each notification from a peer whose topic matches `pattern`.

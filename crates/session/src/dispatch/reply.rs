@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use super::error::MethodError;
-use protocol::{Codec, ErrorCode, Payload};
+use protocol::{Codec, ErrorCode, Payload, PayloadError};
 
 /// An encoded payload, or none. Handlers that compute a value return the value instead.
 #[derive(Clone, PartialEq, Debug, Default)]
@@ -45,10 +45,13 @@ impl<T: Serialize> IntoReply for T {
     fn into_reply(self, codec: Codec) -> Result<Reply, MethodError> {
         match Payload::write(codec, &self) {
             Ok(payload) => Ok(Reply(Some(payload))),
-            Err(error) => {
-                tracing::error!(%error, "the answer of a method cannot be encoded");
-                Err(ErrorCode::InternalError.into())
-            }
+            Err(error) => Err(unencodable(&error)),
         }
     }
+}
+
+#[cold]
+fn unencodable(error: &PayloadError) -> MethodError {
+    tracing::error!(%error, "the answer of a method cannot be encoded");
+    ErrorCode::InternalError.into()
 }

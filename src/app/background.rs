@@ -1,5 +1,6 @@
 //! The background tasks of a server.
 
+use futures_util::FutureExt;
 use tokio_util::sync::CancellationToken;
 
 /// Tasks that end together. Clones share them.
@@ -9,7 +10,7 @@ pub(super) struct BackgroundTasks(CancellationToken);
 impl BackgroundTasks {
     /// Runs a task on this thread until [`BackgroundTasks::cancel`].
     pub(super) fn spawn(&self, task: impl Future<Output = ()> + 'static) {
-        actix_rt::spawn(self.0.clone().run_until_cancelled_owned(task));
+        actix_rt::spawn(self.0.clone().run_until_cancelled_owned(task.boxed_local()));
     }
 
     /// Ends all of them.

@@ -3,23 +3,21 @@
 //! permission.
 
 use std::collections::BTreeMap;
-use std::net::IpAddr;
 use std::pin::pin;
 use std::sync::Arc;
 
-use actix_http::{RequestHead, Response};
+use actix_http::RequestHead;
 use futures_util::StreamExt;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
-use super::handshake_rejection::HandshakeRejection;
 use super::health::iso_time;
-use super::other_protocol::{self, send_json};
+use super::other_protocol::{self, Negotiated, send_json};
 use super::state::GatewayState;
 use crate::api;
 use base::Clock;
 use cluster::ForwardingNode;
-use session::{Caller, ConnectionHandler, Feed, FeedItem, Link, MethodFailure, SocketMessages};
+use session::{Caller, Feed, FeedItem, Link, MessageSocket, MethodFailure, SocketMessages};
 
 /// What a client can subscribe to, and whether it begins with it.
 const SUBSCRIPTIONS: [(&str, bool); 7] = [
@@ -51,7 +49,7 @@ pub(super) async fn negotiate(
     gateway: &GatewayState,
     request: &RequestHead,
     via: Option<ForwardingNode>,
-) -> Result<(Response<()>, impl ConnectionHandler + use<>, Option<IpAddr>), HandshakeRejection> {
+) -> Negotiated<MessageSocket> {
     let clock = gateway.shared.clock.clone();
     let talk = async move |caller, link, messages| {
         let mut client = Dashboard { caller, link, clock, subscribed: SUBSCRIPTIONS.into() };

@@ -26,12 +26,15 @@ use session::{
 /// What sessions behind other protocols speak, if they need the positions of publications.
 pub(super) const EXTENDED: Dialect = Dialect { codec: protocol::Codec::Json, extensions: true };
 
+/// The response to a handshake, the handler of the socket, and the address of the client.
+pub(super) type Negotiated<H> = Result<(Response<()>, H, Option<IpAddr>), HandshakeRejection>;
+
 /// Completes the handshake of another protocol, or refuses it.
 pub(super) async fn begin<T: SocketStream, H: ConnectionHandler>(
     gateway: &GatewayState,
     framed: Framed<HttpStream<T>, Codec>,
     id: RequestId,
-    negotiated: Result<(Response<()>, H, Option<IpAddr>), HandshakeRejection>,
+    negotiated: Negotiated<H>,
 ) -> io::Result<()> {
     let (mut response, handler, address) = match negotiated {
         Ok(negotiated) => negotiated,
@@ -59,7 +62,7 @@ pub(super) async fn accept(
     via: Option<ForwardingNode>,
     subprotocol: Option<&'static str>,
     dialect: Dialect,
-) -> Result<(Response<()>, VirtualConnection, Option<IpAddr>), HandshakeRejection> {
+) -> Negotiated<VirtualConnection> {
     let (mut response, _) = handshake::accept(gateway, request)?;
     if let Some(name) = subprotocol {
         response.headers_mut().insert(SEC_WEBSOCKET_PROTOCOL, HeaderValue::from_static(name));
@@ -74,14 +77,12 @@ pub(super) async fn accept(
 
 /// Accepts a socket of plain messages. `talk` serves it by calling methods, until it returns or the
 /// session ends.
-pub(super) async fn accept_messages<
-    Talk: AsyncFnOnce(Caller, Arc<Link>, SocketMessages) + Unpin + 'static,
->(
+pub(super) async fn accept_messages(
     gateway: &GatewayState,
     request: &RequestHead,
     via: Option<ForwardingNode>,
-    talk: Talk,
-) -> Result<(Response<()>, impl ConnectionHandler + use<Talk>, Option<IpAddr>), HandshakeRejection> {
+    talk: impl AsyncFnOnce(Caller, Arc<Link>, SocketMessages) + 'static,
+) -> Negotiated<MessageSocket> {
     let (response, connection, address) = accept(gateway, request, via, None, EXTENDED).await?;
     let serve = move |link: Arc<Link>, messages: SocketMessages| {
         actix_rt::spawn(async move {

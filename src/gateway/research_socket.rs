@@ -2,24 +2,22 @@
 //! `{type, …}`. Only the server says anything: clients choose what they follow.
 
 use std::collections::HashMap;
-use std::net::IpAddr;
 use std::pin::pin;
 use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant};
 
-use actix_http::{RequestHead, Response};
+use actix_http::RequestHead;
 use futures_util::StreamExt;
 use schemars::schema_for;
 use serde_json::{Value as Json, json};
 
-use super::handshake_rejection::HandshakeRejection;
-use super::other_protocol::{self, send_json};
+use super::other_protocol::{self, Negotiated, send_json};
 use super::rest::RestShape;
 use super::state::GatewayState;
 use crate::api;
 use cluster::ForwardingNode;
 use research::{Examination, Hypothesis, Leaderboard};
-use session::{Caller, ConnectionHandler, Feed, FeedItem, Link, SocketMessages};
+use session::{Caller, Feed, FeedItem, Link, MessageSocket, SocketMessages};
 
 const STREAM: &str = "/stream";
 const LEADERBOARD: &str = "/ws/leaderboard";
@@ -43,7 +41,7 @@ pub(super) async fn negotiate(
     gateway: &GatewayState,
     request: &RequestHead,
     via: Option<ForwardingNode>,
-) -> Result<(Response<()>, impl ConnectionHandler + use<>, Option<IpAddr>), HandshakeRejection> {
+) -> Negotiated<MessageSocket> {
     let begins_with = if request.uri.path() == LEADERBOARD { &CHANNELS[..1] } else { &[] };
     let followed = begins_with.iter().map(|channel| (*channel).to_owned()).collect();
     let serve = async move |caller, link: Arc<Link>, messages| talk(&caller, &link, messages, followed).await;

@@ -4,7 +4,7 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use actix_http::{RequestHead, Response, StatusCode};
+use actix_http::{RequestHead, StatusCode};
 use actix_web::http::Method;
 use actix_web::http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use actix_web::web::{self, Buf, Bytes, Data, Payload, Query, ServiceConfig};
@@ -14,18 +14,19 @@ use serde_json::json;
 
 use super::caller::follower_of;
 use super::client_address::client_address;
+use super::handshake;
 use super::handshake_rejection::HandshakeRejection;
 use super::http_connections::HttpConnection;
 use super::observe::LongPoll;
+use super::other_protocol::{self, Negotiated};
 use super::payload::{self, PayloadReadError};
 use super::problems::upgrade_required;
 use super::rest::disconnected;
 use super::state::GatewayState;
-use super::{handshake, other_protocol};
 use ::socket_io::{Engine, EnginePacket, EngineSocket, SUBPROTOCOL_EVENTS, SocketIo, SocketIoHandshake};
 use cluster::ForwardingNode;
 use protocol::Dialect;
-use session::ConnectionHandler;
+use session::MessageSocket;
 
 const PATH: &str = "/socket.io/";
 
@@ -109,7 +110,7 @@ pub(super) async fn negotiate(
     gateway: &GatewayState,
     request: &RequestHead,
     via: Option<ForwardingNode>,
-) -> Result<(Response<()>, EngineSocket, Option<IpAddr>), HandshakeRejection> {
+) -> Negotiated<EngineSocket> {
     let refused = |refusal: Refusal| {
         HandshakeRejection::new("handshake", StatusCode::BAD_REQUEST, refusal.code_and_text().1)
     };
@@ -138,7 +139,7 @@ pub(super) async fn negotiate_events(
     gateway: &GatewayState,
     request: &RequestHead,
     via: Option<ForwardingNode>,
-) -> Result<(Response<()>, impl ConnectionHandler + use<>, Option<IpAddr>), HandshakeRejection> {
+) -> Negotiated<MessageSocket> {
     let missing =
         || HandshakeRejection::new("handshake", StatusCode::BAD_REQUEST, "socket_io.enabled is false");
     let io = gateway.socket_io.as_ref().ok_or_else(missing)?;

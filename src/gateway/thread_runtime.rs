@@ -4,6 +4,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::FutureExt;
 use tokio::runtime::{Builder, Runtime};
 
 /// How long the end of a program waits for blocking work.
@@ -25,7 +26,7 @@ impl ThreadRuntime {
     /// cancelled, and is left behind.
     pub(crate) fn block_on<T>(work: impl Future<Output = T>) -> io::Result<T> {
         let (mut runtime, for_thread) = Self::new()?;
-        let result = actix_rt::System::with_tokio_rt(|| for_thread).block_on(work);
+        let result = actix_rt::System::with_tokio_rt(|| for_thread).block_on(work.boxed_local());
         runtime.shut_down(EXIT_GRACE);
         Ok(result)
     }

@@ -6,18 +6,20 @@ use std::sync::Arc;
 
 use actix_codec::Framed;
 use actix_http::h1::Codec;
-use actix_http::{Request, StatusCode};
+use actix_http::{Request, RequestHead, StatusCode};
 
 use super::follower::Follower;
 use super::handshake::{AcceptedHandshake, leave_http, negotiate};
 use super::handshake_rejection::{HandshakeRejection, refuse};
 use super::http_connections::HttpStream;
+use super::other_protocol::Negotiated;
 use super::read_barrier::ONLY_READS;
 use super::state::GatewayState;
 use super::{cluster_socket, graphql, observe, other_protocol, research_socket, socket_io};
 use ::socket_io::SUBPROTOCOL_EVENTS;
+use cluster::ForwardingNode;
 use protocol::{RequestId, SUBPROTOCOL_MOVE};
-use session::{Connection, SocketStream};
+use session::{Connection, MessageSocket, SocketStream};
 
 /// Handles a request for an upgrade to a WebSocket.
 pub(super) async fn upgrade<T: SocketStream>(
@@ -43,6 +45,25 @@ pub(super) async fn upgrade<T: SocketStream>(
     Ok(())
 }
 
+/// Checks the handshake, if it is for one of the protocols of plain messages.
+async fn negotiate_messages(
+    gateway: &GatewayState,
+    head: &RequestHead,
+    via: Option<ForwardingNode>,
+) -> Option<Negotiated<MessageSocket>> {
+    Some(if graphql::serves(gateway, head) {
+        graphql::negotiate(gateway, head, via).await
+    } else if research_socket::serves(gateway, head) {
+        research_socket::negotiate(gateway, head, via).await
+    } else if cluster_socket::serves(head) {
+        cluster_socket::negotiate(gateway, head, via).await
+    } else if gateway.socket_io.is_some() && other_protocol::offers(head, SUBPROTOCOL_EVENTS) {
+        socket_io::negotiate_events(gateway, head, via).await
+    } else {
+        return None;
+    })
+}
+
 async fn open<T: SocketStream>(
     gateway: GatewayState,
     request: Request,
@@ -54,31 +75,8 @@ async fn open<T: SocketStream>(
         return other_protocol::begin(&gateway, framed, id, socket_io::negotiate(&gateway, head, via).await)
             .await;
     }
-    if graphql::serves(&gateway, head) {
-        return other_protocol::begin(&gateway, framed, id, graphql::negotiate(&gateway, head, via).await)
-            .await;
-    }
-    if research_socket::serves(&gateway, head) {
-        let negotiated = research_socket::negotiate(&gateway, head, via).await;
+    if let Some(negotiated) = negotiate_messages(&gateway, head, via.clone()).await {
         return other_protocol::begin(&gateway, framed, id, negotiated).await;
-    }
-    if cluster_socket::serves(head) {
-        return other_protocol::begin(
-            &gateway,
-            framed,
-            id,
-            cluster_socket::negotiate(&gateway, head, via).await,
-        )
-        .await;
-    }
-    if gateway.socket_io.is_some() && other_protocol::offers(head, SUBPROTOCOL_EVENTS) {
-        return other_protocol::begin(
-            &gateway,
-            framed,
-            id,
-            socket_io::negotiate_events(&gateway, head, via).await,
-        )
-        .await;
     }
     let AcceptedHandshake { response, session, address } = match negotiate(&gateway, request.head(), id).await
     {

@@ -8,9 +8,12 @@ use super::mailbox::Mailbox;
 use super::unread::{Backlog, Unread};
 use protocol::CloseCode;
 
+/// Boxed, so that the connection is not compiled again for each protocol.
+type Serve = Box<dyn FnOnce(Arc<Link>, SocketMessages)>;
+
 /// Passes the texts of a socket to its handler, which starts when the socket is open.
-pub struct MessageSocket<F> {
-    serve: Option<F>,
+pub struct MessageSocket {
+    serve: Option<Serve>,
     link: Option<Arc<Link>>,
     backlog: Arc<Backlog>,
     texts: Arc<Mailbox<Unread<String>>>,
@@ -20,16 +23,16 @@ pub struct MessageSocket<F> {
 #[derive(Debug)]
 pub struct SocketMessages(Arc<Mailbox<Unread<String>>>);
 
-impl<F> std::fmt::Debug for MessageSocket<F> {
+impl std::fmt::Debug for MessageSocket {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("MessageSocket").field("link", &self.link).finish_non_exhaustive()
     }
 }
 
-impl<F: FnOnce(Arc<Link>, SocketMessages)> MessageSocket<F> {
+impl MessageSocket {
     /// Creates the handler. `serve` must not block.
-    pub fn new(serve: F) -> Self {
-        Self { serve: Some(serve), link: None, backlog: Arc::default(), texts: Arc::default() }
+    pub fn new(serve: impl FnOnce(Arc<Link>, SocketMessages) + 'static) -> Self {
+        Self { serve: Some(Box::new(serve)), link: None, backlog: Arc::default(), texts: Arc::default() }
     }
 }
 
@@ -46,7 +49,7 @@ impl Drop for SocketMessages {
     }
 }
 
-impl<F: FnOnce(Arc<Link>, SocketMessages) + Unpin + 'static> ConnectionHandler for MessageSocket<F> {
+impl ConnectionHandler for MessageSocket {
     fn opened(&mut self, link: &Arc<Link>) {
         self.link = Some(Arc::clone(link));
         self.backlog.read_from(Some(Arc::clone(link)));

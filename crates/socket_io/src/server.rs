@@ -19,7 +19,7 @@ use super::transport::PAYLOAD_BYTES_MAX;
 use base::Random;
 use identity::Principal;
 use session::{
-    ConnectionSession, ConnectionSlot, Link, Mailbox, MessageSocket, ServerState, SocketMessages, Starlings,
+    ConnectionSession, ConnectionSlot, Link, Mailbox, MessageSocket, ServerState, Starlings,
     VirtualConnection,
 };
 
@@ -186,10 +186,7 @@ impl SocketIo {
     }
 
     /// Serves a client that sends and gets `{event, data}` over a WebSocket.
-    pub fn event_socket(
-        &self,
-        connection: VirtualConnection,
-    ) -> MessageSocket<impl FnOnce(Arc<Link>, SocketMessages) + Unpin + use<>> {
+    pub fn event_socket(&self, connection: VirtualConnection) -> MessageSocket {
         let io = self.clone();
         MessageSocket::new(move |link, messages| {
             EventClient::start(io, link, messages, connection);

@@ -4,20 +4,19 @@ mod answer;
 mod http;
 mod page;
 
-use std::net::IpAddr;
 use std::sync::Arc;
 
-use actix_http::{RequestHead, Response, StatusCode};
+use actix_http::{RequestHead, StatusCode};
 use actix_web::middleware::from_fn;
 use actix_web::web::{self, ServiceConfig};
 
 use super::handshake_rejection::HandshakeRejection;
-use super::other_protocol;
+use super::other_protocol::{self, Negotiated};
 use super::rest::limit;
 use super::state::GatewayState;
 use ::graphql::{SUBPROTOCOL, serve_socket};
 use cluster::ForwardingNode;
-use session::{ConnectionHandler, Link, MessageSocket, SocketMessages};
+use session::{Link, MessageSocket, SocketMessages};
 
 const PATH: &str = "/graphql";
 
@@ -44,7 +43,7 @@ pub(super) async fn negotiate(
     gateway: &GatewayState,
     request: &RequestHead,
     via: Option<ForwardingNode>,
-) -> Result<(Response<()>, impl ConnectionHandler + use<>, Option<IpAddr>), HandshakeRejection> {
+) -> Negotiated<MessageSocket> {
     let refused = |text: &str| HandshakeRejection::new("handshake", StatusCode::BAD_REQUEST, text);
     if !other_protocol::offers(request, SUBPROTOCOL) {
         return Err(refused("GraphQL needs the subprotocol graphql-transport-ws"));

@@ -17,6 +17,9 @@ use store::{
     View,
 };
 
+/// Boxed, so that a task is not compiled again for each kind of change.
+type Plan<E> = Box<dyn FnOnce(&View) -> Result<(AuditEntry, AtomicCommit), E> + Send>;
+
 /// The audit log of a store. Clones share it.
 #[derive(Clone, Debug)]
 pub struct AuditLog {
@@ -168,7 +171,14 @@ impl AuditLog {
         caller: &AuditCaller,
         plan: impl FnOnce(&View) -> Result<(AuditEntry, AtomicCommit), E> + Send + 'static,
     ) -> Result<CommitOutcome, E> {
-        let caller = caller.clone();
+        self.commit_boxed(caller.clone(), Box::new(plan)).await
+    }
+
+    async fn commit_boxed<E: From<StoreFailure> + Send + 'static>(
+        &self,
+        caller: AuditCaller,
+        plan: Plan<E>,
+    ) -> Result<CommitOutcome, E> {
         self.exclusively(async move |audit| {
             let view = audit.store.view();
             let (entry, commit) = plan(&view)?;

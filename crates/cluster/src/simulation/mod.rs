@@ -144,7 +144,7 @@ async fn live(world: Arc<World>, mut random: Random, has_old_data: bool) -> u64 
 fn in_simulated_time<T>(run: impl Future<Output = T>) -> T {
     let runtime =
         tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
-    runtime.block_on(run)
+    runtime.block_on(futures_util::FutureExt::boxed_local(run))
 }
 
 /// Waits in simulated time.

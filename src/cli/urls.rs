@@ -1,8 +1,9 @@
 //! The value of `--url`: one URL, or those of several nodes of a cluster, separated by commas.
 
+use std::collections::VecDeque;
 use std::time::Duration;
 
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use client::{Client, ClientOptions, ConnectError};
 
@@ -11,6 +12,9 @@ const DIAL_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// How long the last handshake may take if there is only one URL.
 const LAST_DIAL_TIMEOUT: Duration = Duration::from_secs(24);
+
+/// How long a list is tried again, unless the command has a shorter timeout.
+const ROUNDS_TIMEOUT: Duration = Duration::from_secs(24);
 
 fn split(urls: &str) -> impl Iterator<Item = &str> {
     urls.split(',').map(str::trim).filter(|url| !url.is_empty())
@@ -21,7 +25,8 @@ pub(super) fn first(urls: &str) -> &str {
     split(urls).next().unwrap_or(urls)
 }
 
-/// Connects to the first node that accepts (fail-over).
+/// Connects to the first node that accepts (fail-over). If a node was silent, the list is tried
+/// again: all nodes keep new clients waiting while the leader changes.
 ///
 /// # Errors
 /// With the error of the last node, or of one that rejects the credentials.
@@ -29,15 +34,20 @@ pub(super) async fn connect(urls: &str, options: &ClientOptions) -> Result<Clien
     if split(urls).count() < 2 {
         return connect_to_only(first(urls), options).await;
     }
-    let (mut url, mut others) = (first(urls), split(urls).skip(1));
+    let (mut url, mut others) = (first(urls), split(urls).skip(1).collect::<VecDeque<_>>());
+    let (began, mut any_silent) = (Instant::now(), false);
     loop {
-        match (dial(url, options, DIAL_TIMEOUT).await, others.next()) {
-            (Err(error), Some(next)) if !is_unauthorized(&error) => {
-                err!("cannot connect to {url}: {}; trying {next}", anyhow::Error::new(error).root_cause());
-                url = next;
-            }
-            (decided, _) => return decided,
+        let error = match dial(url, options, DIAL_TIMEOUT).await {
+            Err(error) if !is_unauthorized(&error) => error,
+            decided => return decided,
+        };
+        any_silent |= matches!(error, ConnectError::Timeout(_));
+        if others.is_empty() && any_silent && began.elapsed() < ROUNDS_TIMEOUT.min(options.timeout) {
+            (others, any_silent) = (split(urls).collect(), false);
         }
+        let Some(next) = others.pop_front() else { return Err(error) };
+        err!("cannot connect to {url}: {}; trying {next}", anyhow::Error::new(error).root_cause());
+        url = next;
     }
 }
 

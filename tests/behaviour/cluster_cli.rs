@@ -407,3 +407,14 @@ async fn a_watch_continues_its_first_listing_after_a_lost_connection() {
     assert_eq!([(); 3].map(|()| next()["key"].take()), ["k:a", "k:b", "k:c"]);
     assert_eq!(next()["changes"][0]["value"], 1);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_list_of_nodes_is_tried_again_if_one_kept_the_client_waiting() {
+    let (server, silent) = (TestServer::start(), tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap());
+    let node = TestProxy::to(&silent.local_addr().unwrap().to_string()).await;
+    let mut command =
+        Running::start(&format!("{},ws://127.0.0.1:1/ws", node.ws_url()), &["universe", "list"]);
+    let _waiting = silent.accept().await.unwrap();
+    node.forward_to(server.address());
+    assert!(command.succeeds().await);
+}

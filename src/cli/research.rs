@@ -11,12 +11,13 @@ use clap::{Args, Subcommand};
 use serde::Serialize;
 use serde_json::json;
 
-use super::server::{ServerArgs, is_too_large};
+use super::server::{ServerArgs, has_code};
 use super::typed::{parse, print_json, wire_name};
 use crate::api::{
     self, ExportFilters, ExportOptions, ExportParams, OneDomain, ResearchExamineParams,
     ResearchExportPartParams, ResearchExportStatusParams, ResearchGenerateParams, ResearchLeaderboardParams,
 };
+use protocol::ErrorCode;
 use research::{Budget, Examination, ExportStatus, Leaderboard, NewInstance, NewStudy, RunRequest};
 
 /// Works with the research workspace of a running server: hypotheses, measured algorithms, reports.
@@ -231,7 +232,7 @@ fn export(server: &ServerArgs, kind: &str, file: &Path, domain: Option<String>) 
     };
     let bytes = match server.call(api::RESEARCH_EXPORT.with(&params)) {
         Ok(file) => STANDARD.decode(file.base64)?,
-        Err(error) if is_too_large(&error) => export_in_parts(server, &params)?,
+        Err(error) if has_code(&error, ErrorCode::ResponseTooLarge) => export_in_parts(server, &params)?,
         Err(error) => return Err(error),
     };
     store::disk::replace_file(file, &bytes)

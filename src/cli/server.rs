@@ -278,9 +278,9 @@ pub(super) fn failure(error: &anyhow::Error) -> Option<&CallFailure> {
     }
 }
 
-/// Whether an answer would have been larger than a message.
-pub(super) fn is_too_large(error: &anyhow::Error) -> bool {
-    failure(error).is_some_and(|failure| failure.code == "RESPONSE_TOO_LARGE")
+/// Whether the server has refused a call with this code.
+pub(super) fn has_code(error: &anyhow::Error, code: ErrorCode) -> bool {
+    failure(error).is_some_and(|failure| failure.code == code.as_str())
 }
 
 /// A hint on how to fix an error that new users often see.

@@ -130,8 +130,8 @@ async fn nothing_of_a_universe_is_written_into_a_git_directory() {
     assert_eq!(names, ["a.txt"]);
 }
 
-/// Commits a folder over a slow connection. Returns when the upload has begun.
-async fn slow_import(server: &TestServer, universe: &str) -> (TestProxy, JoinHandle<Output>) {
+/// Commits a folder over a slow connection. Returns when the operation `until` has run.
+async fn slow_import(server: &TestServer, universe: &str, until: &str) -> (TestProxy, JoinHandle<Output>) {
     let (proxy, folder) = (TestProxy::to(server.address()).await, tempfile::tempdir().unwrap());
     proxy.delay(Duration::from_millis(300));
     write(folder.path(), "a.txt", "hello");
@@ -140,7 +140,7 @@ async fn slow_import(server: &TestServer, universe: &str) -> (TestProxy, JoinHan
     let mut command =
         crate::cli::helios(&["universe", "--url", &proxy.ws_url(), "commit", universe, "--work"]);
     let import = spawn_blocking(move || command.arg(folder.path()).output().unwrap());
-    while watcher.expect_publication("universe:operation").await["operation"] != "write" {}
+    while watcher.expect_publication("universe:operation").await["operation"] != until {}
     (proxy, import)
 }
 
@@ -149,7 +149,7 @@ async fn an_import_keeps_what_others_change_meanwhile() {
     let server = TestServer::start();
     let mut peer = server.peer().await;
     let id = create(&mut peer, json!({ "gone": { "a": 1 }, "kept": 1 })).await;
-    let (proxy, import) = slow_import(&server, &id).await;
+    let (proxy, import) = slow_import(&server, &id, "write").await;
     ask(&mut peer, "universe:update", json!({ "universe": id, "updates": { "gone": null, "new": 2 } })).await;
     proxy.delay(Duration::ZERO);
     reported(&import.await.unwrap());
@@ -161,14 +161,52 @@ async fn an_import_keeps_what_others_change_meanwhile() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_import_that_loses_its_connection_leaves_no_fork() {
+async fn an_import_that_loses_its_connection_begins_again_and_leaves_no_fork() {
     let server = TestServer::start();
-    let id = create(&mut server.peer().await, json!({})).await;
-    let (proxy, import) = slow_import(&server, &id).await;
+    let mut peer = server.peer().await;
+    let id = create(&mut peer, json!({})).await;
+    let (proxy, import) = slow_import(&server, &id, "write").await;
     proxy.cut();
     proxy.delay(Duration::ZERO);
-    import.await.unwrap();
+    let output = import.await.unwrap();
+    assert!(output.status.success(), "{output:?}");
     assert_eq!(json_of(&helios(&server, &["list"]))["id"], id);
+    let commit = serde_json::from_slice::<Value>(&output.stdout).unwrap()["commit_id"].take();
+    let file =
+        ask(&mut peer, "universe:read", json!({ "universe": id, "path": "a.txt", "at": commit })).await;
+    assert_eq!(file["text"], "hello");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_import_that_fails_after_its_upload_says_what_has_changed() {
+    let server = TestServer::start();
+    for step in ["restore", "delete"] {
+        let id = create(&mut server.peer().await, json!({})).await;
+        let (proxy, import) = slow_import(&server, &id, step).await;
+        proxy.cut();
+        proxy.delay(Duration::ZERO);
+        let output = import.await.unwrap();
+        let said = String::from_utf8_lossy(&output.stderr);
+        // On a slow machine, the cut may come after the commit.
+        let is_explained = step == "restore" && said.contains("replaced, but");
+        assert!(output.status.success() || is_explained, "{step}: {said}");
+        assert!(!said.contains("may be left"), "{step}: {said}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_export_goes_on_over_a_new_connection() {
+    let (server, out) = (TestServer::start(), tempfile::tempdir().unwrap());
+    let (mut peer, proxy) = (server.peer().await, TestProxy::to(server.address()).await);
+    let (id, text) = (create(&mut peer, json!({})).await, "x".repeat(700_000));
+    ask(&mut peer, "universe:write", json!({ "universe": id, "files": [{ "path": "a", "text": text }] }))
+        .await;
+    proxy.cut_after_sent_to_client(600_000);
+    let mut command =
+        crate::cli::helios(&["universe", "--url", &proxy.ws_url(), "materialize", &id, "--out"]);
+    let output = command.arg(out.path()).output().unwrap();
+    assert!(output.status.success() && !output.stderr.is_empty(), "{output:?}");
+    assert!(std::fs::read_to_string(out.path().join("a")).unwrap() == text);
 }
 
 #[tokio::test]

@@ -11,11 +11,11 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::json;
 
 use super::reader::StateReader;
+use super::retrying_client::RetryingClient;
 use crate::api::{self, UniverseWriteParams, WriteFile};
 use crate::cli::progress::count;
-use crate::cli::server::is_too_large;
-use crate::cli::typed::TypedCalls;
-use client::Client;
+use crate::cli::server::has_code;
+use protocol::ErrorCode;
 use store::disk::replace_file;
 use universes::is_protected_path;
 
@@ -34,7 +34,11 @@ const STATE: &str = "state.json";
 
 /// Replaces the files of a universe by those of a folder. A failure leaves the universe partly
 /// changed, so callers use it on a fork.
-pub(super) async fn import_folder(peer: &mut Client, universe: &str, folder: &Path) -> anyhow::Result<()> {
+pub(super) async fn import_folder(
+    peer: &mut RetryingClient,
+    universe: &str,
+    folder: &Path,
+) -> anyhow::Result<()> {
     let (mut found, mut reader) = (regular_files(folder)?, StateReader::new(peer, universe, None));
     let there = reader.paths().await?;
     if !there.iter().any(|name| name == STATE) {
@@ -78,7 +82,7 @@ async fn skip_exported_state(
     let Some(index) = found.iter().position(|(name, _)| name == STATE) else { return Ok(()) };
     let state = match reader.json().await {
         Ok(Some(state)) => state,
-        Err(error) if !is_too_large(&error) => return Err(error),
+        Err(error) if !has_code(&error, ErrorCode::ResponseTooLarge) => return Err(error),
         // Such a state is not exported.
         _ => return Ok(()),
     };
@@ -98,7 +102,7 @@ struct Batch<'a> {
 }
 
 impl Batch<'_> {
-    async fn add(&mut self, peer: &mut Client, bytes: usize, file: WriteFile) -> anyhow::Result<()> {
+    async fn add(&mut self, peer: &mut RetryingClient, bytes: usize, file: WriteFile) -> anyhow::Result<()> {
         if self.bytes + bytes > REQUEST_BYTES {
             self.send(peer).await?;
         }
@@ -107,7 +111,7 @@ impl Batch<'_> {
         Ok(())
     }
 
-    async fn send(&mut self, peer: &mut Client) -> anyhow::Result<()> {
+    async fn send(&mut self, peer: &mut RetryingClient) -> anyhow::Result<()> {
         let Some(last) = self.files.last().map(|file| file.path.clone()) else {
             return Ok(());
         };
@@ -152,7 +156,7 @@ fn regular_files(folder: &Path) -> anyhow::Result<Vec<(String, PathBuf)>> {
 /// Writes the files of a universe into a folder. Reads all of them first, so that a concurrent
 /// change or a lost connection leaves the folder as it is.
 pub(super) async fn export_folder(
-    peer: &mut Client,
+    peer: &mut RetryingClient,
     universe: String,
     at: Option<String>,
     out: &Path,

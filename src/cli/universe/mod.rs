@@ -2,19 +2,22 @@
 
 mod args;
 mod folder;
+mod import;
 mod reader;
+mod retrying_client;
 
+use std::path::PathBuf;
 use std::process::ExitCode;
-use std::time::Duration;
 
-use anyhow::{Context, bail};
+use anyhow::Context;
 use clap::{Args, ValueEnum};
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 
 use self::args::UniverseCommand;
-use super::server::{ServerArgs, is_permanent};
-use super::typed::{TypedCalls, parse, print_json_lines, read};
+use self::retrying_client::RetryingClient;
+use super::server::{ServerArgs, failure};
+use super::typed::{parse, print_json_lines, read};
 use crate::api::{
     self, MethodRequest, UniverseCommitParams, UniverseCommitted, UniverseCreateParams, UniverseDeleteParams,
     UniverseDiffParams, UniverseForkParams, UniverseGcParams, UniverseGetParams, UniverseListParams,
@@ -23,7 +26,6 @@ use crate::api::{
 };
 use crate::cli::error_chain::with_causes;
 use crate::gateway::ThreadRuntime;
-use client::Client;
 use universes::DiffStats;
 
 /// Creates, changes, compares and merges universes of a running server, with the methods
@@ -46,12 +48,6 @@ fn choice<T: DeserializeOwned>(value: impl ValueEnum) -> anyhow::Result<T> {
 /// The exit code for errors: 1 already means differences (diff) or conflicts (merge).
 const FAILED: u8 = 2;
 
-/// The name of the temporary fork of `commit --work`.
-const IMPORT: &str = "import of a folder";
-
-/// How long the deletion of that fork waits for a server. That is enough for a fail-over.
-const CLEANUP: Duration = Duration::from_secs(15);
-
 pub(super) fn run(args: UniverseArgs) -> anyhow::Result<ExitCode> {
     connected(args).or_else(|error| {
         if error
@@ -67,16 +63,14 @@ pub(super) fn run(args: UniverseArgs) -> anyhow::Result<ExitCode> {
 
 fn connected(args: UniverseArgs) -> anyhow::Result<ExitCode> {
     ThreadRuntime::block_on(async {
-        let mut peer = args.server.connect(Duration::from_secs(60)).await?;
-        let code = work(args.command, &args.server, &mut peer).await?;
-        // The result is already printed: a server that does not complete the close handshake is no
-        // failure.
-        let _ = tokio::time::timeout(Duration::from_secs(1), peer.close()).await;
+        let mut peer = RetryingClient::connect(args.server).await?;
+        let code = work(args.command, &mut peer).await?;
+        peer.close().await;
         Ok(code)
     })?
 }
 
-async fn work(command: UniverseCommand, server: &ServerArgs, peer: &mut Client) -> anyhow::Result<ExitCode> {
+async fn work(command: UniverseCommand, peer: &mut RetryingClient) -> anyhow::Result<ExitCode> {
     let request = match command {
         UniverseCommand::Create { state, name, count } => {
             let state = object("the state", state.as_deref())?;
@@ -92,7 +86,10 @@ async fn work(command: UniverseCommand, server: &ServerArgs, peer: &mut Client) 
         UniverseCommand::List => return list(peer).await,
         UniverseCommand::Get { universe, pointer, at } => {
             let params = UniverseGetParams { universe, pointer, at, without_state: false };
-            out!("{}", peer.call(api::UNIVERSE_GET.with(&params)).await?.state.unwrap_or_default());
+            out!(
+                "{}",
+                peer.call_idempotent(api::UNIVERSE_GET.with(&params)).await?.state.unwrap_or_default()
+            );
             return Ok(ExitCode::SUCCESS);
         }
         UniverseCommand::Update { universe, updates, replace } => {
@@ -100,15 +97,13 @@ async fn work(command: UniverseCommand, server: &ServerArgs, peer: &mut Client) 
             api::UNIVERSE_UPDATE.with(&UniverseUpdateParams { universe, updates, merge: !replace }).untyped()
         }
         UniverseCommand::Commit { universe, message, work, tag } => {
-            if let Some(folder) = work {
-                import_folder(server, peer, &universe, &folder).await?;
-            }
-            return commit(peer, UniverseCommitParams { universe, message, ..Default::default() }, tag).await;
+            return commit(peer, UniverseCommitParams { universe, message, ..Default::default() }, work, tag)
+                .await;
         }
         UniverseCommand::Log { universe, limit } => return log(peer, universe, limit).await,
         UniverseCommand::Diff { from, to, values } => {
             let diff = peer
-                .call(
+                .call_idempotent(
                     api::UNIVERSE_DIFF.with(&UniverseDiffParams { from, to, values, limit: None }).untyped(),
                 )
                 .await?;
@@ -147,17 +142,20 @@ fn object(what: &str, text: Option<&str>) -> anyhow::Result<Map<String, Value>> 
     Ok(read.with_context(|| format!("{what} is not a JSON object"))?.unwrap_or_default())
 }
 
-async fn create(peer: &mut Client, request: MethodRequest<UniversesMade>) -> anyhow::Result<ExitCode> {
+async fn create(
+    peer: &mut RetryingClient,
+    request: MethodRequest<UniversesMade>,
+) -> anyhow::Result<ExitCode> {
     for universe in peer.call(request).await?.universes {
         out!("{}", universe.id);
     }
     Ok(ExitCode::SUCCESS)
 }
 
-async fn list(peer: &mut Client) -> anyhow::Result<ExitCode> {
+async fn list(peer: &mut RetryingClient) -> anyhow::Result<ExitCode> {
     let mut params = UniverseListParams { cursor: None, limit: Some(1_000) };
     loop {
-        let page = peer.call(api::UNIVERSE_LIST.with(&params)).await?;
+        let page = peer.call_idempotent(api::UNIVERSE_LIST.with(&params)).await?;
         print_json_lines(&page.universes)?;
         params.cursor = page.cursor;
         if params.cursor.is_none() {
@@ -167,11 +165,11 @@ async fn list(peer: &mut Client) -> anyhow::Result<ExitCode> {
 }
 
 /// Prints the last `left` commits, page by page.
-async fn log(peer: &mut Client, universe: String, mut left: usize) -> anyhow::Result<ExitCode> {
+async fn log(peer: &mut RetryingClient, universe: String, mut left: usize) -> anyhow::Result<ExitCode> {
     let mut params = UniverseLogParams { universe: Some(universe), ..Default::default() };
     while left > 0 {
         params.limit = Some(left.min(10_000));
-        let page = peer.call(api::UNIVERSE_LOG.with(&params)).await?;
+        let page = peer.call_idempotent(api::UNIVERSE_LOG.with(&params)).await?;
         print_json_lines(&page.commits)?;
         (left, params.from) = (left.saturating_sub(page.commits.len()), page.next);
         if params.from.is_none() {
@@ -181,55 +179,16 @@ async fn log(peer: &mut Client, universe: String, mut left: usize) -> anyhow::Re
     Ok(ExitCode::SUCCESS)
 }
 
-/// Replaces the files of a universe by those of a folder. Works on a temporary fork, so that a
-/// failure leaves the universe unchanged.
-async fn import_folder(
-    server: &ServerArgs,
-    peer: &mut Client,
-    universe: &str,
-    work: &std::path::Path,
-) -> anyhow::Result<()> {
-    let params = UniverseForkParams {
-        from: Some(universe.to_owned()),
-        name: Some(IMPORT.to_owned()),
-        ..Default::default()
-    };
-    let made = peer.call(api::UNIVERSE_FORK.with(&params)).await?;
-    let fork = made.universes.first().context("the server has made no fork")?.id.to_string();
-    let taken = async {
-        folder::import_folder(peer, &fork, work).await?;
-        let message = IMPORT.to_owned();
-        let params = UniverseCommitParams { universe: fork.clone(), message, ..Default::default() };
-        let to = peer.call(api::UNIVERSE_COMMIT.with(&params)).await?.snapshot_id;
-        let params = UniverseRestoreParams { universe: universe.to_owned(), to, files_only: true };
-        peer.call(api::UNIVERSE_RESTORE.with(&params).untyped()).await?;
-        anyhow::Ok(())
-    }
-    .await;
-    if !matches!(tokio::time::timeout(CLEANUP, delete_fork(server, peer, &fork)).await, Ok(Ok(()))) {
-        err!("a temporary fork may be left: helios universe delete {fork}");
-    }
-    taken
-}
-
-/// Deletes a fork, over a new connection if this one is lost.
-async fn delete_fork(server: &ServerArgs, peer: &mut Client, fork: &str) -> anyhow::Result<()> {
-    let params = UniverseDeleteParams { universe: fork.to_owned() };
-    loop {
-        match peer.call(api::UNIVERSE_DELETE.with(&params).untyped()).await.map_err(Into::into) {
-            Err(error) if !is_permanent(&error) => *peer = server.reconnect().await?,
-            deleted => return deleted.map(drop),
-        }
-    }
-}
-
 async fn commit(
-    peer: &mut Client,
+    peer: &mut RetryingClient,
     params: UniverseCommitParams,
+    folder: Option<PathBuf>,
     tag: Option<String>,
 ) -> anyhow::Result<ExitCode> {
-    let UniverseCommitted { snapshot_id, commit_id, insight } =
-        peer.call(api::UNIVERSE_COMMIT.with(&params)).await?;
+    let UniverseCommitted { snapshot_id, commit_id, insight } = match folder {
+        Some(folder) => import::commit_folder(peer, &params, &folder).await?,
+        None => peer.call(api::UNIVERSE_COMMIT.with(&params)).await?,
+    };
     if let Some(name) = tag {
         let params = UniverseTagParams { name, at: Some(commit_id.clone()), ..Default::default() };
         let tagged = peer.call(api::UNIVERSE_TAG.with(&params).untyped()).await;
@@ -239,19 +198,22 @@ async fn commit(
     Ok(ExitCode::SUCCESS)
 }
 
-async fn merge(peer: &mut Client, params: UniverseMergeParams) -> anyhow::Result<ExitCode> {
+async fn merge(peer: &mut RetryingClient, params: UniverseMergeParams) -> anyhow::Result<ExitCode> {
     match peer.call(api::UNIVERSE_MERGE.with(&params).untyped()).await {
         Ok(merged) => {
             out!("{merged}");
             Ok(ExitCode::SUCCESS)
         }
-        Err(client::ClientError::Failed(failure)) if failure.code == "MERGE_CONFLICT" => {
+        Err(ref error)
+            if let Some(failure) = failure(error)
+                && failure.code == "MERGE_CONFLICT" =>
+        {
             for conflict in failure.details["conflicts"].as_array().into_iter().flatten() {
                 out!("{conflict}");
             }
             err!("{} conflicts: nothing was merged", failure.details["count"]);
             Ok(ExitCode::FAILURE)
         }
-        Err(error) => bail!(error),
+        Err(error) => Err(error),
     }
 }

@@ -5,12 +5,11 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value as Json;
 
+use super::retrying_client::RetryingClient;
 use crate::api::{self, UniverseFilesParams, UniverseGetParams, UniverseReadParams};
-use crate::cli::typed::TypedCalls;
-use client::Client;
 
 pub(super) struct StateReader<'a> {
-    peer: &'a mut Client,
+    peer: &'a mut RetryingClient,
     universe: String,
     at: Option<String>,
     /// The hash of the files in the first answer.
@@ -18,7 +17,7 @@ pub(super) struct StateReader<'a> {
 }
 
 impl<'a> StateReader<'a> {
-    pub(super) fn new(peer: &'a mut Client, universe: &str, at: Option<String>) -> Self {
+    pub(super) fn new(peer: &'a mut RetryingClient, universe: &str, at: Option<String>) -> Self {
         Self { peer, universe: universe.to_owned(), at, files_id: None }
     }
 
@@ -26,7 +25,7 @@ impl<'a> StateReader<'a> {
     pub(super) async fn json(&mut self) -> anyhow::Result<Option<Json>> {
         let (universe, at) = (self.universe.clone(), self.at.clone());
         let params = UniverseGetParams { universe, at, ..Default::default() };
-        let state = self.peer.call(api::UNIVERSE_GET.with(&params)).await?.state;
+        let state = self.peer.call_idempotent(api::UNIVERSE_GET.with(&params)).await?.state;
         Ok(state.filter(|state| state.as_object().is_some_and(|members| !members.is_empty())))
     }
 
@@ -36,7 +35,7 @@ impl<'a> StateReader<'a> {
         let mut params = UniverseFilesParams { universe, at, limit: Some(1_000), ..Default::default() };
         let mut all = Vec::new();
         loop {
-            let page = self.peer.call(api::UNIVERSE_FILES.with(&params)).await?;
+            let page = self.peer.call_idempotent(api::UNIVERSE_FILES.with(&params)).await?;
             self.check_unchanged(&page.files_id)?;
             all.extend(page.files.into_iter().map(|file| file.path));
             let Some(after) = page.after else { return Ok(all) };
@@ -49,7 +48,7 @@ impl<'a> StateReader<'a> {
         let (universe, path, at) = (self.universe.clone(), path.to_owned(), self.at.clone());
         let (mut content, mut params) = (Vec::new(), UniverseReadParams { universe, path, at, offset: 0 });
         loop {
-            let part = self.peer.call(api::UNIVERSE_READ.with(&params)).await?;
+            let part = self.peer.call_idempotent(api::UNIVERSE_READ.with(&params)).await?;
             self.check_unchanged(&part.files_id)?;
             match part.base64 {
                 Some(base64) => content.extend(STANDARD.decode(base64)?),

@@ -5998,6 +5998,7 @@ export type UniverseWritten = {
 };
 
 export type UniversesDeleted = {
+  /** The first 1,000 of them. */
   removed: string[];
   removedCount: number;
 };

@@ -595,3 +595,14 @@ async fn subscribers_learn_that_their_universe_has_expired_or_was_deleted_with_i
         assert_eq!((&event["universeId"], &event["operation"]), (&json!(id), &json!("delete")));
     }
 }
+
+#[tokio::test]
+async fn a_deletion_counts_all_forks_and_names_as_many_as_fit_into_a_message() {
+    let server = TestServer::start();
+    let mut peer = server.peer().await;
+    let id = create(&mut peer, json!({})).await;
+    ask(&mut peer, "universe:fork", json!({ "from": id, "count": 1_000 })).await;
+    let gone = ask(&mut peer, "universe:delete", json!({ "universe": id })).await;
+    assert_eq!(gone["removedCount"], 1_001);
+    assert_eq!(gone["removed"].as_array().unwrap().len(), 1_000);
+}

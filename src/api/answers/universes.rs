@@ -82,6 +82,7 @@ answers! {
     }
     UniversesDeleted {
         removed_count: u64,
+        /// The first 1,000 of them.
         #[schemars(with = "Vec<String>")]
         removed: Vec<UniverseId>,
     }

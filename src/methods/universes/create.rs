@@ -14,6 +14,9 @@ use crate::methods::kv::guard;
 use session::dispatch::{Context, MethodError};
 use universes::{CreateRequest, Universe, UniverseId};
 
+/// The most ids in the answer to a deletion, which has to fit into a message.
+const REMOVED_MAX: usize = 1_000;
+
 pub(super) async fn create(
     _: Context,
     deps: UniverseDeps,
@@ -126,9 +129,11 @@ pub(super) async fn delete(
     params: UniverseDeleteParams,
 ) -> Result<UniversesDeleted, MethodError> {
     let (began, id) = (Instant::now(), id("universe", &params.universe)?);
-    let deleted = deps.universes.delete(id).await.map_err(|error| errors::universe(&error))?;
+    let mut deleted = deps.universes.delete(id).await.map_err(|error| errors::universe(&error))?;
     deps.forget(&deleted);
     deps.publish_operation(id, "delete", &deletion(id, deleted.len()), began.elapsed()).await;
     publish_deletions(&deps.topics.hub, &deleted[1..], deps.universes.now_ms()).await;
-    Ok(UniversesDeleted { removed_count: deleted.len() as u64, removed: deleted })
+    let removed_count = deleted.len() as u64;
+    deleted.truncate(REMOVED_MAX);
+    Ok(UniversesDeleted { removed_count, removed: deleted })
 }

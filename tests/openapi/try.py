@@ -95,8 +95,10 @@ def try_as(who, part, schemathesis, seed):
     with tempfile.TemporaryDirectory(prefix="helios-openapi-") as directory:
         server, url = start(directory)
         try:
-            with urllib.request.urlopen(f"{url}/api/v1/openapi.json", timeout=20) as answer:
-                openapi_spec_validator.validate(json.load(answer))
+            # All servers have the same description.
+            if (who, part) == RUNS[0]:
+                with urllib.request.urlopen(f"{url}/api/v1/openapi.json", timeout=20) as answer:
+                    openapi_spec_validator.validate(json.load(answer))
             credentials = {}
             if who == "administrator":
                 token = post(f"{url}/api/v1/auth/login", {"username": "root", "password": "root password"})["token"]

@@ -86,7 +86,7 @@ impl RaftNode {
         }
     }
 
-    async fn append(
+    pub(crate) async fn append(
         &self,
         vote: Vote,
         previous: Option<LogPosition>,

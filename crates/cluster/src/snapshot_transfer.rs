@@ -4,6 +4,7 @@
 use std::io::{self, Read};
 use std::time::Duration;
 
+use bytes::Bytes;
 use openraft::type_config::alias::SnapshotOf;
 use store::{LogPosition, SnapshotFile, SnapshotMeta, SnapshotWriter, Vote};
 use tokio::sync::Mutex;
@@ -12,7 +13,7 @@ use crate::network::{Network, NodeLink};
 use crate::node::RaftNode;
 use crate::raft_types::{self, RaftTypes, raft_meta, raft_vote};
 use crate::state_machine::blocking;
-use crate::wire::{NodeRequest, NodeResponse};
+use crate::wire::{Appended, NodeRequest, NodeResponse};
 
 /// A snapshot is sent in pieces of this size.
 const PIECE_BYTES: usize = 1 << 20;
@@ -112,10 +113,24 @@ impl RaftNode {
             return Ok(NodeResponse::SnapshotReceived { offset: received });
         }
         let file = blocking(self.mode, move || writer.finish()).await?;
+        if self.commit_own_entries(vote, meta.at).await {
+            blocking(self.mode, move || file.discard()).await?;
+            return Ok(NodeResponse::SnapshotInstalled { vote });
+        }
         let snapshot = SnapshotOf::<RaftTypes, SnapshotFile> { meta: raft_meta(&meta), snapshot: file };
         match self.raft.install_full_snapshot(raft_vote(vote), snapshot).await {
             Ok(response) => Ok(NodeResponse::SnapshotInstalled { vote: raft_types::vote(&response.vote) }),
             Err(failed) => Err(io::Error::other(failed.to_string())),
         }
+    }
+
+    /// If the log goes on after the last entry of a snapshot, commits it up to there, and returns
+    /// `true`. Openraft would install the snapshot, and take that for the end of the log.
+    async fn commit_own_entries(&self, vote: Vote, at: LogPosition) -> bool {
+        self.log.state().last.is_some_and(|last| last.index > at.index)
+            && matches!(
+                self.append(vote, Some(at), Some(at), Bytes::new()).await,
+                NodeResponse::Appended(Appended::All)
+            )
     }
 }

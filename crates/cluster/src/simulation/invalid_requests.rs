@@ -1,10 +1,12 @@
-//! Requests of a leader that is faulty or deposed.
+//! Requests of a leader that is faulty or deposed, or that come late.
 
+use std::io::Read;
 use std::sync::Arc;
 use std::time::Duration;
 
 use base::Random;
 use bytes::Bytes;
+use store::disk::Disk;
 use store::{Command, LogEntry, LogPayload, LogPosition, SnapshotMeta, Value, Vote, encode_entries};
 use tokio::time::sleep;
 
@@ -12,7 +14,7 @@ use super::world::World;
 use super::{in_simulated_time, until};
 use crate::node::RaftNode;
 use crate::raft_types::vote;
-use crate::wire::{NodeRequest, NodeResponse};
+use crate::wire::{Appended, NodeRequest, NodeResponse};
 
 /// A cluster at rest, with its leader, the vote of that leader, and a follower.
 async fn settled() -> (Arc<World>, Arc<RaftNode>, Vote, usize) {
@@ -79,6 +81,39 @@ fn the_snapshot_of_a_deposed_leader_is_answered_with_the_newer_vote() {
             matches!(response, NodeResponse::SnapshotInstalled { vote } if vote == current),
             "{response:?}"
         );
+        world.stop().await;
+    });
+}
+
+#[test]
+fn a_late_snapshot_whose_entries_a_follower_has_commits_them() {
+    in_simulated_time(async {
+        let (world, leader, vote, machine) = settled().await;
+        let follower = world.node(machine).unwrap();
+        world.slow.lock().insert(machine, |_, _| Duration::from_secs(100));
+        let previous = follower.log.state().last;
+        let write = async |key| leader.store().run(Command::set([key], Value::bytes(vec![1]))).await.unwrap();
+        write(1).await.unwrap();
+        leader.take_snapshot().await.unwrap();
+        write(2).await.unwrap();
+        // It gets the entries without learning that they are committed, and then the snapshot.
+        let (mut entries, mut content) = (Vec::new(), Vec::new());
+        encode_entries(&leader.log.read(previous.unwrap().index + 1..u64::MAX, usize::MAX), &mut entries);
+        let append = NodeRequest::Append { vote, previous, commit: None, partitioned: false };
+        assert!(matches!(
+            follower.handle(append, entries.into()).await,
+            NodeResponse::Appended(Appended::All)
+        ));
+        let file = leader.replica.snapshot_file().unwrap();
+        let length = file.open().unwrap().read_to_end(&mut content).unwrap() as u64;
+        let snapshot = NodeRequest::Snapshot { vote, meta: Box::new(file.meta.clone()), offset: 0, length };
+        let response = follower.handle(snapshot, content.into()).await;
+        assert!(matches!(response, NodeResponse::SnapshotInstalled { .. }), "{response:?}");
+        until("it has applied them", || follower.store().view().value(&[1]).is_some()).await;
+        let files = world.machines.lock()[machine].disk.list(&follower.store().options().data_dir).unwrap();
+        assert!(!files.is_empty() && files.iter().all(|file| file.extension() != Some("part".as_ref())));
+        world.slow.lock().clear();
+        world.agree().await;
         world.stop().await;
     });
 }

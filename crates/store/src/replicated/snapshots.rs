@@ -58,6 +58,14 @@ impl SnapshotFile {
         self.disk.open(&self.path)
     }
 
+    /// Deletes a snapshot that was received, and is not to be installed.
+    ///
+    /// # Errors
+    /// If the disk fails.
+    pub fn discard(self) -> io::Result<()> {
+        self.disk.remove(&self.path)
+    }
+
     /// Returns its length in bytes.
     ///
     /// # Errors

@@ -202,37 +202,33 @@ export class Session {
     if (countKnown) this.handleAck(received);
     const unacked = this.unacked.splice(0);
     this.sent = countKnown ? received : 0;
-    const lost = [];
     const { pending } = this.client.requests;
-    for (const request of pending.values()) {
-      // A server that stopped has refused it. It precedes the messages that the server has not received.
-      if (!countKnown || request.sent || !request.frame) continue;
-      request.sent = true;
-      this.client.write(request.message, request.frame);
-    }
-    for (const { message, frame, id } of unacked) {
-      // Requests are checked below; cancelled ones are not resent.
-      if (countKnown && (!id || pending.has(id))) this.client.write(message, frame);
-      else if (!id) lost.push(message);
-    }
-    // The same server process is still working on the other requests.
-    if (countKnown && recovered && !restarted) return lost;
-    const sent = new Set(this.unacked.map(({ id }) => id));
+    const unreceived = new Set(countKnown ? unacked.map(({ id }) => id) : []);
+    // The same server process is still working on the requests that it has received.
+    const isWorking = countKnown && recovered && !restarted;
+    // In their original order: these precede the messages that the server has not received.
     for (const [id, request] of [...pending]) {
-      if (!request.sent || sent.has(id)) continue;
+      const { sent, frame, options } = request;
+      // One that has a frame and is not sent was refused by a server that stopped.
+      if (unreceived.has(id) || (sent ? isWorking : !(same && frame))) continue;
       // The server deduplicates requests of the session by id, if they were sent while it had a token and are not for
       // another peer.
-      if ((same && request.tracked) || request.options.idempotent) {
-        // In a new session, requests wait for authentication.
-        if (!same && request.retry) {
-          request.retry();
-          continue;
-        }
-        this.client.write(request.message, request.frame);
+      if (sent && !(same && request.tracked) && !options.idempotent) request.settle(new ConnectionError('the session was lost'));
+      // In a new session, requests wait for authentication.
+      else if (!same && request.retry) request.retry();
+      else {
+        request.sent = true;
+        this.client.write(request.message, frame);
         // A response to the earlier copy may be in transit. It does not acknowledge the messages sent here.
         const last = this.unacked.at(-1);
-        if (last) last.resent = true;
-      } else request.settle(new ConnectionError('the session was lost'));
+        if (last) last.resent = sent;
+      }
+    }
+    const lost = [];
+    for (const { message, frame, id } of unacked) {
+      // Cancelled requests are not resent.
+      if (countKnown && (!id || pending.has(id))) this.client.write(message, frame);
+      else if (!id) lost.push(message);
     }
     return lost;
   }

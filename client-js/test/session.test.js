@@ -423,7 +423,8 @@ test('a page that is left keeps nothing open, and has its session again when it 
   });
 });
 
-test('a request that a stopping server has refused is sent again before those that it has not received', async (t) => {
+/** A client with a token, whose server is played by the test. */
+async function scripted(t) {
   const sockets = [];
   class WebSocket {
     sent = [];
@@ -448,12 +449,27 @@ test('a request that a stopping server has refused is sent again before those th
   await until('a token is requested', () => sockets[0].sent.length);
   answer({ success: true, data: { token: 't', expiresIn: 3_600 } });
   await client.events.once('token');
+  /** Returns what the client sends to the next server. */
+  const restart = async (recovery) => {
+    sockets[0].onclose({ code: 1012, reason: '' });
+    await until('it resumes', () => sockets[1]?.sent.length);
+    hello({ recovered: true, replayed: 0, restarted: true, ...recovery });
+    return sockets[1].sent.slice(1).map(({ payload, notification }) => payload ?? notification.data);
+  };
+  return { client, answer, restart };
+}
 
-  client.request('kv:set', 'first').catch(() => {});
-  answer({ success: false, error: { code: 'SERVER_DRAINING', message: 'later' } });
-  client.request('kv:set', 'second').catch(() => {});
-  sockets[0].onclose({ code: 1012, reason: '' });
-  await until('it resumes', () => sockets[1]?.sent.length);
-  hello({ recovered: true, replayed: 0, position: 2, received: 2, restarted: true });
-  assert.deepEqual(sockets[1].sent.filter(({ type }) => type === 'request').map(({ payload }) => payload), ['first', 'second']);
-});
+for (const [situation, isRefusalHeard, received, expected] of [
+  ['those that the server has not received', true, 2, ['first', 'second', 'third']],
+  ['those that the server has not received, also if the refusal was lost', false, 2, ['first', 'second', 'third']],
+  ['unanswered ones, if the next server does not know what was received', true, null, ['first', 'third']],
+]) {
+  test(`a request that a stopping server has refused is sent again before ${situation}`, async (t) => {
+    const { client, answer, restart } = await scripted(t);
+    client.request('kv:set', 'first').catch(() => {});
+    if (isRefusalHeard) answer({ success: false, error: { code: 'SERVER_DRAINING', message: 'later' } });
+    client.notify('news', 'second');
+    client.request('kv:set', 'third').catch(() => {});
+    assert.deepEqual(await restart({ position: 1 + isRefusalHeard, received }), expected);
+  });
+}

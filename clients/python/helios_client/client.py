@@ -587,7 +587,11 @@ class Starling:
         if error["code"] == "SERVER_DRAINING" and not pending.authenticates:
             # It has not run. The next server can take it.
             pending.sent, pending.refused = False, True
-            self._queue[pending.ordinal] = lambda: self._send_request(pending)
+            if self.caught_up.is_set():
+                self._queue[pending.ordinal] = lambda: self._send_request(pending)
+            else:
+                # A replayed refusal was meant for an earlier connection.
+                self._send_request(pending)
         else:
             pending.fail(RequestError(error["code"], error["message"], error.get("details")))
 
@@ -726,26 +730,14 @@ class Starling:
             session.handle_ack(received)
         unacked, session.unacked = session.unacked, []
         session.sent = received or 0
-        resent = set()
-        if received is None:
-            notifications = [sent.message for sent in unacked if sent.message["type"] == "notification"]
-            contents = [message["notification"] for message in notifications if not message.get("requestId")]
-            self._unconfirmed += [(content["topic"], content.get("data")) for content in contents]
-        else:
-            for pending in self._pending.values():
-                if pending.refused:
-                    self._send_request(pending)
-                    resent.add(pending.id)
-            for sent in unacked:
-                if sent.request_id is None or sent.request_id in self._pending:
-                    self._write(sent.message, sent.frame)
-                    resent.add(sent.request_id)
-            if recovery and recovery["recovered"] and not recovery["restarted"]:
-                return
+        unreceived = set() if received is None else {sent.request_id for sent in unacked}
+        # The same server process is still working on the requests that it has received.
+        is_working = received is not None and recovery and recovery["recovered"] and not recovery["restarted"]
+        # In their original order: these precede the messages that the server has not received.
         for pending in list(self._pending.values()):
             if same and pending.refused:
                 self._send_request(pending)
-            elif not pending.sent or pending.id in resent:
+            elif is_working or not pending.sent or pending.id in unreceived:
                 continue
             elif same and (pending.tracked or pending.idempotent):
                 # The server knows the requests of the session by their ids, and runs none of them twice.
@@ -755,6 +747,12 @@ class Starling:
                 self._submit(pending)
             else:
                 pending.fail(ConnectionLost("the session was lost"))
+        for sent in unacked:
+            if received is not None and (sent.request_id is None or sent.request_id in self._pending):
+                self._write(sent.message, sent.frame)
+            elif sent.message["type"] == "notification" and not sent.message.get("requestId"):
+                content = sent.message["notification"]
+                self._unconfirmed.append((content["topic"], content.get("data")))
 
     async def _refresh_token(self) -> None:
         """Keeps the token of the session valid, while there is a connection."""

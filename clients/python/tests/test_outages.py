@@ -1,13 +1,16 @@
 """The client while a server stops, is silent, or is away for long."""
 
 import asyncio
+import json
 import socket
 import time
 import unittest
+from collections.abc import Awaitable, Callable
 from unittest.mock import patch
 
 import uvloop
-from helios_client import HeliosError, RequestError, RequestTimeout, Starling, Worker
+from helios_client import HeliosError, RequestError, RequestTimeout, Starling, Worker, messages
+from websockets.asyncio.server import ServerConnection, serve
 
 from .support import Proxy, Server, until
 
@@ -15,6 +18,16 @@ FAST = {"backoff": (0.001, 0.02)}
 NOBODY = 1
 """A port on which nothing listens."""
 ADMIN = {"HELIOS_ADMIN_USER": "root", "HELIOS_ADMIN_PASSWORD": "root password"}
+
+
+async def say(socket: ServerConnection, message: dict) -> None:
+    await socket.send(messages.encode(message))
+
+
+async def greet(socket: ServerConnection) -> None:
+    """Gives a client a new session and a token."""
+    await say(socket, messages.notification("hello", {"session": "s"}))
+    await say(socket, messages.response(json.loads(await socket.recv())["requestId"], {"token": "t", "expiresIn": 3600}))
 
 
 class OutageTest(unittest.IsolatedAsyncioTestCase):
@@ -34,6 +47,11 @@ class OutageTest(unittest.IsolatedAsyncioTestCase):
         await asyncio.wait_for(client.connect(), 8)
         await until("it has a token", lambda: client._session.token)
         return client
+
+    async def scripted(self, script: Callable[[ServerConnection], Awaitable[None]]) -> Starling:
+        """A client whose server is played by the test."""
+        server = await self.enterAsyncContext(serve(script, "127.0.0.1", 0, subprotocols=[messages.SUBPROTOCOL]))
+        return await self.client(f"ws://127.0.0.1:{server.sockets[0].getsockname()[1]}/ws")
 
     def dead_machine(self) -> tuple[str, int]:
         """An address that drops the packets of new connections, because its backlog is full."""
@@ -289,6 +307,38 @@ class OutageTest(unittest.IsolatedAsyncioTestCase):
         proxy.target = (await server.start()).port
         proxy.cut()
         self.assertEqual((await first)["value"] + 1, (await second)["value"])
+
+    async def resent_after(self, recovery: dict[str, object], replays_refusal: bool) -> list[str]:
+        """What a client sends again to a scripted server that has received only its first request."""
+        arrived: list[dict] = []
+        resent: list[str] = []
+
+        async def script(socket: ServerConnection) -> None:
+            if not arrived:
+                await greet(socket)
+                arrived.extend([json.loads(await socket.recv()) for _ in range(2)])
+                return await socket.close(1012)
+            await socket.recv()
+            report = {"recovered": True, "replayed": int(replays_refusal), "position": 1, "received": 2} | recovery
+            await say(socket, messages.notification("hello", {"session": "s", "recovery": report}))
+            if replays_refusal:
+                await say(socket, messages.failure(arrived[0]["requestId"], "SERVER_DRAINING", "later"))
+            await say(socket, messages.notification("connection:recovered", {}))
+            while len(resent) < 2:
+                if (message := json.loads(await socket.recv()))["type"] == "request":
+                    resent.append(message["payload"])
+
+        client = await self.scripted(script)
+        for payload in ("first", "second"):
+            client.spawn(client.request("kv:set", payload))
+        await until("both are sent again", lambda: len(resent) == 2)
+        return resent
+
+    async def test_a_request_whose_refusal_was_lost_in_a_restart_keeps_its_place(self) -> None:
+        self.assertEqual(await self.resent_after({"restarted": True}, replays_refusal=False), ["first", "second"])
+
+    async def test_a_request_whose_refusal_is_replayed_does_not_wait_for_another_connection(self) -> None:
+        self.assertIn("first", await self.resent_after({"restarted": False}, replays_refusal=True))
 
     async def test_notifications_that_a_crash_may_have_lost_are_reported(self) -> None:
         (server, proxy), recoveries = await self.start(), []

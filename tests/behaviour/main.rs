@@ -121,6 +121,7 @@ mod research_quotas;
 mod research_teamwork;
 mod research_work;
 mod rest;
+mod restart_messages;
 mod restart_state;
 mod restarts;
 mod reverse_proxy;

@@ -175,8 +175,8 @@ impl InboundMessages {
         self.refuse(&InvalidMessage { violations: Violations::too_large(bytes), request_id });
     }
 
-    /// Counts a message when it arrives. `Break` if another connection has taken the session over:
-    /// the peer sends uncounted messages again on that one.
+    /// Counts a message when it arrives. `Break` if another connection has taken the session over,
+    /// or a drain leaves the message to the next one: the peer sends uncounted messages again.
     #[inline]
     fn count_message(&self, decoded: &Decoded<'_>) -> ControlFlow<(), Option<HandlingGuard<'_>>> {
         match decoded {
@@ -190,10 +190,34 @@ impl InboundMessages {
                     Break(())
                 }
             }
-            _ => match self.session.count_received(self.epoch, &self.backlog) {
-                None => Break(()),
-                counted => Continue(counted),
-            },
+            _ => {
+                if let Decoded::Message(Incoming::Notification(Notification { request_id: None, .. })) =
+                    decoded
+                    && self.refuses_requests()
+                {
+                    self.session.keep_order(&self.link, self.epoch);
+                }
+                match self.session.count_received(self.epoch, &self.backlog) {
+                    None => {
+                        self.handle_uncounted(decoded);
+                        Break(())
+                    }
+                    counted => Continue(counted),
+                }
+            }
+        }
+    }
+
+    /// The drain of the server may wait for the peer's answer to a call, with its notifications.
+    /// The next server will not know that call.
+    #[cold]
+    fn handle_uncounted(&self, decoded: &Decoded<'_>) {
+        if self.session.shared.drain_phase() == DrainPhase::Refusing && self.session.is_current(self.epoch) {
+            match decoded {
+                Decoded::Message(Incoming::Response(response)) => self.response(response),
+                Decoded::Message(Incoming::Notification(notification)) => _ = self.pass_to_call(notification),
+                _ => {}
+            }
         }
     }
 

@@ -83,7 +83,7 @@ impl Session {
     }
 
     /// Whether its peer relies on confirmations after a crash.
-    fn is_confirming(&self) -> bool {
+    pub(super) fn is_confirming(&self) -> bool {
         self.is_persisted() && self.dialect().extensions
     }
 

@@ -119,7 +119,7 @@ impl InboundMessages {
         }
     }
 
-    fn response(&self, response: &Response<'_>) {
+    pub(super) fn response(&self, response: &Response<'_>) {
         if self.session.pending.answer(response) || proxy::response(&self.session, response) {
             return;
         }
@@ -144,7 +144,7 @@ impl InboundMessages {
         if self.session.shared.is_deposed() {
             return self.link.close(CloseCode::Restart, "the server restarts");
         }
-        if self.session.pending.notify(notification) || proxy::forward_progress(&self.session, notification) {
+        if self.pass_to_call(notification) {
             return;
         }
         if let Some(peer) = notification.peer {
@@ -158,6 +158,11 @@ impl InboundMessages {
         if handled == Some(0) && notification.request_id.is_none() && self.session.dialect().extensions {
             self.report_unhandled(&notification.topic);
         }
+    }
+
+    /// Passes a notification to the call that it belongs to. `false` if there is none.
+    pub(super) fn pass_to_call(&self, notification: &Notification<'_>) -> bool {
+        self.session.pending.notify(notification) || proxy::forward_progress(&self.session, notification)
     }
 
     /// Tells the sender once that nobody handles its notifications: the name may be mistyped.

@@ -8,6 +8,7 @@ use tokio::time::{Instant, sleep};
 
 use super::Session;
 use crate::link::Link;
+use protocol::CloseCode;
 
 /// How long to wait for a moment without requests, before new ones are refused. It is most of the
 /// drain, or one slow request would have many others refused.
@@ -66,6 +67,10 @@ impl ConnectionDrain {
 
 impl Drop for ConnectionDrain {
     fn drop(&mut self) {
+        if self.session.state.lock().inbound.is_stopped() {
+            // Its messages count again on the next connection only.
+            self.link.close(CloseCode::Restart, "the server restarts");
+        }
         if self.link.is_open() {
             self.link.set_refusing(false);
             self.session.forget_drain();

@@ -1,7 +1,7 @@
 //! A session on a server, or behind a node, that stops.
 
-use super::Session;
 use super::state::SessionState;
+use super::{ConnectionEpoch, Session};
 use crate::dispatch::Peer;
 use crate::link::Link;
 use crate::shared::DrainPhase;
@@ -47,6 +47,15 @@ impl Session {
             }
             draining.refused != Some(link.id())
         })
+    }
+
+    /// Before a notification in a drain. The peer repeats a refused request on its next connection,
+    /// so it must repeat the notification too, after it. Later requests would be refused anyway.
+    pub(crate) fn keep_order(&self, link: &Link, epoch: ConnectionEpoch) {
+        let refused = self.extensions().with(|draining: &mut Draining| draining.refused);
+        if refused == Some(link.id()) && self.is_confirming() {
+            self.state.lock().inbound.stop(epoch);
+        }
     }
 
     pub(super) fn forget_drain(&self) {

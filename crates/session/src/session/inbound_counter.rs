@@ -11,6 +11,8 @@ pub(super) struct InboundCounter {
     epoch: ConnectionEpoch,
     /// The epoch at which the current client has reserved the session.
     client_since: ConnectionEpoch,
+    /// Nothing more is counted until the next connection, on which the peer sends it again.
+    is_stopped: bool,
 }
 
 /// The epoch of a connection: its right to add messages, until the next connection takes over.
@@ -18,11 +20,21 @@ pub(super) struct InboundCounter {
 pub struct ConnectionEpoch(u32);
 
 impl InboundCounter {
-    /// Counts a message. `false` if another connection has taken the session over.
+    /// Counts a message. `false` if another connection has taken the session over, or the count is
+    /// stopped.
     pub(super) fn count(&mut self, epoch: ConnectionEpoch) -> bool {
-        let is_current = self.is_current(epoch);
-        self.counted = self.counted.wrapping_add(u64::from(is_current));
-        is_current
+        let counts = self.is_current(epoch) && !self.is_stopped;
+        self.counted = self.counted.wrapping_add(u64::from(counts));
+        counts
+    }
+
+    /// Counts no more messages of this connection.
+    pub(super) fn stop(&mut self, epoch: ConnectionEpoch) {
+        self.is_stopped |= self.is_current(epoch);
+    }
+
+    pub(super) fn is_stopped(&self) -> bool {
+        self.is_stopped
     }
 
     /// Whether this connection still has the session.
@@ -32,7 +44,7 @@ impl InboundCounter {
 
     /// Starts the epoch of a new connection. Returns it with the number of messages before.
     pub(super) fn take_over(&mut self) -> (ConnectionEpoch, u64) {
-        self.epoch = ConnectionEpoch(self.epoch.0.wrapping_add(1));
+        (self.epoch, self.is_stopped) = (ConnectionEpoch(self.epoch.0.wrapping_add(1)), false);
         (self.epoch, self.counted)
     }
 
@@ -91,6 +103,17 @@ mod tests {
         inbound_counter.resume_from(10);
         assert!(inbound_counter.count(second));
         assert_eq!(inbound_counter.counted(), 11);
+    }
+
+    #[test]
+    fn a_stop_holds_for_one_connection() {
+        let mut counter = InboundCounter::default();
+        let first = counter.take_over().0;
+        counter.stop(first);
+        assert!(!counter.count(first) && counter.is_current(first));
+        let second = counter.take_over().0;
+        counter.stop(first);
+        assert!(counter.count(second));
     }
 
     #[test]

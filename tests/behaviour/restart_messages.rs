@@ -1,0 +1,114 @@
+//! Messages of both sides are handled once and in order, although another server goes on with the
+//! session.
+
+use std::sync::mpsc::{self, Receiver};
+use std::time::Duration;
+
+use helios::app::DrainOutcome;
+use helios::client::{Client, ClientError, ClientOptions, Received, Resume, TokenPlacement};
+use helios::dispatch::{PeerCall, Starling};
+use helios::protocol::{MethodName, Outgoing, Raw, RequestId};
+use helios::session::SessionMetrics;
+use helios::testing::MockStarling;
+use serde_json::{Value, json};
+
+use crate::restart_state::Machine;
+use crate::wait::{PATIENCE, found, slow_disk, until};
+
+fn resuming(token: &str, instance: &str, position: u64, attempt: u64) -> ClientOptions {
+    let (token, instance, position) = (token.to_owned(), Some(instance.to_owned()), Some(position));
+    let resume = Resume { token, instance, position, attempt, ..Resume::default() };
+    ClientOptions { resume: Some(resume), ..ClientOptions::default() }
+}
+
+/// Resumes a session, and returns the `recovery` of the server's `hello`.
+async fn resume(machine: &Machine, options: &ClientOptions) -> (Client, Value) {
+    let mut client = machine.server.connect(options).await;
+    let Ok(Received::Notification { mut data, .. }) = client.receive().await else { panic!("no hello") };
+    (client, data["recovery"].take())
+}
+
+/// The topics of the messages that are replayed after a resume.
+async fn replayed(client: &mut Client) -> Vec<String> {
+    let mut topics = Vec::new();
+    loop {
+        match client.receive().await.unwrap() {
+            Received::Notification { topic, .. } if topic == "connection:recovered" => return topics,
+            Received::Notification { topic, .. } => topics.push(topic),
+            _ => topics.push("a response".to_owned()),
+        }
+    }
+}
+
+fn only_session(machine: &Machine) -> Starling {
+    machine.server.starlings().filter(|_| true).remove(0)
+}
+
+async fn next_call(client: &mut Client) -> String {
+    let asked = client.expect(|it| matches!(it, Received::Request { .. })).await.unwrap();
+    let Received::Request { id, .. } = asked else { unreachable!() };
+    id
+}
+
+/// A drain that refuses requests, and lasts as long as a slow client owes an answer.
+struct HeldDrain {
+    slow: Client,
+    call: String,
+    drained: Receiver<DrainOutcome>,
+}
+
+impl HeldDrain {
+    /// Returns once a request of `client` was refused.
+    async fn refusing(machine: &mut Machine, client: &mut MockStarling) -> Self {
+        let mut slow = machine.server.peer().await;
+        slow.send_request("demo:callme", Some(&json!({ "method": "client:sum" }))).await.unwrap();
+        let (call, drained) = (next_call(&mut slow).await, machine.server.drain());
+        found("requests are refused", async || client.request("demo:echo", json!(1)).await.err()).await;
+        Self { slow, call, drained }
+    }
+
+    /// Lets the server stop, and starts the next one.
+    async fn restart(mut self, machine: Machine, client: &mut MockStarling) -> Machine {
+        self.slow.respond(&self.call, &json!(0)).await.unwrap();
+        for client in [&mut self.slow, client.peer()] {
+            let end = client.expect(|_| false).await;
+            assert!(matches!(end, Err(ClientError::Closed(Some(1012)))), "{end:?}");
+        }
+        client.cut();
+        drop(self.slow);
+        assert_eq!(self.drained.recv_timeout(PATIENCE).unwrap(), DrainOutcome::Completely);
+        let machine = machine.crash(0);
+        client.set_url(machine.server.ws_url());
+        machine
+    }
+}
+
+#[tokio::test]
+async fn a_notification_does_not_overtake_a_request_that_a_drain_has_refused() {
+    let mut machine = Machine::start(|_| {});
+    let mut ann = MockStarling::connect(machine.server.ws_url()).await;
+    let session = only_session(&machine);
+    let drain = HeldDrain::refusing(&mut machine, &mut ann).await;
+    let sent = ann.peer().sent();
+    ann.notify("demo:keep", json!(2)).await;
+    // An answer still arrives with its parts, which also shows that the notification was read.
+    let answer = async {
+        let call = next_call(ann.peer()).await;
+        let request_id = Some(&RequestId::parse(&call).unwrap());
+        let part =
+            Outgoing::Notification { request_id, topic: "part", progress: false, data: None, peer: None };
+        ann.peer().send(&part).await.unwrap();
+        ann.peer().respond(&call, &json!(7)).await.unwrap();
+    };
+    let (hear, parts) = mpsc::channel();
+    let listener =
+        Some(Box::new(move |topic: &str, _: Option<Raw<'_>>| hear.send(topic.to_owned()).unwrap()) as _);
+    let method = MethodName::new("client:sum").unwrap();
+    let call = session.call(PeerCall { method, payload: None, timeout: PATIENCE, caller: None, listener });
+    tokio::join!(call, answer).0.unwrap();
+    assert_eq!(Vec::from_iter(parts.try_iter()), ["part"]);
+    drop(session);
+    let _machine = drain.restart(machine, &mut ann).await;
+    assert_eq!(ann.resume().await.received, Some(sent), "the client is to send the notification again");
+    assert_eq!(ann.request("starling:get", json!({ "name": "kept" })).await.unwrap()["value"], Value::Null);
+}

@@ -1,8 +1,12 @@
 // Clients for tests, which are gone when a test is over.
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { afterEach } from 'node:test';
 
 import { Starling } from '../src/node.js';
 import { cable } from './cable.js';
+import { startServer } from './helper.js';
 
 /**
  * Clients of a server, straight or over a cable that can be cut. `server` gives the one of the moment.
@@ -31,5 +35,22 @@ export function clients(server) {
     return { line, client: await connected(options, line.url) };
   }
 
-  return { open, cables, connected, wired };
+  /** A client whose cable leads to a server of its own. `crash` replaces that by the next one, and returns its URL. */
+  async function crashing(t, options = {}, { args = [], env = {} } = {}) {
+    const data = mkdtempSync(join(tmpdir(), 'helios-crashing-'));
+    const start = () => startServer([...args, '--data-dir', data], env);
+    let own = await start();
+    t.after(() => own.stop().then(() => rmSync(data, { recursive: true })));
+    const { line, client } = await wired(options, own);
+    const crash = async (signal = 'SIGKILL') => {
+      own.signal(signal);
+      await own.exited.then(own.stop);
+      own = await start();
+      line.lead(own.port);
+      return own.url;
+    };
+    return { url: own.url, line, client, crash };
+  }
+
+  return { open, cables, connected, wired, crashing };
 }

@@ -112,3 +112,18 @@ async fn a_notification_does_not_overtake_a_request_that_a_drain_has_refused() {
     assert_eq!(ann.resume().await.received, Some(sent), "the client is to send the notification again");
     assert_eq!(ann.request("starling:get", json!({ "name": "kept" })).await.unwrap()["value"], Value::Null);
 }
+
+#[tokio::test]
+async fn the_next_server_replays_no_refusal_because_it_may_run_the_repeated_request() {
+    let mut machine = Machine::start(|_| {});
+    let mut ann = MockStarling::connect(machine.server.ws_url()).await;
+    let (mut other, position) = (MockStarling::connect(machine.server.ws_url()).await, ann.position());
+    ann.request("demo:echo", json!(1)).await.unwrap();
+    ann.request("roles:delete", json!({ "name": "a" })).await.unwrap_err();
+    let drain = HeldDrain::refusing(&mut machine, &mut other).await;
+    ann.request("kv:increment", json!({ "key": "n" })).await.unwrap_err();
+    ann.cut();
+    let machine = drain.restart(machine, &mut other).await;
+    let (mut client, _) = resume(&machine, &resuming(ann.token(), "a", position, 1)).await;
+    assert_eq!(replayed(&mut client).await, ["a response", "starling:withheld", "starling:withheld"]);
+}

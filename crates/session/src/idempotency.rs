@@ -82,7 +82,7 @@ impl InboundMessages {
                 let message = session.encode_response(&id, answer);
                 session.end_call(&id, &message);
                 match secret {
-                    true => session.send_secret_response(&message),
+                    true => session.send_withheld_response(&message),
                     false => session.send_response(&message),
                 }
                 context.mark_sent();
@@ -133,7 +133,7 @@ async fn persist_and_respond(
         tracing::warn!(starling = %session.id(), request_id = %id, "an answer could not be persisted");
     }
     match secret {
-        true => session.send_secret_response(&message),
+        true => session.send_withheld_response(&message),
         false => session.send_response(&message),
     }
     context.mark_sent();

@@ -19,6 +19,8 @@ type Waiting = HashMap<RequestId, PendingCall, RandomState>;
 struct PendingCall {
     answer: oneshot::Sender<Answer>,
     listener: Option<Arc<CallListener>>,
+    /// The number of the request in the replay buffer.
+    number: Option<u64>,
 }
 
 impl fmt::Debug for PendingCall {
@@ -34,9 +36,15 @@ pub(super) struct PendingRequests(Mutex<Option<Box<Waiting>>>);
 impl PendingRequests {
     fn insert(&self, id: RequestId, listener: Option<CallListener>) -> oneshot::Receiver<Answer> {
         let (answer, receiver) = oneshot::channel();
-        let call = PendingCall { answer, listener: listener.map(Arc::new) };
+        let call = PendingCall { answer, listener: listener.map(Arc::new), number: None };
         self.0.lock().get_or_insert_default().insert(id, call);
         receiver
+    }
+
+    pub(super) fn set_number(&self, id: &RequestId, number: u64) {
+        if let Some(call) = self.0.lock().as_mut().and_then(|waiting| waiting.get_mut(id)) {
+            call.number = Some(number);
+        }
     }
 
     /// Passes a notification to the request that it belongs to. `false` if there is none.
@@ -77,13 +85,22 @@ impl PendingRequests {
         true
     }
 
+    /// Fails the requests after message `number`, which the peer will never get.
+    pub(super) fn fail_after(&self, number: u64) {
+        let mut waiting = self.0.lock();
+        waiting.take_if(|waiting| {
+            waiting.retain(|_, call| call.number.is_none_or(|own| own <= number));
+            waiting.is_empty()
+        });
+    }
+
     /// Fails all waiting requests: no response can arrive any more.
     pub(super) fn clear(&self) {
         self.0.lock().take();
     }
 }
 
-/// Removes the request from the table when its caller stops waiting.
+/// Removes the request from the table and from the replay when its caller stops waiting.
 struct Entry {
     session: Weak<Session>,
     id: RequestId,
@@ -91,8 +108,10 @@ struct Entry {
 
 impl Drop for Entry {
     fn drop(&mut self) {
-        if let Some(session) = self.session.upgrade() {
-            session.pending.remove(&self.id);
+        if let Some(session) = self.session.upgrade()
+            && let Some(number) = session.pending.remove(&self.id).and_then(|call| call.number)
+        {
+            session.withdraw_call(number);
         }
     }
 }
@@ -106,7 +125,7 @@ pub(super) async fn request(session: Arc<Session>, call: PeerCall) -> Result<Opt
     let _entry = Entry { session: Arc::downgrade(&session), id };
     let (payload, peer) = (payload.as_ref().map(Payload::as_raw), caller.as_ref().map(Payload::as_raw));
     let trace = session.dialect().extensions.then(current_trace_fields).flatten();
-    session.send(&Outgoing::Request { id: &id, method: method.as_str(), payload, peer, trace })?;
+    session.send_call(&id, &Outgoing::Request { id: &id, method: method.as_str(), payload, peer, trace })?;
     callbacks.with_label_values(&["sent"]).inc();
     drop(session);
     let (outcome, result) = match timeout(limit, answer).await {

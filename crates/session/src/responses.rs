@@ -75,15 +75,24 @@ impl Session {
         let _ = self.send_written(message, MessageScope::ANSWER);
     }
 
-    /// Sends an encoded response that must not be written to the disk.
-    pub(super) fn send_secret_response(&self, message: &[u8]) {
-        let _ = self.send_written(message, MessageScope::SECRET);
+    /// Sends an encoded response that is not written to the disk.
+    pub(super) fn send_withheld_response(&self, message: &[u8]) {
+        let _ = self.send_written(message, MessageScope::WITHHELD);
     }
 
     /// Responds with an error to a request that did not become a call.
     pub(super) fn reject_request(&self, id: &RequestId, error: MethodError) {
         self.shared.metrics.observe_failure("refused", error.label());
-        self.respond(id, Err(error));
+        self.send_refusal(id, error);
+    }
+
+    /// Responds to a request that has not run. After a restart, a peer with extensions repeats it,
+    /// and it may run then: a replay of this response would say that it has not.
+    pub(super) fn send_refusal(&self, id: &RequestId, error: MethodError) {
+        match self.is_confirming() {
+            true => self.send_withheld_response(&self.encode_response(id, Err(error))),
+            false => self.respond(id, Err(error)),
+        }
     }
 
     /// Refuses a message to another peer, because no proxy hook is set.

@@ -86,7 +86,7 @@ impl InboundMessages {
             }),
             (Err(refused), idempotent) => {
                 self.forget_call(idempotent);
-                self.respond_in_turn(move |_| in_flight.session.respond(&id, Err(refused.0)));
+                self.respond_in_turn(move |_| in_flight.session.send_refusal(&id, refused.0));
             }
         }
     }

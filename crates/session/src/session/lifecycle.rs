@@ -109,7 +109,7 @@ impl Session {
         }
         match plan {
             Some((recovery, (from, planned))) if recovery.resumed => {
-                let replayed = state.replay(from, self.dialect.codec);
+                let replayed = self.replay(state, from);
                 greeting = Some(Greeting { replayed, ..planned });
                 let data =
                     json!({ "timestamp": self.shared.clock.now_ms(), "recoveredFrom": recovery.from_ms });
@@ -117,7 +117,7 @@ impl Session {
             }
             // Messages that were sent before the connection was attached, while states were
             // restored.
-            Some(_) => drop(state.replay(0, self.dialect.codec)),
+            Some(_) => drop(self.replay(state, 0)),
             None => {}
         }
         if self.dialect.extensions {
@@ -151,6 +151,8 @@ impl Session {
                 replay_buffer.drop_all()
             }
             greeting.refusal = Some(recovery.refusal.unwrap_or(ResumeRefusal::MessagesLost));
+            state.resume.iter_mut().for_each(|resume| resume.gaps = resume.gaps.saturating_add(1));
+            self.pending.fail_after(from);
         }
         let from = if whole { from } else { replay_buffer.sent() };
         greeting.recovered = whole;

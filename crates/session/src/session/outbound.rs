@@ -4,15 +4,17 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
+use serde::Serialize;
 
 use super::Session;
 use super::replay_buffer::{BufferLimits, Durability, ReplayBuffer};
 use super::state::SessionState;
+use crate::dispatch::SendError;
 use crate::link::Link;
 use crate::shared::ServerState;
 use crate::websocket::{Opcode, write_frame};
 use hub::DeliveryError;
-use protocol::{Codec, Dialect, Outgoing, is_about_connection};
+use protocol::{Codec, Dialect, Outgoing, Payload, RequestId, is_about_connection};
 
 /// How long a peer has to answer a ping, and the pause before the next one.
 const ANSWER_WITHIN: Duration = Duration::from_secs(5);
@@ -31,8 +33,8 @@ impl MessageScope {
     /// A response or progress, which is created again or stored with its request.
     pub(crate) const ANSWER: Self = Self::Application(Durability::Transient);
 
-    /// A response that must not be written to the disk.
-    pub(crate) const SECRET: Self = Self::Application(Durability::Secret);
+    /// What the next process must not replay: a secret response, a refusal, or a request.
+    pub(crate) const WITHHELD: Self = Self::Application(Durability::Withheld);
 
     pub(super) fn of(message: &Outgoing<'_>) -> Self {
         match message {
@@ -40,6 +42,8 @@ impl MessageScope {
                 Self::Connection
             }
             Outgoing::Notification { request_id: None, .. } => Self::Application(Durability::Durable),
+            // Its caller ends with this process.
+            Outgoing::Request { .. } => Self::WITHHELD,
             _ => Self::ANSWER,
         }
     }
@@ -69,8 +73,8 @@ impl SessionState {
             return link.send(opcode, payload).map(|()| false);
         };
         self.send_or_buffer(payload, kind, dialect, shared, |link| match kind {
-            Durability::Durable => link.send_marked(opcode, payload),
-            Durability::Transient | Durability::Secret => link.send_answer(opcode, payload),
+            Durability::Durable | Durability::Volatile => link.send_marked(opcode, payload),
+            _ => link.send_answer(opcode, payload),
         })
     }
 
@@ -162,21 +166,41 @@ impl SessionState {
             replay_buffer.acknowledge(self.marked_from + link.marked_written());
         }
     }
-
-    /// Replays the messages after `number`. Returns how many there were.
-    pub(super) fn replay(&self, number: u64, codec: Codec) -> usize {
-        let (Some(link), Some(replay_buffer)) = (self.lifecycle.link(), &self.replay_buffer) else {
-            return 0;
-        };
-        // If the socket is closed already, the next resume replays them again.
-        replay_buffer
-            .messages_after(number)
-            .filter(|payload| link.replay(opcode_of(codec), payload).is_ok())
-            .count()
-    }
 }
 
 impl Session {
+    /// Replays the messages after `number`. Returns how many there were.
+    pub(super) fn replay(&self, state: &SessionState, number: u64) -> usize {
+        let (Some(link), Some(replay_buffer)) = (state.lifecycle.link(), &state.replay_buffer) else {
+            return 0;
+        };
+        let opcode = opcode_of(self.dialect.codec);
+        let replay = |payload: &&[u8]| match payload {
+            [] => link.replay(opcode, &self.withheld()).is_ok(),
+            payload => link.replay(opcode, payload).is_ok(),
+        };
+        // If the socket is closed already, the next resume replays them again.
+        replay_buffer.messages_after(number).filter(replay).count()
+    }
+
+    /// Sends a pending request, and notes its number.
+    pub(crate) fn send_call(&self, id: &RequestId, request: &Outgoing<'_>) -> Result<(), SendError> {
+        let payload = self.written(request)?;
+        let mut state = self.state.lock();
+        let sent = state.send(&payload, MessageScope::WITHHELD, self.dialect, &self.shared);
+        // The messages of a dormant session have no final numbers yet.
+        if let (Ok(_), Some(replay_buffer), None) = (&sent, &state.replay_buffer, &state.dormant) {
+            self.pending.set_number(id, replay_buffer.sent());
+        }
+        drop(state);
+        Ok(self.after_send(sent)?)
+    }
+
+    /// Keeps a request from being replayed: it would run long after its caller was told otherwise.
+    pub(crate) fn withdraw_call(&self, number: u64) {
+        self.state.lock().replay_buffer.iter_mut().for_each(|replay_buffer| replay_buffer.withdraw(number));
+    }
+
     /// The current connection.
     pub(super) fn link(&self) -> Option<Arc<Link>> {
         self.state.lock().lifecycle.link().cloned()
@@ -194,6 +218,26 @@ impl Session {
             tokio::time::sleep(ASK_AGAIN).await;
         }
         std::future::pending().await
+    }
+
+    /// Sends a notification that only holds while this server runs, such as a lease. It is replayed
+    /// after a lost connection; after a restart, only to a peer without extensions, which is not
+    /// told of restarts.
+    ///
+    /// # Errors
+    /// If the data cannot be encoded, or the peer is gone.
+    pub fn notify_volatile(&self, topic: &str, data: &impl Serialize) -> Result<(), SendError> {
+        let data = Payload::write(self.dialect.codec, data)?;
+        let data = Some(data.as_raw());
+        let message = Outgoing::Notification { request_id: None, topic, progress: false, data, peer: None };
+        let kind = if self.dialect.extensions { Durability::Volatile } else { Durability::Durable };
+        self.send_written(&self.written(&message)?, MessageScope::Application(kind))
+    }
+
+    /// How often its peer has resumed the session with `recovered: false`. The number grows before
+    /// the peer is told, and before any later message is sent.
+    pub fn gaps(&self) -> u32 {
+        self.state.lock().resume.as_ref().map_or(0, |resume| resume.gaps)
     }
 
     /// Sends or buffers the message `payload`, whose whole frame is shared with other sessions.

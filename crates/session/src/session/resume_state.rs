@@ -39,6 +39,10 @@ pub(super) struct ResumeState {
     pub(super) refused: u64,
     /// The current disconnect, once a checkpoint has it.
     pub(super) disconnected: Option<DisconnectTime>,
+    /// How often the peer has resumed without some of its messages.
+    pub(super) gaps: u32,
+    /// A task waits for the socket to take the persisted messages.
+    pub(super) is_socket_watched: bool,
     /// The record itself must be written.
     pub(super) unwritten: bool,
     /// The session is of the previous process, and nothing was received from its peer since.
@@ -180,8 +184,8 @@ impl Session {
         changes
     }
 
-    /// The placeholder for a response that must not be written to the disk.
-    fn withheld(&self) -> Arc<[u8]> {
+    /// The placeholder for a message that must not be replayed.
+    pub(super) fn withheld(&self) -> Arc<[u8]> {
         let (topic, data) = ("starling:withheld", None);
         let message = Outgoing::Notification { request_id: None, topic, progress: false, data, peer: None };
         self.written(&message).unwrap_or_default().into()

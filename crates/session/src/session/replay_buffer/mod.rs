@@ -33,8 +33,13 @@ pub(crate) enum Durability {
     Durable,
     /// A response or progress. It is created again, or stored with its request.
     Transient,
-    /// A response that must not be written to the disk. A placeholder is persisted instead.
-    Secret,
+    /// A response or a request that the next process must not replay. A placeholder is persisted
+    /// instead.
+    Withheld,
+    /// The same for a notification.
+    Volatile,
+    /// A request whose caller no longer waits. A placeholder is also replayed instead.
+    Withdrawn,
 }
 
 /// The messages that the peer may not have, the oldest first.
@@ -239,10 +244,19 @@ impl ReplayBuffer {
         !self.gap && number <= self.sent && self.first() <= number + 1
     }
 
-    /// The messages after `number`, the oldest first.
+    /// Marks a request, if it is still buffered, so that it is not replayed.
+    pub(crate) fn withdraw(&mut self, number: u64) {
+        let at = number.checked_sub(self.first());
+        if let Some(Entry::Inline { kind, .. }) = at.and_then(|at| self.entries.get_mut(at as usize)) {
+            *kind = Durability::Withdrawn;
+        }
+    }
+
+    /// The messages after `number`, the oldest first. A withdrawn one is empty.
     pub(crate) fn messages_after(&self, number: u64) -> impl Iterator<Item = &[u8]> {
         let skipped = (number + 1).saturating_sub(self.first()) as usize;
-        self.messages().skip(skipped).map(|(_, payload, _)| payload)
+        let all = self.messages().skip(skipped);
+        all.map(|(_, payload, kind)| if kind == Durability::Withdrawn { &[] } else { payload })
     }
 
     fn messages(&self) -> impl Iterator<Item = (u64, &[u8], Durability)> {

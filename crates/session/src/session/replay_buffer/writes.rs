@@ -21,8 +21,8 @@ impl ReplayBuffer {
             .filter(|((number, _, kind), _)| wanted(*number, *kind))
             .map(|((number, payload, kind), entry)| match (entry, kind) {
                 (Entry::Shared(payload), _) => (number, Arc::clone(payload)),
-                (_, Durability::Secret) => (number, Arc::default()),
-                _ => (number, payload.into()),
+                (_, Durability::Durable | Durability::Transient) => (number, payload.into()),
+                _ => (number, Arc::default()),
             })
             .collect();
         if all {
@@ -37,7 +37,7 @@ impl ReplayBuffer {
 /// The changes between the buffer and its persisted copy.
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct PendingWrites {
-    /// The messages to persist, with their numbers. A secret one is empty.
+    /// The messages to persist, with their numbers. A withheld one is empty.
     pub(crate) new: Vec<(u64, Arc<[u8]>)>,
     /// The numbers of the messages to delete.
     pub(crate) done: Vec<u64>,

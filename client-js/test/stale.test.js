@@ -1,0 +1,45 @@
+// What is outdated after a lost connection or a restart does not run late, and what was lost is not waited for.
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+
+import { KeyValue } from '../src/kv.js';
+import { serve } from '../src/service.js';
+import { clients } from './clients.js';
+import { startServer, until } from './helper.js';
+
+let server;
+const { connected, wired, crashing } = clients(() => server);
+before(async () => (server = await startServer()));
+after(() => server.stop());
+
+for (const restarts of [false, true]) {
+  test(`a call that has failed for its caller does not reach the provider when that returns${restarts ? ' after a restart' : ''}`, async (t) => {
+    const { url, line, client, crash } = await crashing(t);
+    const calls = [];
+    await serve(client, 'door:set', (state) => calls.push(state), { timeoutMs: 200 }).ready;
+    line.freeze();
+    await assert.rejects((await connected({}, url)).request('door:set', 'open'), { code: 'REQUEST_TIMEOUT' });
+    if (restarts) await crash('SIGTERM');
+    const [{ recovered }] = await Promise.all([client.events.once('recovered'), line.cut()]);
+    await client.request('system:ping');
+    assert.deepEqual([recovered, calls], [true, []]);
+  });
+}
+
+test('calls that were lost in a gap of the session fail at once, and one that has arrived goes on', async () => {
+  const [{ line, client }, caller, calls] = [await wired(), await connected(), []];
+  let finish;
+  const finished = new Promise((resolve) => (finish = resolve));
+  await serve(client, 'gap:call', ({ name }) => calls.push(name) && finished, { timeoutMs: 60_000 }).ready;
+  const arrived = caller.request('gap:call', { name: 0 });
+  await until('it runs', () => calls.length);
+  line.freeze();
+  // More than the replay buffer holds.
+  const lost = [1, 2].map((name) => caller.request('gap:call', { name, text: 'x'.repeat(530_000) }).catch(({ code }) => code));
+  await until('all are sent', async () => /callbacks_total\{outcome="sent"\} 3/.test(await (await fetch(`${server.http}/metrics`)).text()));
+  const [{ reason }] = await Promise.all([client.events.once('recovered'), line.cut()]);
+  assert.equal(reason, 'messages_lost');
+  assert.deepEqual(await Promise.all(lost), ['REQUEST_INTERRUPTED', 'REQUEST_INTERRUPTED']);
+  finish('done');
+  assert.deepEqual([await arrived, calls], ['done', [0]]);
+});

@@ -13,7 +13,7 @@ import { clients } from './clients.js';
 import { binary, root, startServer, until } from './helper.js';
 
 let server;
-const { open, connected, wired } = clients(() => server);
+const { open, connected, wired, crashing } = clients(() => server);
 before(async () => {
   server = await startServer();
 });
@@ -295,22 +295,7 @@ test('jobs, handles and workers survive a kill of the server', async () => {
   rmSync(data, { recursive: true, force: true });
 });
 
-/** A server of one test, a client behind a cable, and what kills the server and leads the cable to its successor. */
-async function crashing(t, options = {}) {
-  const data = mkdtempSync(join(tmpdir(), 'helios-jobs-'));
-  let own = await startServer(['--data-dir', data]);
-  t.after(() => own.stop().then(() => rmSync(data, { recursive: true })));
-  const { line, client } = await wired(options, own);
-  const crash = async () => {
-    await own.stop();
-    own = await startServer(['--data-dir', data]);
-    line.lead(own.port);
-  };
-  return { url: own.url, line, client, crash };
-}
-
 test('a lease that a crash has kept from its worker is no attempt', async (t) => {
-  // A session would replay the lease if it was written in time.
   const { url, line, client, crash } = await crashing(t, { session: false });
   await new Worker(client, { once: (_, { attempt }) => attempt }).ready;
   line.freeze();
@@ -319,6 +304,40 @@ test('a lease that a crash has kept from its worker is no attempt', async (t) =>
   await crash();
   line.cut();
   assert.equal(await client.jobs.get(job.id).result(), 1);
+});
+
+test('a lease from before a crash starts no handler if its job has ended under the next server', async (t) => {
+  const { url, line, client, crash } = await crashing(t);
+  const [started, boss] = [[], await connected({}, url)];
+  await new Worker(client, { once: (name, { attempt }) => started.push([name, attempt]) }, { concurrency: 2 }).ready;
+  line.freeze();
+  const [cancelled, kept] = [await boss.jobs.enqueue('once', 'cancelled'), await boss.jobs.enqueue('once', 'kept', { maxAttempts: 1 })];
+  await until('both are leased', async () => (await kept.load()).status === 'IN_PROGRESS');
+  // An answered call takes the messages of all sessions to the disk.
+  await boss.request('starling:set', { name: 'flushed', value: true });
+  await (await connected({}, await crash())).jobs.get(cancelled.id).cancel();
+  line.cut();
+  await client.jobs.get(kept.id).result();
+  assert.deepEqual(started, [['kept', 1]]);
+});
+
+test('leases that were lost in a gap of the session are no attempts, and those that have arrived run once', async () => {
+  const [type, started, boss, { line, client }] = [fresh(), [], await connected(), await wired()];
+  let finish;
+  const finished = new Promise((resolve) => (finish = resolve));
+  await new Worker(client, { [type]: ({ name }, { attempt }) => started.push([name, attempt]) && finished }, { concurrency: 4 }).ready;
+  const jobs = [await boss.jobs.enqueue(type, { name: 0 })];
+  await until('it runs', () => started.length);
+  line.freeze();
+  // More than the replay buffer holds.
+  for (const name of [1, 2]) jobs.push(await boss.jobs.enqueue(type, { name, text: 'x'.repeat(530_000) }, { maxAttempts: 1 }));
+  await until('all are leased', async () => (await jobs[2].load()).status === 'IN_PROGRESS');
+  const [{ reason }] = await Promise.all([client.events.once('recovered'), line.cut()]);
+  assert.equal(reason, 'messages_lost');
+  await until('all run', () => started.length === 3);
+  finish();
+  await Promise.all(jobs.map((job) => job.result()));
+  assert.deepEqual(started.sort(), [[0, 1], [1, 1], [2, 1]]);
 });
 
 test('a worker that stops during a restart of the server gives its job back', async (t) => {

@@ -26,7 +26,7 @@ impl JobQueue {
     /// As [`JobQueue::grant_lease_grace`], for a registered worker whose node was lost.
     pub async fn grant_worker_grace(&self, worker: &str) {
         let held = (self.0.workers.table.lock().find_by_name(worker))
-            .map(|(_, entry)| Vec::from_iter(entry.held.values().copied()));
+            .map(|(_, entry)| Vec::from_iter(entry.held.values().map(|slot| slot.job)));
         self.grant_grace_to(&held.unwrap_or_default()).await;
     }
 

@@ -12,9 +12,9 @@
 //! machine and pure; `enqueue`, `lease`, `ack`, `manage`, `tick` and `schedule` are its operations.
 //! `heads` and `waiting_lists` find the next job among many types; `shares` counts those of each
 //! owner, and `fairness` lets them take turns. `reads` has the queries. `worker_registry`,
-//! `worker_session`, `lease_holders`, `lease_grace` and `dispatcher` deliver leases to workers,
-//! `ack_and_lease` leases the next jobs together with an acknowledgement, `maintenance` runs the
-//! timers, `worker` runs handlers in this process, `progress` reports how far running jobs are.
+//! `worker_session`, `long_poll`, `lease_holders`, `lease_grace` and `dispatcher` deliver leases to
+//! workers, `ack_and_lease` leases the next jobs together with an acknowledgement, `maintenance`
+//! runs the timers, `worker` runs handlers in this process, `progress` reports how far jobs are.
 
 mod ack;
 mod ack_and_lease;
@@ -32,6 +32,7 @@ mod keys;
 mod lease;
 mod lease_grace;
 mod lease_holders;
+mod long_poll;
 mod maintenance;
 mod manage;
 mod metrics;

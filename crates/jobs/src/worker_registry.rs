@@ -31,8 +31,10 @@ pub struct WorkerRegistration {
     /// reached it, and do not count as attempts.
     pub resumed: bool,
     /// The client session that it uses, if there is one. Within one session no delivered lease is
-    /// forgotten.
+    /// forgotten, except in a gap.
     pub session: Option<StarlingId>,
+    /// How often that session has lost messages so far.
+    pub gaps: u32,
 }
 
 /// A message to a worker.
@@ -66,7 +68,14 @@ pub(super) struct WorkerRegistry {
 
 /// The occupied slots of a worker, by lease token. Each lease of a job has a new token: the end of
 /// one lease frees its own slot, whichever worker holds the job by then.
-pub(super) type Slots = HashMap<LeaseToken, JobId>;
+pub(super) type Slots = HashMap<LeaseToken, Slot>;
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Slot {
+    pub(super) job: JobId,
+    /// The gaps of the worker's session when the lease was sent, if it was.
+    pub(super) gaps: Option<u32>,
+}
 
 #[derive(Debug, Default)]
 pub(super) struct WorkerTable {
@@ -181,7 +190,7 @@ impl WorkerRegistry {
         if entry.sink.send(WorkerMessage::Lease(Box::new(lease))).is_err() {
             return false;
         }
-        entry.held.insert(token, id);
+        entry.held.insert(token, Slot { job: id, gaps: None });
         table.holders.insert(token, number);
         table.served = number;
         true
@@ -206,7 +215,7 @@ impl WorkerRegistry {
         let expired =
             event.job.history.last().is_some_and(|attempt| attempt.outcome == AttemptOutcome::Expired);
         // If the same worker has leased the job again already, it has to continue.
-        let has_again = || entry.held.values().any(|held| *held == id);
+        let has_again = || entry.held.values().any(|slot| slot.job == id);
         if (expired || event.kind == EventKind::Cancelled) && !has_again() {
             // If the worker has gone, it needs no message.
             let _ = entry.sink.send(WorkerMessage::Lost { id, kind: event.kind });
@@ -220,7 +229,8 @@ impl WorkerRegistry {
     /// All occupied slots.
     pub(super) fn taken(&self) -> Vec<(JobId, LeaseToken)> {
         let table = self.table.lock();
-        let of = |entry: &WorkerEntry| entry.held.iter().map(|(token, id)| (*id, *token)).collect::<Vec<_>>();
+        let of =
+            |entry: &WorkerEntry| Vec::from_iter(entry.held.iter().map(|(token, slot)| (slot.job, *token)));
         table.workers.values().flat_map(of).collect()
     }
 }
@@ -245,6 +255,10 @@ impl WorkerTable {
         let entry = self.workers.get_mut(&number)?;
         entry.held.remove(&token);
         Some(entry)
+    }
+
+    pub(super) fn slot_mut(&mut self, token: LeaseToken) -> Option<&mut Slot> {
+        self.workers.get_mut(self.holders.get(&token)?)?.held.get_mut(&token)
     }
 
     pub(super) fn unregister(&mut self, number: u64) -> Slots {
@@ -272,7 +286,8 @@ impl WorkerTable {
 
     /// Registers a worker in place of the one with the same name. Returns the leases that nobody
     /// holds any more: a worker that was disconnected, or comes with another session, has forgotten
-    /// the leases that it does not name. One that is connected still has all of them.
+    /// the leases that it does not name. One that is connected still has all of them, except those
+    /// that were sent before a gap.
     pub(super) fn take_over(&mut self, number: u64, mut entry: WorkerEntry) -> Result<Slots, QueueError> {
         let mut left = Slots::new();
         if let Some((before, there)) = self.find_by_name(&entry.request.worker) {
@@ -281,10 +296,13 @@ impl WorkerTable {
                 return Err(QueueError::WorkerTaken(entry.request.worker));
             }
             let forgets = there.away || there.request.session != entry.request.session;
+            // After two gaps, the registration may be older than the leases between them.
+            let (gaps_before, has_gap) = (there.request.gaps, entry.request.gaps > there.request.gaps);
             left = self.unregister(before);
             left.retain(|token, _| !entry.held.contains_key(token));
             if !forgets {
-                entry.held.extend(left.drain());
+                let is_lost = |sent: u32| has_gap && sent <= gaps_before;
+                entry.held.extend(left.extract_if(|_, slot| !slot.gaps.is_some_and(is_lost)));
             }
         }
         self.register(number, entry);

@@ -1,15 +1,14 @@
-//! Worker sessions: a worker registers and gets leases pushed, or polls for jobs (long polling).
+//! Worker sessions: a worker registers and gets leases pushed.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::mpsc;
 
 use super::JobQueue;
 use super::error::QueueError;
 use super::ids::{JobId, JobType, LeaseToken};
-use super::lease::{BATCH_BYTES_MAX, Lease, WorkerCapacity};
 use super::step::is_leased;
-use super::worker_registry::{Slots, WorkerEntry, WorkerMessage, WorkerRegistration};
+use super::worker_registry::{Slot, Slots, WorkerEntry, WorkerMessage, WorkerRegistration};
 
 /// The session of a registered worker. If it is dropped, its leases stay valid until they expire.
 #[derive(Debug)]
@@ -48,6 +47,26 @@ const CONCURRENCY_MAX: usize = 1_000;
 /// The highest number of types that a worker may list: each lease looks at all of them.
 const TYPES_MAX: usize = 1_000;
 
+impl WorkerRegistration {
+    /// Checks its limits. That of `concurrency` is given, with the name that the caller has for it.
+    pub(super) fn check(&self, name: &'static str, leases_max: usize) -> Result<(), QueueError> {
+        let invalid = |place, text: &str| Err(QueueError::Invalid { place, text: text.to_owned() });
+        if self.worker.is_empty() || self.worker.len() > WORKER_MAX {
+            return invalid("worker", "must have from 1 to 128 bytes");
+        }
+        if !(1..=leases_max).contains(&self.concurrency) {
+            return invalid(name, &format!("must be from 1 to {leases_max}"));
+        }
+        if self.held.len() > CONCURRENCY_MAX {
+            return invalid("held", "has more than 1000 leases");
+        }
+        if self.types.len() > TYPES_MAX {
+            return invalid("types", "has more than 1000 types");
+        }
+        Ok(())
+    }
+}
+
 impl JobQueue {
     /// Registers a worker. It takes over the leases of an earlier one with its name and caller.
     ///
@@ -55,19 +74,7 @@ impl JobQueue {
     /// If the registration is invalid, another caller or a later registration has the name, or the
     /// store cannot write.
     pub async fn register_worker(&self, request: WorkerRegistration) -> Result<WorkerSession, QueueError> {
-        let invalid = |place, text: &str| Err(QueueError::Invalid { place, text: text.to_owned() });
-        if request.worker.is_empty() || request.worker.len() > WORKER_MAX {
-            return invalid("worker", "must have from 1 to 128 bytes");
-        }
-        if !(1..=CONCURRENCY_MAX).contains(&request.concurrency) {
-            return invalid("concurrency", "must be from 1 to 1000");
-        }
-        if request.held.len() > CONCURRENCY_MAX {
-            return invalid("held", "has more than 1000 leases");
-        }
-        if request.types.len() > TYPES_MAX {
-            return invalid("types", "has more than 1000 types");
-        }
+        request.check("concurrency", CONCURRENCY_MAX)?;
         let number = self.0.workers.table.lock().next_number();
         let mut left = self.unregistered_leases(&request.worker, request.by.as_deref()).await?;
         left.retain(|lease| !request.held.contains(lease));
@@ -86,7 +93,7 @@ impl JobQueue {
             let (valid, ended): (Vec<_>, Vec<_>) =
                 renewed.copied().partition(|(id, token)| is_leased(&view, *id, *token));
             lost.extend(ended.into_iter().map(|(id, _)| id));
-            let held = valid.into_iter().map(|(id, token)| (token, id)).collect();
+            let held = valid.into_iter().map(|(job, token)| (token, Slot { job, gaps: None })).collect();
             let entry = WorkerEntry { request, held, away: false, silent: false, once: false, sink };
             table.take_over(number, entry)?
         };
@@ -117,76 +124,6 @@ impl JobQueue {
             Ok(())
         })
         .await
-    }
-
-    /// Leases up to `concurrency` jobs. Waits for the first one (long polling), at most `wait`.
-    ///
-    /// # Errors
-    /// If the request is invalid.
-    pub async fn lease(
-        &self,
-        request: WorkerRegistration,
-        wait: std::time::Duration,
-    ) -> Result<Vec<Lease>, QueueError> {
-        let invalid = |place, text: &str| Err(QueueError::Invalid { place, text: text.to_owned() });
-        if request.worker.is_empty() || request.worker.len() > WORKER_MAX {
-            return invalid("worker", "must have from 1 to 128 bytes");
-        }
-        if !(1..=100).contains(&request.concurrency) {
-            return invalid("max", "must be from 1 to 100");
-        }
-        if request.types.len() > TYPES_MAX {
-            return invalid("types", "has more than 1000 types");
-        }
-        let (worker, by, types) = (request.worker.clone(), request.by.clone(), request.types.clone());
-        let demand = WorkerCapacity {
-            session: 0,
-            worker,
-            by,
-            types,
-            room: request.concurrency,
-            bytes: Some(BATCH_BYTES_MAX),
-        };
-        let given = self.lease_now(demand).await?;
-        if !given.is_empty() || wait.is_zero() {
-            return Ok(given);
-        }
-        let (sink, messages) = mpsc::unbounded_channel();
-        let entry = WorkerEntry { request, held: Slots::new(), away: false, silent: false, once: true, sink };
-        let number = self.0.workers.table.lock().next_number();
-        self.0.workers.table.lock().register(number, entry);
-        self.0.workers.wake();
-        let mut session = WorkerSession { number, queue: self.clone(), messages, lost: Vec::new() };
-        let mut leases = Vec::new();
-        tokio::select! {
-            // The channel is closed once all available leases were delivered.
-            () = async { while let Some(WorkerMessage::Lease(lease)) = session.messages.recv().await { leases.push(*lease); } } => {}
-            () = tokio::time::sleep(wait) => {}
-            () = self.0.draining.cancelled() => {}
-            () = self.0.polls_ended.notified() => {}
-        }
-        // From here on nothing is delivered any more; what was delivered is returned.
-        self.0.workers.table.lock().unregister(number);
-        while let Ok(WorkerMessage::Lease(lease)) = session.messages.try_recv() {
-            leases.push(*lease);
-        }
-        Ok(leases)
-    }
-
-    /// Leases jobs that are ready now. Releases them if the caller has gone.
-    async fn lease_now(&self, demand: WorkerCapacity) -> Result<Vec<Lease>, QueueError> {
-        let (queue, (sender, given)) = (self.clone(), oneshot::channel());
-        tokio::spawn(async move {
-            let given = queue.lease_for(vec![demand]).await;
-            if let Err(Ok(nobodys)) = sender.send(given) {
-                for (_, lease) in nobodys {
-                    // If it has expired, the timer handles it.
-                    let _ = queue.release(lease.job.id, lease.token).await;
-                }
-            }
-        });
-        let given = given.await.unwrap_or(Err(QueueError::Closed))?;
-        Ok(given.into_iter().map(|(_, lease)| lease).collect())
     }
 
     /// Stops leasing to a worker. Releases its jobs, or lets it `finish` them. Returns how many.
@@ -232,10 +169,18 @@ impl JobQueue {
 
 /// Turns slots into the list of leases that steps take.
 fn leases(slots: Slots) -> Leases {
-    slots.into_iter().map(|(token, id)| (id, token)).collect()
+    slots.into_iter().map(|(token, slot)| (slot.job, token)).collect()
 }
 
 impl WorkerSession {
+    pub(super) fn new(
+        queue: &JobQueue,
+        number: u64,
+        messages: mpsc::UnboundedReceiver<WorkerMessage>,
+    ) -> Self {
+        Self { number, queue: queue.clone(), messages, lost: Vec::new() }
+    }
+
     /// The next message; `None` once another session has taken over the worker.
     pub async fn next(&mut self) -> Option<WorkerMessage> {
         self.messages.recv().await
@@ -249,6 +194,15 @@ impl WorkerSession {
     /// The jobs that the worker named as held, and whose leases are lost.
     pub fn lost(&self) -> &[JobId] {
         &self.lost
+    }
+
+    /// Records that leases were sent, when the worker's session had so many gaps. After another
+    /// gap, they end unless the next registration names them.
+    pub fn record_sent(&self, leases: impl Iterator<Item = LeaseToken>, gaps: u32) {
+        let mut table = self.queue.0.workers.table.lock();
+        for token in leases {
+            table.slot_mut(token).into_iter().for_each(|slot| slot.gaps = Some(gaps));
+        }
     }
 
     /// Sets whether the worker is disconnected: then it keeps its leases, and gets no new ones.

@@ -1,6 +1,7 @@
 //! Pushes leases to a worker over its session, with backpressure: a slow consumer gets no more
 //! until it has reconnected.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde::Serialize;
@@ -12,8 +13,8 @@ use super::work::WorkerNames;
 use super::{JobDeps, WORK};
 use crate::api::{HeldLease, JobShape};
 use jobs::{JobQueue, WorkerMessage, WorkerSession};
-use session::DeliveryError;
 use session::dispatch::{Context, SendError};
+use session::{DeliveryError, Session};
 
 /// Topics of the notifications to workers.
 const LEASE: &str = "jobs:lease";
@@ -34,6 +35,7 @@ const RETURN: Duration = Duration::from_secs(15);
 /// Delivers leases to one worker.
 pub(super) struct LeaseDelivery {
     pub(super) ctx: Context,
+    pub(super) client: Arc<Session>,
     pub(super) deps: JobDeps,
     pub(super) worker: String,
     /// Whether the worker accepts several leases in one message.
@@ -58,11 +60,10 @@ impl LeaseDelivery {
         // Notifications come after the response to `jobs:work`.
         self.ctx.answer_sent().await;
         let starling = self.ctx.starling();
-        let client = starling.server().session(starling.id());
         let mut presence = starling.presence();
         // The session may have lost its connection before it got the response.
         session.set_away(!*presence.borrow_and_update());
-        let lost_nodes = || client.as_ref().map(|it| it.lost_nodes());
+        let lost_nodes = || self.client.lost_nodes();
         let mut lost_before = lost_nodes();
         let mut has_lost_node = || std::mem::replace(&mut lost_before, lost_nodes()) != lost_before;
         let gone = loop {
@@ -88,7 +89,7 @@ impl LeaseDelivery {
                 session.set_away(true);
                 self.deps.queue.grant_worker_grace(&self.worker).await;
             }
-            self.end(session, self.reconnects || client.is_some_and(|it| it.is_sent_away())).await;
+            self.end(session, self.reconnects || self.client.is_sent_away()).await;
         }
     }
 
@@ -153,9 +154,10 @@ impl LeaseDelivery {
             self.give_back(leases).await;
             return Err(SendError::PermissionLost);
         }
+        // The next server could not tell the worker if they end, so it leases the jobs anew.
         let sent = match &*leases {
-            [lease] if !self.together => self.ctx.starling().notify(LEASE, lease),
-            jobs => self.ctx.starling().notify(LEASES, &Leases { worker_id: &self.worker, jobs }),
+            [lease] if !self.together => self.client.notify_volatile(LEASE, lease),
+            jobs => self.client.notify_volatile(LEASES, &Leases { worker_id: &self.worker, jobs }),
         };
         match (sent, &*leases) {
             (Err(error @ (SendError::Payload(_) | SendError::Encode(_))), [lease]) => {
@@ -177,6 +179,7 @@ impl LeaseDelivery {
                 Ok(())
             }
             (sent, _) => {
+                session.record_sent(leases.iter().filter_map(|lease| lease.lease_token), self.client.gaps());
                 // Lets the socket send this message before the next one.
                 tokio::task::yield_now().await;
                 sent

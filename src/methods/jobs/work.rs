@@ -9,6 +9,7 @@ use serde_json::json;
 use tokio::sync::{Mutex, OwnedMutexGuard};
 
 use super::super::namespace::MethodNamespace;
+use super::super::topics::session_of;
 use super::ack::answer;
 use super::lease_delivery::{LeaseDelivery, fail};
 use super::{JobDeps, WORK};
@@ -65,7 +66,8 @@ fn check_name(worker: &str) -> Result<(), MethodError> {
 async fn work(ctx: Context, deps: JobDeps, params: JobsWorkParams) -> Result<JobWorker, MethodError> {
     let JobsWorkParams { worker, types, concurrency, held, resumed, reconnects, together } = params;
     check_name(&worker)?;
-    let page_ended = ctx.starling().page_ended();
+    let (page_ended, client) = (ctx.starling().page_ended(), session_of(&ctx)?);
+    let gaps = client.gaps();
     let _lock = lock_registrations(&ctx).await;
     let full = ctx
         .starling()
@@ -81,11 +83,13 @@ async fn work(ctx: Context, deps: JobDeps, params: JobsWorkParams) -> Result<Job
     let held = held.into_iter().map(|held| (held.id, held.lease_token)).collect();
     let session = Some(ctx.starling().id());
     let request =
-        WorkerRegistration { worker: worker.clone(), by, types, concurrency, held, resumed, session };
+        WorkerRegistration { worker: worker.clone(), by, types, concurrency, held, resumed, session, gaps };
     let session = answer(deps.queue.register_worker(request).await)?;
     ctx.starling().extensions().with(|workers: &mut WorkerNames| workers.0.insert(worker.clone()));
     let answer = JobWorker { worker: worker.clone(), lost: session.lost().to_vec() };
-    actix_rt::spawn(LeaseDelivery { ctx, deps, worker, together, reconnects, page_ended }.run(session));
+    actix_rt::spawn(
+        LeaseDelivery { ctx, client, deps, worker, together, reconnects, page_ended }.run(session),
+    );
     Ok(answer)
 }
 

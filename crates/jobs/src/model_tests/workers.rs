@@ -77,7 +77,7 @@ impl Office {
         let mut held = Vec::new();
         if let Some((_, entry)) = queue.0.workers.table.lock().find_by_name_mut(&name) {
             entry.away = true;
-            held.extend(entry.held.iter().map(|(token, id)| (*id, *token)));
+            held.extend(entry.held.iter().map(|(token, slot)| (slot.job, *token)));
         }
         if self.chance(2) == 0 {
             held.clear();

@@ -36,15 +36,16 @@ export class Worker {
    * @param {Record<string, JobHandler>} handlers by type
    * @param {{ concurrency?: number, name?: string }} [options] the number of concurrent jobs, and the name of the worker
    */
-  constructor(client, handlers, { concurrency = 1, name = `js-${newId()}` } = {}) {
+  constructor(client, handlers, { concurrency = 1, name: given } = {}) {
+    const name = given ?? `js-${newId()}`;
     this.client = client;
     this.handlers = handlers;
     this.concurrency = concurrency;
     this.name = name;
     /** Running jobs by id. @type {Map<string, RunningJob>} */
     this.running = new Map();
-    /** Whether `running` has each live lease that a worker of this name has received. */
-    this.knowsAllLeases = false;
+    /** Whether `running` has each live lease that a worker of this name has received. A generated name has no predecessor. */
+    this.knowsAllLeases = name !== given;
     this.stopped = false;
     /** During a replay, the jobs that wait for its end: their loss may follow in it. @type {(() => void)[] | null} */
     this.waiting = null;

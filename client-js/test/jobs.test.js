@@ -321,6 +321,17 @@ test('a lease from before a crash starts no handler if its job has ended under t
   assert.deepEqual(started, [['kept', 1]]);
 });
 
+test('leases are no attempts if a crash has lost them together with the answer to the first registration', async (t) => {
+  const { url, line, client, crash } = await crashing(t, { session: false });
+  const job = await (await connected({}, url)).jobs.enqueue('once', null, { maxAttempts: 1 });
+  line.freeze();
+  void new Worker(client, { once: (_, { attempt }) => attempt });
+  await until('it is leased', async () => (await job.load()).status === 'IN_PROGRESS');
+  await crash();
+  line.cut();
+  assert.equal(await client.jobs.get(job.id).result(), 1);
+});
+
 test('leases that were lost in a gap of the session are no attempts, and those that have arrived run once', async () => {
   const [type, started, boss, { line, client }] = [fresh(), [], await connected(), await wired()];
   let finish;

@@ -73,8 +73,8 @@ class Worker:
         self._handlers = handlers
         self._concurrency = concurrency
         self._running: dict[str, tuple[str, asyncio.Task[None]]] = {}
-        # Whether `_running` has each live lease that a worker of this name has received.
-        self._knows_all_leases = False
+        # Whether `_running` has each live lease that a worker of this name has received. A generated name has no predecessor.
+        self._knows_all_leases = not name
         self._stop_requests: list[asyncio.Task[None]] = []
         self._stopping = asyncio.Lock()
 
@@ -84,7 +84,7 @@ class Worker:
         async with self._stopping:
             while self._stop_requests:
                 self._stop_requests.pop().cancel()
-        self._knows_all_leases = False
+                self._knows_all_leases = False
         self._client.on("jobs:leases")(self._lease)
         self._client.on("jobs:lost")(self._lost)
         self._client.registrations.append(self._register)

@@ -98,7 +98,8 @@ impl SocketWorker {
             handlers,
             server,
             running,
-            knows_all_leases: false,
+            // A generated name has no predecessor.
+            knows_all_leases: !has_given_name,
             is_registered: false,
             ended,
             silent: None,

@@ -127,3 +127,24 @@ async fn the_next_server_replays_no_refusal_because_it_may_run_the_repeated_requ
     let (mut client, _) = resume(&machine, &resuming(ann.token(), "a", position, 1)).await;
     assert_eq!(replayed(&mut client).await, ["a response", "starling:withheld", "starling:withheld"]);
 }
+
+#[tokio::test]
+async fn a_client_that_has_lost_its_session_to_a_copy_does_not_get_it_back_after_a_crash() {
+    for crashes_before_the_copy in [false, true] {
+        let mut machine = Machine::start(|_| {});
+        let mut ann = MockStarling::connect(machine.server.ws_url()).await;
+        ann.cut();
+        if crashes_before_the_copy {
+            machine = machine.crash(0);
+        }
+        until("it is disconnected", || !only_session(&machine).is_connected()).await;
+        let (mut copy, _) = resume(&machine, &resuming(ann.token(), "copy", ann.position(), 1)).await;
+        copy.request("starling:set", &json!({ "name": "kept", "value": 1 })).await.unwrap();
+        let machine = machine.crash(0);
+        ann.set_url(machine.server.ws_url());
+        let position = ann.position() + 1;
+        let of_copy = resuming(ann.token(), "copy", position, 2);
+        assert_eq!(ann.resume().await.reason.as_deref(), Some("superseded"));
+        assert_eq!(resume(&machine, &of_copy).await.1["recovered"], true);
+    }
+}

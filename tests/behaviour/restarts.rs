@@ -141,14 +141,19 @@ async fn a_session_survives_kill_9_with_what_it_keeps_and_what_waits_for_it() {
     server.kill();
     gone(&mut ann).await;
     let server = Server::start(directory.path());
-    ann.set_url(&server.url);
     let resume = Resume { token: ann.token().to_owned(), position: Some(position), ..Resume::default() };
     let options = ClientOptions { resume: Some(resume), ..ClientOptions::default() };
-    let mut peer = Client::connect(&server.url, &options).await.unwrap();
-    let hello = peer.receive().await.unwrap();
-    let Received::Notification { data: hello, .. } = hello else { panic!("{hello:?}") };
-    assert_eq!((&hello["session"], &hello["recovery"]["recovered"]), (&json!(session), &json!(true)));
-    assert_eq!(hello["recovery"]["received"], Value::Null, "nobody knows after a kill");
+    let resume = async |server: &Server| {
+        let mut peer = Client::connect(&server.url, &options).await.unwrap();
+        let hello = peer.receive().await.unwrap();
+        let Received::Notification { data: hello, .. } = hello else { panic!("{hello:?}") };
+        let recovery = &hello["recovery"];
+        assert_eq!(hello["session"], session);
+        assert_eq!([&recovery["recovered"], &recovery["restarted"]], [true, true]);
+        assert_eq!(recovery["received"], Value::Null, "nobody knows after a kill");
+        peer
+    };
+    let mut peer = resume(&server).await;
     for n in 0..5 {
         let fits = |it: &Received| matches!(it, Received::Notification { topic, .. } if topic == "news");
         let Received::Notification { data, .. } = peer.expect(fits).await.unwrap() else { unreachable!() };
@@ -159,10 +164,7 @@ async fn a_session_survives_kill_9_with_what_it_keeps_and_what_waits_for_it() {
     drop(peer);
     // And once more, without anything in between.
     server.kill();
-    let server = Server::start(directory.path());
-    ann.set_url(&server.url);
-    let resumed = ann.resume().await;
-    assert!(resumed.same_session && resumed.recovered && resumed.restarted, "{resumed:?}");
+    resume(&Server::start(directory.path())).await;
 }
 
 #[tokio::test]

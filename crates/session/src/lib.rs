@@ -86,7 +86,7 @@ pub use recovery::{
 pub use requests_in_flight::{CountedRequest, EarlierRequests, RequestsInFlight};
 pub use session::write_message_frame;
 pub use session::{
-    CompoundRequest, CompoundRequests, ConnectionDrain, Session, SessionLoad, SessionOptions,
+    ClientHistory, CompoundRequest, CompoundRequests, ConnectionDrain, Session, SessionLoad, SessionOptions,
     SessionSubscribeError, SubscribeOptions, SubscribeResult, SubscriptionAuthorization,
 };
 pub use session_caller::{SessionCaller, SessionEnd};

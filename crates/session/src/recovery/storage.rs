@@ -8,6 +8,7 @@ use serde_json::Value;
 use thiserror::Error;
 
 use crate::dispatch::BoxFuture;
+use crate::session::ClientHistory;
 use base::StarlingId;
 use identity::{KeyEpoch, Principal};
 use protocol::{Codec, Dialect, RequestId};
@@ -148,6 +149,9 @@ pub struct SessionRecord {
     pub extensions: bool,
     /// The issue time of the newest token that was used. Older ones are superseded.
     pub used: u64,
+    /// The clients that have had the session. Older versions have none.
+    #[serde(default)]
+    pub clients: ClientHistory,
     /// The message counts, if the process has shut down gracefully.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rest: Option<MessageCounts>,

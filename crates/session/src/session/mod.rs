@@ -4,6 +4,7 @@
 //! performs the effects. `outbound` sends messages, `replay_buffer` keeps them for a resume,
 //! `request_log` deduplicates requests. `resume_state` is persisted, `restore` loads it.
 
+mod client_history;
 mod compound_requests;
 mod connection_drain;
 #[cfg(any(debug_assertions, feature = "testing"))]
@@ -42,6 +43,7 @@ use parking_lot::{Mutex, Once};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
+pub use client_history::ClientHistory;
 pub use compound_requests::{CompoundRequest, CompoundRequests};
 pub use connection_drain::ConnectionDrain;
 pub(super) use inbound_counter::ConnectionEpoch;

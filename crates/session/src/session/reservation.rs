@@ -24,9 +24,6 @@ pub(crate) struct ResumingClient<'a> {
     pub(crate) attempt: u64,
 }
 
-/// The number of former clients that are remembered.
-const FORMER_MAX: usize = 4;
-
 impl ResumeState {
     /// Ends the reservation, because a connection has the session. Its peer may repeat requests, so
     /// the retention of their responses restarts.
@@ -51,18 +48,16 @@ impl ResumeState {
         if is_taken && is_other && self.instance.is_some() {
             return Err(ResumeRefusal::InUse);
         }
-        if is_other && self.former.iter().any(|former| Some(&**former) == client.instance) {
+        if client.instance.is_some_and(|name| self.clients.is_former(name)) {
             return Err(ResumeRefusal::Superseded);
         }
         Ok(())
     }
 
-    /// Moves the current client to the former ones.
-    fn release_client(&mut self) {
-        if let Some(before) = self.instance.take() {
-            self.former.truncate(FORMER_MAX - 1);
-            self.former.insert(0, before);
-        }
+    /// Gives the session to a client. Another one that had it becomes a former client.
+    fn pass_to(&mut self, name: Option<&str>) {
+        self.unwritten |= self.clients.pass_to(name);
+        self.instance = name.map(Into::into);
     }
 }
 
@@ -74,8 +69,9 @@ impl Session {
         if asker.is_none_or(|epoch| state.inbound.is_of_current_client(epoch))
             && let Some(resume) = &mut state.resume
             && resume.instance.as_ref() != Some(&name)
-            && !resume.former.contains(&name)
+            && !resume.clients.is_former(&name)
         {
+            resume.unwritten |= resume.clients.name(&name);
             (resume.instance, resume.attempt) = (Some(name), 0);
         }
     }
@@ -102,13 +98,12 @@ impl Session {
             if !self.principal.load().is_same_login(owner) {
                 return Err(ResumeRefusal::Principal);
             }
-            resume.release_client();
+            resume.pass_to(to.instance);
             resume.former_backlog = state.backlog.clone().filter(|backlog| !backlog.is_done());
             state.inbound.change_client();
         }
         resume.unwritten |= resume.used != to.token_ms;
-        resume.used = to.token_ms;
-        (resume.instance, resume.attempt) = (to.instance.map(Into::into), to.attempt);
+        (resume.used, resume.attempt) = (to.token_ms, to.attempt);
         resume.reserved_at = Some(Instant::now());
         if resume.unwritten {
             self.schedule_write();
@@ -155,7 +150,7 @@ impl Session {
     /// Removes the current client of the session, because it does not answer.
     pub(crate) fn forget_client(&self) {
         if let Some(resume) = &mut self.state.lock().resume {
-            resume.release_client();
+            resume.pass_to(None);
             resume.reserved_at = None;
         }
     }

@@ -41,8 +41,8 @@ impl Session {
         let (dialect, principal) = (record.dialect(), record.principal.clone());
         let session = Self::with_id(id, shared, dialect, principal, record.created_at, record.key_epoch);
         session.tokens.issue();
-        let SessionRecord { used, lost, disconnected, .. } = record;
-        let resume = ResumeState { used, lost, disconnected, ..ResumeState::default() };
+        let SessionRecord { used, clients, lost, disconnected, .. } = record;
+        let resume = ResumeState { used, clients, lost, disconnected, ..ResumeState::default() };
         let mut state = session.state.lock();
         (state.resume, state.dormant) = (Some(Box::new(resume)), Some(Box::new(record)));
         drop(state);

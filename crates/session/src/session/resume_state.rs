@@ -5,11 +5,11 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
-use super::Session;
 use super::replay_buffer::ReplayBuffer;
 use super::request_log::{RequestLog, RequestLogLimits, RequestStatus};
 use super::restore::{POSITION_MAX, Restarted};
 use super::state::SessionState;
+use super::{ClientHistory, Session};
 use crate::dispatch::Peer;
 use crate::recovery::{
     DisconnectTime, JournalEntry, MessageCounts, SessionChange, SessionRecord, SessionStorageError,
@@ -25,8 +25,8 @@ pub(super) struct ResumeState {
     pub(super) used: u64,
     /// The client that has the session, by the name that it has chosen.
     pub(super) instance: Option<Box<str>>,
-    /// Clients that had the session before. Their view of it is outdated.
-    pub(super) former: Vec<Box<str>>,
+    /// That client and those before it, whose view of the session is outdated.
+    pub(super) clients: ClientHistory,
     /// What former clients had sent, and was not processed yet when they lost the session.
     pub(super) former_backlog: Option<Arc<RequestBacklog>>,
     /// The number of the last attempt of the client to resume the session.
@@ -210,6 +210,7 @@ impl Session {
             msgpack: dialect.codec == Codec::MsgPack,
             extensions: dialect.extensions,
             used: resume.used,
+            clients: resume.clients,
             rest,
             lost: resume.lost,
             disconnected: resume.disconnected,

@@ -148,3 +148,22 @@ async fn a_client_that_has_lost_its_session_to_a_copy_does_not_get_it_back_after
         assert_eq!(resume(&machine, &of_copy).await.1["recovered"], true);
     }
 }
+
+#[tokio::test]
+async fn an_existing_client_does_not_get_replayed_messages_again_after_a_later_crash() {
+    let machine = Machine::start(|_| {});
+    let plain = ClientOptions { plain: true, ..ClientOptions::default() };
+    let token = MockStarling::connect_with(machine.server.ws_url(), plain.clone()).await.token().to_owned();
+    let resume = Some(Resume { token, way: TokenPlacement::Url, ..Resume::default() });
+    let recovering = ClientOptions { resume, ..plain };
+    until("it is disconnected", || !only_session(&machine).is_connected()).await;
+    only_session(&machine).notify("news", &1).unwrap();
+    assert!(only_session(&machine).saved().await);
+    let machine = machine.crash(0);
+    let mut client = machine.server.connect(&recovering).await;
+    assert_eq!(replayed(&mut client).await, ["news"]);
+    let is_deleted = || machine.server.store().view().prefix(b"session:out:").next().is_none();
+    until("the message is deleted", is_deleted).await;
+    let machine = machine.crash(0);
+    assert!(replayed(&mut machine.server.connect(&recovering).await).await.is_empty());
+}

@@ -64,6 +64,7 @@ impl Session {
             resume.attached(self.shared.clock.now_ms());
         }
         let greeting = self.catch_up(&mut state, link, opened, received);
+        self.watch_socket(&mut state);
         state.events.push(SessionEvent::Connected);
         if let Some(greeting) = greeting {
             state.events.push(greeting.event(&opened.claims));

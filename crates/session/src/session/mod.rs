@@ -28,6 +28,7 @@ mod reservation;
 mod restore;
 mod resume_state;
 mod small_map;
+mod socket_progress;
 mod state;
 mod state_machine;
 mod stored_subscriptions;

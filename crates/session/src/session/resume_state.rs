@@ -134,6 +134,7 @@ impl Session {
         let rest = MessageCounts { sent: replay_buffer.sent(), first: replay_buffer.first(), received };
         let (collected, lost) = (replay_buffer.collect(all), replay_buffer.lost());
         let resume = self.collect_resume_state(&mut state, all, rest, lost);
+        self.watch_socket(&mut state);
         drop(state);
         // Lost messages are recorded before they are deleted, and the final counts at the end.
         let (mut changes, last) = if all { (Vec::new(), resume) } else { (resume, Vec::new()) };

@@ -10,6 +10,11 @@ impl ReplayBuffer {
         !self.done.is_empty()
     }
 
+    /// Whether any buffered message is persisted.
+    pub(crate) fn has_persisted(&self) -> bool {
+        !self.written.is_empty()
+    }
+
     /// Takes the changes since the last call: messages to persist, and persisted ones to delete.
     /// `all` also includes messages that are not durable, for a graceful shutdown.
     pub(crate) fn collect(&mut self, all: bool) -> PendingWrites {

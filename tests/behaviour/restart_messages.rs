@@ -167,3 +167,24 @@ async fn an_existing_client_does_not_get_replayed_messages_again_after_a_later_c
     let machine = machine.crash(0);
     assert!(replayed(&mut machine.server.connect(&recovering).await).await.is_empty());
 }
+
+#[tokio::test]
+async fn no_attempt_gets_a_replay_before_its_new_numbers_are_stored() {
+    let machine = Machine::start(|_| {});
+    let ann = MockStarling::connect(machine.server.ws_url()).await;
+    let machine = machine.crash(0);
+    only_session(&machine).notify("news", &1).unwrap();
+    assert!(only_session(&machine).saved().await);
+    let [first, second] = [1, 2].map(|attempt| resuming(ann.token(), "a", ann.position(), attempt));
+    let disk = slow_disk(&machine.server).await;
+    let mut earlier = machine.server.connect(&first).await;
+    let loaded =
+        machine.server.metrics().group::<SessionMetrics>().events.with_label_values(&["starling:loaded"]);
+    until("the first attempt has loaded the session", || loaded.get() == 1).await;
+    let mut later = machine.server.connect(&second).await;
+    let early = tokio::time::timeout(Duration::from_millis(300), later.receive()).await;
+    assert!(early.is_err(), "{early:?}");
+    drop(disk);
+    assert_eq!(replayed(&mut later).await, ["hello", "news"]);
+    earlier.receive().await.unwrap();
+}

@@ -290,10 +290,10 @@ async fn restore_stored(
             session.not_restored();
             restarted.restored = false;
         }
-        // The messages have new numbers, which must be on the disk before the peer gets them.
-        if shared.journal.flush(session, Awaited::Changes(session.id())).await.is_err() {
-            tracing::warn!(session = %session.id(), "a resumed session could not be persisted");
-        }
+    }
+    // The messages have new numbers, which must be on the disk before any attempt gets them.
+    if shared.journal.flush(session, Awaited::Changes(session.id())).await.is_err() {
+        tracing::warn!(session = %session.id(), "a resumed session could not be persisted");
     }
     (Some(ResumeRefusal::State).filter(|_| !restarted.restored), true, restarted.exact)
 }

@@ -62,10 +62,9 @@ export class Subscriptions {
     return subscription;
   }
 
-  /** The positions from which the server can resume the subscriptions. @internal */
+  /** The positions from which the server can resume the subscriptions, also those with a pending request. @internal */
   positions() {
-    const confirmed = [...this.topics.values()].filter(({ confirmed, seen }) => confirmed && seen);
-    return Object.fromEntries(confirmed.map(({ topic, seen }) => [topic, seen]));
+    return Object.fromEntries([...this.topics].flatMap(([topic, { seen }]) => (seen ? [[topic, seen]] : [])));
   }
 
   /**
@@ -107,9 +106,10 @@ export class Subscriptions {
    * @param {string} method
    * @param {unknown} payload
    * @param {(data: any) => void} [onResponse] called in order with all other messages
+   * @param {AbortSignal} [signal]
    */
-  request(method, payload, onResponse) {
-    return this.client.request(method, payload, /** @type {any} */ ({ idempotent: true, timeout: 0, queue: 'wait', internal: true, onResponse }));
+  request(method, payload, onResponse, signal) {
+    return this.client.request(method, payload, /** @type {any} */ ({ idempotent: true, timeout: 0, queue: 'wait', internal: true, onResponse, signal }));
   }
 
   /**
@@ -175,6 +175,8 @@ export class Subscription {
     this.gapReason = null;
     /** Distinguishes responses to the last request from earlier ones. */
     this.attempt = 0;
+    /** Cancels the last request. @type {AbortController | undefined} @private */
+    this.lastRequest = undefined;
     this.failures = 0;
     /** The server has not been sent the current options. @internal */
     this.optionsChanged = false;
@@ -280,7 +282,7 @@ export class Subscription {
   /** Sends the subscribe request. */
   subscribe() {
     this.optionsChanged = false;
-    this.attempt += 1;
+    const signal = this.nextAttempt();
     const { attempt, seen } = this;
     const { account, options: { extensions } } = this.parent.client;
     const identity = account?.identity;
@@ -290,10 +292,7 @@ export class Subscription {
     this.gapReason = null;
     // Without the protocol extensions, missed publications are replayed with the session, if at all.
     const since = seen && (extensions || attempt === 1) ? { since: seen } : {};
-    const response = this.parent.request('topic:subscribe', { topic: this.topic, ...since, ...this.options }, (result) => {
-      if (attempt === this.attempt) this.subscribed(result);
-      else if (!this.parent.topics.has(this.topic)) void this.parent.unsubscribe(this.topic);
-    });
+    const response = this.parent.request('topic:subscribe', { topic: this.topic, ...since, ...this.options }, (result) => this.subscribed(result), signal);
     response.catch(async (error) => {
       if (attempt !== this.attempt) return;
       this.subscribing = false;
@@ -303,6 +302,14 @@ export class Subscription {
       const temporary = error.retryable || identity === null || (await account?.isAuthenticated()) === false;
       if (attempt === this.attempt) this.handleFailure(error, temporary || identity !== account?.identity);
     });
+  }
+
+  /** Cancels a pending request: if it were sent again after a restart, it would replace a later one. @private */
+  nextAttempt() {
+    this.attempt += 1;
+    this.lastRequest?.abort();
+    this.lastRequest = new AbortController();
+    return this.lastRequest.signal;
   }
 
   /**
@@ -380,8 +387,9 @@ export class Subscription {
   handleEvent(topic, data) {
     if (topic === 'topic:gap') this.reportGap(data.reason, data.missed, data.topic);
     else if (topic === 'topic:presence') this.events.emit('presence', { joined: [], left: [], ...data });
-    // If a subscribe request is pending, its response decides.
-    else if (!this.subscribing) this.end(new StarlingError('PERMISSION_DENIED', `the subscription to "${this.topic}" was revoked`), false);
+    // This may be the end of the previous subscription, or of the one whose response is still to come.
+    else if (this.subscribing) this.subscribe();
+    else this.end(new StarlingError('PERMISSION_DENIED', `the subscription to "${this.topic}" was revoked`), false);
   }
 
   /**
@@ -419,7 +427,7 @@ export class Subscription {
    * @param {boolean} requested whether the application has unsubscribed
    */
   end(error, requested) {
-    this.attempt += 1;
+    this.nextAttempt();
     this.confirmed = this.subscribing = false;
     if (this.parent.topics.get(this.topic) === this) this.parent.topics.delete(this.topic);
     this.error = requested ? null : error;

@@ -7,13 +7,14 @@ import { after, before, test } from 'node:test';
 
 import { RequestError, Starling } from '../src/node.js';
 import { Members } from '../src/presence.js';
+import { serve } from '../src/service.js';
 import { cable } from './cable.js';
 import { clients } from './clients.js';
 import { serverWithDisk } from './hardware.js';
 import { startServer, until } from './helper.js';
 
 let server;
-const { open, cables, connected, wired } = clients(() => server);
+const { open, cables, connected, wired, crashing } = clients(() => server);
 before(async () => {
   server = await startServer();
 });
@@ -269,6 +270,94 @@ test('a subscription whose response was lost before a restart gets each publicat
   await client.publish(topic, 2);
   await until('the last has come', () => seen.at(-1) === 2);
   assert.deepEqual(seen, [1, 2]);
+});
+
+/** Fills the history of a topic, so that it has nothing of before. */
+async function overflow(topic) {
+  const publisher = await connected({ session: false });
+  await Promise.all(Array.from({ length: 150 }, (_, number) => publisher.publish(topic, number)));
+  return publisher;
+}
+
+for (const request of ['subscribe', 'describe']) {
+  test(`a gap is told although the response to ${request} and the first hello after it were lost`, async () => {
+    const [topic, { client, line }, gaps] = [fresh(), await wired(), []];
+    const subscription = client.subscribe(topic, () => {}, { onGap: ({ reason }) => gaps.push(reason) });
+    if (request === 'describe') await subscription.ready.then(() => subscription.describe({ typing: true }));
+    line.lead(1);
+    line.limits.down = 1;
+    await client.events.once('disconnected');
+    await overflow(topic);
+    client.handleFrame = () => delete client.handleFrame && client.connection.drop();
+    line.lead(server.port);
+    await until('it is subscribed', () => subscription.state === 'subscribed');
+    assert.deepEqual(gaps, ['history_expired']);
+  });
+}
+
+test('a change of a subscription that is lost on its way causes no gap', async () => {
+  const [topic, { client, line }, seen, gaps] = [fresh(), await wired(), [], []];
+  const subscription = client.subscribe(topic, (data) => seen.push(data), { onGap: (gap) => gaps.push(gap) });
+  await subscription.ready;
+  await overflow(topic);
+  await until('all have come', () => seen.length === 150);
+  line.cut();
+  subscription.describe({ typing: true });
+  await until('it is subscribed', () => subscription.state === 'subscribed');
+  assert.deepEqual([seen.length, gaps], [150, []]);
+});
+
+/** A server whose durable topics `gated:*` are open to those whom the provided method `gate:may` admits. */
+const GATED = {
+  HELIOS__SERVICES__EVERYONE: 'true', HELIOS_ADMIN_USER: 'root', HELIOS_ADMIN_PASSWORD: 'root password', HELIOS__AUTH__BCRYPT_COST: '4',
+  HELIOS__TOPICS__NAMESPACES__GATED__SUBSCRIBE: 'method gate:may', HELIOS__TOPICS__NAMESPACES__GATED__PUBLISH: 'everyone', HELIOS__TOPICS__NAMESPACES__GATED__DURABLE: 'true',
+};
+
+async function gatekeeper(url, may) {
+  const client = await connected({}, url);
+  await client.account.login('root', 'root password');
+  await serve(client, 'gate:may', may).ready;
+  return client;
+}
+
+test('a request to subscribe that a later one has replaced does not run again after a crash', async (t) => {
+  const [topic, seen] = ['gated:a', []];
+  const { client, line, crash } = await crashing(t, {}, { args: ['serve'], env: GATED });
+  let calls = 0;
+  await gatekeeper(line.url, () => (calls += 1) > 1 || new Promise(() => {}));
+  const { position: since } = await client.publish(topic, 0);
+  await client.publish(topic, 1);
+  const subscription = client.subscribe(topic, (data) => seen.push(data), { since });
+  await until('the first request waits', () => calls);
+  subscription.describe({ typing: true });
+  await until('the history has come', () => seen.length);
+  await Promise.all([client.events.once('connected'), crash()]);
+  await until('all requests are answered', () => !client.requests.pending.size);
+  await client.publish(topic, 2);
+  await until('the last has come', () => seen.at(-1) === 2);
+  assert.deepEqual(seen, [1, 2]);
+});
+
+test('a subscription that is revoked before its response is sent ends with an error', async (t) => {
+  const own = await serverWithDisk(['serve'], GATED);
+  t.after(() => own.stop());
+  let may = true;
+  const [keeper, client] = [await gatekeeper(own.url, () => may), await connected({}, own.url)];
+  const observer = await connected({ session: false }, own.url);
+  await observer.account.login('root', 'root password');
+  own.halt();
+  const subscription = client.subscribe('gated:a', () => {});
+  subscription.on('error', () => {});
+  const subscribers = async () => (await observer.request('topic:stats', { topic: 'gated:a' })).subscribers;
+  await until('the server has begun it', subscribers);
+  may = false;
+  // A new principal makes the server ask the rule again.
+  const authenticated = client.request('auth:authenticate', { accessToken: keeper.account.accessToken });
+  await until('the server has ended it', async () => !(await subscribers()));
+  own.go();
+  await authenticated;
+  await until('it has ended', () => subscription.state === 'unsubscribed');
+  assert.equal(subscription.error.code, 'PERMISSION_DENIED');
 });
 
 test('what a member says about itself while it is disconnected reaches the others', async () => {

@@ -52,6 +52,7 @@ class Subscription:
         self._wake = asyncio.Event()
         self._subscribing = False
         self._attempt = 0
+        self._request: asyncio.Task[None] | None = None
         self._missed: str | None = None
         self._error: Exception | None = None
         self._ended = False
@@ -93,7 +94,13 @@ class Subscription:
     def begin(self) -> None:
         self._subscribing, self.confirmed, self._missed = True, False, None
         self._attempt += 1
+        self._cancel_request()
         self._client.spawn(self._subscribe(self._attempt))
+
+    def _cancel_request(self) -> None:
+        """If a pending request were sent again after a restart, it would replace a later one."""
+        if self._request:
+            self._request.cancel()
 
     async def _subscribe(self, attempt: int) -> None:
         def is_current() -> bool:
@@ -103,6 +110,7 @@ class Subscription:
         given = {name: value for name, value in query.items() if value is not None}
         delay = 0.5
         while is_current():
+            self._request = asyncio.current_task()
             try:
                 await self._client.call("topic:subscribe", given, on_response=lambda it: is_current() and self.subscribed(it))
                 return
@@ -161,6 +169,7 @@ class Subscription:
         if self._ended:
             return
         self._ended, self._error = True, error
+        self._cancel_request()
         self._client._subscriptions.by_topic.pop(self.topic, None)
         if not self._ready.done():
             self._ready.set_exception(error or ConnectionLost("unsubscribed"))
@@ -184,8 +193,8 @@ class Subscriptions:
         return subscription
 
     def positions(self) -> dict[str, str]:
-        """The positions from which a resumed session continues."""
-        return {topic: one.seen for topic, one in self.by_topic.items() if one.confirmed and one.seen}
+        """The positions from which a resumed session continues, also those of subscriptions with a pending request."""
+        return {topic: one.seen for topic, one in self.by_topic.items() if one.seen}
 
     def connected(self, resumed: dict[str, Any] | None, restarted: bool) -> None:
         """``resumed`` has the server's report on each topic of a resumed session, and is None in a new one."""
@@ -205,7 +214,10 @@ class Subscriptions:
         subscription = self.by_topic.get(data.get("pattern") or data.get("topic") or "")
         if subscription and topic == "topic:gap":
             subscription.report_gap(data["reason"])
-        elif subscription and not subscription._subscribing:
+        elif subscription and subscription._subscribing:
+            # This may be the end of the previous subscription, or of the one whose response is still to come.
+            subscription.begin()
+        elif subscription:
             subscription.end(HeliosError("PERMISSION_DENIED", f'the subscription to "{subscription.topic}" was revoked'))
 
     def stop(self, error: Exception) -> None:

@@ -140,6 +140,44 @@ class OutageTest(unittest.IsolatedAsyncioTestCase):
         await client.publish("ledger:a", 2)
         self.assertEqual([(await anext(subscription)).data for _ in range(2)], [1, 2])
 
+    async def test_a_request_to_subscribe_that_was_given_up_does_not_run_again_after_a_crash(self) -> None:
+        rules = {"SUBSCRIBE": "method gate:may", "PUBLISH": "everyone", "DURABLE": "true"}
+        gated = {f"HELIOS__TOPICS__NAMESPACES__GATED__{name}": value for name, value in rules.items()}
+        server, proxy = await self.start("serve", **ADMIN, **gated)
+        client, keeper = await self.client(proxy.url), await self.client(proxy.url)
+        calls = []
+
+        async def may(payload, call):
+            calls.append(payload)
+            return len(calls) > 1 or await asyncio.Future()
+
+        await keeper.login("root", "root password")
+        await keeper.serve("gate:may", may)
+        since = (await client.publish("gated:a", 0))["position"]
+        await client.publish("gated:a", 1)
+        first = client.subscribe("gated:a", since=since)
+        await until("the first request waits", lambda: calls)
+        await first.unsubscribe()
+        second = client.subscribe("gated:a")
+        await second.ready()
+        await server.kill()
+        proxy.target = (await server.start()).port
+        await client.request("system:ping")
+        await until("all requests are answered", lambda: not client._pending)
+        await client.publish("gated:a", 2)
+        self.assertEqual((await anext(second)).data, 2)
+
+    async def test_a_subscription_that_is_revoked_before_its_response_ends_with_an_error(self) -> None:
+        async def script(socket: ServerConnection) -> None:
+            await greet(socket)
+            first = json.loads(await socket.recv())["requestId"]
+            await say(socket, messages.notification("topic:ended", {"topic": "a:b"}))
+            await say(socket, messages.response(first, {"position": "1"}))
+            await say(socket, messages.failure(json.loads(await socket.recv())["requestId"], "PERMISSION_DENIED", "no"))
+
+        with self.assertRaises(RequestError):
+            await (await self.scripted(script)).subscribe("a:b").ready()
+
     async def test_a_cancelled_connect_in_a_with_statement_stops_the_client(self) -> None:
         client = Starling(f"ws://127.0.0.1:{NOBODY}/ws", **FAST)
         with self.assertRaises(TimeoutError):

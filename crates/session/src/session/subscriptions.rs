@@ -240,7 +240,8 @@ impl Session {
             if let Some(live) = entry.live.take() {
                 live.mark_away();
             }
-            let since = match positions.at.as_ref().map(|positions| positions.get(topic)) {
+            let reported = positions.at.as_ref().map(|positions| positions.get(topic));
+            let since = match reported {
                 Some(Some(position)) => position.parse().ok(),
                 // The peer does not know the subscription yet, so it has received nothing of it.
                 Some(None) => Some(entry.position),
@@ -253,7 +254,10 @@ impl Session {
                 true => Ok(0),
                 false => Err(PositionLost::NoPosition),
             });
-            entry.position = subscribed.position;
+            // A peer without a position learns of a gap from `hello`, which may be lost too.
+            if reported != Some(None) {
+                entry.position = subscribed.position;
+            }
             (entry.live, entry.greeted) = (Some(subscribed.subscription), false);
             entry.leave_if_absent();
             let mut result = describe_replay(subscribed.position, replay);

@@ -158,7 +158,7 @@ export class KeyWatch {
       client.on('kv:changes', (event) => void (event.watch === this.number && this.handleChanges(event))),
       client.on('kv:ended', (event) => void (event.watch === this.number && this.handleEnded(event))),
     ];
-    this.registration = new Registration(client, (previous) => this.register(previous));
+    this.registration = new Registration(client, (previous, signal) => this.register(previous, signal));
   }
 
   /**
@@ -218,8 +218,11 @@ export class KeyWatch {
 
   // Internal
 
-  /** @param {boolean} previous whether the server may still have the previous watch */
-  async register(previous) {
+  /**
+   * @param {boolean} previous whether the server may still have the previous watch
+   * @param {AbortSignal} signal
+   */
+  async register(previous, signal) {
     const attempt = (this.attempt += 1);
     const { scope, position } = this;
     if (previous) this.unwatch(this.number);
@@ -230,7 +233,7 @@ export class KeyWatch {
       this.number = watch;
       this.buffer = position ? null : [];
     };
-    const options = /** @type {any} */ ({ timeout: 0, onResponse });
+    const options = /** @type {any} */ ({ timeout: 0, onResponse, signal });
     const identity = this.client.account?.identity;
     try {
       const page = await this.client.request('kv:watch', position ? { ...scope, from: position } : { ...scope, limit: PAGE }, options);
@@ -239,7 +242,7 @@ export class KeyWatch {
       if (attempt !== this.attempt) return;
       if (error.code === 'POSITION_LOST') {
         this.position = null;
-        return void (await this.register(false));
+        return void (await this.register(false, signal));
       }
       // A refusal is not final if the session was not authenticated, or has been authenticated since.
       const reauthenticated = identity === null || identity !== this.client.account?.identity;
@@ -252,7 +255,7 @@ export class KeyWatch {
 
   /** @param {number | null} number */
   unwatch(number) {
-    if (number !== null && this.client.state !== 'disconnected') this.client.request('kv:unwatch', { watch: number }, { idempotent: true }).catch(() => {});
+    if (number !== null && this.client.state !== 'disconnected') this.client.request('kv:unwatch', { watch: number }, { idempotent: true, timeout: 0 }).catch(() => {});
   }
 
   /**

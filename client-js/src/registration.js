@@ -11,8 +11,8 @@ const RETRY_MAX_MS = 60_000;
 export class Registration {
   /**
    * @param {import('./index.js').Starling} client
-   * @param {(previous: boolean) => Promise<unknown>} register sends the registration. `previous` tells whether the server may still
-   *   have the previous one. If it fails, it is called again.
+   * @param {(previous: boolean, signal: AbortSignal) => Promise<unknown>} register sends the registration. `previous` tells whether the
+   *   server may still have the previous one; `signal` cancels the request when another is to replace it. If it fails, it is called again.
    */
   constructor(client, register) {
     this.client = client;
@@ -23,6 +23,7 @@ export class Registration {
     this.previous = false;
     /** The session of the current registration. @type {string | null | undefined} */
     this.session = undefined;
+    this.controller = new AbortController();
     this.failures = 0;
     /** @type {any} */
     this.timer = null;
@@ -33,6 +34,8 @@ export class Registration {
     this.ready.catch(() => {});
     let replayed = 0;
     this.off = [
+      // Before the session repeats its pending requests: this one is outdated, and would run beside the next.
+      client.events.on('hello', (hello) => (hello?.recovery?.restarted || hello?.recovery?.recovered === false) && this.controller.abort()),
       client.events.on('recovered', ({ same, restarted, recovered, replayed: count }) => {
         if (!same || restarted || !recovered) this.current = null;
         this.previous = same && !restarted;
@@ -58,12 +61,14 @@ export class Registration {
   run() {
     if (this.current) return;
     clearTimeout(this.timer);
-    const registered = (this.current = this.register(this.previous));
+    const { signal } = (this.controller = new AbortController());
+    const registered = (this.current = this.register(this.previous, signal));
     this.previous = true;
-    this.settle(registered);
     registered.then(() => {
+      this.settle(registered);
       this.failures = 0;
     }, () => {
+      if (!signal.aborted) this.settle(registered);
       if (this.current !== registered) return;
       this.current = null;
       this.timer = setTimeout(() => this.client.state === 'connected' && this.run(), Math.min(RETRY_MAX_MS, RETRY_MS * 2 ** this.failures));

@@ -1,5 +1,9 @@
 // Methods that this client provides for everybody. A separate module, because most clients only call methods.
 import { Registration } from './registration.js';
+import { within } from './within.js';
+
+/** How long `stop()` waits for the server, in ms. Its request waits on. */
+const STOP_MS = 30_000;
 
 /**
  * Who calls a provided method.
@@ -47,8 +51,8 @@ export function serve(client, name, handler, { concurrency, ...method } = {}) {
       stopped = true;
       registration.stop();
       if (client.state === 'disconnected') return remove();
-      const withdrawn = client.request('services:withdraw', { methods: [name] }, { idempotent: true }).catch(() => {});
-      if (client.state === 'connected') await withdrawn;
+      const withdrawn = client.request('services:withdraw', { methods: [name] }, { idempotent: true, timeout: 0 }).catch(() => {});
+      if (client.state === 'connected') await within(STOP_MS, withdrawn);
       remove();
     },
   };

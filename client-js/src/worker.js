@@ -2,6 +2,7 @@
 import { createBatcher } from './batcher.js';
 import { newId } from './message.js';
 import { Registration } from './registration.js';
+import { within } from './within.js';
 
 /**
  * What a handler receives besides the payload.
@@ -57,7 +58,7 @@ export class Worker {
       client.on('connection:recovered', () => this.endReplay()),
       client.events.on('disconnected', () => this.endReplay()),
     ];
-    this.registration = new Registration(client, () => this.register());
+    this.registration = new Registration(client, (_, signal) => this.register(signal));
     /** Settles once the worker is registered, or cannot be. */
     this.ready = this.registration.ready;
   }
@@ -89,7 +90,8 @@ export class Worker {
     this.waiting = null;
   }
 
-  async register() {
+  /** @param {AbortSignal} signal */
+  async register(signal) {
     if (this.stopped) return;
     const held = [...this.running].map(([id, { token }]) => ({ id, leaseToken: token }));
     const registration = { worker: this.name, types: Object.keys(this.handlers), concurrency: this.concurrency, held, resumed: this.knowsAllLeases, together: true };
@@ -98,7 +100,8 @@ export class Worker {
       this.knowsAllLeases = true;
       for (const id of lost) this.running.get(id)?.abort('lost');
     };
-    await this.client.request('jobs:work', registration, /** @type {any} */ ({ ...RELIABLE, onResponse }));
+    // Without `resumed` it is not cancelled: its response lets the next one say so.
+    await this.client.request('jobs:work', registration, /** @type {any} */ ({ ...RELIABLE, onResponse, signal: this.knowsAllLeases ? signal : undefined }));
   }
 
   /**
@@ -212,15 +215,4 @@ class RunningJob {
     }
     return this.controller.signal;
   }
-}
-
-/**
- * Waits for a promise, but no longer than `ms`.
- * @param {number} ms
- * @param {Promise<unknown>} work
- */
-async function within(ms, work) {
-  let timer;
-  await Promise.race([work, new Promise((resolve) => (timer = setTimeout(resolve, ms)))]);
-  clearTimeout(timer);
 }

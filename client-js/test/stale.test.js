@@ -4,6 +4,7 @@ import { after, before, test } from 'node:test';
 
 import { KeyValue } from '../src/kv.js';
 import { serve } from '../src/service.js';
+import { Worker } from '../src/worker.js';
 import { clients } from './clients.js';
 import { startServer, until } from './helper.js';
 
@@ -42,4 +43,27 @@ test('calls that were lost in a gap of the session fail at once, and one that ha
   assert.deepEqual(await Promise.all(lost), ['REQUEST_INTERRUPTED', 'REQUEST_INTERRUPTED']);
   finish('done');
   assert.deepEqual([await arrived, calls], ['done', [0]]);
+});
+
+test('a named worker loses no attempt if the answer to its first registration is replayed after a restart', async (t) => {
+  const { url, line, client, crash } = await crashing(t);
+  const job = await (await connected({}, url)).jobs.enqueue('once', null, { maxAttempts: 1 });
+  line.freeze();
+  void new Worker(client, { once: (_, { attempt }) => attempt }, { name: 'named' });
+  await until('it is leased', async () => (await job.load()).status === 'IN_PROGRESS');
+  await crash('SIGTERM');
+  line.cut();
+  assert.equal(await client.jobs.get(job.id).result(), 1);
+});
+
+test('a watch whose response was lost in a restart is registered once', async (t) => {
+  const { line, client, crash } = await crashing(t);
+  line.freeze();
+  const watch = new KeyValue(client).watch('x:');
+  await crash('SIGTERM');
+  const requests = [];
+  client.events.on('frame', ({ direction, data }) => direction === 'out' && requests.push(JSON.parse(data).method));
+  line.cut();
+  await watch.ready;
+  assert.deepEqual(requests.filter((method) => method === 'kv:watch'), ['kv:watch']);
 });

@@ -45,6 +45,21 @@ test('calls that were lost in a gap of the session fail at once, and one that ha
   assert.deepEqual([await arrived, calls], ['done', [0]]);
 });
 
+test('a request that is repeated after a crash does not undo a later one', async (t) => {
+  const { url, line, client, crash } = await crashing(t);
+  const observer = await connected({}, url);
+  const count = async (by) => (await by.request('jobs:schedules', {})).schedules.length;
+  line.freeze();
+  const answers = [client.request('jobs:schedule', { name: 'nightly', cron: '0 0 * * *', type: 'report' })];
+  await until('it is scheduled', () => count(observer));
+  answers.push(client.request('jobs:unschedule', { name: 'nightly' }));
+  await until('it is removed', async () => !(await count(observer)));
+  await crash();
+  line.cut();
+  await Promise.allSettled(answers);
+  assert.equal(await count(client), 0);
+});
+
 test('a named worker loses no attempt if the answer to its first registration is replayed after a restart', async (t) => {
   const { url, line, client, crash } = await crashing(t);
   const job = await (await connected({}, url)).jobs.enqueue('once', null, { maxAttempts: 1 });

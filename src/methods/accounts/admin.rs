@@ -18,14 +18,10 @@ pub(super) fn add(to: &mut AccountMethods<'_>) {
     to.method(api::USERS_DELETE, about("Deletes an account and its API keys."), delete);
     to.method(
         api::USERS_DISABLE,
-        about("Disables an account: ends all logins of the user and refuses new ones.").idempotent(),
+        about("Disables an account: ends all logins of the user and refuses new ones."),
         disable,
     );
-    to.method(
-        api::USERS_ENABLE,
-        about("Enables a disabled account: the user can log in again.").idempotent(),
-        enable,
-    );
+    to.method(api::USERS_ENABLE, about("Enables a disabled account: the user can log in again."), enable);
     to.method(
         api::USERS_SET_PASSWORD,
         about("Sets the password of a user and ends all its logins."),

@@ -10,7 +10,7 @@ pub(super) fn add(to: &mut AccountMethods<'_>) {
     to.permission = Some("admin:roles");
     to.method(api::ROLES_LIST, about("Lists all roles.").read_only(), list);
     to.method(api::ROLES_GET, about("Returns a role.").read_only(), get);
-    to.method(api::ROLES_SET, about("Creates a role, or replaces its permissions.").idempotent(), set);
+    to.method(api::ROLES_SET, about("Creates a role, or replaces its permissions."), set);
     let text = "Deletes a role and removes it from all users who have it.";
     to.method(api::ROLES_DELETE, about(text).run_to_completion(), delete);
     to.permission = None;

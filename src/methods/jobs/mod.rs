@@ -90,7 +90,7 @@ pub(super) fn add(to: &mut RegistryBuilder, deps: &JobDeps) {
         queries::stats,
     );
     let text = "Cancels a job that has not finished.";
-    jobs.method(api::JOBS_CANCEL, CANCEL, about(text).idempotent().or_own(OWN), manage::cancel);
+    jobs.method(api::JOBS_CANCEL, CANCEL, about(text).or_own(OWN), manage::cancel);
     let text = "Retries a failed or cancelled job.";
     jobs.method(api::JOBS_RETRY, CANCEL, about(text).or_own(OWN), manage::retry);
     jobs.method(
@@ -104,7 +104,7 @@ pub(super) fn add(to: &mut RegistryBuilder, deps: &JobDeps) {
     let text = "Pauses a job type: its jobs wait, and those that run go on.";
     jobs.method(api::JOBS_PAUSE, ADMIN, about(text).idempotent(), manage::pause);
     let text = "Creates a schedule, or replaces the one with the same name.";
-    jobs.method(api::JOBS_SCHEDULE, ADMIN, about(text).idempotent(), schedules::set);
+    jobs.method(api::JOBS_SCHEDULE, ADMIN, about(text), schedules::set);
     jobs.method(api::JOBS_UNSCHEDULE, ADMIN, about("Deletes a schedule."), schedules::remove);
     jobs.method(api::JOBS_SCHEDULES, VIEW, about("Lists schedules by name.").read_only(), schedules::list);
     work::add(&mut jobs);

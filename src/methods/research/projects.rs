@@ -25,9 +25,9 @@ pub(super) fn add(to: &mut Methods<'_>) {
     let text = "Deletes a project with its hypotheses and comments.";
     to.method(api::RESEARCH_DELETE_PROJECT, WRITE, writes(text), delete);
     let text = "Adds a member to a project, or changes its role.";
-    to.method(api::RESEARCH_SET_MEMBER, WRITE, writes(text).idempotent(), set_member);
+    to.method(api::RESEARCH_SET_MEMBER, WRITE, writes(text), set_member);
     let text = "Invites an account to a project. It becomes a member when it accepts.";
-    to.method(api::RESEARCH_INVITE, WRITE, writes(text).idempotent(), invite);
+    to.method(api::RESEARCH_INVITE, WRITE, writes(text), invite);
     to.method(
         api::RESEARCH_INVITATIONS,
         READ,

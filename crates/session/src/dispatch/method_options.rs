@@ -41,7 +41,8 @@ pub struct MethodOptions {
     pub needs_session: bool,
     /// Peers can neither list nor call it.
     pub private: bool,
-    /// Repeating a call has no further effect, so clients may retry it.
+    /// Repeating a call has no further effect, so clients may retry it. After a restart it may run
+    /// again without the calls that followed it, so no method without this option should undo it.
     pub idempotent: bool,
     /// The method changes nothing. Its handler is dropped when the session ends, and its answer is
     /// withheld from a caller that has lost rights while it waited.

@@ -1,6 +1,7 @@
 """A connection to a Helios server that reconnects and resumes its session."""
 
 import asyncio
+import functools
 import inspect
 import itertools
 import logging
@@ -437,20 +438,25 @@ class Starling:
         async def register() -> None:
             await self.call("services:provide", {"methods": [service], "concurrency": concurrency})
 
-        self._methods[method] = handler
+        # A new object each time, so that `withdraw` can tell it from a later one.
+        self._methods[method] = functools.partial(handler)
         try:
             await register()
         except BaseException:
             del self._methods[method]
             raise
+        if method in self._services:
+            self.registrations.remove(self._services[method])
         self._services[method] = register
         self.registrations.append(register)
 
     async def withdraw(self, method: str) -> None:
         """Ends :meth:`serve`. Running calls are finished."""
         self.registrations.remove(self._services.pop(method))
+        handler = self._methods.get(method)
         await self.call("services:withdraw", {"methods": [method]})
-        self._methods.pop(method, None)
+        if self._methods.get(method) is handler:
+            self._methods.pop(method, None)
 
     def method(self, name: str) -> Callable[[Callable[..., Any]], Callable[..., Any]]:
         """Registers a method that the server can call: ``handler(payload, call)``, a function or a coroutine."""

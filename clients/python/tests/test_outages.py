@@ -178,6 +178,19 @@ class OutageTest(unittest.IsolatedAsyncioTestCase):
         with self.assertRaises(RequestError):
             await (await self.scripted(script)).subscribe("a:b").ready()
 
+    async def test_a_method_that_is_served_twice_and_withdrawn_does_not_return_after_a_crash(self) -> None:
+        server, proxy = await self.start()
+        client = await self.client(proxy.url)
+        for name in ("a:gone", "a:gone", "a:kept"):
+            await client.serve(name, lambda payload, call: 1)
+        await client.withdraw("a:gone")
+        withdrawn = asyncio.create_task(client.withdraw("a:kept"))
+        await asyncio.gather(withdrawn, client.serve("a:kept", lambda payload, call: 2))
+        await server.kill()
+        proxy.target = (await server.start()).port
+        self.assertEqual(await client.request("a:kept"), 2)
+        self.assertNotIn("a:gone", [method["name"] for method in (await client.request("system:methods"))["methods"]])
+
     async def test_a_cancelled_connect_in_a_with_statement_stops_the_client(self) -> None:
         client = Starling(f"ws://127.0.0.1:{NOBODY}/ws", **FAST)
         with self.assertRaises(TimeoutError):

@@ -37,14 +37,15 @@ export const json = {
 
   /**
    * @param {string | ArrayBuffer} frame
+   * @param {(name: string, value: any) => any} [reviver] as for `JSON.parse`
    * @returns {import('./message.js').Decoded}
    */
-  decode(frame) {
+  decode(frame, reviver) {
     if (typeof frame !== 'string') return { foreign: 'binary', value: frame };
     /** @type {any} */
     let value;
     try {
-      value = JSON.parse(frame);
+      value = JSON.parse(frame, reviver);
     } catch {
       return { foreign: 'text', value: frame };
     }

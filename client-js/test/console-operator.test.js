@@ -104,6 +104,22 @@ test('keys leave as a file and come back', options, async () => {
   assert.ok((await client.request('kv:get', { key: 'moved:b' })).ttlMs > 3_000_000);
 });
 
+test('numbers that JavaScript would round keep their digits when a key is edited, exported and imported', options, async () => {
+  const rpc = async (method, body) => (await fetch(`${server.http}/api/v1/rpc/${method}`, { method: 'POST', headers: { 'content-type': 'application/json' }, body })).text();
+  const value = (name) => `{"id":18446744073709551615,"name":"${name}","price":0.12345678901234567890123}`;
+  const isStored = async (name) => (await rpc('kv:get', '{"key":"exact:a"}')).includes(value(name));
+  await rpc('kv:set', `{"key":"exact:a","value":${value('old')}}`);
+  await page.view('keys?prefix=exact%3A&key=exact%3Aa');
+  const editor = page.locator('main textarea');
+  await editor.fill((await editor.inputValue()).replace('old', 'new'));
+  await page.press('Save');
+  await until('the value is saved', () => isStored('new'));
+  const text = await saved(() => page.press('Export'));
+  await choose(() => page.press('Import'), { name: 'keys.ndjson', mimeType: 'application/x-ndjson', buffer: Buffer.from(text.replace('new', 'imported')) });
+  await page.answer('Import');
+  await until('the value is imported', () => isStored('imported'));
+});
+
 test('a universe has files', options, async () => {
   await page.view('universes');
   await page.press('New universe');

@@ -3,10 +3,15 @@ import { signal } from '@preact/signals';
 import { useCallback, useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 
 import { Starling } from '../../client-js/src/index.js';
+import { exactCodec } from './json.js';
 import { texts } from './texts.js';
 
+class ExactStarling extends Starling {
+  static codecs = { json: exactCodec };
+}
+
 /** The page may stand behind a path prefix of a proxy. */
-export const client = new Starling(new URL('ws', location.href), { storage: sessionStorage });
+export const client = new ExactStarling(new URL('ws', location.href), { storage: sessionStorage });
 
 /** `disconnected`, `connecting` or `connected`. */
 export const connection = signal('connecting');

@@ -4,6 +4,7 @@ import { html } from 'htm/preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 
 import { draftOf, keepDraft } from '../drafts.js';
+import { parseJson } from '../json.js';
 import { route } from '../router.js';
 import { logouts } from '../server.js';
 import { texts } from '../texts.js';
@@ -37,7 +38,7 @@ function read({ name, label, type, optional }, form) {
   if (type === 'number') return Number(input.value);
   if (type !== 'json') return input.value;
   try {
-    return JSON.parse(input.value);
+    return parseJson(input.value);
   } catch (error) {
     throw new Error(`${label}: ${error.message}`);
   }

@@ -3,6 +3,7 @@ import { signal } from '@preact/signals';
 import { html } from 'htm/preact';
 
 import { bytes, clock } from '../format.js';
+import { parseJson } from '../json.js';
 import { client } from '../server.js';
 import { texts } from '../texts.js';
 import { tell } from '../ui/notices.js';
@@ -25,7 +26,7 @@ const hidden = (name, value) => (/token|password|secret/i.test(name) || /^h(k|rt
 
 function shown(data) {
   try {
-    return JSON.stringify(JSON.parse(data), hidden);
+    return JSON.stringify(parseJson(data), hidden);
   } catch {
     return typeof data === 'string' ? data : t.binary;
   }

@@ -1,4 +1,5 @@
 // Keys as files: one JSON object in each line, with key, value, encoding and time to live.
+import { parseJson } from '../json.js';
 import { call, query } from '../server.js';
 import { texts } from '../texts.js';
 import { confirmed } from '../ui/dialog.js';
@@ -31,7 +32,7 @@ export function parseKeys(text) {
     if (!line.trim()) return [];
     let entry;
     try {
-      entry = JSON.parse(line);
+      entry = parseJson(line);
     } catch {
       throw new Error(t.badLine(at + 1));
     }

@@ -5,6 +5,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { KeyValue } from '../../../client-js/src/kv.js';
 import { draftOf, keepDraft } from '../drafts.js';
 import { clock, duration, number } from '../format.js';
+import { parseJson } from '../json.js';
 import { go, refine, route, to } from '../router.js';
 import { call, client, identity, query, usePages } from '../server.js';
 import { texts } from '../texts.js';
@@ -52,7 +53,7 @@ const create = (prefix) => fill({
     { name: 'ttlMs', label: t.ttl, type: 'number', optional: true, min: 1 },
   ],
   send: async ({ value = '', ...values }) => {
-    const { done } = await call('kv:set', { ...values, value: values.encoding === 'json' ? JSON.parse(value) : value, ifVersion: 0 });
+    const { done } = await call('kv:set', { ...values, value: values.encoding === 'json' ? parseJson(value) : value, ifVersion: 0 });
     if (!done) throw new Error(t.exists(values.key));
     go('keys', null, { ...route.value.query, key: values.key });
   },
@@ -67,7 +68,7 @@ function Editor({ name }) {
     keep(next);
   };
   const [saving, save] = useBusy(async () => {
-    const value = kind(entry) === 'json' ? JSON.parse(draft.text) : draft.text;
+    const value = kind(entry) === 'json' ? parseJson(draft.text) : draft.text;
     const { done } = await call('kv:set', { key: name, value, encoding: kind(entry), keepTtl: true, ifVersion: draft.version });
     if (!done) {
       reload();

@@ -4,6 +4,7 @@ import { useEffect, useState } from 'preact/hooks';
 
 import { draftOf, keepDraft } from '../drafts.js';
 import { duration } from '../format.js';
+import { parseJson } from '../json.js';
 import { refine, route, to } from '../router.js';
 import { checkConnection, client, useQuery } from '../server.js';
 import { texts } from '../texts.js';
@@ -44,7 +45,8 @@ function Member({ name, schema, root, needed, value, change }) {
   const id = `member-${name}`;
   const [typed, setTyped] = useState(null);
   const known = value === undefined ? '' : kind === 'string' ? value : JSON.stringify(value);
-  const convert = { string: (text) => text, integer: Number, number: Number }[kind] ?? ((text) => parsed(text) ?? text);
+  const isNumber = ['integer', 'number'].includes(kind);
+  const convert = (text) => (kind === 'string' ? text : parsed(text) ?? (isNumber ? Number(text) : text));
   const read = (text) => change(text === '' && !(needed && kind === 'string') ? undefined : convert(text));
   // What is typed stays as it is until the field is left, whatever it means.
   const input = {
@@ -53,13 +55,13 @@ function Member({ name, schema, root, needed, value, change }) {
   };
   const control = options || kind === 'boolean'
     ? html`<select id=${id} aria-describedby=${`${id}-about`} onChange=${({ target }) => change(target.value === '' ? undefined : options ? target.value : target.value === 'true')}>${['', ...(options ?? [true, false])].map((one) => html`<option value=${String(one)} selected=${one === (value ?? '')}>${String(one)}</option>`)}</select>`
-    : html`<input ...${input} type=${['integer', 'number'].includes(kind) ? 'number' : 'text'} step="any" placeholder=${convert === Number || kind === 'string' ? '' : 'JSON'} spellcheck="false" autocomplete="off" />`;
+    : html`<input ...${input} type=${isNumber ? 'number' : 'text'} step="any" placeholder=${isNumber || kind === 'string' ? '' : 'JSON'} spellcheck="false" autocomplete="off" />`;
   return html`<div><label for=${id}><code>${name}</code>${needed ? ' *' : ''}</label><div>${control}<p id=${`${id}-about`} class="about">${schema.description ?? ''}</p></div></div>`;
 }
 
 const parsed = (text) => {
   try {
-    return JSON.parse(text || 'null');
+    return parseJson(text || 'null');
   } catch {
     return undefined;
   }
@@ -91,7 +93,7 @@ function Call({ method }) {
       const onProgress = (progress) => setResult((before) => ({ ...before, progress }));
       // Not by `call`: the list of all methods would follow each try, also in the frames.
       checkConnection();
-      const answer = await client.request(method.name, JSON.parse(text || 'null'), { signal: controller.signal, onProgress });
+      const answer = await client.request(method.name, parseJson(text || 'null'), { signal: controller.signal, onProgress });
       setResult({ answer, took: performance.now() - began });
     } catch (error) {
       setResult({ error, took: performance.now() - began });

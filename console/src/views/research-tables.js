@@ -57,7 +57,7 @@ export function Algorithms({ id }) {
 export function Runs() {
   const list = usePages('research:runs', { limit: 100 }, 'runs', following('runs'), { every: 5_000 });
   return html`<${Answer} of=${{ ...list, data: list.rows }}>${(rows) => html`<${Table} label=${t.runsTitle} rows=${rows} more=${list.more} empty=${t.noRuns} columns=${[
-    [t.algorithm, (one) => one.algorithm], [t.instance, (one) => one.instance], [t.seed, (one) => one.seed, 'number'],
+    [t.algorithm, (one) => one.algorithm], [t.instance, (one) => one.instance], [t.seed, (one) => one.seed?.toString(), 'number'],
     [t.objective, (one) => number(one.objective), 'number'], [t.best, (one) => (one.bestKnown === null ? '–' : number(one.bestKnown)), 'number'],
     [t.took, (one) => duration(one.tookMs), 'number'], [t.when, (one) => html`<${Time} at=${one.at} />`],
   ]} />`}<//>`;

@@ -4,6 +4,7 @@ import { useState } from 'preact/hooks';
 
 import { draftOf, keepDraft } from '../drafts.js';
 import { bytes, number } from '../format.js';
+import { parseJson } from '../json.js';
 import { go, refine, route, to } from '../router.js';
 import { call, query, usePages, useQuery } from '../server.js';
 import { texts } from '../texts.js';
@@ -58,7 +59,7 @@ function State({ id, state, operations, reload }) {
   const [saving, save] = useBusy(async () => {
     const { metadata } = await call('universe:get', { universe: id, withoutState: true });
     if (metadata.operations !== draftOf(name).operations) throw new Error(t.changedMeanwhile);
-    await call('universe:update', { universe: id, updates: JSON.parse(draft), merge: false });
+    await call('universe:update', { universe: id, updates: parseJson(draft), merge: false });
     edit(null);
   });
   const discard = () => {

@@ -21,6 +21,9 @@ const PAGE = 1_000;
  * @typedef {{ change: KeyChange, message: { key: string, value: any }, end: Error | null }} KeyWatchEvents
  */
 
+/** @param {string} text */
+const toBase64 = (text) => btoa(Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join(''));
+
 /** Reads, changes and watches the keys of the store. */
 export class KeyValue {
   /** @param {import('./index.js').Starling} client */
@@ -75,17 +78,20 @@ export class KeyValue {
 
   /**
    * Changes a value without losing concurrent changes: if there are any, `change` is called again with the new value.
-   * A string keeps the encoding of the entry: text stays text, and bytes come and go in base64.
+   * A string keeps the encoding of the entry, so text stays text. As with `JSON.parse`, integers above 2^53 are rounded.
    * @param {string} key
    * @param {(value: any) => unknown} change receives undefined for a missing key; if it returns undefined, nothing is written
+   * @param {{ encoding?: 'base64' }} [options] for bytes, which then come and go in base64: the server shows those that are
+   *   valid UTF-8 as text
    * @returns {Promise<any>} the value after the change
    */
-  async update(key, change) {
+  async update(key, change, options = {}) {
     for (;;) {
       const entry = await this.entry(key);
-      const value = await change(entry?.value);
-      if (value === undefined) return entry?.value;
-      const encoding = typeof value === 'string' ? entry?.encoding : undefined;
+      const before = options.encoding && entry?.encoding === 'utf8' ? toBase64(entry.value) : entry?.value;
+      const value = await change(before);
+      if (value === undefined) return before;
+      const encoding = options.encoding ?? (typeof value === 'string' ? entry?.encoding : undefined);
       if (await this.set(key, value, { ifVersion: entry?.version ?? 0, keepTtl: true, encoding })) return value;
     }
   }

@@ -52,6 +52,14 @@ test('an update leaves text as text, and bytes as bytes', async () => {
   }
 });
 
+test('an update of bytes gets them in base64, also if they are valid UTF-8 or missing', async () => {
+  const kv = new KeyValue(await connected());
+  const append = (byte) => (value = '') => Buffer.concat([Buffer.from(value, 'base64'), Buffer.of(byte)]).toString('base64');
+  for (const byte of [0x00, 0xc3, 0xa9, 0xff]) await kv.update('bytes', append(byte), { encoding: 'base64' });
+  const { value, encoding } = await kv.entry('bytes');
+  assert.deepEqual([Buffer.from(value, 'base64').toString('hex'), encoding], ['00c3a9ff', 'base64']);
+});
+
 test('a watch has all entries, also those of later pages, and every change', async () => {
   const client = await connected();
   const kv = new KeyValue(client);

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use tokio::task::{JoinHandle, spawn_blocking};
 
 use crate::universes::{ask, create};
+use crate::wait::found;
 
 fn helios(server: &TestServer, args: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_helios"));
@@ -130,18 +131,23 @@ async fn nothing_of_a_universe_is_written_into_a_git_directory() {
     assert_eq!(names, ["a.txt"]);
 }
 
-/// Commits a folder over a slow connection. Returns when the operation `until` has run.
-async fn slow_import(server: &TestServer, universe: &str, until: &str) -> (TestProxy, JoinHandle<Output>) {
+/// Begins to commit a folder over a slow connection.
+async fn begin_slow_import(server: &TestServer, universe: &str) -> (TestProxy, JoinHandle<Output>) {
     let (proxy, folder) = (TestProxy::to(server.address()).await, tempfile::tempdir().unwrap());
     proxy.delay(Duration::from_millis(300));
     write(folder.path(), "a.txt", "hello");
-    let mut watcher = MockStarling::connect(server.ws_url()).await;
-    watcher.request("universes:subscribe", json!(null)).await.unwrap();
     let mut command =
         crate::cli::helios(&["universe", "--url", &proxy.ws_url(), "commit", universe, "--work"]);
-    let import = spawn_blocking(move || command.arg(folder.path()).output().unwrap());
+    (proxy, spawn_blocking(move || command.arg(folder.path()).output().unwrap()))
+}
+
+/// The same, and returns when the operation `until` has run.
+async fn slow_import(server: &TestServer, universe: &str, until: &str) -> (TestProxy, JoinHandle<Output>) {
+    let mut watcher = MockStarling::connect(server.ws_url()).await;
+    watcher.request("universes:subscribe", json!(null)).await.unwrap();
+    let import = begin_slow_import(server, universe).await;
     while watcher.expect_publication("universe:operation").await["operation"] != until {}
-    (proxy, import)
+    import
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -175,6 +181,19 @@ async fn an_import_that_loses_its_connection_begins_again_and_leaves_no_fork() {
     let file =
         ask(&mut peer, "universe:read", json!({ "universe": id, "path": "a.txt", "at": commit })).await;
     assert_eq!(file["text"], "hello");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_import_begins_again_if_the_answer_with_its_fork_is_lost() {
+    let server = TestServer::start();
+    let mut peer = server.peer().await;
+    let (proxy, import) = begin_slow_import(&server, &create(&mut peer, json!({})).await).await;
+    let mut fork = async || ask(&mut peer, "universe:list", json!({})).await["universes"].get(1).cloned();
+    found("the fork exists", &mut fork).await;
+    proxy.cut();
+    proxy.delay(Duration::ZERO);
+    let output = import.await.unwrap();
+    assert!(output.status.success(), "{output:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -224,6 +243,40 @@ async fn an_export_that_cannot_be_written_keeps_the_previous_file() {
     assert_eq!(export("umask 027"), (Some(0), 10_017, 0o640));
     assert_eq!(export("trap '' XFSZ; ulimit -f 1"), (Some(2), 10_017, 0o640));
     assert_eq!(std::fs::read_dir(&out).unwrap().count(), 1);
+    assert_eq!(export("chmod a-w state.json"), (Some(2), 10_017, 0o440));
+    // A killed export leaves its temporary file, which is not imported.
+    assert_eq!(export("chmod u+w state.json; ulimit -c 0; ulimit -f 1"), (None, 10_017, 0o640));
+    let import = helios(&server, &["commit", &id, "--work", out.path().to_str().unwrap()]);
+    assert!(String::from_utf8_lossy(&import.stderr).contains("an interrupted export"), "{import:?}");
+    assert_eq!(
+        ask(&mut server.peer().await, "universe:files", json!({ "universe": id })).await["files"],
+        json!([])
+    );
+}
+
+#[tokio::test]
+async fn files_are_exported_although_the_json_state_is_too_large() {
+    let (server, out) = (TestServer::start(), tempfile::tempdir().unwrap());
+    let mut peer = server.peer().await;
+    let id = create(&mut peer, json!({ "a": "x".repeat(600_000) })).await;
+    ask(&mut peer, "universe:update", json!({ "universe": id, "updates": { "b": "x".repeat(600_000) } }))
+        .await;
+    for (path, code) in [("a.txt", 2), ("state.json", 0)] {
+        ask(&mut peer, "universe:write", json!({ "universe": id, "files": [{ "path": path, "text": "a" }] }))
+            .await;
+        let output = helios(&server, &["materialize", &id, "--out", out.path().to_str().unwrap()]);
+        assert!(String::from_utf8_lossy(&output.stderr).contains("the JSON state is"), "{output:?}");
+        assert_eq!((output.status.code(), out.path().join(path).exists()), (Some(code), true));
+    }
+}
+
+#[test]
+fn an_exported_state_is_imported_with_a_warning_once_the_json_state_is_empty() {
+    let (server, folder) = (TestServer::start(), tempfile::tempdir().unwrap());
+    let id = reported(&helios(&server, &["create", "{}"]));
+    write(folder.path(), "state.json", r#"{"n": 1}"#);
+    let output = helios(&server, &["commit", &id, "--work", folder.path().to_str().unwrap()]);
+    assert!(String::from_utf8_lossy(&output.stderr).contains("stored as a file"), "{output:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -16,7 +16,7 @@ use crate::api::{self, UniverseWriteParams, WriteFile};
 use crate::cli::progress::count;
 use crate::cli::server::has_code;
 use protocol::ErrorCode;
-use store::disk::replace_file;
+use store::disk::{is_partial_file, replace_file};
 use universes::is_protected_path;
 
 /// The maximum size of names and encoded contents in one request, in bytes: a request must fit into
@@ -81,12 +81,13 @@ async fn skip_exported_state(
 ) -> anyhow::Result<()> {
     let Some(index) = found.iter().position(|(name, _)| name == STATE) else { return Ok(()) };
     let state = match reader.json().await {
-        Ok(Some(state)) => state,
-        Err(error) if !has_code(&error, ErrorCode::ResponseTooLarge) => return Err(error),
         // Such a state is not exported.
-        _ => return Ok(()),
+        Err(error) if has_code(&error, ErrorCode::ResponseTooLarge) => None,
+        state => state?,
     };
-    if fs::read(&found[index].1).is_ok_and(|text| serde_json::from_slice(&text).ok() == Some(state)) {
+    if state.is_some()
+        && fs::read(&found[index].1).is_ok_and(|text| serde_json::from_slice(&text).ok() == state)
+    {
         found.remove(index);
     } else {
         err!("{STATE} differs from the JSON state: it is stored as a file, and the state stays as it is");
@@ -138,7 +139,12 @@ fn regular_files(folder: &Path) -> anyhow::Result<Vec<(String, PathBuf)>> {
             if entry.file_name().to_str().is_some_and(is_protected_path) {
                 continue;
             }
-            if kind.is_dir() {
+            if entry.file_name().to_str().is_some_and(is_partial_file) {
+                err!(
+                    "{} is left out: an interrupted export has left it, and it can be deleted",
+                    path.display()
+                );
+            } else if kind.is_dir() {
                 waiting.push(path);
             } else if kind.is_file() {
                 let parts = path.strip_prefix(folder)?.components().map(|part| part.as_os_str().to_str());
@@ -163,7 +169,11 @@ pub(super) async fn export_folder(
 ) -> anyhow::Result<ExitCode> {
     let mut reader = StateReader::new(peer, &universe, at);
     // The JSON is read between requests that show that the files have stayed the same.
-    let (names, state) = (reader.paths().await?, reader.json().await?);
+    let names = reader.paths().await?;
+    let (state, is_too_large) = match reader.json().await {
+        Err(error) if has_code(&error, ErrorCode::ResponseTooLarge) => (None, true),
+        state => (state?, false),
+    };
     let mut files = Vec::new();
     for name in &names {
         if is_protected_path(name) {
@@ -173,12 +183,18 @@ pub(super) async fn export_folder(
         }
     }
     let bytes: usize = files.iter().map(|(_, content)| content.len()).sum();
-    if !names.iter().any(|name| name == STATE) {
+    let is_hidden = names.iter().any(|name| name == STATE);
+    if !is_hidden {
         files.extend(state.map(|state| (STATE, format!("{state:#}\n").into_bytes())));
-    } else if state.is_some() {
+    } else if state.is_some() || is_too_large {
         err!("the JSON state is left out: the universe has a file {STATE}");
     }
     files.iter().try_for_each(|(name, content)| write(out, name, content))?;
+    if is_too_large && !is_hidden {
+        bail!(
+            "the files are written, but the JSON state is too large: read it in parts with helios universe get"
+        );
+    }
     out!("{}", json!({ "materialized": universe, "out": out, "files": files.len(), "bytes": bytes }));
     Ok(ExitCode::SUCCESS)
 }

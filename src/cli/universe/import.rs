@@ -30,7 +30,10 @@ pub(super) async fn commit_folder(
     let mut retries = 0..RETRIES;
     loop {
         // A new fork each time: a part from the lost connection might still be appended to a file.
-        let fork = create_fork(peer, &params.universe).await?;
+        let fork = match create_fork(peer, &params.universe).await {
+            Err(error) if is_interrupted(&error) && retries.next().is_some() => continue,
+            fork => fork?,
+        };
         let error = match upload(peer, &fork, folder).await {
             Ok(snapshot) => {
                 let committed = apply(peer, params, snapshot).await;

@@ -7,6 +7,10 @@ use std::path::{self, Path, PathBuf};
 
 use tempfile::NamedTempFile;
 
+/// The start and the end of the name of a file while it is written.
+const PARTIAL_PREFIX: &str = ".helios-";
+const PARTIAL_SUFFIX: &str = ".partial";
+
 /// Writes a file atomically: after an error or a crash it has its old content or the new one. An
 /// existing file keeps its permissions, and a symbolic link its target; only its owner can read a
 /// new one.
@@ -25,14 +29,25 @@ pub fn write_atomically(path: &Path, bytes: &[u8]) -> io::Result<()> {
 /// such as /dev/stdout, are written in place.
 ///
 /// # Errors
-/// As [`write_atomically`].
+/// As [`write_atomically`], and if the file is read-only.
 pub fn replace_file(path: &Path, bytes: &[u8]) -> io::Result<()> {
-    if fs::symlink_metadata(path).is_ok_and(|found| !found.is_file()) {
-        return fs::write(path, bytes);
+    match fs::symlink_metadata(path) {
+        Ok(found) if !found.is_file() => return fs::write(path, bytes),
+        // A rename would not ask.
+        Ok(found) if found.permissions().readonly() => {
+            return Err(io::Error::new(io::ErrorKind::PermissionDenied, "the file is read-only"));
+        }
+        _ => {}
     }
     let (file, path) = stage(path, bytes, 0o666)?;
     file.persist(path)?;
     Ok(())
+}
+
+/// Whether a file name is that of a temporary file of this module, which stays if its process is
+/// killed.
+pub fn is_partial_file(name: &str) -> bool {
+    name.starts_with(PARTIAL_PREFIX) && name.ends_with(PARTIAL_SUFFIX)
 }
 
 /// Writes a temporary file, with `mode` unless it replaces one. Returns it and its destination.
@@ -40,8 +55,11 @@ fn stage(path: &Path, bytes: &[u8], mode: u32) -> io::Result<(NamedTempFile, Pat
     let path = path.canonicalize().or_else(|_| path::absolute(path))?;
     let (directory, old) = (path.parent().unwrap_or(&path), fs::metadata(&path));
     let permissions = Permissions::from_mode(if old.is_ok() { 0o600 } else { mode });
-    let mut file =
-        tempfile::Builder::new().prefix(".helios-").permissions(permissions).tempfile_in(directory)?;
+    let mut file = tempfile::Builder::new()
+        .prefix(PARTIAL_PREFIX)
+        .suffix(PARTIAL_SUFFIX)
+        .permissions(permissions)
+        .tempfile_in(directory)?;
     if let Ok(old) = old {
         // Only root may give a file away, and then a service must still be able to read it.
         let _ = fchown(file.as_file(), Some(old.uid()), Some(old.gid()));

@@ -10,7 +10,7 @@ use std::fmt::Debug;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
-pub use atomic_write::{replace_file, write_atomically};
+pub use atomic_write::{is_partial_file, replace_file, write_atomically};
 pub(super) use null::NullDisk;
 pub use real::RealDisk;
 

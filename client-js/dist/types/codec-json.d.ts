@@ -7,7 +7,8 @@ export namespace json {
     function encode(message: import("./message.js").Message): string;
     /**
      * @param {string | ArrayBuffer} frame
+     * @param {(name: string, value: any) => any} [reviver] as for `JSON.parse`
      * @returns {import('./message.js').Decoded}
      */
-    function decode(frame: string | ArrayBuffer): import("./message.js").Decoded;
+    function decode(frame: string | ArrayBuffer, reviver?: (name: string, value: any) => any): import("./message.js").Decoded;
 }

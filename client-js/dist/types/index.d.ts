@@ -19,7 +19,7 @@ export class Starling<Own extends import("./builtin.js").MethodTypes = {}, Topic
         json: {
             subprotocol: string;
             encode(message: import("./message.js").Message): string;
-            decode(frame: string | ArrayBuffer): import("./message.js").Decoded;
+            decode(frame: string | ArrayBuffer, reviver?: (name: string, value: any) => any): import("./message.js").Decoded;
         };
         msgpack: {
             subprotocol: string;

@@ -1,17 +1,3 @@
-/**
- * The value of a key, and its version: the revision of the commit that changed it last.
- * @typedef {{ value: any, version: number }} Entry
- *
- * `value` is undefined if the key was deleted, and if the value is too large for a message.
- * @typedef {{ key: string, value: any, deleted: boolean }} KeyChange
- *
- * Whether a value is JSON, or a string that stands for text or bytes.
- * @typedef {'json' | 'utf8' | 'base64'} Encoding
- *
- * @typedef {{ ttlMs?: number, keepTtl?: boolean, ifVersion?: number, ifExists?: boolean, encoding?: Encoding }} SetOptions
- *
- * @typedef {{ change: KeyChange, message: { key: string, value: any }, end: Error | null }} KeyWatchEvents
- */
 /** Reads, changes and watches the keys of the store. */
 export class KeyValue {
     /** @param {import('./index.js').Starling} client */
@@ -52,12 +38,16 @@ export class KeyValue {
     increment(key: string, by?: number): Promise<number>;
     /**
      * Changes a value without losing concurrent changes: if there are any, `change` is called again with the new value.
-     * A string keeps the encoding of the entry: text stays text, and bytes come and go in base64.
+     * A string keeps the encoding of the entry, so text stays text. As with `JSON.parse`, integers above 2^53 are rounded.
      * @param {string} key
      * @param {(value: any) => unknown} change receives undefined for a missing key; if it returns undefined, nothing is written
+     * @param {{ encoding?: 'base64' }} [options] for bytes, which then come and go in base64: the server shows those that are
+     *   valid UTF-8 as text
      * @returns {Promise<any>} the value after the change
      */
-    update(key: string, change: (value: any) => unknown): Promise<any>;
+    update(key: string, change: (value: any) => unknown, options?: {
+        encoding?: "base64";
+    }): Promise<any>;
     /**
      * Applies several operations atomically, if all checks hold. See `kv:commit`.
      * @param {object[]} operations such as `{ op: 'set', key, value }`
@@ -138,8 +128,11 @@ export class KeyWatch {
     get(key: string): any;
     /** Ends the watch. */
     end(): void;
-    /** @param {boolean} previous whether the server may still have the previous watch */
-    register(previous: boolean): Promise<undefined>;
+    /**
+     * @param {boolean} previous whether the server may still have the previous watch
+     * @param {AbortSignal} signal
+     */
+    register(previous: boolean, signal: AbortSignal): Promise<undefined>;
     /** @param {number | null} number */
     unwatch(number: number | null): void;
     /**

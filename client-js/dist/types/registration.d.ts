@@ -5,18 +5,19 @@
 export class Registration {
     /**
      * @param {import('./index.js').Starling} client
-     * @param {(previous: boolean) => Promise<unknown>} register sends the registration. `previous` tells whether the server may still
-     *   have the previous one. If it fails, it is called again.
+     * @param {(previous: boolean, signal: AbortSignal) => Promise<unknown>} register sends the registration. `previous` tells whether the
+     *   server may still have the previous one; `signal` cancels the request when another is to replace it. If it fails, it is called again.
      */
-    constructor(client: import("./index.js").Starling, register: (previous: boolean) => Promise<unknown>);
+    constructor(client: import("./index.js").Starling, register: (previous: boolean, signal: AbortSignal) => Promise<unknown>);
     client: import("./index.js").Starling<any, any>;
-    register: (previous: boolean) => Promise<unknown>;
+    register: (previous: boolean, signal: AbortSignal) => Promise<unknown>;
     /** The current registration, pending or successful. @type {Promise<unknown> | null} */
     current: Promise<unknown> | null;
     /** The server may still have the previous registration. */
     previous: boolean;
     /** The session of the current registration. @type {string | null | undefined} */
     session: string | null | undefined;
+    controller: AbortController;
     failures: number;
     /** @type {any} */
     timer: any;

@@ -11,9 +11,9 @@ export class Subscriptions {
      * @param {SubscribeOptions} options
      */
     add(topic: string, handler: PublicationHandler | undefined, options: SubscribeOptions): Subscription;
-    /** The positions from which the server can resume the subscriptions. @internal */
+    /** The positions from which the server can resume the subscriptions, also those with a pending request. @internal */
     positions(): {
-        [k: string]: string | null;
+        [k: string]: string;
     };
     /**
      * Resumes the subscriptions after a reconnect, or starts them again.
@@ -36,8 +36,9 @@ export class Subscriptions {
      * @param {string} method
      * @param {unknown} payload
      * @param {(data: any) => void} [onResponse] called in order with all other messages
+     * @param {AbortSignal} [signal]
      */
-    request(method: string, payload: unknown, onResponse?: (data: any) => void): Promise<any>;
+    request(method: string, payload: unknown, onResponse?: (data: any) => void, signal?: AbortSignal): Promise<any>;
     /**
      * Passes a notification to its subscription.
      * @param {import('./message.js').Notification} message
@@ -84,6 +85,8 @@ export class Subscription {
     private gapReason;
     /** Distinguishes responses to the last request from earlier ones. */
     attempt: number;
+    /** Cancels the last request. @type {AbortController | undefined} @private */
+    private lastRequest;
     failures: number;
     /** The server has not been sent the current options. @internal */
     optionsChanged: boolean;
@@ -150,6 +153,8 @@ export class Subscription {
     setState(state: SubscriptionEvents["state"]): void;
     /** Sends the subscribe request. */
     subscribe(): void;
+    /** Cancels a pending request: if it were sent again after a restart, it would replace a later one. @private */
+    private nextAttempt;
     /**
      * @param {any} error
      * @param {boolean} temporary whether to retry

@@ -60,7 +60,7 @@ export class TabConnection {
     codec: {
         subprotocol: string;
         encode(message: import("./message.js").Message): string;
-        decode(frame: string | ArrayBuffer): import("./message.js").Decoded;
+        decode(frame: string | ArrayBuffer, reviver?: (name: string, value: any) => any): import("./message.js").Decoded;
     } | {
         subprotocol: string;
         encode(message: import("./message.js").Message): Uint8Array;

@@ -36,7 +36,7 @@ export class FakeServer {
             codec: {
                 subprotocol: string;
                 encode(message: import("./message.js").Message): string;
-                decode(frame: string | ArrayBuffer): import("./message.js").Decoded;
+                decode(frame: string | ArrayBuffer, reviver?: (name: string, value: any) => any): import("./message.js").Decoded;
             } | {
                 subprotocol: string;
                 encode(message: import("./message.js").Message): Uint8Array;
@@ -161,7 +161,7 @@ declare class FakeSocket {
     codec: {
         subprotocol: string;
         encode(message: import("./message.js").Message): string;
-        decode(frame: string | ArrayBuffer): import("./message.js").Decoded;
+        decode(frame: string | ArrayBuffer, reviver?: (name: string, value: any) => any): import("./message.js").Decoded;
     } | {
         subprotocol: string;
         encode(message: import("./message.js").Message): Uint8Array;

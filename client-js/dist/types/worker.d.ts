@@ -5,7 +5,7 @@ export class Worker {
      * @param {Record<string, JobHandler>} handlers by type
      * @param {{ concurrency?: number, name?: string }} [options] the number of concurrent jobs, and the name of the worker
      */
-    constructor(client: import("./index.js").Starling, handlers: Record<string, JobHandler>, { concurrency, name }?: {
+    constructor(client: import("./index.js").Starling, handlers: Record<string, JobHandler>, { concurrency, name: given }?: {
         concurrency?: number;
         name?: string;
     });
@@ -15,7 +15,7 @@ export class Worker {
     name: string;
     /** Running jobs by id. @type {Map<string, RunningJob>} */
     running: Map<string, RunningJob>;
-    /** Whether `running` has each live lease that a worker of this name has received. */
+    /** Whether `running` has each live lease that a worker of this name has received. A generated name has no predecessor. */
     knowsAllLeases: boolean;
     stopped: boolean;
     /** During a replay, the jobs that wait for its end: their loss may follow in it. @type {(() => void)[] | null} */
@@ -33,7 +33,8 @@ export class Worker {
         graceMs?: number;
     }): Promise<void>;
     endReplay(): void;
-    register(): Promise<void>;
+    /** @param {AbortSignal} signal */
+    register(signal: AbortSignal): Promise<void>;
     /**
      * Repeats an outcome that the server cannot take at the moment: the work is done, and must not be done again.
      * @param {RunningJob} entry

@@ -75,6 +75,10 @@ _ordinals = itertools.count()
 """Numbers the messages, so that one which is queued again keeps its place."""
 
 
+class OutdatedRegistration(Exception):
+    """A pending registration was not repeated, because the server has lost the session's registrations."""
+
+
 class PendingRequest:
     def __init__(self, message: Message, frame: str | bytes, idempotent: bool) -> None:
         self.message = message
@@ -92,6 +96,8 @@ class PendingRequest:
         """The request authenticates the current session, so it is not queued for the next one."""
         self.tracked = False
         """The server deduplicates it by its id."""
+        self.registers = False
+        """It describes the state of a worker, which is outdated once the server has lost the registrations."""
 
     @property
     def id(self) -> str:
@@ -329,13 +335,14 @@ class Starling:
         on_progress: Callable[[Any], None] | None = None,
         on_response: Callable[[Any], None] | None = None,
         trace: dict[str, str] | None = None,
+        registers: bool = False,
     ) -> Any:
         """Like :meth:`request`, for internal requests: without a limit of the queue, and by default without a timeout."""
         if self._runner is None or self._runner.done():
             raise ConnectionLost("the client is not connected: call connect()")
         message = messages.request(messages.new_id(), method, payload, trace)
         pending = PendingRequest(message, self._encode(message), idempotent)
-        pending.on_progress, pending.on_response = on_progress, on_response
+        pending.on_progress, pending.on_response, pending.registers = on_progress, on_response, registers
         self._pending[pending.id] = pending
         seconds = self._timeout if timeout is None else timeout
         try:
@@ -667,6 +674,8 @@ class Starling:
         same = self._session.greet(hello.get("session"), recovery)
         if not same:
             self._lifetime = object()
+        if not same or not recovery or recovery["restarted"] or not recovery["recovered"]:
+            self._lose_registrations()
         self._resend(recovery, same)
         if same or self.account.user is None:
             self._begin(recovery, same, had_session)
@@ -702,14 +711,24 @@ class Starling:
             told = recovery or {"recovered": False, "replayed": 0, "reason": "expired", "restarted": False}
             event = Recovery(told["recovered"], same, told["replayed"], told.get("reason"), told["restarted"], unconfirmed)
             self.invoke(self._on_recovery, event)
-        # The last connection may have ended before its registrations.
-        self._lost_registrations |= not same or not recovery or recovery["restarted"] or not recovery["recovered"]
         # Replayed messages belong to the previous registrations. `connection:recovered` follows them.
         if same and recovery and recovery["replayed"]:
             self.caught_up.clear()
         else:
             self.caught_up.set()
             self._register()
+
+    def _lose_registrations(self) -> None:
+        """Withdraws those that are pending: repeated, they would run beside the next ones."""
+        self._lost_registrations = True
+        for pending in [pending for pending in self._pending.values() if pending.registers]:
+            del self._pending[pending.id]
+            pending.fail(OutdatedRegistration())
+
+    async def wait_for_replay(self) -> None:
+        """Waits for :attr:`caught_up`, or until the client has stopped."""
+        if self._runner:
+            await asyncio.wait([self._runner, self.spawn(self.caught_up.wait())], return_when=asyncio.FIRST_COMPLETED)
 
     def _register(self) -> None:
         if self._lost_registrations:

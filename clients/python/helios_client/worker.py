@@ -5,11 +5,12 @@ import inspect
 import logging
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any
 
 from . import messages
-from .client import Starling
+from .client import OutdatedRegistration, Starling
 from .errors import RETRYABLE, HeliosError
 
 log = logging.getLogger("helios")
@@ -75,6 +76,7 @@ class Worker:
         self._running: dict[str, tuple[str, asyncio.Task[None]]] = {}
         # Whether `_running` has each live lease that a worker of this name has received. A generated name has no predecessor.
         self._knows_all_leases = not name
+        self._starts = 0
         self._stop_requests: list[asyncio.Task[None]] = []
         self._stopping = asyncio.Lock()
 
@@ -87,14 +89,14 @@ class Worker:
                 self._knows_all_leases = False
         self._client.on("jobs:leases")(self._lease)
         self._client.on("jobs:lost")(self._lost)
-        self._client.registrations.append(self._register)
-        await self._register()
+        self._client.registrations.append(self._register_again)
+        await self._register_first()
 
     async def stop(self, grace: float = 30.0) -> None:
         """Takes no more jobs, and waits for running ones for ``grace`` seconds. The others return to the queue."""
-        if self._register not in self._client.registrations:
+        if self._register_again not in self._client.registrations:
             return
-        self._client.registrations.remove(self._register)
+        self._client.registrations.remove(self._register_again)
         async with self._stopping:
             await self._drain(grace)
 
@@ -116,6 +118,23 @@ class Worker:
         self._stop_requests.append(request)
         await asyncio.wait([request], timeout=timeout)
 
+    async def _register_first(self) -> None:
+        self._starts += 1
+        try:
+            while self._register_again in self._client.registrations:
+                try:
+                    return await self._register()
+                except OutdatedRegistration:
+                    await self._client.wait_for_replay()
+        finally:
+            self._starts -= 1
+
+    async def _register_again(self) -> None:
+        # Beside a start, it would return the leases that the start has just got.
+        if not self._starts:
+            with suppress(OutdatedRegistration):
+                await self._register()
+
     async def _register(self) -> None:
         held = [{"id": job_id, "leaseToken": token} for job_id, (token, _) in self._running.items()]
         registration = {"worker": self.name, "types": list(self._handlers), "concurrency": self._concurrency}
@@ -127,7 +146,7 @@ class Worker:
                 self._lost({"id": job_id}, "")
 
         registration |= {"held": held, "resumed": self._knows_all_leases, "together": True}
-        await self._client.call("jobs:work", registration, on_response=handle_lost)
+        await self._client.call("jobs:work", registration, on_response=handle_lost, registers=True)
 
     def _lease(self, data: Any, _: str) -> None:
         if data["workerId"] != self.name:

@@ -140,6 +140,21 @@ class OutageTest(unittest.IsolatedAsyncioTestCase):
         await client.publish("ledger:a", 2)
         self.assertEqual([(await anext(subscription)).data for _ in range(2)], [1, 2])
 
+    async def test_a_worker_that_starts_during_an_outage_registers_once(self) -> None:
+        server, proxy = await self.start()
+        client, started = await self.client(proxy.url), []
+        await client.request("jobs:enqueue", {"type": "once", "maxAttempts": 1})
+        await server.kill()
+        await until("the client has noticed", lambda: not client.connected)
+        worker = Worker(client, {"once": lambda _, job: started.append(job.id)}, name="named")
+        starting = asyncio.create_task(worker.start())
+        with patch.object(client, "_write", wraps=client._write) as write:
+            proxy.target = (await server.start()).port
+            await starting
+            await until("the job is done", lambda: started and not worker._running and not client._pending)
+        self.assertEqual([call.args[0].get("method") for call in write.call_args_list].count("jobs:work"), 1)
+        self.assertEqual((await client.request("jobs:get", {"id": started[0]}))["status"], "DONE")
+
     async def test_a_request_to_subscribe_that_was_given_up_does_not_run_again_after_a_crash(self) -> None:
         rules = {"SUBSCRIBE": "method gate:may", "PUBLISH": "everyone", "DURABLE": "true"}
         gated = {f"HELIOS__TOPICS__NAMESPACES__GATED__{name}": value for name, value in rules.items()}
@@ -411,6 +426,7 @@ class OutageTest(unittest.IsolatedAsyncioTestCase):
 
         client.registrations.append(register)
         # The registration waits for the end of a replay, which never comes.
+        client._lose_registrations()
         client._begin({"recovered": True, "restarted": True, "replayed": 1}, True, True)
         client._socket.transport.abort()
         await asyncio.wait_for(registered.wait(), 10)

@@ -238,7 +238,7 @@ export class Account {
     if (this.login_?.refreshToken !== was) return;
     this.login_ = login;
     this.save();
-    this.schedule();
+    this.scheduleRefresh();
     const authenticated = this.sendAuth('auth:authenticate', { accessToken: login.accessToken });
     authenticated.catch(() => {});
     this.resolveTokens(authenticated);
@@ -347,7 +347,7 @@ export class Account {
   }
 
   connected() {
-    this.schedule();
+    this.scheduleRefresh();
   }
 
   /**
@@ -441,7 +441,7 @@ export class Account {
     const times = { expiresAt: Date.now() + expiresIn * 1000, ...refreshTimes(expiresIn, this.client.options.random) };
     this.login_ = { accessToken, refreshToken, ...times, userId, username };
     this.save();
-    this.schedule();
+    this.scheduleRefresh();
     if (previousId === userId) return;
     this.releaseLocks();
     this.client.events.emit('account', { user: this.user, reason: null });
@@ -465,7 +465,7 @@ export class Account {
     await session?.refresh().catch(() => {});
   }
 
-  schedule() {
+  scheduleRefresh() {
     clearTimeout(this.timer);
     const { login_: login, client } = this;
     // Without a refresh token, there is only a session to authenticate.
@@ -473,7 +473,7 @@ export class Account {
     const renew = () => (login.refreshToken ? this.refresh() : this.sendAuth('auth:authenticate', { accessToken: login.accessToken }));
     const failed = () => {
       // After a lost connection the next one retries; otherwise retry shortly.
-      if (client.state === 'connected') this.timer = setTimeout(() => this.schedule(), EXPIRY_MARGIN_MS);
+      if (client.state === 'connected') this.timer = setTimeout(() => this.scheduleRefresh(), EXPIRY_MARGIN_MS);
     };
     const ask = () => void renew().catch(failed);
     this.timer = setTimeout(ask, Math.max(0, msUntilRefresh(login)));

@@ -123,7 +123,7 @@ export class Starling extends Core {
     }
   }
 
-  /** Disconnects until the page is shown again: an open socket would keep it out of the back-forward cache. */
+  /** Disconnects until the page is shown again: an open socket would keep it out of the back-forward cache. @private */
   handlePageHide() {
     this.account?.closeChannel();
     if (!this.connection.socket) return;
@@ -131,12 +131,12 @@ export class Starling extends Core {
     this.connection.drop(1000, 'page hidden');
   }
 
-  /** Checks the connection and runs overdue timers, after the machine has slept or the network has changed. */
+  /** Checks the connection and runs overdue timers, after the machine has slept or the network has changed. @private */
   handleWakeup() {
     this.account?.openChannel();
     if (this.state === 'connecting') this.connection.retryNow();
     if (this.state !== 'connected') return;
-    this.session?.schedule();
+    this.session?.scheduleRefresh();
     this.probe();
   }
 }

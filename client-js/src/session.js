@@ -36,7 +36,7 @@ export class Session {
     this.key = `helios:${client.connection.url}`;
     /** Distinguishes this client from others with a copy of its token. */
     this.instance = newId();
-    /** The session was restored from storage, after a page reload. */
+    /** The session was restored from storage, after a page reload. @private */
     this.restored = false;
     /** The number of the resume request, so that the server can refuse delayed older ones. */
     this.attempt = 0;
@@ -336,14 +336,15 @@ export class Session {
     this.saved = { token, ...refreshTimes(expiresIn, this.client.options.random), session: this.id, position: this.position };
     this.save();
     this.client.events.emit('token', { expiresIn });
-    this.schedule();
+    this.scheduleRefresh();
   }
 
   /**
    * Schedules the next token refresh. A hidden page postpones it until it is visible.
    * @param {boolean} [now]
+   * @internal
    */
-  schedule(now = false) {
+  scheduleRefresh(now = false) {
     clearTimeout(this.refreshTimer);
     if (this.client.state !== 'connected') return;
     const wait = now || !this.saved ? 0 : msUntilRefresh(this.saved);
@@ -355,7 +356,7 @@ export class Session {
         if (error instanceof StarlingError && ['METHOD_NOT_FOUND', 'CONNECTION_LOST', 'REQUEST_CANCELLED'].includes(error.code)) return;
         this.client.events.emit('error', error);
         if (this.client.state !== 'connected') return;
-        this.refreshTimer = setTimeout(() => this.schedule(true), Math.min(60_000, 500 * 2 ** this.failures));
+        this.refreshTimer = setTimeout(() => this.scheduleRefresh(true), Math.min(60_000, 500 * 2 ** this.failures));
       });
     };
     if (wait <= 0) ask();

@@ -353,7 +353,7 @@ export class Starling {
     this.subscriptions?.connected(null);
     if (!this.session?.recovering) this.subscriptions?.reportGaps();
     this.events.emit('connected', { session: null });
-    if (this.connection.socket === socket) this.session?.schedule(true);
+    if (this.connection.socket === socket) this.session?.scheduleRefresh(true);
   }
 
   /** @param {Events['disconnected']} event */
@@ -413,7 +413,7 @@ export class Starling {
     return dead;
   }
 
-  /** @param {string | ArrayBuffer} data */
+  /** @param {string | ArrayBuffer} data @private */
   handleFrame(data) {
     this.receivedAt = performance.now();
     this.events.emit('frame', { direction: 'in', data });
@@ -530,7 +530,7 @@ export class Starling {
       if (!isStale()) this.subscriptions?.connected(same && hello?.recovery ? (hello.recovery.topics ?? {}) : null, hello?.recovery?.restarted);
       if (!isStale()) this.connection.ready();
       if (!isStale()) this.events.emit('connected', { session });
-      if (!isStale()) this.session?.schedule();
+      if (!isStale()) this.session?.scheduleRefresh();
       if (!isStale()) this.account?.connected();
     };
     // A resumed session is already authenticated.

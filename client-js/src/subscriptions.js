@@ -167,8 +167,8 @@ export class Subscription {
     this.unhandled = [];
     /** The queue for async iteration. Without a handler, it is filled before the iteration starts. @private */
     this.iteration = handler ? null : new Iteration(this);
-    /** The server has confirmed the subscription in this session. */
-    this.confirmed = false;
+    /** The server has confirmed the subscription in this session. @private */
+    this.isConfirmed = false;
     /** A subscribe request is pending. @internal */
     this.subscribing = false;
     /** Why publications were lost while the request was pending. @type {string | null} @private */
@@ -288,7 +288,7 @@ export class Subscription {
     const identity = account?.identity;
     this.setState('subscribing');
     this.subscribing = true;
-    this.confirmed = false;
+    this.isConfirmed = false;
     this.gapReason = null;
     // Without the protocol extensions, missed publications are replayed with the session, if at all.
     const since = seen && (extensions || attempt === 1) ? { since: seen } : {};
@@ -327,11 +327,11 @@ export class Subscription {
     /** @type {any} */ (timer).unref?.();
   }
 
-  /** @param {any} result the server's response, in order with the publications */
+  /** @param {any} result the server's response, in order with the publications @private */
   subscribed(result) {
     const reason = this.gapReason ?? (result.recovered === false ? result.reason : null);
     this.subscribing = false;
-    this.confirmed = true;
+    this.isConfirmed = true;
     this.gapReason = null;
     this.failures = 0;
     this.seen = result.position ?? null;
@@ -360,7 +360,7 @@ export class Subscription {
       if (result?.recovered === false) this.gapReason = result.reason;
       return;
     }
-    if (isNewSession || !result || !this.confirmed) return this.subscribe();
+    if (isNewSession || !result || !this.isConfirmed) return this.subscribe();
     this.subscribed(result);
     // An older server has the counts only in its response to a subscribe.
     if (this.options.presence && result.presence === undefined && this.state === 'subscribed') this.subscribe();
@@ -398,7 +398,7 @@ export class Subscription {
    */
   receive(publication) {
     // Publications before the confirmation belong to an earlier subscription, and are replayed after it.
-    if (!this.confirmed && this.parent.client.options.extensions) return [];
+    if (!this.isConfirmed && this.parent.client.options.extensions) return [];
     const entry = { position: publication.position, done: false };
     this.seen = publication.position ?? this.seen;
     this.unhandled.push(entry);
@@ -428,7 +428,7 @@ export class Subscription {
    */
   end(error, requested) {
     this.nextAttempt();
-    this.confirmed = this.subscribing = false;
+    this.isConfirmed = this.subscribing = false;
     if (this.parent.topics.get(this.topic) === this) this.parent.topics.delete(this.topic);
     this.error = requested ? null : error;
     this.setState('unsubscribed');

@@ -187,7 +187,7 @@ test('a hidden page asks for no token until it is seen', async () => {
     client.events.on('token', () => {
       asked = true;
     });
-    client.session.schedule();
+    client.session.scheduleRefresh();
     await client.request('demo:echo', 1);
     assert.equal(asked, false);
     globalThis.document.hidden = false;
@@ -330,7 +330,7 @@ test('a token that was asked for in vain is asked for again', async () => {
     throw Object.assign(new Error('not now'), { code: 'STORE_UNAVAILABLE' });
   };
   const token = client.events.once('token');
-  client.session.schedule(true);
+  client.session.scheduleRefresh(true);
   await token;
   assert.equal(asked, 2);
 });

@@ -72,8 +72,10 @@ export class TabTopics {
     const notify = (/** @type {string} */ name, /** @type {any} */ data) => this.notify(topic, name, data);
     subscription.on('gap', ({ reason, missed }) => notify('topic:gap', { topic, reason, missed }));
     subscription.on('presence', (change) => notify('topic:presence', { topic, ...change }));
-    // Before it is ready, the answer says it.
-    subscription.on('error', () => notify('topic:ended', { topic }));
+    // Before it is ready, the response has the error. A tab would take `topic:ended` for that of an earlier subscription.
+    let isReady = false;
+    subscription.on('state', (state) => (isReady ||= state === 'subscribed'));
+    subscription.on('error', () => isReady && notify('topic:ended', { topic }));
     return subscription;
   }
 
@@ -99,9 +101,12 @@ export class TabTopics {
       more = Boolean(page.more) && page.publications.length > 0;
       from = missed.at(-1)?.position ?? from;
     }
-    const last = missed.at(-1)?.position;
+    // The history may be ahead of the subscription, which still delivers the rest.
+    const seen = this.client.subscription(topic)?.seen ?? null;
+    const arrived = [since, ...missed.map(({ position }) => position)].indexOf(seen);
+    if (arrived >= 0) missed.length = arrived;
     const held = interest.held ?? [];
-    const known = held.map(({ position }) => position).lastIndexOf(last ?? null);
+    const known = held.map(({ position }) => position).lastIndexOf(missed.at(-1)?.position ?? since);
     interest.held = [...missed, ...held.slice(known + 1)];
     return { topic, position: since, recovered: true, replayed: missed.length };
   }

@@ -231,7 +231,7 @@ export class Starling {
 
   // Internal
 
-  /** @param {'wait' | 'fail'} queue @private */
+  /** @param {'wait' | 'fail'} queue @internal */
   checkQueue(queue) {
     if (this.state === 'connected') return;
     if (queue === 'fail') throw new ConnectionError('not connected');
@@ -272,7 +272,7 @@ export class Starling {
    * Sends or queues a message as it is now. Throws if it cannot be encoded.
    * @param {import('./message.js').Message} message
    * @param {AbortSignal} [signal] drops the queued message when aborted
-   * @private
+   * @internal
    */
   sendOrQueue(message, signal) {
     const frame = this.encode(message);

@@ -3,6 +3,7 @@ import { json } from './codec-json.js';
 import { msgpack } from './codec-msgpack.js';
 import { Starling } from './index.js';
 import { failureOf } from './message.js';
+import { TabOutbox } from './tabs-outbox.js';
 import { PUBLISHER, TabTopics } from './tabs-topics.js';
 
 /** Operations of the account that tabs may ask for. */
@@ -52,9 +53,18 @@ export class TabHub {
     };
     this.client = new Starling(urls, { ...options, storage });
     this.topics = new TabTopics(this.client);
+    this.outbox = new TabOutbox(this.client, this.tabs);
     /** How many connections there were. Each is a session of its own for the tab. */
     this.count = 0;
+    /** Cancels the pending requests for watches of keys. */
+    this.watchRequests = new AbortController();
     const { client } = this;
+    // The tabs register again. A repeated request would begin a watch that none of them knows.
+    client.events.on('hello', (hello) => {
+      if (!hello?.recovery?.restarted) return;
+      this.watchRequests.abort();
+      this.watchRequests = new AbortController();
+    });
     client.events.on('state', (state) => this.notify('tabs:connection', { state }));
     let restarted = false;
     client.events.on('recovered', (event) => {
@@ -128,6 +138,7 @@ export class TabHub {
     const { hello } = this.client;
     this.count += 1;
     tab.send({ type: 'notification', id: null, topic: 'hello', data: { ...hello, session: `${hello?.session}:${this.count}`, recovery: undefined, account: this.account } });
+    this.outbox.flush();
   }
 
   /**
@@ -212,12 +223,12 @@ export class TabConnection {
     if (message.type === 'request') void this.answer(message);
     else if (message.type === 'response') call?.settle(message);
     else if (call) call.send(message);
-    else if (message.type === 'notification') hub.client.notify(message.topic, message.data, { peer: message.peer });
+    else if (message.type === 'notification') hub.outbox.send(this.id, message);
   }
 
   /** @param {import('./message.js').Request} request */
   async answer({ id, method, payload, peer }) {
-    const { client, topics, tabs } = this.hub;
+    const { client, topics, tabs, watchRequests } = this.hub;
     const { signal } = this.begin(id);
     const notify = (/** @type {string} */ topic, /** @type {any} */ data) =>
       this.send({ type: 'notification', id, topic, data, progress: data?.type === 'progress' });
@@ -231,7 +242,7 @@ export class TabConnection {
       // The heartbeat of the tab: is this worker there? The server is asked by that of the worker.
       if (method === 'system:ping' && payload == null) return { pong: true, timestamp: Date.now() };
       // The answer says what is to be ended.
-      if (method === 'kv:watch') return client.request(method, /** @type {any} */ (payload), { timeout: 0 });
+      if (method === 'kv:watch') return client.request(method, /** @type {any} */ (payload), { timeout: 0, signal: watchRequests.signal });
       return client.request(method, method === 'topic:publish' ? this.publication(payload) : payload, { timeout: 0, peer, signal, onNotification: notify });
     };
     try {

@@ -94,6 +94,7 @@ class SharedStarling extends Starling {
     this.events.on('hello', () => (this.offline = false));
     this.on('tabs:connection', ({ state }) => (this.offline = state !== 'connected'));
     this.on('tabs:error', ({ code, message, details }) => this.events.emit('error', new StarlingError(code, message, details)));
+    this.on('tabs:unconfirmed', (messages) => this.events.emit('unconfirmed', messages));
     this.on('tabs:restarted', () => {
       const session = this.hello?.session ?? null;
       this.events.emit('recovered', { session, same: true, recovered: true, replayed: 0, reason: null, restarted: true });

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 
+import { KeyValue } from '../src/kv.js';
 import { NodeWebSocket } from '../src/node-websocket.js';
 import { sharedStarling } from '../src/tabs.js';
 import { TabHub } from '../src/tabs-hub.js';
@@ -10,25 +11,47 @@ import { clients } from './clients.js';
 import { startServer, until } from './helper.js';
 
 let server;
-const { connected, open, cables } = clients(() => server);
+const { connected, crashing, open, cables } = clients(() => server);
 before(async () => (server = await startServer()));
 after(() => server.stop());
 
-/** A tab that is subscribed. `seen` gets its publications, and the reasons of its gaps. */
-async function subscribedTab(topic, options) {
-  const [line, fast, seen] = [await cable(server.port), { backoffMin: 5, backoffMax: 20 }, []];
-  const hub = new TabHub([line.url], { ...fast, WebSocket: NodeWebSocket }, []);
+const FAST = { backoffMin: 5, backoffMax: 20 };
+
+/** A tab of the hub that was started last. */
+async function openTab(url) {
+  const tab = sharedStarling(url, FAST);
+  open.push(tab);
+  await tab.connect();
+  return tab;
+}
+
+/** A hub, and its first tab. `shared` is the client of the hub. */
+async function startHub(url, options) {
+  const hub = new TabHub([url], { ...FAST, WebSocket: NodeWebSocket, ...options }, []);
   globalThis.SharedWorker = class {
     port = { postMessage: ({ protocols, id }, [port]) => hub.accept(port, protocols, id) };
   };
-  const tab = sharedStarling(line.url, fast);
-  cables.push(line);
-  open.push(hub.client, tab);
-  await tab.connect();
+  open.push(hub.client);
+  const tab = await openTab(url);
   await until('the hub has a token', () => hub.client.session.token);
+  return { tab, shared: hub.client };
+}
+
+/** A tab that is subscribed. `seen` gets its publications, and the reasons of its gaps. */
+async function subscribedTab(topic, options) {
+  const [line, seen] = [await cable(server.port), []];
+  cables.push(line);
+  const { tab, shared } = await startHub(line.url);
   const subscription = tab.subscribe(topic, (data) => seen.push(data), { ...options, onGap: ({ reason }) => seen.push(reason) });
   await subscription.ready;
-  return { line, tab, shared: hub.client, subscription, seen };
+  return { line, tab, shared, subscription, seen };
+}
+
+/** The methods that a client calls from now on. */
+function methodsOf(client) {
+  const methods = [];
+  client.events.on('frame', ({ direction, data }) => direction === 'out' && methods.push(JSON.parse(data).method));
+  return methods;
 }
 
 test('a tab that describes itself twice at once loses no publication', async () => {
@@ -64,4 +87,79 @@ test('a pattern that has received nothing yet has a gap after a lost session', a
   await shared.subscription('demo:quiet:*').events.once('gap');
   await tab.connect();
   await until('the gap is reported', () => seen.includes('pattern'));
+});
+
+test('a subscription that the server refuses fails in the tab, after one request', { timeout: 20_000 }, async () => {
+  const { tab, shared } = await startHub(server.url);
+  const methods = methodsOf(shared);
+  await assert.rejects(tab.subscribe('secret:a', () => {}).ready, { code: 'PERMISSION_DENIED' });
+  assert.deepEqual(methods.filter(Boolean), ['topic:subscribe']);
+});
+
+test('a tab gets no publication twice if the history is ahead of the subscription of the hub', async () => {
+  const [topic, publisher, seen, late] = ['demo:ahead', await connected(), [], []];
+  const { line, shared, subscription, seen: first } = await subscribedTab(topic);
+  const since = subscription.position;
+  await publisher.publish(topic, 1);
+  await until('the hub has it', () => first.length);
+  const hubs = shared.subscription(topic);
+  hubs.receive = (publication) => void late.push(publication);
+  await publisher.publish(topic, 2);
+  await until('the next one is on its way', () => late.length);
+  await (await openTab(line.url)).subscribe(topic, (data) => seen.push(data), { since }).ready;
+  delete hubs.receive;
+  hubs.receive(late[0]);
+  await publisher.publish(topic, 3);
+  await until('the last one arrives', () => seen.includes(3));
+  assert.deepEqual(seen, [1, 2, 3]);
+});
+
+/** The topics of the notifications that are reported to a tab as unconfirmed. */
+function unconfirmedOf(tab) {
+  const topics = [];
+  tab.events.on('unconfirmed', (messages) => topics.push(...messages.map(({ topic }) => topic)));
+  return topics;
+}
+
+for (const [outage, isSessionLost] of [['a crash', false], ['the loss of the session', true]]) {
+  test(`after ${outage}, each tab is told which of its notifications are unconfirmed`, async (t) => {
+    const { line, crash } = await crashing(t);
+    const { tab, shared } = await startHub(line.url);
+    const other = await openTab(line.url);
+    const reported = [tab, other].map(unconfirmedOf);
+    line.freeze();
+    tab.notify('demo:one');
+    other.notify('demo:other');
+    await until('both are sent', () => shared.session.unacked.filter(({ message }) => message.type === 'notification').length === 2);
+    if (isSessionLost) shared.session.saved.token = 'forged';
+    await crash();
+    line.cut();
+    await until('both are reported', () => reported.every(({ length }) => length));
+    assert.deepEqual(reported, [['demo:one'], ['demo:other']]);
+  });
+}
+
+test('a notification for which the queue of the hub has no room is reported as unconfirmed', async () => {
+  const line = await cable(server.port);
+  const { tab, shared } = await startHub(line.url, { queueMax: 1 });
+  const reported = unconfirmedOf(tab);
+  await Promise.all([shared.events.once('disconnected'), line.close()]);
+  tab.notify('demo:queued');
+  tab.notify('demo:refused');
+  await until('it is reported', () => reported.length);
+  assert.deepEqual(reported, ['demo:refused']);
+});
+
+test('a watch of a tab whose response was lost in a restart is registered once', async (t) => {
+  const { line, crash } = await crashing(t);
+  const { tab, shared } = await startHub(line.url);
+  const methods = methodsOf(shared);
+  line.freeze();
+  const watch = new KeyValue(tab).watch('x:');
+  await until('it is sent', () => methods.includes('kv:watch'));
+  await crash('SIGTERM');
+  methods.length = 0;
+  line.cut();
+  await watch.ready;
+  assert.deepEqual(methods.filter((method) => method === 'kv:watch'), ['kv:watch']);
 });

@@ -479,6 +479,7 @@ export class Starling {
       return this.handleHello(data);
     }
     if (topic === 'starling:ack') return this.session?.handleAck(Number(data));
+    if (topic === 'starling:withheld') return;
     if (topic === 'connection:recovered') this.session?.recovered();
     if (topic === 'auth:expired') this.account?.expired(/** @type {any} */ (data));
     if (topic === 'system:draining') {

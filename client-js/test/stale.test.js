@@ -21,6 +21,7 @@ for (const restarts of [false, true]) {
     line.freeze();
     await assert.rejects((await connected({}, url)).request('door:set', 'open'), { code: 'REQUEST_TIMEOUT' });
     if (restarts) await crash('SIGTERM');
+    client.on('starling:*', (_, { topic }) => calls.push(topic));
     const [{ recovered }] = await Promise.all([client.events.once('recovered'), line.cut()]);
     await client.request('system:ping');
     assert.deepEqual([recovered, calls], [true, []]);

@@ -617,6 +617,8 @@ class Starling:
         if content.get("position"):
             self._subscriptions.receive(content)
             return []
+        if topic == "starling:withheld":
+            return []
         if topic == "hello" and not self._greeted:
             self._handle_hello(data)
         elif topic == "starling:ack":

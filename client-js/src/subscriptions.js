@@ -318,7 +318,11 @@ export class Subscription {
    * @private
    */
   handleFailure(error, temporary) {
-    if (!temporary) return this.end(error, false);
+    if (!temporary) {
+      // The server keeps the subscription that this request was to replace.
+      if (this.attempt > 1) void this.parent.unsubscribe(this.topic);
+      return this.end(error, false);
+    }
     this.failures += 1;
     const { attempt } = this;
     const wait = Math.min(RETRY_MAX_MS, RETRY_MS * 2 ** this.failures) * this.parent.client.options.random();

@@ -307,6 +307,15 @@ test('a change of a subscription that is lost on its way causes no gap', async (
   assert.deepEqual([seen.length, gaps], [150, []]);
 });
 
+test('a description that is refused ends the subscription on the server too', async () => {
+  const [topic, client] = [fresh(), await connected()];
+  const subscription = client.subscribe(topic, () => {});
+  await subscription.ready;
+  subscription.describe('x'.repeat(2_000));
+  assert.equal((await subscription.events.once('error')).code, 'VALIDATION_ERROR');
+  assert.equal((await client.request('topic:presence', { topic })).sessions, 0);
+});
+
 /** A server whose durable topics `gated:*` are open to those whom the provided method `gate:may` admits. */
 const GATED = {
   HELIOS__SERVICES__EVERYONE: 'true', HELIOS_ADMIN_USER: 'root', HELIOS_ADMIN_PASSWORD: 'root password', HELIOS__AUTH__BCRYPT_COST: '4',

@@ -6,8 +6,9 @@ import { Members } from './presence.js';
 /** Publications that the store of a topic keeps. */
 const HISTORY = 100;
 
-/** The least delay before a history is requested again. */
+/** The least delay before a store tries again, in ms. It doubles each time, up to a limit. */
 const RETRY_MS = 2000;
+const RETRY_MAX_MS = 60_000;
 
 /** @typedef {import('./index.js').Starling} Starling */
 
@@ -94,6 +95,8 @@ export class Store {
     this.stop = null;
     /** It could not be followed. The next connection tries again. */
     this.failed = false;
+    /** Consecutive temporary errors. */
+    this.failures = 0;
     /** Follows the value from the beginning. */
     this.restart = () => {};
   }
@@ -148,6 +151,18 @@ export class Store {
     };
   }
 
+  /**
+   * Restarts later if the error is temporary: no reconnect may follow.
+   * @param {any} error
+   * @returns {ReturnType<typeof setTimeout> | undefined}
+   */
+  retryAfter(error) {
+    if (!error.retryable || this.client.state !== 'connected') return;
+    const delay = Math.min(RETRY_MAX_MS, RETRY_MS * 2 ** this.failures);
+    this.failures += 1;
+    return setTimeout(this.restart, delay * (1 + this.client.options.random()));
+  }
+
   /** @param {Value} value */
   show(value) {
     this.value = value;
@@ -192,6 +207,7 @@ class TopicStore extends Store {
     };
     client.request('topic:history', { topic, limit: HISTORY }, { idempotent: true, timeout: 0 }).then((/** @type {any} */ history) => {
       if (ended) return;
+      this.failures = 0;
       const publications = history.publications.map((/** @type {any} */ publication) => ({ topic, tags: {}, ...publication }));
       this.show({ ...this.value, publications, error: null });
       const add = (/** @type {any} */ _, /** @type {import('./subscriptions.js').Publication} */ publication) =>
@@ -211,8 +227,7 @@ class TopicStore extends Store {
       new Members(subscription).on('change', (members) => ended || this.show({ ...this.value, members }));
     }).catch((error) => {
       fail(error);
-      // Such as an edge server that has lost its origin: no reconnect follows.
-      if (error.code === 'METHOD_BUSY' && !ended) retry = setTimeout(this.restart, RETRY_MS * (1 + client.options.random()));
+      if (!ended) retry = this.retryAfter(error);
     });
     return () => {
       ended = true;
@@ -246,15 +261,26 @@ export class KeyStore extends Store {
     const watch = (this.watch = new KeyValue(client).watchKey(this.key));
     watch.on('change', () => this.showStored());
     // A key that does not exist has no change, and an earlier watch may have shown a value.
-    watch.ready.then(() => this.value === undefined || watch.entries.has(this.key) || this.showStored(), () => {});
+    watch.ready.then(() => {
+      this.failures = 0;
+      if (this.value !== undefined && !watch.entries.has(this.key)) this.showStored();
+    }, () => {});
+    /** @type {ReturnType<typeof setTimeout> | undefined} */
+    let retry;
     watch.on('end', (error) => {
-      if (error) this.failed = true;
+      if (!error) return;
+      this.failed = true;
+      // Such as the limit of watches, while those of the previous page are still ending.
+      retry = this.retryAfter(error);
     });
+    let known = client.hello?.session;
     // A server that has lost the session may have lost its data too: versions begin again.
-    const off = client.events.on('recovered', ({ same }) => {
-      if (!same) this.version = 0;
+    const off = client.events.on('connected', ({ session }) => {
+      if (session !== known) this.version = 0;
+      known = session ?? undefined;
     });
     return () => {
+      clearTimeout(retry);
       off();
       watch.end();
     };

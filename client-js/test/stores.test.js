@@ -186,10 +186,34 @@ test('a topic store asks again for a history that the server cannot get now', as
   const reader = new Starling('ws://fake', { WebSocket: fake.WebSocket });
   t.after(() => reader.disconnect());
   await reader.connect();
-  fake.method('topic:history', () => Promise.reject({ code: 'METHOD_BUSY', message: 'no owner' }));
+  fake.method('topic:history', () => Promise.reject({ code: 'RATE_LIMIT_EXCEEDED', message: 'later' }));
   const store = topicStore(reader, 'news:a');
   t.after(store.subscribe(() => {}));
   await eventually('it has failed', () => store.value.error);
   fake.method('topic:history', () => ({ position, publications: [{ position, data: 1 }] }));
   await eventually('it has the history', () => store.value.publications.length === 1);
+});
+
+test('a key store begins once the session has room for another watch', async (t) => {
+  const reader = await connected();
+  await reader.request('kv:set', { key: 'crowded', value: 1 });
+  const watches = await Promise.all(Array.from({ length: 100 }, () => reader.request('kv:watch', { key: 'other' })));
+  const store = keyStore(reader, 'crowded');
+  t.after(store.subscribe(() => {}));
+  await eventually('it is refused', () => store.failed);
+  await reader.request('kv:unwatch', { watch: watches[0].watch });
+  await eventually('it has the value', () => store.value === 1);
+});
+
+test('a key store of a client without a session shows the values of a server that has lost its data', async (t) => {
+  const empty = await startServer();
+  t.after(() => empty.stop());
+  const { line, client: reader } = await wired({ session: false });
+  const store = keyStore(reader, 'replaced');
+  t.after(store.subscribe(() => {}));
+  for (let value = 0; value < 50; value += 1) await store.set(value);
+  await (await connected({}, empty.url)).request('kv:set', { key: 'replaced', value: 'new' });
+  line.lead(empty.port);
+  line.cut();
+  await eventually('it has the new value', () => store.value === 'new');
 });

@@ -148,7 +148,8 @@ export class Job {
       this.jobs.byId.set(this.id, this);
       const subscription = this.jobs.client.subscribe(`jobs:${this.id}`, (event) => this.handleEvent(event, reload));
       const settle = (/** @type {() => void} */ done) => {
-        this.jobs.byId.delete(this.id);
+        // It may end twice, and another handle may follow the job by then.
+        if (this.jobs.byId.get(this.id) === this) this.jobs.byId.delete(this.id);
         void subscription.unsubscribe();
         done();
       };

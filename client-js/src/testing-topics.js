@@ -45,7 +45,16 @@ export class FakeTopics {
     const entry = { matches: topicPattern(topic), filter, from, held: true };
     this.subscriptionsOf(session).set(topic, entry);
     // Missed publications follow the response: `replay` sends them.
-    return { topic, position: String(from), ...(since === undefined ? {} : { recovered: true, replayed: history.length - from }) };
+    return { topic, position: String(from), ...(since === undefined ? {} : this.recovery(topic, from)) };
+  }
+
+  /**
+   * What a client is told about the publications since its position. A pattern has no history.
+   * @param {string} topic
+   * @param {number} from
+   */
+  recovery(topic, from) {
+    return topic.includes('*') ? { recovered: false, reason: 'pattern' } : { recovered: true, replayed: this.history(topic).length - from };
   }
 
   /**
@@ -70,14 +79,17 @@ export class FakeTopics {
     for (const [topic, entry] of this.subscriptionsOf(session)) {
       entry.from = Number(positions[topic] ?? entry.from);
       entry.held = true;
-      results[topic] = { position: String(entry.from), recovered: true, replayed: this.history(topic).length - entry.from };
+      results[topic] = { position: String(entry.from), ...this.recovery(topic, entry.from) };
     }
     return results;
   }
 
-  /** @param {string} session */
-  replay(session) {
-    for (const [topic, entry] of this.subscriptionsOf(session)) this.replayTopic(session, topic, entry);
+  /**
+   * @param {string} session
+   * @param {string[]} [only] others still wait for their responses
+   */
+  replay(session, only) {
+    for (const [topic, entry] of this.subscriptionsOf(session)) if (!only || only.includes(topic)) this.replayTopic(session, topic, entry);
   }
 
   /**

@@ -278,6 +278,7 @@ class FakeSocket {
     }
     session.responses.set(id, response);
     session.send(response);
-    this.server.topics.replay(session.id);
+    const asked = /** @type {any} */ (payload);
+    if (method === 'topic:subscribe' && !response.error) this.server.topics.replay(session.id, asked.topics ?? [asked.topic]);
   }
 }

@@ -197,3 +197,16 @@ for (const code of ['STORE_UNAVAILABLE', 'METHOD_ERROR']) {
     client.disconnect();
   });
 }
+
+test('after a lost session, each topic gets what it has missed, and a pattern a gap', async (t) => {
+  const [server, seen] = [new FakeServer(), []];
+  const client = new Starling('ws://fake', { ...fast, WebSocket: server.WebSocket });
+  t.after(() => client.disconnect());
+  await Promise.all([client.events.once('token'), client.connect()]);
+  const subscribe = (topic) => client.subscribe(topic, (data) => seen.push(data), { onGap: ({ reason }) => seen.push(reason) }).ready;
+  await Promise.all(['a:x', 'b:x', 'c:*'].map(subscribe));
+  server.forget();
+  for (const topic of ['a:x', 'b:x', 'c:x']) server.publish(topic, topic);
+  await until('all have an outcome', () => seen.length === 3);
+  assert.deepEqual(seen, ['a:x', 'b:x', 'pattern']);
+});

@@ -50,6 +50,7 @@ export class HeliosDevtools {
       client.events.on('frame', ({ direction, data }) => this.addFrame(direction, data)),
       client.events.on('disconnected', () => (this.disconnects += 1)),
     ];
+    /** @type {ReturnType<typeof setInterval>} */
     this.timer = setInterval(() => this.refresh(), REFRESH_MS);
     this.refresh();
   }

@@ -27,6 +27,10 @@ for (const [module, resolution] of [['nodenext', 'nodenext'], ['esnext', 'bundle
   });
 }
 
+test('the declarations need no types of Node', async () => {
+  for (const name of await readdir(join(root, 'dist/types'))) assert.doesNotMatch(await readFile(join(root, 'dist/types', name), 'utf8'), /NodeJS\./, name);
+});
+
 /** Names that a snippet does not define: the page's own functions. */
 const UNKNOWN_NAME = [2304, 2552, 2580, 18004];
 

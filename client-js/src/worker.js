@@ -54,6 +54,7 @@ export class Worker {
     this.off = [
       client.on('jobs:leases', ({ workerId, jobs }) => void (workerId === name && jobs.forEach((/** @type {any} */ job) => this.run(job)))),
       client.on('jobs:lost', ({ id, reason }) => this.running.get(id)?.abort(reason)),
+      client.on('jobs:ended', ({ worker }) => void (worker === name && this.registration.renew())),
       client.events.on('recovered', ({ same, replayed }) => void (this.waiting = same && replayed ? [] : null)),
       client.on('connection:recovered', () => this.endReplay()),
       client.events.on('disconnected', () => this.endReplay()),

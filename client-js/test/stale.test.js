@@ -83,3 +83,19 @@ test('a watch whose response was lost in a restart is registered once', async (t
   await watch.ready;
   assert.deepEqual(requests.filter((method) => method === 'kv:watch'), ['kv:watch']);
 });
+
+test('a worker gets jobs again when its permission is back', async (t) => {
+  const own = await startServer(['serve'], { HELIOS_ADMIN_USER: 'root', HELIOS_ADMIN_PASSWORD: 'root password', HELIOS__AUTH__BCRYPT_COST: '4' });
+  t.after(() => own.stop());
+  const [root, ann] = [await connected({}, own.url), await connected({}, own.url)];
+  await root.account.login('root', 'root password');
+  await root.request('roles:set', { name: 'hand', permissions: ['job:work'] });
+  await root.request('users:create', { username: 'ann', password: 'her password', roles: ['hand'] });
+  await ann.account.login('ann', 'her password');
+  await new Worker(ann, { once: (_, { attempt }) => attempt }).ready;
+  await root.request('users:unassignRole', { user: 'ann', role: 'hand' });
+  const job = await root.jobs.enqueue('once', null, { maxAttempts: 1 });
+  await until('it is unregistered', async () => !(await root.request('jobs:stats', {})).workers.some(({ worker }) => worker.startsWith('js-')));
+  await root.request('users:assignRole', { user: 'ann', role: 'hand' });
+  await until('the job is done', async () => (await job.load()).result === 1);
+});

@@ -20,10 +20,10 @@ use crate::signals::send_signal;
 use crate::wait::{found, slow_disk, until};
 
 /// A command that is killed with the test.
-struct Running(Child);
+pub(crate) struct Running(Child);
 
 impl Running {
-    fn start(url: &str, arguments: &[&str]) -> Self {
+    pub(crate) fn start(url: &str, arguments: &[&str]) -> Self {
         Self(helios(arguments).env("HELIOS_URL", url).stdin(Stdio::piped()).spawn().unwrap())
     }
 
@@ -31,7 +31,7 @@ impl Running {
         send_signal(&self.0, name);
     }
 
-    async fn succeeds(&mut self) -> bool {
+    pub(crate) async fn succeeds(&mut self) -> bool {
         found("it ends", async || self.0.try_wait().unwrap()).await.success()
     }
 }
@@ -197,6 +197,29 @@ async fn a_named_worker_that_stops_without_a_connection_leaves_its_successor_alo
     worker.signal("-TERM");
     assert!(worker.succeeds().await);
     assert!(has_worker(&mut peer).await);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_named_worker_that_reconnects_while_it_stops_keeps_its_job_unless_it_has_a_successor() {
+    for has_successor in [false, true] {
+        let server = TestServer::start();
+        let (proxy, mut peer) = (TestProxy::to(server.address()).await, server.peer().await);
+        let (mut worker, refusal) = hesitant_worker(&proxy, &["--worker-id", "w"]);
+        let (id, running) = running_job(&mut peer).await;
+        worker.signal("-TERM");
+        found("it takes no more", async || (!has_worker(&mut peer).await).then_some(())).await;
+        proxy.forward_to("127.0.0.1:1");
+        proxy.cut();
+        refusal.await;
+        if has_successor {
+            ask(&mut peer, "jobs:work", json!({ "worker": "w", "concurrency": 1 })).await;
+        }
+        proxy.forward_to(server.address());
+        drop(running);
+        assert!(worker.succeeds().await);
+        assert_eq!(has_worker(&mut peer).await, has_successor);
+        assert_eq!(job(&mut peer, &id).await["status"] == "DONE", !has_successor);
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

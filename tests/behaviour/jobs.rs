@@ -34,7 +34,7 @@ pub(crate) async fn lease(peer: &mut Client) -> Value {
     }
 }
 
-async fn lost(peer: &mut Client) -> Value {
+pub(crate) async fn lost(peer: &mut Client) -> Value {
     let fits = |it: &Received| matches!(it, Received::Notification { topic, .. } if topic == "jobs:lost");
     match peer.expect(fits).await {
         Ok(Received::Notification { data, .. }) => data,

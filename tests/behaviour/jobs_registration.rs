@@ -4,8 +4,10 @@ use helios::client::Client;
 use helios::testing::TestServer;
 use serde_json::{Value, json};
 
-use crate::jobs::{ask, lease, workers};
-use crate::wait::slow_disk;
+use crate::accounts::{admin, logged_in, peer_of, server_with, text};
+use crate::cluster_cli::Running;
+use crate::jobs::{ask, enqueue, job, lease, lost, refused, workers};
+use crate::wait::{found, slow_disk};
 
 /// Sends all requests before the store handles the first. Returns the answers of those that
 /// succeed.
@@ -62,7 +64,7 @@ async fn the_workers_of_the_server_cannot_be_replaced_or_stopped() {
     for (method, params) in
         [("jobs:work", registration), ("jobs:lease", worker.clone()), ("jobs:rest", worker)]
     {
-        let (_, details) = crate::jobs::refused(&mut peer, method, params).await;
+        let (_, details) = refused(&mut peer, method, params).await;
         assert!(details.to_string().contains("reserved"), "{method}: {details}");
     }
 }
@@ -76,4 +78,58 @@ async fn a_lease_that_a_resumed_worker_does_not_name_is_no_attempt() {
     lease(&mut before).await;
     ask(&mut after, "jobs:work", json!({ "worker": "w", "concurrency": 1, "resumed": true })).await;
     assert_eq!(lease(&mut after).await["attempts"], 1);
+}
+
+#[tokio::test]
+async fn a_worker_that_is_taken_over_is_told_of_its_lost_leases() {
+    let server = TestServer::start();
+    let (mut old, mut new) = (server.peer().await, server.peer().await);
+    ask(&mut old, "jobs:work", json!({ "worker": "w", "concurrency": 1 })).await;
+    let id = enqueue(&mut new, "a", json!({})).await;
+    lease(&mut old).await;
+    ask(&mut new, "jobs:work", json!({ "worker": "w", "concurrency": 1 })).await;
+    assert_eq!(lost(&mut old).await, json!({ "id": id, "reason": "lease_expired" }));
+}
+
+#[tokio::test]
+async fn a_late_registration_of_an_abandoned_connection_does_not_replace_the_next_one() {
+    let server = TestServer::start();
+    let mut abandoned = server.peer().await;
+    ask(&mut abandoned, "demo:echo", json!(1)).await;
+    let mut next = server.peer().await;
+    let work = json!({ "worker": "w", "concurrency": 1, "resumed": true, "reconnects": true });
+    ask(&mut next, "jobs:work", work.clone()).await;
+    assert_eq!(refused(&mut abandoned, "jobs:work", work).await.0, "CONFLICT");
+    enqueue(&mut next, "a", json!({})).await;
+    lease(&mut next).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_worker_that_loses_its_permission_does_not_idle_on() {
+    let server = server_with(|config| config.jobs.everyone = false);
+    let (token, ann) = (admin(&server).await, text(&logged_in(&server, "ann").await["accessToken"]));
+    let mut root = peer_of(&server, &token).await;
+    let role = json!({ "user": "ann", "role": "hand" });
+    ask(&mut root, "roles:set", json!({ "name": "hand", "permissions": ["job:work"] })).await;
+    ask(&mut root, "users:assignRole", role.clone()).await;
+    let mut worker = Running::start(server.ws_url(), &["worker", "--credential", &ann]);
+    let is_there = async || workers(&ask(&mut root, "jobs:stats", json!({})).await).get(0).cloned();
+    found("it registers", is_there).await;
+    ask(&mut root, "users:unassignRole", role).await;
+    let id = enqueue(&mut root, "noop", json!({ "maxAttempts": 1 })).await;
+    assert!(!worker.succeeds().await);
+    assert_eq!(job(&mut root, &id).await["status"], "PENDING");
+}
+
+#[tokio::test]
+async fn an_older_session_neither_stops_a_worker_nor_resumes_in_its_place() {
+    let server = TestServer::start();
+    let mut old = server.peer().await;
+    ask(&mut old, "demo:echo", json!(1)).await;
+    let mut new = server.peer().await;
+    ask(&mut new, "jobs:work", json!({ "worker": "w", "concurrency": 1 })).await;
+    let resumed = json!({ "worker": "w", "concurrency": 2, "resumed": true });
+    assert_eq!(refused(&mut old, "jobs:work", resumed).await.0, "CONFLICT");
+    assert_eq!(refused(&mut old, "jobs:rest", json!({ "worker": "w" })).await.0, "CONFLICT");
+    assert_eq!(workers(&ask(&mut new, "jobs:stats", json!({})).await)[0]["concurrency"], 1);
 }

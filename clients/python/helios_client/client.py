@@ -736,10 +736,10 @@ class Starling:
         if self._lost_registrations:
             self._lost_registrations = False
             for register in self.registrations:
-                self.spawn(self._register_again(register))
+                self.spawn(self.register_again(register))
 
-    async def _register_again(self, register: Callable[[], Awaitable[None]]) -> None:
-        """Registers in a new session. The server may be busy just after its start, so this is tried until it succeeds."""
+    async def register_again(self, register: Callable[[], Awaitable[None]]) -> None:
+        """Repeats one of :attr:`registrations` until it succeeds: the server may be busy just after its start."""
         lifetime, delay = self._lifetime, 1.0
         while lifetime is self._lifetime and register in self.registrations:
             try:

@@ -89,6 +89,7 @@ class Worker:
                 self._knows_all_leases = False
         self._client.on("jobs:leases")(self._lease)
         self._client.on("jobs:lost")(self._lost)
+        self._client.on("jobs:ended")(self._ended)
         self._client.registrations.append(self._register_again)
         await self._register_first()
 
@@ -108,6 +109,7 @@ class Worker:
         # The server takes back the leases that are still on their way, too.
         self._client.remove_handler(self._lease)
         self._client.remove_handler(self._lost)
+        self._client.remove_handler(self._ended)
         for _, task in self._running.values():
             task.cancel()
         await self._rest(finish=False, timeout=RELEASE_TIMEOUT)
@@ -161,6 +163,10 @@ class Worker:
         if data["id"] in self._running:
             _, task = self._running.pop(data["id"])
             task.cancel()
+
+    def _ended(self, data: Any, _: str) -> None:
+        if data["worker"] == self.name:
+            self._client.spawn(self._client.register_again(self._register_again))
 
     def _is_current(self, lease: dict[str, Any]) -> bool:
         return self._running.get(lease["id"], (None,))[0] == lease["leaseToken"]

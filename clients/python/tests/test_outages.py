@@ -155,6 +155,21 @@ class OutageTest(unittest.IsolatedAsyncioTestCase):
         self.assertEqual([call.args[0].get("method") for call in write.call_args_list].count("jobs:work"), 1)
         self.assertEqual((await client.request("jobs:get", {"id": started[0]}))["status"], "DONE")
 
+    async def test_a_worker_gets_jobs_again_when_its_permission_is_back(self) -> None:
+        _, proxy = await self.start("serve", **ADMIN)
+        root, ann, started = await self.client(proxy.url), await self.client(proxy.url), []
+        await root.login("root", "root password")
+        await root.request("roles:set", {"name": "hand", "permissions": ["job:work"]})
+        await root.request("users:create", {"username": "ann", "password": "her password", "roles": ["hand"]})
+        await ann.login("ann", "her password")
+        await Worker(ann, {"once": lambda _, job: started.append(job.attempt)}).start()
+        await root.request("users:unassignRole", {"user": "ann", "role": "hand"})
+        with self.assertLogs("helios", "WARNING") as log:
+            await root.request("jobs:enqueue", {"type": "once", "maxAttempts": 1})
+            await until("it is refused", lambda: log.records)
+        await root.request("users:assignRole", {"user": "ann", "role": "hand"})
+        await until("the job has started", lambda: started == [1])
+
     async def test_a_request_to_subscribe_that_was_given_up_does_not_run_again_after_a_crash(self) -> None:
         rules = {"SUBSCRIBE": "method gate:may", "PUBLISH": "everyone", "DURABLE": "true"}
         gated = {f"HELIOS__TOPICS__NAMESPACES__GATED__{name}": value for name, value in rules.items()}

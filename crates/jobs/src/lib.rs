@@ -12,9 +12,10 @@
 //! machine and pure; `enqueue`, `lease`, `ack`, `manage`, `tick` and `schedule` are its operations.
 //! `heads` and `waiting_lists` find the next job among many types; `shares` counts those of each
 //! owner, and `fairness` lets them take turns. `reads` has the queries. `worker_registry`,
-//! `worker_session`, `long_poll`, `lease_holders`, `lease_grace` and `dispatcher` deliver leases to
-//! workers, `ack_and_lease` leases the next jobs together with an acknowledgement, `maintenance`
-//! runs the timers, `worker` runs handlers in this process, `progress` reports how far jobs are.
+//! `worker_session`, `worker_takeover`, `long_poll`, `lease_holders`, `lease_grace` and
+//! `dispatcher` deliver leases to workers, `ack_and_lease` leases the next jobs together with an
+//! acknowledgement, `maintenance` runs the timers, `worker` runs handlers in this process,
+//! `progress` reports how far jobs are.
 
 mod ack;
 mod ack_and_lease;
@@ -54,6 +55,7 @@ mod worker;
 mod worker_outcome;
 mod worker_registry;
 mod worker_session;
+mod worker_takeover;
 
 use std::sync::{Arc, OnceLock};
 

@@ -6,7 +6,6 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, mpsc};
 
-use super::error::QueueError;
 use super::ids::{JobId, JobType, LeaseToken};
 use super::job::AttemptOutcome;
 use super::lease::{BATCH_BYTES_MAX, Lease, WorkerCapacity};
@@ -35,6 +34,9 @@ pub struct WorkerRegistration {
     pub session: Option<StarlingId>,
     /// How often that session has lost messages so far.
     pub gaps: u32,
+    /// Whether it opens a new session for each connection. Of two such registrations of a name,
+    /// that of the newer session counts, in whatever order they arrive.
+    pub reconnects: bool,
 }
 
 /// A message to a worker.
@@ -42,7 +44,8 @@ pub struct WorkerRegistration {
 pub enum WorkerMessage {
     /// It got a lease.
     Lease(Box<Lease>),
-    /// It lost a lease: the lease has expired, or the job was cancelled.
+    /// It lost a lease: the lease has expired, the job was cancelled, or another session has taken
+    /// over the worker.
     Lost {
         /// The job.
         id: JobId,
@@ -282,30 +285,5 @@ impl WorkerTable {
         }
         self.holders.extend(entry.held.keys().map(|token| (*token, number)));
         self.workers.insert(number, entry);
-    }
-
-    /// Registers a worker in place of the one with the same name. Returns the leases that nobody
-    /// holds any more: a worker that was disconnected, or comes with another session, has forgotten
-    /// the leases that it does not name. One that is connected still has all of them, except those
-    /// that were sent before a gap.
-    pub(super) fn take_over(&mut self, number: u64, mut entry: WorkerEntry) -> Result<Slots, QueueError> {
-        let mut left = Slots::new();
-        if let Some((before, there)) = self.find_by_name(&entry.request.worker) {
-            // The registration of a lost connection may finish after that of the next one.
-            if there.request.by != entry.request.by || before > number {
-                return Err(QueueError::WorkerTaken(entry.request.worker));
-            }
-            let forgets = there.away || there.request.session != entry.request.session;
-            // After two gaps, the registration may be older than the leases between them.
-            let (gaps_before, has_gap) = (there.request.gaps, entry.request.gaps > there.request.gaps);
-            left = self.unregister(before);
-            left.retain(|token, _| !entry.held.contains_key(token));
-            if !forgets {
-                let is_lost = |sent: u32| has_gap && sent <= gaps_before;
-                entry.held.extend(left.extract_if(|_, slot| !slot.gaps.is_some_and(is_lost)));
-            }
-        }
-        self.register(number, entry);
-        Ok(left)
     }
 }

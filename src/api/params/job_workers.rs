@@ -115,11 +115,13 @@ pub(crate) struct JobsWorkParams {
     #[serde(default)]
     pub(crate) held: Vec<HeldLease>,
     /// Whether the worker has run since its last registration, and `held` has every lease that it
-    /// has not ended. Then the others never reached it, and do not count as attempts.
+    /// has not ended. Then the others never reached it, and do not count as attempts. It does not
+    /// take the name from a connected worker of a newer session.
     #[serde(default)]
     pub(crate) resumed: bool,
     /// Whether the worker registers again if it loses its connection. Then its leases wait 15
-    /// seconds for it, also without a session token.
+    /// seconds for it, also without a session token, and a late registration from an older session
+    /// is refused.
     #[serde(default)]
     pub(crate) reconnects: bool,
     /// Whether several leases may come in one message, as `jobs:leases`.
@@ -131,7 +133,7 @@ pub(crate) struct JobsWorkParams {
 #[derive(Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct JobsRestParams {
-    /// The name of the worker.
+    /// The name of the worker. That of a newer session cannot be stopped.
     pub(crate) worker: String,
     /// Whether it finishes the jobs that it holds. By default they are released, and retried
     /// elsewhere.

@@ -20,6 +20,7 @@ use session::{DeliveryError, Session};
 const LEASE: &str = "jobs:lease";
 const LEASES: &str = "jobs:leases";
 const LOST: &str = "jobs:lost";
+const ENDED: &str = "jobs:ended";
 
 /// The highest number of leases in one message, and roughly the bytes of their payloads.
 const MESSAGE_LEASES_MAX: usize = 100;
@@ -66,6 +67,7 @@ impl LeaseDelivery {
         let lost_nodes = || self.client.lost_nodes();
         let mut lost_before = lost_nodes();
         let mut has_lost_node = || std::mem::replace(&mut lost_before, lost_nodes()) != lost_before;
+        let mut is_denied = false;
         let gone = loop {
             tokio::select! {
                 Ok(()) = presence.changed() => {
@@ -77,7 +79,10 @@ impl LeaseDelivery {
                 message = session.next() => match message {
                     // Another session has taken over the worker, or the worker was unregistered.
                     None => break false,
-                    Some(message) => if self.deliver(message, &mut session).await.is_err() { break true },
+                    Some(message) => if let Err(error) = self.deliver(message, &mut session).await {
+                        is_denied = matches!(error, SendError::PermissionLost);
+                        break true;
+                    },
                 },
                 // The worker has let a lease expire: it gets no more until it sends a heartbeat.
                 () = starling.confirm_alive(), if session.is_silent() => session.record_heartbeat(),
@@ -90,6 +95,10 @@ impl LeaseDelivery {
                 self.deps.queue.grant_worker_grace(&self.worker).await;
             }
             self.end(session, self.reconnects || self.client.is_sent_away()).await;
+        }
+        if is_denied {
+            // A session that has ended needs no message.
+            let _ = starling.notify(ENDED, &json!({ "worker": self.worker, "reason": "permission" }));
         }
     }
 

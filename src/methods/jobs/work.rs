@@ -82,8 +82,17 @@ async fn work(ctx: Context, deps: JobDeps, params: JobsWorkParams) -> Result<Job
     let by = ctx.principal().name().map(str::to_owned);
     let held = held.into_iter().map(|held| (held.id, held.lease_token)).collect();
     let session = Some(ctx.starling().id());
-    let request =
-        WorkerRegistration { worker: worker.clone(), by, types, concurrency, held, resumed, session, gaps };
+    let request = WorkerRegistration {
+        worker: worker.clone(),
+        by,
+        types,
+        concurrency,
+        held,
+        resumed,
+        session,
+        gaps,
+        reconnects,
+    };
     let session = answer(deps.queue.register_worker(request).await)?;
     ctx.starling().extensions().with(|workers: &mut WorkerNames| workers.0.insert(worker.clone()));
     let answer = JobWorker { worker: worker.clone(), lost: session.lost().to_vec() };
@@ -101,9 +110,18 @@ async fn rest(ctx: Context, deps: JobDeps, params: JobsRestParams) -> Result<Job
         true => names.contains(&params.worker),
         false => names.remove(&params.worker),
     });
-    // A worker that was taken over must not stop its successor.
-    if was_own && deps.queue.session_of_worker(&params.worker).is_some_and(|it| it != ctx.starling().id()) {
-        return Ok(JobsRunning { running: 0 });
+    // A worker that was taken over must not stop its successor. After a restart, only the age of
+    // the sessions tells them apart.
+    let own = ctx.starling().id();
+    match deps.queue.session_of_worker(&params.worker) {
+        Some(holder) if was_own && holder != own => return Ok(JobsRunning { running: 0 }),
+        Some(holder) if holder > own => {
+            let text = "A newer session has this worker: stop it there, or from a new session";
+            return Err(
+                MethodError::of(ErrorCode::Conflict, text).with_details(&json!({ "worker": params.worker }))
+            );
+        }
+        _ => {}
     }
     let left = answer(deps.queue.rest(&params.worker, by.as_deref(), params.finish).await)?;
     Ok(JobsRunning { running: left as u64 })

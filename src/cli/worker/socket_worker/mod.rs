@@ -132,6 +132,11 @@ impl SocketWorker {
 
     async fn connect(&mut self) -> anyhow::Result<Client> {
         let mut peer = self.server.connect_with_heartbeat(RECONNECT_AFTER).await?;
+        self.register(&mut peer).await?;
+        Ok(peer)
+    }
+
+    async fn register(&mut self, peer: &mut Client) -> Result<(), ClientError> {
         let params = JobsWorkParams {
             worker: self.name.clone(),
             types: self.types.clone(),
@@ -142,11 +147,11 @@ impl SocketWorker {
             together: false,
         };
         self.is_registered = true;
-        for id in call(&mut peer, api::JOBS_WORK.with(&params)).await?.lost {
+        for id in call(peer, api::JOBS_WORK.with(&params)).await?.lost {
             self.abort_job(id);
         }
         (self.silent, self.knows_all_leases) = (None, true);
-        Ok(peer)
+        Ok(())
     }
 
     fn leave(&mut self, peer: Client, error: &ClientError) {
@@ -160,7 +165,10 @@ impl SocketWorker {
         loop {
             let due = self.next_extension();
             tokio::select! {
-                received = peer.receive() => self.handle_message(received?),
+                received = peer.receive() => match received? {
+                    Received::Notification { topic, .. } if topic == "jobs:ended" => self.register(peer).await?,
+                    other => self.handle_message(other),
+                },
                 () = renewal.due() => renewal.renew(peer).await,
                 Some(ended) = self.ended.1.recv() => self.report(peer, ended).await?,
                 () = tokio::time::sleep_until(due) => self.extend(peer, false).await?,

@@ -7,8 +7,8 @@ use anyhow::{Context, bail};
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 use tokio_util::sync::CancellationToken;
 
-use super::{AGAIN, SocketWorker, after};
-use crate::api::{self, JobShape, JobsRestParams};
+use super::{AGAIN, RECONNECT_AFTER, SocketWorker, after, call, may_repeat};
+use crate::api::{self, JobShape, JobsExtendParams, JobsRestParams};
 use crate::app::Signals;
 use crate::cli::error_chain::with_causes;
 use crate::cli::serve::SIGNALS;
@@ -71,14 +71,37 @@ impl SocketWorker {
                 return;
             }
             sleep(AGAIN).await;
-            // No room for new jobs, unless a lease was lost meanwhile.
-            self.concurrency = self.running.len();
-            peer = self
-                .connect()
-                .await
-                .inspect_err(|error| err!("the server cannot be reached: {}", with_causes(error)))
-                .ok();
+            peer = self.reconnect().await.unwrap_or_else(|error| {
+                err!("the server cannot be reached: {}", with_causes(&error));
+                None
+            });
         }
+    }
+
+    /// Registers again for the jobs that still run, unless a successor may have the name: then all
+    /// leases are lost.
+    async fn reconnect(&mut self) -> anyhow::Result<Option<Client>> {
+        let mut peer = self.server.connect_with_heartbeat(RECONNECT_AFTER).await?;
+        if self.has_given_name && !self.holds_a_lease(&mut peer).await? {
+            return Ok(None);
+        }
+        // No room for new jobs, unless a lease was lost meanwhile.
+        self.concurrency = self.running.len();
+        self.register(&mut peer).await?;
+        Ok(Some(peer))
+    }
+
+    /// Renews leases until one is valid, and aborts the jobs of those before it.
+    async fn holds_a_lease(&mut self, peer: &mut Client) -> Result<bool, ClientError> {
+        while let Some((&id, running)) = self.running.iter().next() {
+            let lease = JobsExtendParams { id, lease_token: running.token, seconds: None };
+            match call(peer, api::JOBS_EXTEND.with(&lease).untyped()).await {
+                Ok(_) => return Ok(true),
+                Err(ClientError::Failed(failure)) if !may_repeat(&failure.code) => self.abort_job(id),
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(false)
     }
 
     /// Releases the leases that were lost with the connection. Returns whether that has succeeded.

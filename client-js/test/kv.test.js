@@ -14,7 +14,7 @@ import { seeds } from './seeds.js';
 import { memory } from './tabs.js';
 
 let server;
-const { connected } = clients(() => server);
+const { connected, wired } = clients(() => server);
 before(async () => {
   server = await startServer();
 });
@@ -214,4 +214,36 @@ seeds('a copy of some keys', async (seed, random, upTo) => {
   client.disconnect();
   writer.disconnect();
   await line.close();
+});
+
+test('a watch ends when it would leave out a change that it was permitted to see', async (t) => {
+  const own = await startServer(['serve'], {
+    HELIOS_ADMIN_USER: 'root', HELIOS_ADMIN_PASSWORD: 'root password', HELIOS__AUTH__BCRYPT_COST: '4', HELIOS__KV__NAMESPACES__NEWS__READ: 'permission',
+  });
+  t.after(() => own.stop());
+  const [root, ann] = [await connected({}, own.url), await connected({}, own.url)];
+  await root.account.login('root', 'root password');
+  await root.request('roles:set', { name: 'reader', permissions: ['kv:read:news'] });
+  await root.request('users:create', { username: 'ann', password: 'her password', roles: ['user', 'reader'] });
+  await ann.account.login('ann', 'her password');
+  const watch = new KeyValue(ann).watch('news:');
+  await watch.ready;
+  await root.request('users:unassignRole', { user: 'ann', role: 'reader' });
+  await root.request('kv:set', { key: 'news:a', value: 1 });
+  await until('it has ended', () => watch.error);
+  assert.deepEqual([watch.error.code, values(watch)], ['PERMISSION_DENIED', {}]);
+});
+
+test('an existing client is told where its watch has ended if its replay buffer was full', async () => {
+  const [{ line, client }, writer] = [await wired({ extensions: false }), new KeyValue(await connected())];
+  const keys = [];
+  client.on('kv:changes', ({ changes }) => keys.push(...changes.map(({ key }) => key)));
+  client.on('kv:ended', ({ position }) => client.request('kv:watch', { prefix: 'full:', from: position }));
+  await client.request('kv:watch', { prefix: 'full:' });
+  line.lead(1);
+  await line.cutAndWait();
+  for (let number = 0; number < 4; number += 1) await writer.set(`full:${number}`, 'x'.repeat(400_000));
+  line.lead(server.port);
+  await until('it has all', () => keys.includes('full:3'));
+  assert.deepEqual(keys, ['full:0', 'full:1', 'full:2', 'full:3']);
 });

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use futures_util::FutureExt;
 use serde::Serialize;
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::sync::Mutex;
 use tokio_util::sync::CancellationToken;
 
@@ -18,6 +18,7 @@ use super::values::KvChange;
 use super::{CHANGES, ENDED, READ, stored};
 use crate::api::{Ended, KvUnwatchParams, KvWatch, KvWatchParams};
 use base::{Random, TimeSlice};
+use identity::Principal;
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError, SendError, Starling};
 use store::{Change, Key, StorePosition, Watch, WatchError, WatchEvent};
@@ -157,34 +158,51 @@ async fn run_watch(
     ended: CancellationToken,
     only: Option<Key>,
 ) {
-    let starling = ctx.starling().clone();
+    let (starling, admitted) = (ctx.starling().clone(), ctx.principal());
     let send = async {
         ctx.answer_sent().await;
         drop(ctx);
-        send_changes(&starling, &deps, &mut watch, number, only.as_ref()).await
+        let end = send_changes(&starling, &admitted, &deps, &mut watch, number, only.as_ref()).await;
+        // Its commits must not stay in memory while the client is away.
+        drop(watch);
+        if let Some((reason, position)) = end {
+            report_end(
+                &starling,
+                json!({ "watch": number, "reason": reason, "position": position.to_string() }),
+            )
+            .await;
+        }
     };
-    let reason = tokio::select! {
+    tokio::select! {
         biased;
-        () = ended.cancelled() => None,
-        reason = send => reason,
-    };
-    if let Some(reason) = reason {
-        let position = watch.position().to_string();
-        let _ = starling.notify(ENDED, &json!({ "watch": number, "reason": reason, "position": position }));
+        () = ended.cancelled() => {}
+        () = send => {}
     }
     unregister_watch(&starling, number);
 }
 
-/// Sends changes until that fails. Returns the reason, if the client can be told.
+/// Waits for the client if its replay buffer is full, unless the session reports that as a gap.
+async fn report_end(starling: &Starling, end: Value) {
+    let mut presence = starling.presence();
+    while starling.notify(ENDED, &end).is_err() && !starling.dialect().extensions {
+        if presence.changed().await.is_err() {
+            return;
+        }
+    }
+}
+
+/// Sends changes until that fails. Returns why and where, if the client is to be told.
 async fn send_changes(
     starling: &Starling,
+    admitted: &Principal,
     deps: &KvDeps,
     watch: &mut Watch,
     number: u64,
     only: Option<&Key>,
-) -> Option<&'static str> {
+) -> Option<(&'static str, StorePosition)> {
     let (mut reported, mut behind_since) = (Instant::now(), None);
     loop {
+        let before = watch.position();
         let next = next_event(watch, starling).await;
         if let Ok(event) = &next {
             pace(watch, starling, event, &mut behind_since).await;
@@ -192,14 +210,20 @@ async fn send_changes(
         // The caller may have lost the permission since the watch began.
         let principal = starling.principal();
         if !deps.may(&principal, READ) {
-            return Some("permission");
+            return Some(("permission", before));
         }
         let mut event = match next {
             Ok(event) => event,
-            Err(reason) => return Some(reason_code(&reason)),
+            Err(reason) => return Some((reason_code(&reason), watch.position())),
         };
-        let is_mine = |key: &Key| only.is_none_or(|it| it == key) && deps.rules.may_read(&principal, key);
-        event.changes.retain(|change| change.key().is_none_or(is_mine));
+        let is_for = |reader, key: &Key| only.is_none_or(|it| it == key) && deps.rules.may_read(reader, key);
+        let is_revoked = |key| is_for(admitted, key) && !is_for(&principal, key);
+        if !std::ptr::eq(admitted, &*principal)
+            && event.changes.iter().filter_map(Change::key).any(is_revoked)
+        {
+            return Some(("permission", before));
+        }
+        event.changes.retain(|change| change.key().is_none_or(|key| is_for(&principal, key)));
         // Without changes for this caller, the notification only reports the position.
         if event.changes.is_empty() && (reported.elapsed() < PROGRESS || !starling.is_connected()) {
             continue;
@@ -208,12 +232,9 @@ async fn send_changes(
         match notify(starling, number, &event) {
             Ok(()) => {}
             // Even without its values, the commit is too large for a message.
-            Err(SendError::Encode(_)) => return Some("too large"),
-            Err(error) => {
-                // The client is disconnected or too slow; the session has already handled that.
-                tracing::debug!(%error, "cannot send a change to a watch");
-                return None;
-            }
+            Err(SendError::Encode(_)) => return Some(("too large", watch.position())),
+            // The client is away or too slow. Only one with our extensions is told of the gap.
+            Err(_) => return (!starling.dialect().extensions).then_some(("lagged", before)),
         }
     }
 }

@@ -188,3 +188,16 @@ test('what a provider could not read is refused, and keeps no place', async () =
   assert.deepEqual(await caller.request('odd:echo', new Uint8Array([1, 2])), new Uint8Array([1, 2]));
   await service.stop();
 });
+
+test('a caller that fills the queue of a method does not shut out the others', async () => {
+  const [provider, greedy, other] = [await connected(), await connected(), await connected()];
+  let open;
+  const opened = new Promise((resolve) => (open = resolve));
+  await serve(provider, 'queue:full', () => opened, { concurrency: 1 }).ready;
+  const calls = Array.from({ length: 1_002 }, () => greedy.request('queue:full'));
+  assert.equal(await Promise.any(calls.map((call) => call.catch(({ code }) => code))), 'METHOD_BUSY');
+  const answer = other.request('queue:full').catch(({ code }) => code);
+  await other.request('demo:echo');
+  open('done');
+  assert.equal(await answer, 'done');
+});

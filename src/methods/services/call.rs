@@ -14,9 +14,6 @@ use base::StarlingId;
 use protocol::{ErrorCode, MethodName, Payload};
 use session::dispatch::{CallError, Context, MethodError, PeerCall, Reply, SendError, Starling};
 
-/// Calls of one method that may wait for a free provider.
-const WAITING_MAX: usize = 1_000;
-
 /// How long a provider may be disconnected before it counts as lost.
 const GRACE: Duration = Duration::from_secs(2);
 
@@ -133,7 +130,7 @@ async fn free_slot(
             Err(_) => {}
         }
         if waiting.is_none() {
-            waiting = Some(service.wait(WAITING_MAX).ok_or_else(busy)?);
+            waiting = Some(service.wait(ctx.starling().id()).ok_or_else(busy)?);
         }
         // A provider that is connected again tells nobody.
         tokio::select! {

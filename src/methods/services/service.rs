@@ -1,5 +1,6 @@
 //! A method with its providers.
 
+use std::collections::hash_map::{Entry, HashMap};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
@@ -12,12 +13,19 @@ use crate::api::{ProvidedMethod, ProviderStatus};
 use base::StarlingId;
 use session::dispatch::Starling;
 
+/// Calls of one method that may wait for a free provider.
+const WAITING_MAX: usize = 1_000;
+
+/// Callers with fewer waiting calls than this have as many places again, so that one caller cannot
+/// shut out the others.
+const FEW_WAITING: usize = 16;
+
 /// A method that clients provide.
 #[derive(Default, Debug)]
 pub(super) struct Service {
     method: Mutex<Arc<ProvidedMethod>>,
     providers: Mutex<Vec<Arc<Provider>>>,
-    waiting: AtomicUsize,
+    waiting: Mutex<WaitingCalls>,
     /// Set while none of the providers of the previous process is back: until when calls wait.
     expected_until: Mutex<Option<Instant>>,
     /// A provider has a free slot, has come or has gone.
@@ -44,8 +52,14 @@ pub(super) struct ProviderSlot {
     pub(super) provider: Arc<Provider>,
 }
 
+#[derive(Default, Debug)]
+struct WaitingCalls {
+    total: usize,
+    by_caller: HashMap<StarlingId, usize>,
+}
+
 /// Counts a call as waiting until it is dropped.
-pub(super) struct WaitingCall<'a>(&'a Service);
+pub(super) struct WaitingCall<'a>(&'a Service, StarlingId);
 
 /// Why a call gets no slot now.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -164,13 +178,19 @@ impl Service {
     }
 
     /// Counts a call that waits for a free provider. `None` if there are too many.
-    pub(super) fn wait(&self, max: usize) -> Option<WaitingCall<'_>> {
-        let waiting = WaitingCall(self);
-        (self.waiting.fetch_add(1, Ordering::Relaxed) < max).then_some(waiting)
+    pub(super) fn wait(&self, caller: StarlingId) -> Option<WaitingCall<'_>> {
+        let mut waiting = self.waiting.lock();
+        let has_few = waiting.by_caller.get(&caller).is_none_or(|own| *own < FEW_WAITING);
+        if waiting.total >= if has_few { 2 * WAITING_MAX } else { WAITING_MAX } {
+            return None;
+        }
+        waiting.total += 1;
+        *waiting.by_caller.entry(caller).or_default() += 1;
+        Some(WaitingCall(self, caller))
     }
 
     pub(super) fn waiting(&self) -> usize {
-        self.waiting.load(Ordering::Relaxed)
+        self.waiting.lock().total
     }
 
     pub(super) fn providers(&self) -> Vec<ProviderStatus> {
@@ -187,7 +207,14 @@ impl Service {
 
 impl Drop for WaitingCall<'_> {
     fn drop(&mut self) {
-        self.0.waiting.fetch_sub(1, Ordering::Relaxed);
+        let mut waiting = self.0.waiting.lock();
+        waiting.total -= 1;
+        if let Entry::Occupied(mut own) = waiting.by_caller.entry(self.1) {
+            *own.get_mut() -= 1;
+            if *own.get() == 0 {
+                own.remove();
+            }
+        }
     }
 }
 

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use super::Hub;
 use super::durable_history::PublicationRecord;
+use super::mirror::SyncPriority;
 use super::position::Position;
 use super::publication::Publication;
 use super::subscribe::SubscribeError;
@@ -81,7 +82,7 @@ impl Hub {
             && !state.loaded
             && topic.pattern.is_none()
         {
-            drop(mirror.request(topic));
+            drop(mirror.request(topic, SyncPriority::Low));
         }
     }
 

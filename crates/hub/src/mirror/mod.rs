@@ -24,7 +24,7 @@ use self::mirrored_topic::MirroredTopic;
 pub use self::owner::{HistoryQuery, HistoryTail, SequencedPublication};
 use self::queue::{PendingSync, SyncQueue};
 use self::requests::SyncRequest;
-pub(super) use self::requests::SyncRequests;
+pub(super) use self::requests::{SyncPriority, SyncRequests};
 use super::Hub;
 use super::fanout::{Fanout, FanoutCompletion};
 use super::namespace::TopicNamespace;
@@ -92,10 +92,10 @@ impl TopicMirror {
 
     /// Waits until a caller of the hub needs a topic, and queues it. Cancelling this loses nothing.
     pub async fn queue_request(&mut self) {
-        if let Some(SyncRequest { topic, done }) = self.requests.recv().await
+        if let Some(SyncRequest { topic, priority, done }) = self.requests.recv().await
             && !self.has_given_up()
         {
-            self.queue.add_waiter(&topic, done);
+            self.queue.add_waiter(&topic, priority, done);
         }
     }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use tokio::sync::oneshot;
 
-use super::SequencedPublication;
+use super::{SequencedPublication, SyncPriority};
 use crate::topic::Topic;
 
 /// The most that is held for all queued topics. The owner's answer has the rest, or shows the gap.
@@ -14,12 +14,15 @@ const HELD_BYTES_MAX: usize = 16 << 20;
 /// Roughly what a publication takes beside its data.
 const PUBLICATION_BYTES: usize = 1_024;
 
-/// Topics to synchronize: first those that somebody or something waits for, in order and once each.
+/// Topics to synchronize: first those that somebody or something waits for, by priority and
+/// once each.
 #[derive(Debug, Default)]
 pub(super) struct SyncQueue {
     /// By the id of the topic.
     urgent: HashMap<u64, PendingSync>,
-    order: VecDeque<u64>,
+    /// The ids in order, for each priority. Those that are no longer in `urgent` are skipped.
+    high: VecDeque<u64>,
+    low: VecDeque<u64>,
     held_bytes: usize,
     unchecked: Vec<Arc<Topic>>,
     /// The next pass, which waits so that one that is begun again and again still reaches its end.
@@ -33,11 +36,13 @@ pub(super) struct PendingSync {
     /// Publications that did not follow the position of the topic when they arrived.
     pub(super) held: Vec<SequencedPublication>,
     waiters: Vec<oneshot::Sender<()>>,
+    /// The highest one that it is queued with.
+    priority: Option<SyncPriority>,
 }
 
 impl PendingSync {
     fn of(topic: Arc<Topic>) -> Self {
-        Self { topic, held: Vec::new(), waiters: Vec::new() }
+        Self { topic, held: Vec::new(), waiters: Vec::new(), priority: None }
     }
 
     /// Tells its waiters that the owner has answered.
@@ -51,12 +56,17 @@ impl PendingSync {
 }
 
 impl SyncQueue {
-    pub(super) fn add_waiter(&mut self, topic: &Arc<Topic>, done: oneshot::Sender<()>) {
-        self.entry(topic).waiters.push(done);
+    pub(super) fn add_waiter(
+        &mut self,
+        topic: &Arc<Topic>,
+        priority: SyncPriority,
+        done: oneshot::Sender<()>,
+    ) {
+        self.entry(topic, priority).waiters.push(done);
     }
 
     pub(super) fn hold(&mut self, topic: &Arc<Topic>, publication: SequencedPublication) {
-        let (bytes, sync) = (self.held_bytes + weight(&publication), self.entry(topic));
+        let (bytes, sync) = (self.held_bytes + weight(&publication), self.entry(topic, SyncPriority::High));
         if bytes <= HELD_BYTES_MAX {
             sync.held.push(publication);
             self.held_bytes = bytes;
@@ -81,7 +91,8 @@ impl SyncQueue {
     }
 
     pub(super) fn pop(&mut self) -> Option<PendingSync> {
-        if let Some(sync) = self.order.pop_front().and_then(|id| self.urgent.remove(&id)) {
+        let mut ids = std::iter::from_fn(|| self.high.pop_front().or_else(|| self.low.pop_front()));
+        if let Some(sync) = ids.find_map(|id| self.urgent.remove(&id)) {
             self.held_bytes -= sync.held_bytes();
             return Some(sync);
         }
@@ -91,11 +102,16 @@ impl SyncQueue {
         self.unchecked.pop().map(PendingSync::of)
     }
 
-    fn entry(&mut self, topic: &Arc<Topic>) -> &mut PendingSync {
-        self.urgent.entry(topic.id).or_insert_with(|| {
-            self.order.push_back(topic.id);
-            PendingSync::of(Arc::clone(topic))
-        })
+    fn entry(&mut self, topic: &Arc<Topic>, priority: SyncPriority) -> &mut PendingSync {
+        let sync = self.urgent.entry(topic.id).or_insert_with(|| PendingSync::of(Arc::clone(topic)));
+        if sync.priority < Some(priority) {
+            sync.priority = Some(priority);
+            match priority {
+                SyncPriority::High => self.high.push_back(topic.id),
+                SyncPriority::Low => self.low.push_back(topic.id),
+            }
+        }
+        sync
     }
 }
 

@@ -21,9 +21,20 @@ pub(crate) struct SyncRequests(mpsc::Sender<SyncRequest>);
 /// Requests that the mirror has not queued yet. Callers beyond them do not wait.
 const REQUESTS_MAX: usize = 1 << 20;
 
+/// A caller that asks for more topics at once has a low priority.
+const HIGH_PRIORITY_TOPICS_MAX: usize = 16;
+
+/// Keeps a caller with thousands of topics from delaying the others (head-of-line blocking).
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum SyncPriority {
+    Low,
+    High,
+}
+
 #[derive(Debug)]
 pub(super) struct SyncRequest {
     pub(super) topic: Arc<Topic>,
+    pub(super) priority: SyncPriority,
     /// Told when the owner has answered, and dropped if it cannot be reached.
     pub(super) done: oneshot::Sender<()>,
 }
@@ -35,10 +46,10 @@ impl SyncRequests {
     }
 
     /// Asks for a topic. The receiver ends once it is synchronized, or cannot be.
-    pub(crate) fn request(&self, topic: &Arc<Topic>) -> oneshot::Receiver<()> {
+    pub(crate) fn request(&self, topic: &Arc<Topic>, priority: SyncPriority) -> oneshot::Receiver<()> {
         let (done, ended) = oneshot::channel();
         // Without this request, the next publication synchronizes the topic.
-        let _ = self.0.try_send(SyncRequest { topic: Arc::clone(topic), done });
+        let _ = self.0.try_send(SyncRequest { topic: Arc::clone(topic), priority, done });
         ended
     }
 }
@@ -50,7 +61,10 @@ impl Hub {
         names: &[String],
         since: Option<Position>,
     ) -> Result<(), SubscribeError> {
-        let requests: Vec<_> = names.iter().filter_map(|name| self.request_sync(name, since)).collect();
+        let priority =
+            if names.len() > HIGH_PRIORITY_TOPICS_MAX { SyncPriority::Low } else { SyncPriority::High };
+        let requests: Vec<_> =
+            names.iter().filter_map(|name| self.request_sync(name, since, priority)).collect();
         let deadline = Instant::now() + OWNER_WAIT;
         for request in requests {
             // Boxed, or each caller would have room for a timer.
@@ -60,12 +74,17 @@ impl Hub {
         Ok(())
     }
 
-    fn request_sync(&self, name: &str, since: Option<Position>) -> Option<oneshot::Receiver<()>> {
+    fn request_sync(
+        &self,
+        name: &str,
+        since: Option<Position>,
+        priority: SyncPriority,
+    ) -> Option<oneshot::Receiver<()>> {
         let mirror = self.namespace(name)?.mirror.get()?;
         let topic = self.topic(name).ok()?;
         let mut state = topic.state.lock();
         self.postpone_eviction(&topic, &mut state);
         let is_current = state.loaded && since.is_none_or(|since| topic.has_reached(&state, since));
-        (!is_current).then(|| mirror.request(&topic))
+        (!is_current).then(|| mirror.request(&topic, priority))
     }
 }

@@ -224,6 +224,23 @@ fn a_publication_that_the_next_owner_lacks_is_followed_by_a_gap() {
     assert_eq!(received, [Some(0), Some(1), None, Some(2)]);
 }
 
+#[tokio::test]
+async fn a_caller_with_one_topic_does_not_wait_behind_one_with_thousands() {
+    let hub = hub(1, None);
+    let mut mirror = hub.mirror("chat").unwrap();
+    let many: Vec<_> = (0..1_000).map(|number| format!("chat:t{number}")).collect();
+    for names in [many, vec![TOPIC.to_owned()], vec!["chat:t999".to_owned()]] {
+        let (hub, count) = (hub.clone(), names.len());
+        tokio::spawn(async move { hub.preload(&names).await });
+        for _ in 0..count {
+            mirror.queue_request().await;
+        }
+    }
+    let asked: Vec<_> = mirror.next_queries(2_000).into_iter().map(|query| query.topic).collect();
+    assert_eq!(asked[..3], [TOPIC, "chat:t999", "chat:t0"]);
+    assert_eq!(asked.len(), 1_001);
+}
+
 fn steps(faults: &'static [Step]) -> impl Strategy<Value = Vec<Step>> {
     let usual = prop::sample::select(&[Step::Publish, Step::Deliver, Step::Exchange]);
     prop::collection::vec(prop_oneof![4 => usual, 1 => prop::sample::select(faults)], 0..100)

@@ -133,9 +133,15 @@ impl Exporter {
     }
 
     fn read(&self, fetch: Fetch, closed: bool) -> OriginMessage {
-        let connection = &self.connection;
-        let segment = self.buffer.lock().read(fetch, connection.segment_bytes_max(), connection.now_ms());
+        let (connection, now_ms) = (&self.connection, self.connection.now_ms());
+        let segment = self.buffer.lock().read(fetch, connection.segment_bytes_max(), now_ms);
         let heartbeat_ms = connection.heartbeat.as_millis() as u32;
-        OriginMessage { origin: connection.origin.clone(), heartbeat_ms, closed, segment }
+        OriginMessage {
+            origin: connection.origin.clone(),
+            heartbeat_ms,
+            now_ms: Some(now_ms),
+            closed,
+            segment,
+        }
     }
 }

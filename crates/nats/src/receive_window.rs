@@ -19,8 +19,8 @@ const FORGET_MS: u64 = 600_000;
 /// so that one which was forgotten brings no duplicates.
 const AGE_MAX_MS: u64 = FORGET_MS / 2;
 
-/// What the first fetch asks for from before this server began: the origin measures the age a
-/// moment later.
+/// What the first fetch asks for from before this server began: clocks drift, and an older
+/// origin measures the age a moment later.
 const MARGIN_MS: u64 = 500;
 
 /// How a message has come.
@@ -48,7 +48,9 @@ pub(crate) struct ReceiveWindow {
     next: Option<u64>,
     /// The numbers that the origin is known to have sent.
     known: Option<Range<u64>>,
-    /// Whether the last answer began with a gap.
+    /// Where the first fetch begins, by the clock of the origin.
+    since_ms: Option<u64>,
+    /// Whether the last answer began with a gap, and did not catch up.
     lagging: bool,
     closed: bool,
     heartbeat_ms: u64,
@@ -67,6 +69,7 @@ impl ReceiveWindow {
         Self {
             next,
             known,
+            since_ms: None,
             lagging: false,
             closed: false,
             heartbeat_ms: 0,
@@ -79,7 +82,10 @@ impl ReceiveWindow {
 
     /// Takes a message of the origin.
     pub(crate) fn receive(&mut self, message: OriginMessage, arrival: Arrival, now_ms: u64) -> Accepted {
-        let OriginMessage { segment, closed, heartbeat_ms, .. } = message;
+        let OriginMessage { segment, closed, heartbeat_ms, now_ms: sent_ms, .. } = message;
+        // A message that was delayed makes it earlier than necessary, never later.
+        self.since_ms =
+            self.since_ms.max(sent_ms.map(|sent_ms| sent_ms.saturating_sub(first_age_ms(now_ms))));
         (self.heard_ms, self.heartbeat_ms) = (now_ms, u64::from(heartbeat_ms));
         self.closed |= closed;
         let known = self.known.take().unwrap_or(segment.first..segment.first);
@@ -99,6 +105,7 @@ impl ReceiveWindow {
             accepted.gap |= before.is_none() && now_ms > AGE_MAX_MS && known.start > 0;
         }
         self.known = Some(known);
+        self.lagging &= !self.is_complete();
         if before != self.next || self.is_complete() {
             (self.progress_ms, self.fetched_ms) = (Some(now_ms), None);
         }
@@ -139,7 +146,8 @@ impl ReceiveWindow {
             return None;
         }
         self.fetched_ms = Some(now_ms);
-        Some(self.next.map_or(Fetch::WithinMs(now_ms.min(AGE_MAX_MS) + MARGIN_MS), Fetch::From))
+        let first = self.since_ms.map_or(Fetch::WithinMs(first_age_ms(now_ms)), Fetch::SinceMs);
+        Some(self.next.map_or(first, Fetch::From))
     }
 
     /// Whether a gap is to be reported now, because the origin is silent or does not answer.
@@ -166,9 +174,15 @@ impl ReceiveWindow {
     }
 }
 
+/// How far the first fetch reaches back.
+fn first_age_ms(now_ms: u64) -> u64 {
+    now_ms.min(AGE_MAX_MS) + MARGIN_MS
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::send_buffer::SendBuffer;
 
     /// A message whose publications are their own numbers.
     fn message(first: u64, lost: u64, count: u64) -> OriginMessage {
@@ -177,6 +191,7 @@ mod tests {
         OriginMessage {
             origin: String::new(),
             heartbeat_ms: 100,
+            now_ms: None,
             closed: false,
             segment: SequenceRange { first, lost, publications },
         }
@@ -205,6 +220,28 @@ mod tests {
         assert!(window.receive(message(1, 100, 10), Arrival::Fetched, 2).gap);
         assert!(window.receive(message(111, 100, 10), Arrival::Fetched, 3).gap);
         assert_eq!(window.receive(message(1_001, 0, 1), Arrival::Broadcast, 4).publications.len(), 1);
+    }
+
+    #[test]
+    fn a_server_that_has_caught_up_gets_what_is_kept_after_the_next_loss() {
+        let mut window = ReceiveWindow::new(0);
+        window.receive(message(0, 0, 1), Arrival::Fetched, 0);
+        for first in [1, 111] {
+            let accepted = window.receive(message(first, 100, 10), Arrival::Fetched, 1);
+            assert_eq!((accepted.gap, accepted.publications.len()), (true, 10));
+        }
+    }
+
+    #[test]
+    fn a_delayed_first_fetch_begins_with_the_start_of_this_server() {
+        // This server has started at 50 s of the origin, and hears it a second later.
+        let (mut buffer, mut window) = (SendBuffer::new(1_000), ReceiveWindow::new(1_000));
+        for (publication, at_ms) in message(0, 0, 2).segment.publications.into_iter().zip([40_000, 50_001]) {
+            buffer.push(Some(publication), at_ms);
+        }
+        window.receive(OriginMessage { now_ms: Some(51_000), ..message(2, 0, 0) }, Arrival::Broadcast, 1_000);
+        let answer = buffer.read(window.fetch(1_000).unwrap(), 1_000, 54_000);
+        assert_eq!((answer.first, answer.end()), (1, 2));
     }
 
     /// The timeouts in 20 heartbeats, if this happens before each.

@@ -65,6 +65,7 @@ impl SendBuffer {
     pub(crate) fn read(&self, fetch: Fetch, bytes_max: usize, now_ms: u64) -> SequenceRange {
         let first = match fetch {
             Fetch::From(number) => number.min(self.end()),
+            Fetch::SinceMs(since_ms) => self.first_since(since_ms),
             Fetch::WithinMs(age_ms) => self.first_since(now_ms.saturating_sub(age_ms)),
         };
         let mut segment =

@@ -80,7 +80,8 @@ impl Network {
 
     fn read(&self, origin: usize, fetch: Fetch) -> OriginMessage {
         let segment = self.servers[origin].buffer.read(fetch, 500, self.now_ms);
-        OriginMessage { origin: String::new(), heartbeat_ms: HEARTBEAT_MS as u32, closed: false, segment }
+        let (heartbeat_ms, now_ms) = (HEARTBEAT_MS as u32, Some(self.now_ms));
+        OriginMessage { origin: String::new(), heartbeat_ms, now_ms, closed: false, segment }
     }
 
     fn export(&mut self, origin: usize, publishes: bool) {

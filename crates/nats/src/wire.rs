@@ -20,6 +20,8 @@ pub(crate) struct OriginMessage {
     pub(crate) origin: String,
     /// The time between the heartbeats of the origin.
     pub(crate) heartbeat_ms: u32,
+    /// The time of the origin's monotonic clock. Older versions send none.
+    pub(crate) now_ms: Option<u64>,
     /// Whether the origin stops, and publishes nothing after this message.
     pub(crate) closed: bool,
     pub(crate) segment: SequenceRange,
@@ -48,8 +50,10 @@ impl SequenceRange {
 pub(crate) enum Fetch {
     /// The publications from this number on.
     From(u64),
-    /// Those of the last so many milliseconds, for a server that has none of this origin yet. It is
-    /// a duration because their clocks need not agree.
+    /// Those since a time of the origin's clock, for a server that has none of this origin yet.
+    SinceMs(u64),
+    /// Those of the last so many milliseconds, from an origin that does not send its time. If the
+    /// request is delayed, so is the beginning of the answer.
     WithinMs(u64),
 }
 

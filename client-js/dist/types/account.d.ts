@@ -194,7 +194,7 @@ export class Account {
     private clearLogin;
     /** Requests a session token that includes the new user. A pending request may still return the previous one. @private */
     private refreshSession;
-    schedule(): void;
+    scheduleRefresh(): void;
     /** @returns {Login | null} */
     load(): Login | null;
     save(): void;

@@ -678,7 +678,7 @@ export interface BuiltinMethods {
   "jobs:rest": { params: {
     /** Whether it finishes the jobs that it holds. By default they are released, and retried elsewhere. */
     finish?: boolean;
-    /** The name of the worker. */
+    /** The name of the worker. That of a newer session cannot be stopped. */
     worker: string;
   }; answer: JobsRunning };
   /** Retries a failed or cancelled job. */
@@ -734,9 +734,9 @@ export interface BuiltinMethods {
       /** The token that proves the lease. */
       leaseToken: string;
     })[];
-    /** Whether the worker registers again if it loses its connection. Then its leases wait 15 seconds for it, also without a session token. */
+    /** Whether the worker registers again if it loses its connection. Then its leases wait 15 seconds for it, also without a session token, and a late registration from an older session is refused. */
     reconnects?: boolean;
-    /** Whether the worker has run since its last registration, and `held` has every lease that it has not ended. Then the others never reached it, and do not count as attempts. */
+    /** Whether the worker has run since its last registration, and `held` has every lease that it has not ended. Then the others never reached it, and do not count as attempts. It does not take the name from a connected worker of a newer session. */
     resumed?: boolean;
     /** Whether several leases may come in one message, as `jobs:leases`. */
     together?: boolean;

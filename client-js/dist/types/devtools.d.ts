@@ -23,7 +23,8 @@ export class HeliosDevtools {
     frames: HTMLElement;
     button: HTMLElement;
     off: (() => void)[];
-    timer: NodeJS.Timeout;
+    /** @type {ReturnType<typeof setInterval>} */
+    timer: ReturnType<typeof setInterval>;
     /** Removes the overlay. */
     remove(): void;
     refresh(): void;

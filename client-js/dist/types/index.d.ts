@@ -65,10 +65,10 @@ export class Starling<Own extends import("./builtin.js").MethodTypes = {}, Topic
      * @returns {Promise<void>}
      */
     end(): Promise<void>;
-    /** Disconnects until the page is shown again: an open socket would keep it out of the back-forward cache. */
-    handlePageHide(): void;
-    /** Checks the connection and runs overdue timers, after the machine has slept or the network has changed. */
-    handleWakeup(): void;
+    /** Disconnects until the page is shown again: an open socket would keep it out of the back-forward cache. @private */
+    private handlePageHide;
+    /** Checks the connection and runs overdue timers, after the machine has slept or the network has changed. @private */
+    private handleWakeup;
 }
 /**
  * `history: false`: only for those who are subscribed now. `echo: false`: not for this client itself.

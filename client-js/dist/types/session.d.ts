@@ -11,8 +11,8 @@ export class Session {
     key: string;
     /** Distinguishes this client from others with a copy of its token. */
     instance: string;
-    /** The session was restored from storage, after a page reload. */
-    restored: boolean;
+    /** The session was restored from storage, after a page reload. @private */
+    private restored;
     /** The number of the resume request, so that the server can refuse delayed older ones. */
     attempt: number;
     /** @type {SavedSession | null} */
@@ -124,8 +124,9 @@ export class Session {
     /**
      * Schedules the next token refresh. A hidden page postpones it until it is visible.
      * @param {boolean} [now]
+     * @internal
      */
-    schedule(now?: boolean): void;
+    scheduleRefresh(now?: boolean): void;
     /** A server without the protocol extensions ignores an invalid token: it responds without `connection:recovered`. @private */
     private resumeFailed;
     /** Discards the session: the next connection starts a new one. */

@@ -140,8 +140,8 @@ export class Starling<Own extends import("./builtin.js").MethodTypes = {}, Topic
      * @param {string | ArrayBuffer | Uint8Array} data
      */
     send(data: string | ArrayBuffer | Uint8Array): void;
-    /** @param {'wait' | 'fail'} queue @private */
-    private checkQueue;
+    /** @param {'wait' | 'fail'} queue @internal */
+    checkQueue(queue: "wait" | "fail"): void;
     /**
      * Queues a call until there is a connection. A call that is cancelled or times out leaves the queue.
      * @param {{ send: () => void, ordinal: number }} entry
@@ -161,9 +161,9 @@ export class Starling<Own extends import("./builtin.js").MethodTypes = {}, Topic
      * Sends or queues a message as it is now. Throws if it cannot be encoded.
      * @param {import('./message.js').Message} message
      * @param {AbortSignal} [signal] drops the queued message when aborted
-     * @private
+     * @internal
      */
-    private sendOrQueue;
+    sendOrQueue(message: import("./message.js").Message, signal?: AbortSignal): void;
     /** Drops queued messages, and reports the notifications among them. Requests are rejected separately. @private */
     private dropQueued;
     /** @param {import('./message.js').Message} message @internal */
@@ -200,8 +200,8 @@ export class Starling<Own extends import("./builtin.js").MethodTypes = {}, Topic
     private keepAlive;
     /** Pings the server. If nothing is received, drops the connection and returns true. */
     probe(): Promise<boolean>;
-    /** @param {string | ArrayBuffer} data */
-    handleFrame(data: string | ArrayBuffer): void;
+    /** @param {string | ArrayBuffer} data @private */
+    private handleFrame;
     /** @param {import('./message.js').Message} message @internal */
     handleMessage(message: import("./message.js").Message): void;
     /**

@@ -21,6 +21,8 @@ export class Store<Value> {
     stop: (() => void) | null;
     /** It could not be followed. The next connection tries again. */
     failed: boolean;
+    /** Consecutive temporary errors. */
+    failures: number;
     /** Follows the value from the beginning. */
     restart: () => void;
     /**
@@ -30,6 +32,12 @@ export class Store<Value> {
      */
     subscribe(listener: (value: Value) => void): () => void;
     start(): () => void;
+    /**
+     * Restarts later if the error is temporary: no reconnect may follow.
+     * @param {any} error
+     * @returns {ReturnType<typeof setTimeout> | undefined}
+     */
+    retryAfter(error: any): ReturnType<typeof setTimeout> | undefined;
     /** @param {Value} value */
     show(value: Value): void;
     /**

@@ -77,8 +77,8 @@ export class Subscription {
     private unhandled;
     /** The queue for async iteration. Without a handler, it is filled before the iteration starts. @private */
     private iteration;
-    /** The server has confirmed the subscription in this session. */
-    confirmed: boolean;
+    /** The server has confirmed the subscription in this session. @private */
+    private isConfirmed;
     /** A subscribe request is pending. @internal */
     subscribing: boolean;
     /** Why publications were lost while the request was pending. @type {string | null} @private */
@@ -161,8 +161,8 @@ export class Subscription {
      * @private
      */
     private handleFailure;
-    /** @param {any} result the server's response, in order with the publications */
-    subscribed(result: any): void;
+    /** @param {any} result the server's response, in order with the publications @private */
+    private subscribed;
     /**
      * @param {any} result the server's report on the topic, if it was resumed
      * @param {boolean} isNewSession

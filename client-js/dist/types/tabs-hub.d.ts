@@ -10,8 +10,11 @@ export class TabHub {
     tabs: Set<TabConnection>;
     client: Starling<{}, {}>;
     topics: TabTopics;
+    outbox: TabOutbox;
     /** How many connections there were. Each is a session of its own for the tab. */
     count: number;
+    /** Cancels the pending requests for watches of keys. */
+    watchRequests: AbortController;
     /** Who is logged in. */
     get account(): {
         user: any;
@@ -110,5 +113,6 @@ export class TabConnection {
 }
 import { Starling } from './index.js';
 import { TabTopics } from './tabs-topics.js';
+import { TabOutbox } from './tabs-outbox.js';
 import { json } from './codec-json.js';
 import { msgpack } from './codec-msgpack.js';

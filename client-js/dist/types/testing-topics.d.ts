@@ -17,10 +17,34 @@ export class FakeTopics {
      * @param {Record<string, string | string[]>} filter
      */
     subscribe(session: string, topic: string, since: string | undefined, filter: Record<string, string | string[]>): {
-        recovered?: boolean | undefined;
-        replayed?: number | undefined;
+        recovered: boolean;
+        reason: string;
+        replayed?: undefined;
         topic: string;
         position: string;
+    } | {
+        recovered: boolean;
+        replayed: number;
+        reason?: undefined;
+        topic: string;
+        position: string;
+    } | {
+        topic: string;
+        position: string;
+    };
+    /**
+     * What a client is told about the publications since its position. A pattern has no history.
+     * @param {string} topic
+     * @param {number} from
+     */
+    recovery(topic: string, from: number): {
+        recovered: boolean;
+        reason: string;
+        replayed?: undefined;
+    } | {
+        recovered: boolean;
+        replayed: number;
+        reason?: undefined;
     };
     /**
      * @param {string} session
@@ -34,8 +58,11 @@ export class FakeTopics {
      * @param {Record<string, string>} positions
      */
     resume(session: string, positions: Record<string, string>): Record<string, any>;
-    /** @param {string} session */
-    replay(session: string): void;
+    /**
+     * @param {string} session
+     * @param {string[]} [only] others still wait for their responses
+     */
+    replay(session: string, only?: string[]): void;
     /**
      * @param {string} topic
      * @param {unknown} data

@@ -30,6 +30,10 @@ use telemetry::TelemetryOptions;
 /// Connections at the same time.
 const CONNECTIONS_MAX: usize = 1_000;
 
+/// Accepted connections beyond those that are served. Without a bound, a burst that waits to be
+/// shed has all file descriptors, and the probe behind it is dropped.
+const ACCEPTED_AHEAD_MAX: usize = 8;
+
 /// How long a client may take to send the head of its request, and for its whole connection.
 const REQUEST: Duration = Duration::from_secs(1);
 const CONNECTION: Duration = Duration::from_secs(30);
@@ -75,11 +79,13 @@ impl MetricsPort {
         let observed =
             Observed { store: store.clone(), administrator, policy: OriginPolicy::new(&options, &[]) };
         let clients = (PendingConnections::new(CONNECTIONS_MAX), PendingConnections::for_reserve());
+        let accepted_max = clients.0.max() + clients.1.max() + ACCEPTED_AHEAD_MAX;
         let service = move || service(observed.clone(), clients.clone());
         let (started, starting) = std::sync::mpsc::channel();
         let run = move || {
             actix_rt::System::new().block_on(async move {
-                let server = Server::build().workers(1).disable_signals();
+                let server =
+                    Server::build().workers(1).max_concurrent_connections(accepted_max).disable_signals();
                 let server = server.listen("metrics", listener, service)?.run();
                 // Nobody waits any more if the process ends.
                 let _ = started.send(server.handle());

@@ -31,7 +31,7 @@ const bundles = {
   'helios-polling.js': 'src/polling.js',
 };
 // Members that are marked as private get short names. The compiler checks that nothing else uses them. So do
-// internal ones, which only the modules of helios.js may use.
+// internal ones, which only code in the same bundle as the client may use.
 const sources = readdirSync(join(root, 'src')).map((name) => readFileSync(join(root, 'src', name), 'utf8'));
 const privates = [...sources.join('').matchAll(/@(?:private|internal)\s*\*\/\s*(?:async |this\.)?(\w+)/g)].map(([, name]) => name);
 for (const [bundle, entry] of Object.entries(bundles)) {

@@ -148,7 +148,7 @@ export class Job {
       this.jobs.byId.set(this.id, this);
       const subscription = this.jobs.client.subscribe(`jobs:${this.id}`, (event) => this.handleEvent(event, reload));
       const settle = (/** @type {() => void} */ done) => {
-        // It may end twice, and another handle may follow the job by then.
+        // Two reloads may both settle, and another handle may follow the job by the second.
         if (this.jobs.byId.get(this.id) === this) this.jobs.byId.delete(this.id);
         void subscription.unsubscribe();
         done();

@@ -2,6 +2,7 @@
 
 /** @typedef {import('./message.js').Notification} Notification */
 
+/** The most unconfirmed notifications that are kept for disconnected tabs. */
 const UNREPORTED_MAX = 10_000;
 
 export class TabOutbox {
@@ -31,7 +32,7 @@ export class TabOutbox {
       this.client.checkQueue(this.client.options.queue);
       this.client.sendOrQueue(message);
     } catch {
-      // The tab's `notify` has long returned.
+      // The queue is full, or the message too long. The tab's `notify` has returned, and cannot throw.
       this.report([message]);
     }
   }

@@ -180,19 +180,21 @@ test('the operations of a universe go on after a resume, with those in between',
   assert.deepEqual([first, second], [[], ['update', 'commit']]);
 });
 
-test('a topic store asks again for a history that the server cannot get now', async (t) => {
-  const fake = new FakeServer();
-  const { position } = fake.publish('news:a', 1);
-  const reader = new Starling('ws://fake', { WebSocket: fake.WebSocket });
-  t.after(() => reader.disconnect());
-  await reader.connect();
-  fake.method('topic:history', () => Promise.reject({ code: 'RATE_LIMIT_EXCEEDED', message: 'later' }));
-  const store = topicStore(reader, 'news:a');
-  t.after(store.subscribe(() => {}));
-  await eventually('it has failed', () => store.value.error);
-  fake.method('topic:history', () => ({ position, publications: [{ position, data: 1 }] }));
-  await eventually('it has the history', () => store.value.publications.length === 1);
-});
+for (const code of ['METHOD_BUSY', 'RATE_LIMIT_EXCEEDED']) {
+  test(`a topic store asks again for a history after ${code}`, async (t) => {
+    const fake = new FakeServer();
+    const { position } = fake.publish('news:a', 1);
+    const reader = new Starling('ws://fake', { WebSocket: fake.WebSocket });
+    t.after(() => reader.disconnect());
+    await reader.connect();
+    fake.method('topic:history', () => Promise.reject({ code, message: 'later' }));
+    const store = topicStore(reader, 'news:a');
+    t.after(store.subscribe(() => {}));
+    await eventually('it has failed', () => store.value.error);
+    fake.method('topic:history', () => ({ position, publications: [{ position, data: 1 }] }));
+    await eventually('it has the history', () => store.value.publications.length === 1);
+  });
+}
 
 test('a key store begins once the session has room for another watch', async (t) => {
   const reader = await connected();

@@ -76,6 +76,7 @@ class Worker:
         self._running: dict[str, tuple[str, asyncio.Task[None]]] = {}
         # Whether `_running` has each live lease that a worker of this name has received. A generated name has no predecessor.
         self._knows_all_leases = not name
+        # The calls of `start` that wait for their registration.
         self._starts = 0
         self._stop_requests: list[asyncio.Task[None]] = []
         self._stopping = asyncio.Lock()

@@ -34,8 +34,9 @@ impl WorkerTable {
     }
 }
 
-/// The registration of a lost connection may arrive or finish after that of the next one. Nor does
-/// a repeated one take the name back from a connected successor.
+/// Whether a registration is older than the one that has the name (fencing). That of a lost
+/// connection may arrive or finish after that of the next one, so a repeated registration is
+/// ordered by its session, and any other by its arrival.
 fn is_outdated((number, new): (u64, &WorkerEntry), (before, there): (u64, &WorkerEntry)) -> bool {
     let (new, is_connected, there) = (&new.request, !there.away, &there.request);
     let is_repeated = (new.reconnects && there.reconnects) || (new.resumed && is_connected);

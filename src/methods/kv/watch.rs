@@ -233,7 +233,7 @@ async fn send_changes(
             Ok(()) => {}
             // Even without its values, the commit is too large for a message.
             Err(SendError::Encode(_)) => return Some(("too large", watch.position())),
-            // The client is away or too slow. Only one with our extensions is told of the gap.
+            // The client is away or too slow. With our extensions, its session reports the gap.
             Err(_) => return (!starling.dialect().extensions).then_some(("lagged", before)),
         }
     }

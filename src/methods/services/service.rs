@@ -16,8 +16,8 @@ use session::dispatch::Starling;
 /// Calls of one method that may wait for a free provider.
 const WAITING_MAX: usize = 1_000;
 
-/// Callers with fewer waiting calls than this have as many places again, so that one caller cannot
-/// shut out the others.
+/// A caller with fewer waiting calls than this is admitted up to twice [`WAITING_MAX`], so that one
+/// caller cannot starve the others.
 const FEW_WAITING: usize = 16;
 
 /// A method that clients provide.

@@ -70,7 +70,8 @@ impl SessionArchive {
                 bytes += write.1.as_ref().map_or(0, |(value, _)| value.len());
                 part.push((index, write));
             }
-            if !matches!(self.store.commit(commit_of(&part)).await?, CommitOutcome::Done { .. }) {
+            if !matches!(self.store.commit_with_priority(commit_of(&part)).await?, CommitOutcome::Done { .. })
+            {
                 refused.extend(self.commit_separately(&part, entries).await?);
             }
         }
@@ -87,7 +88,7 @@ impl SessionArchive {
         let groups = || writes.chunk_by(|(a, _), (b, _)| entries[*a].is_atomic_with(&entries[*b]));
         let work = groups().map(|group| StoreWork::Commit(commit_of(group))).collect();
         let mut refused = Vec::new();
-        for (done, group) in self.store.run_all(work).await?.into_iter().zip(groups()) {
+        for (done, group) in self.store.run_with_priority(work).await?.into_iter().zip(groups()) {
             match done {
                 WorkResult::Commit(CommitOutcome::Refused { refusal, .. }) => {
                     let session = entries[group[0].0].session;

@@ -14,7 +14,7 @@ use super::command::StoreWork;
 use super::error::StoreError;
 use super::options::SyncMode;
 use super::outcome::WorkResult;
-use super::queue::WriterQueue;
+use super::queue::{WriterQueue, WriterWakeup};
 use super::reply_batching::ReplyTo;
 
 /// How long a thread waits for the batch of another one, before it leaves its own to the writer
@@ -31,7 +31,7 @@ impl Store {
     pub async fn run_combined(&self, work: Vec<StoreWork>) -> Result<Vec<WorkResult>, StoreError> {
         let (answer, answered) = oneshot::channel();
         let queue = &self.0.shared.queue;
-        queue.push_quietly(queue.admit(work, self.0.tenure, ReplyTo::batched(answer)).await?)?;
+        let _waiting = queue.submit(work, self.0.tenure, ReplyTo::batched(answer), WriterWakeup::Deferred)?;
         let mut fallback = WakeWriter { queue, needed: true };
         tokio::task::yield_now().await;
         // Mostly, the first of the tasks has seen to the requests of all.

@@ -241,12 +241,20 @@ impl Command {
     }
 }
 
+/// The weight of a transaction, whose commands are not known yet. A step of a job has about as
+/// many.
+const TRANSACTION_WEIGHT: usize = 4;
+
 impl StoreWork {
-    /// Returns the queue capacity it needs: one for each command, and one more for every 16 KiB of
-    /// values.
+    /// Returns the queue capacity it needs: one for each command (four for a transaction), and one
+    /// more for every 16 KiB of values.
     pub fn weight(&self) -> usize {
-        let commands = self.commands();
-        commands.len() + commands.iter().map(Command::bytes).sum::<usize>() / WEIGHT_BYTES
+        let (mut weight, mut bytes) = (0, 0);
+        for command in self.commands() {
+            weight += if matches!(command, Command::Transact(_)) { TRANSACTION_WEIGHT } else { 1 };
+            bytes += command.bytes();
+        }
+        weight + bytes / WEIGHT_BYTES
     }
 
     /// Whether it only reads.

@@ -28,6 +28,7 @@ mod engine;
 mod error;
 mod events;
 mod explicit_sync;
+mod fair_queue;
 mod headroom;
 mod health;
 mod limits;
@@ -42,6 +43,7 @@ mod objects;
 mod options;
 mod outcome;
 mod position;
+mod priority;
 mod publisher;
 mod queue;
 mod recovery;
@@ -96,7 +98,8 @@ use self::disk::NullDisk;
 use self::engine::CommandEngine;
 use self::limits::StoreLimits;
 use self::log_writer::LogWriter;
-use self::queue::{WriterMessage, WriterQueue};
+use self::outcome::commit_outcome;
+use self::queue::{WriterMessage, WriterQueue, WriterWakeup};
 use self::reply_batching::ReplyTo;
 use self::shared::StoreShared;
 use self::watch_registry::WatchRegistry;
@@ -189,11 +192,7 @@ impl Store {
     /// # Errors
     /// If the disk fails or the store is closed.
     pub async fn commit(&self, commit: AtomicCommit) -> Result<CommitOutcome, StoreError> {
-        match self.run_all(vec![StoreWork::Commit(commit)]).await?.pop() {
-            Some(WorkResult::Commit(outcome)) => Ok(outcome),
-            Some(WorkResult::Failed(error)) => Err(error),
-            _ => Err(StoreError::Closed),
-        }
+        commit_outcome(self.run_all(vec![StoreWork::Commit(commit)]).await?)
     }
 
     /// Executes requests in order, with one flush for all. Waits while the queue is full.
@@ -203,7 +202,7 @@ impl Store {
     pub async fn run_all(&self, work: Vec<StoreWork>) -> Result<Vec<WorkResult>, StoreError> {
         let (answer, answered) = oneshot::channel();
         let queue = &self.0.shared.queue;
-        queue.push(queue.admit(work, self.0.tenure, ReplyTo::batched(answer)).await?)?;
+        let _waiting = queue.submit(work, self.0.tenure, ReplyTo::batched(answer), WriterWakeup::Now)?;
         answered.await.unwrap_or(Err(StoreError::Closed))
     }
 

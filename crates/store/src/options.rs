@@ -40,7 +40,7 @@ pub struct StoreOptions {
     /// fits into half of the memory of the machine or its container.
     pub data_bytes_max: ByteSize,
     /// Commands that may wait for the writer. Callers wait while the queue is full (backpressure).
-    /// Large values count once more for each 16 KiB.
+    /// Large values count once more for each 16 KiB, and a step of a job or the like four times.
     pub queue_max: usize,
     /// Commits kept in the history, from which watches resume after a disconnect.
     pub history_commits_max: usize,

@@ -115,3 +115,12 @@ pub enum CommandError {
     #[error("the result is not between -2^63 and 2^63-1")]
     Overflow,
 }
+
+/// The outcome of a request that was one commit.
+pub(super) fn commit_outcome(mut done: Vec<WorkResult>) -> Result<CommitOutcome, StoreError> {
+    match done.pop() {
+        Some(WorkResult::Commit(outcome)) => Ok(outcome),
+        Some(WorkResult::Failed(error)) => Err(error),
+        _ => Err(StoreError::Closed),
+    }
+}

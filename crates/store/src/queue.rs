@@ -1,13 +1,15 @@
 //! The bounded queue of the writer thread: first in, first out, taken a whole batch at a time.
+//! While it is full, requests wait in a backlog with fair queueing between users (decision 0046).
 
 use std::mem;
 use std::time::{Duration, Instant};
 
 use parking_lot::{Condvar, Mutex, MutexGuard};
-use tokio::sync::{Notify, Semaphore, oneshot};
+use tokio::sync::{Notify, oneshot};
 
 use super::command::StoreWork;
 use super::error::StoreError;
+use super::fair_queue::{FairQueue, FairQueueTicket};
 use super::options::StoreOptions;
 use super::replicated::Tenure;
 use super::reply_batching::ReplyTo;
@@ -17,7 +19,7 @@ use super::reply_batching::ReplyTo;
 pub(super) enum WriterMessage {
     /// Execute requests and return their results. `permits` is the queue capacity they hold. With a
     /// `tenure`, writes are refused in any other.
-    Work { work: Vec<StoreWork>, permits: u32, tenure: Option<Tenure>, answer: ReplyTo },
+    Work { work: Vec<StoreWork>, permits: usize, tenure: Option<Tenure>, answer: ReplyTo },
     /// Flush all answered writes to disk, whatever the sync mode.
     Sync { answer: oneshot::Sender<Result<(), StoreError>> },
     /// Write a snapshot and return its revision.
@@ -33,7 +35,7 @@ pub(super) enum WriterMessage {
 impl WriterMessage {
     /// The queue capacity that it holds.
     pub(super) fn permits(&self) -> usize {
-        if let Self::Work { permits, .. } = self { *permits as usize } else { 0 }
+        if let Self::Work { permits, .. } = self { *permits } else { 0 }
     }
 
     /// The keys that its commands name.
@@ -48,9 +50,27 @@ impl WriterMessage {
 pub(super) struct WriterQueue {
     pending: Mutex<PendingMessages>,
     arrived: Arrived,
-    /// Backpressure: callers wait for a permit while the queue is full.
-    capacity: Semaphore,
     capacity_max: usize,
+}
+
+/// Requests in the backlog. Dropping this withdraws them, unless they have entered the queue: the
+/// backlog is bounded by the callers who wait (backpressure).
+pub(super) struct BacklogEntry<'a>(&'a WriterQueue, FairQueueTicket);
+
+impl Drop for BacklogEntry<'_> {
+    fn drop(&mut self) {
+        // Freed without the lock.
+        let _withdrawn = self.0.pending.lock().backlog.remove(self.1);
+    }
+}
+
+/// Whether a caller wakes the writer for its requests.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum WriterWakeup {
+    Now,
+    /// It takes them itself ([`WriterQueue::take_quiet`]), or calls
+    /// [`WriterQueue::wake_for_messages`].
+    Deferred,
 }
 
 /// How a message wakes the writer up.
@@ -63,9 +83,24 @@ enum Arrived {
 #[derive(Debug, Default)]
 struct PendingMessages {
     messages: Vec<WriterMessage>,
+    /// The capacity that messages hold.
+    permits: usize,
+    backlog: FairQueue<WriterMessage>,
     /// Whether the writer was asked to run. Until then, all messages were pushed quietly.
     woken: bool,
     closed: bool,
+}
+
+impl PendingMessages {
+    /// Takes all messages, and as many of the backlog as there is capacity for.
+    fn take(&mut self, capacity_max: usize) -> Vec<WriterMessage> {
+        while let Some(next) = self.backlog.pop_if(|it| it.permits() <= capacity_max - self.permits) {
+            self.permits += next.permits();
+            self.messages.push(next);
+        }
+        self.woken = false;
+        mem::take(&mut self.messages)
+    }
 }
 
 impl WriterQueue {
@@ -80,44 +115,47 @@ impl WriterQueue {
     }
 
     fn with(capacity_max: usize, arrived: Arrived) -> Self {
-        let capacity_max = capacity_max.clamp(1, Semaphore::MAX_PERMITS);
-        let capacity = Semaphore::new(capacity_max);
-        Self { pending: Mutex::default(), arrived, capacity, capacity_max }
+        Self { pending: Mutex::default(), arrived, capacity_max: capacity_max.max(1) }
     }
 
-    /// Waits until the queue has capacity for requests, and returns the message that holds it.
-    pub(super) async fn admit(
+    /// Enqueues requests. If the queue is full they join the backlog, as those of the user whose
+    /// call is running: keep the entry until they are answered.
+    pub(super) fn submit(
         &self,
         work: Vec<StoreWork>,
         tenure: Option<Tenure>,
         answer: ReplyTo,
-    ) -> Result<WriterMessage, StoreError> {
-        // More permits than exist would wait forever.
+        wakeup: WriterWakeup,
+    ) -> Result<Option<BacklogEntry<'_>>, StoreError> {
         let weight: usize = work.iter().map(StoreWork::weight).sum();
-        let permits = u32::try_from(weight.min(self.capacity_max)).unwrap_or(u32::MAX);
-        let permit = self.capacity.acquire_many(permits).await.map_err(|_| StoreError::Closed)?;
-        permit.forget();
-        Ok(WriterMessage::Work { work, permits, tenure, answer })
-    }
-
-    /// Enqueues a message, even if the queue is full, and wakes the writer.
-    pub(super) fn push(&self, message: WriterMessage) -> Result<(), StoreError> {
-        self.append(message).map(|pending| self.notify(pending))
-    }
-
-    /// Enqueues a message and lets the writer sleep. The caller takes it itself
-    /// ([`Self::take_quiet`]), or calls [`Self::wake_for_messages`].
-    pub(super) fn push_quietly(&self, message: WriterMessage) -> Result<(), StoreError> {
-        self.append(message).map(drop)
-    }
-
-    fn append(&self, message: WriterMessage) -> Result<MutexGuard<'_, PendingMessages>, StoreError> {
-        let mut pending = self.pending.lock();
-        if pending.closed {
-            return Err(StoreError::Closed);
+        // More permits than exist would wait forever.
+        let permits = weight.min(self.capacity_max);
+        let message = WriterMessage::Work { work, permits, tenure, answer };
+        let mut pending = self.lock_if_open()?;
+        if !pending.backlog.is_empty() || permits > self.capacity_max - pending.permits {
+            let ticket = pending.backlog.push(telemetry::current_user(), weight, message);
+            self.notify(pending);
+            return Ok(Some(BacklogEntry(self, ticket)));
         }
+        pending.permits += permits;
         pending.messages.push(message);
-        Ok(pending)
+        if wakeup == WriterWakeup::Now {
+            self.notify(pending);
+        }
+        Ok(None)
+    }
+
+    /// Enqueues a message without permits, even if the queue is full, and wakes the writer.
+    pub(super) fn push(&self, message: WriterMessage) -> Result<(), StoreError> {
+        let mut pending = self.lock_if_open()?;
+        pending.messages.push(message);
+        self.notify(pending);
+        Ok(())
+    }
+
+    fn lock_if_open(&self) -> Result<MutexGuard<'_, PendingMessages>, StoreError> {
+        let pending = self.pending.lock();
+        if pending.closed { Err(StoreError::Closed) } else { Ok(pending) }
     }
 
     /// Wakes the writer, with or without a message.
@@ -170,48 +208,79 @@ impl WriterQueue {
     }
 
     fn take_from(&self, mut pending: MutexGuard<'_, PendingMessages>) -> Vec<WriterMessage> {
-        pending.woken = false;
-        let messages = mem::take(&mut pending.messages);
-        drop(pending);
-        self.release(&messages);
+        let messages = pending.take(self.capacity_max);
+        (pending.permits, pending.woken) = (0, !pending.backlog.is_empty());
         messages
     }
 
     /// [`Self::wait`] and [`Self::take`] for a task. The messages keep their permits until
     /// [`Self::finish`]. Cancelling the call loses nothing.
     pub(super) async fn take_async(&self, timeout: Duration) -> Vec<WriterMessage> {
-        let empty = self.pending.lock().messages.is_empty();
+        let empty = {
+            let pending = self.pending.lock();
+            pending.messages.is_empty() && pending.backlog.is_empty()
+        };
         if let (true, Arrived::Task(arrived)) = (empty, &self.arrived) {
             // A message that arrives in between is remembered.
             let _ = tokio::time::timeout(timeout, arrived.notified()).await;
         }
-        let mut pending = self.pending.lock();
-        pending.woken = false;
-        mem::take(&mut pending.messages)
+        self.pending.lock().take(self.capacity_max)
     }
 
     /// Releases the permits of the messages that a task has executed, and puts the rest back in
     /// front.
     pub(super) fn finish(&self, permits: usize, rest: impl Iterator<Item = WriterMessage>) {
-        self.capacity.add_permits(permits);
         let mut pending = self.pending.lock();
+        pending.permits -= permits;
         if !pending.closed {
             pending.messages.splice(..0, rest);
         }
     }
 
-    /// Lets callers in for messages that were taken.
-    fn release(&self, messages: &[WriterMessage]) {
-        self.capacity.add_permits(messages.iter().map(WriterMessage::permits).sum());
-    }
-
     /// Closes the queue and drops its messages: their callers get [`StoreError::Closed`].
     pub(super) fn close(&self) {
-        self.capacity.close();
         let mut pending = self.pending.lock();
         pending.closed = true;
-        let forgotten = mem::take(&mut pending.messages);
+        let forgotten = (mem::take(&mut pending.messages), mem::take(&mut pending.backlog));
         drop(pending);
         drop(forgotten);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt;
+
+    use super::*;
+    use crate::{Command, Value};
+
+    fn submit<'a>(queue: &'a WriterQueue, key: &str) -> Option<BacklogEntry<'a>> {
+        let work = StoreWork::One(Command::set(key.as_bytes(), Value::json(&b"1"[..])));
+        queue.submit(vec![work], None, ReplyTo::direct(oneshot::channel().0), WriterWakeup::Now).unwrap()
+    }
+
+    fn keys(messages: &[WriterMessage]) -> Vec<u8> {
+        messages.iter().flat_map(WriterMessage::keys).flatten().copied().collect()
+    }
+
+    #[test]
+    fn the_backlog_is_not_overtaken_and_forgets_callers_who_are_gone() {
+        let queue = WriterQueue::new(2);
+        let [_, _, gone, _waiting] = ["a", "b", "c", "d"].map(|key| submit(&queue, key));
+        assert_eq!(keys(&queue.take()), b"ab");
+        assert!(queue.pending.lock().woken, "the writer must not sleep on the backlog");
+        let _late = submit(&queue, "e");
+        drop(gone);
+        assert_eq!(keys(&queue.take()), b"de");
+    }
+
+    #[tokio::test]
+    async fn a_task_takes_the_backlog_without_waiting_once_it_has_released_permits() {
+        let queue = WriterQueue::for_task(1);
+        let _entries = ["a", "b", "c", "d"].map(|key| submit(&queue, key));
+        for key in *b"abcd" {
+            assert_eq!(keys(&queue.take_async(Duration::from_secs(60)).now_or_never().unwrap()), [key]);
+            queue.finish(1, std::iter::empty());
+        }
     }
 }

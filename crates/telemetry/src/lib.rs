@@ -38,8 +38,8 @@ pub use process::{CpuTime, cpu_time, resident_memory};
 pub use profile::{CpuProfile, ProfileError};
 pub use recent_lines::{LoggedLine, recent_log_lines};
 pub use request_scope::{
-    RequestLabels, RequestScope, current_request, current_request_id, current_trace, enter_request,
-    in_request,
+    RequestLabels, RequestScope, current_request, current_request_id, current_trace, current_user,
+    enter_request, in_request,
 };
 pub use time_buckets::TimeBuckets;
 pub use trace::{

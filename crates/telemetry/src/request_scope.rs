@@ -64,6 +64,11 @@ pub fn current_request() -> Option<RequestLabels> {
     CURRENT.get()
 }
 
+/// The user whose request the current thread is working on.
+pub fn current_user() -> Option<UserId> {
+    CURRENT.get()?.user
+}
+
 /// The id of the request that the current thread is working on.
 pub fn current_request_id() -> Option<String> {
     CURRENT.get().map(|request| request.id())

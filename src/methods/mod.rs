@@ -108,6 +108,7 @@ fn job_deps(
         kv_rules: Arc::new(kv::KeyRules::new(kv)),
         trail: trail.clone(),
         plugins: plugins.clone(),
+        searches: base::BlockingPool::new(4, 2),
     }
 }
 

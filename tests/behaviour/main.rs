@@ -70,6 +70,7 @@ mod console;
 mod drain;
 mod drain_waiting;
 mod embedding;
+mod fair_queueing;
 mod framing;
 mod full_store;
 mod golden_data;

@@ -2,7 +2,9 @@
 //!
 //! Nothing here knows what Helios is, and nothing performs input or output.
 
+mod blocking_pool;
 mod bounded_table;
+mod bulkhead;
 mod cidr;
 mod clock;
 mod duration_option;
@@ -22,7 +24,9 @@ mod time_slice;
 mod timer_wheel;
 mod token_bucket;
 
+pub use blocking_pool::BlockingPool;
 pub use bounded_table::BoundedTable;
+pub use bulkhead::{Bulkhead, BulkheadPermit};
 pub use cidr::Cidr;
 pub use clock::{CLOCK_CORRECTION_MS, CLOCK_SKEW_MAX_MS, Clock};
 pub use duration_option::{DurationOption, format_ms};

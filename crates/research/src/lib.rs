@@ -15,7 +15,6 @@
 mod actor;
 mod analytics;
 mod announce;
-mod blocking_pool;
 mod catalog;
 mod cipher;
 mod domains;
@@ -46,7 +45,6 @@ mod test_ended_jobs;
 mod test_races;
 #[cfg(test)]
 mod test_workspace;
-mod user_shares;
 mod webhooks;
 
 use std::sync::Arc;
@@ -77,11 +75,11 @@ pub use solvers::{ALGORITHMS, Algorithm, Budget, Found, Milestone, algorithm_by_
 pub use studies::*;
 pub use webhooks::{DELIVERY_JOB, Delivery, Webhook, Webhooks};
 
-use self::blocking_pool::BlockingPool;
 use self::cipher::Cipher;
 use self::events::ResearchEvents;
 use self::records::RecordStore;
 use accounts::{Accounts, AuditLog};
+use base::BlockingPool;
 use jobs::JobQueue;
 use plugins::{Permission, Plugins};
 use store::Store;
@@ -145,7 +143,7 @@ impl Research {
             metrics: Arc::clone(&metrics),
             model: model::model(&options.model),
             model_calls: BlockingPool::new(16, 4),
-            validations: user_shares::UserShares::new(16),
+            validations: base::Bulkhead::new(16),
             plugins: plugins.cloned(),
         };
         // Each search and each export holds many records in memory.
@@ -198,7 +196,7 @@ impl Research {
         read: impl FnOnce(&Self) -> T + Send + 'static,
     ) -> Result<T, ResearchError> {
         let me = self.clone();
-        Ok(self.runs.readers.run(actor, move || read(&me)).await?)
+        Ok(self.runs.readers.run(&actor.subject, move || read(&me)).await?)
     }
 
     /// Checks that there is a result that somebody may read: a run, a hypothesis or a study.

@@ -10,9 +10,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
 use crate::actor::Actor;
-use crate::blocking_pool::BlockingPool;
 use crate::error::ResearchError;
 use crate::id::Time;
+use base::BlockingPool;
 use base::{DurationOption, Secret};
 
 /// The longest answer that is read, in bytes.
@@ -113,7 +113,7 @@ pub(crate) async fn opinion(
         "What speaks against this hypothesis? Name counter-examples, missing conditions and an experiment that could refute it. Be brief.\n\n{claim}"
     );
     let name = model.name().to_owned();
-    let asked = calls.run(actor, move || model.ask(&question)).await;
+    let asked = calls.run(&actor.subject, move || model.ask(&question)).await;
     let answered = asked.unwrap_or_else(|error| Err(error.to_string()));
     let text =
         answered.map_err(|error| ResearchError::Conflict(format!("{name} has not answered: {error}")))?;

@@ -199,7 +199,8 @@ impl RecordStore {
         }))
     }
 
-    /// Commits commands if there still is a record that fits. Returns whether there was.
+    /// Commits commands if there still is a record that fits. Returns whether there was. The caller
+    /// holds the lock of the audit log, so this passes the backlog of a busy store.
     pub(crate) async fn write_if<T: Record>(
         &self,
         id: RecordId<T>,
@@ -213,7 +214,8 @@ impl RecordStore {
             done.store(is_there, Ordering::Release);
             Some(if is_there { commands } else { Vec::new() })
         }));
-        self.write(vec![write]).await?;
+        let commit = AtomicCommit { commands: vec![write], ..AtomicCommit::default() };
+        check_accepted(self.store.commit_with_priority(commit).await?)?;
         Ok(written.load(Ordering::Acquire))
     }
 
@@ -226,7 +228,11 @@ impl RecordStore {
         plan: impl FnOnce(&Self, &View) -> Result<RecordChange<T>, ResearchError> + Send + 'static,
     ) -> Result<T, ResearchError> {
         let (me, (sender, given)) = (self.clone(), oneshot::channel());
+        let author = caller.clone();
         let plan = move |view: &View| {
+            if author.is_deactivated(view) {
+                return Err(ResearchError::Denied("your account was disabled or deleted".to_owned()));
+            }
             let RecordChange { entry, commands, result } = plan(&me, view)?;
             // The caller may have stopped waiting; the change is committed all the same.
             let _ = sender.send(result);
@@ -269,10 +275,14 @@ impl RecordStore {
 
     /// Commits changes that are not worth a line in the audit log.
     pub(crate) async fn write(&self, commands: Vec<Command>) -> Result<(), ResearchError> {
-        match self.store.commit(AtomicCommit { commands, ..AtomicCommit::default() }).await? {
-            CommitOutcome::Refused { refusal, .. } => Err(ResearchError::Full(refusal.to_string())),
-            _ => Ok(()),
-        }
+        check_accepted(self.store.commit(AtomicCommit { commands, ..AtomicCommit::default() }).await?)
+    }
+}
+
+fn check_accepted(outcome: CommitOutcome) -> Result<(), ResearchError> {
+    match outcome {
+        CommitOutcome::Refused { refusal, .. } => Err(ResearchError::Full(refusal.to_string())),
+        _ => Ok(()),
     }
 }
 

@@ -40,7 +40,8 @@ pub struct UniverseOptions {
     pub checkpoint_interval: DurationOption,
     /// The size of the changes in the log that starts a checkpoint early.
     pub overlay_bytes: ByteSize,
-    /// The maximum number of operations in the queue; further ones are refused.
+    /// The maximum number of operations in the queue; further ones are refused. As many again are
+    /// reserved for users who have less than a sixteenth of it.
     pub queue_max: usize,
     /// A universe that has not been changed for this time is deleted with its descendants. 0s
     /// disables it.

@@ -1,5 +1,5 @@
 //! The bounded queue of the writer thread. When it is full, new operations are refused
-//! (backpressure).
+//! (backpressure), except a few of each user: one user must not fill it for all.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -12,6 +12,7 @@ use super::engine::UniverseEngine;
 use super::error::UniverseError;
 use super::gc::{RetentionPolicy, SweepResult};
 use super::universe::UniverseId;
+use base::UserId;
 
 /// How many times `overlay_bytes` the overlay may grow to while checkpoints fail; beyond that,
 /// operations are refused.
@@ -20,6 +21,9 @@ const OVERLAY_TIMES_MAX: usize = 8;
 /// The limit for the bytes of queued operations. An operation is always accepted if the queue is
 /// empty.
 const WAITING_BYTES_MAX: usize = 64 << 20;
+
+/// A user with less than this fraction of both limits may exceed them, up to twice their size.
+const RESERVED_SHARE: usize = 16;
 
 impl Universes {
     /// Runs an operation on the writer thread and waits until its changes are written. `bytes` is
@@ -70,9 +74,8 @@ impl Universes {
             });
             CompletedOperation { requested_at, failed, answer }
         });
-        self.shared()
-            .queue
-            .push(UniverseMessage::Run { operation, exclusive, bytes }, self.options().queue_max)?;
+        let message = UniverseMessage::Run { operation, exclusive, bytes, user: telemetry::current_user() };
+        self.shared().queue.push(message, self.options().queue_max)?;
         answered.await.unwrap_or_else(|_| {
             let closed = self.shared().queue.is_closed();
             // An operation that panics drops its answer channel; it has changed nothing.
@@ -108,7 +111,7 @@ pub(super) struct CompletedOperation {
 /// A message to the writer thread.
 pub(super) enum UniverseMessage {
     /// Runs an operation. With `exclusive`, it gets a commit of its own.
-    Run { operation: QueuedOperation, exclusive: bool, bytes: usize },
+    Run { operation: QueuedOperation, exclusive: bool, bytes: usize, user: Option<UserId> },
     /// Reports that a checkpoint has finished or failed.
     Checkpointed(Result<u64, UniverseError>),
     /// Runs the garbage collection.
@@ -133,6 +136,22 @@ struct Waiting {
 }
 
 impl Waiting {
+    /// Whether an operation of a user is accepted.
+    fn has_room(&self, of: Option<UserId>, bytes: usize, limit: usize) -> bool {
+        let fits = |times: usize| {
+            self.messages.len() / times < limit
+                && (self.bytes == 0 || self.bytes + bytes <= times * WAITING_BYTES_MAX)
+        };
+        let has_few = || {
+            let is_own =
+                |it: &&UniverseMessage| matches!(it, UniverseMessage::Run { user, .. } if *user == of);
+            let own = self.messages.iter().filter(is_own).take(limit / RESERVED_SHARE);
+            let (count, bytes) = own.fold((0, bytes), |(count, bytes), it| (count + 1, bytes + it.bytes()));
+            count < limit / RESERVED_SHARE && bytes <= WAITING_BYTES_MAX / RESERVED_SHARE
+        };
+        fits(1) || (fits(2) && has_few())
+    }
+
     fn take(&mut self) -> Option<UniverseMessage> {
         let message = self.messages.pop_front()?;
         self.bytes -= message.bytes();
@@ -153,9 +172,9 @@ impl OperationQueue {
         if waiting.closed {
             return Err(UniverseError::Closed);
         }
-        let is_full = waiting.messages.len() >= limit
-            || (waiting.bytes > 0 && waiting.bytes + message.bytes() > WAITING_BYTES_MAX);
-        if matches!(message, UniverseMessage::Run { .. }) && is_full {
+        if let UniverseMessage::Run { user, bytes, .. } = message
+            && !waiting.has_room(user, bytes, limit)
+        {
             return Err(UniverseError::Busy);
         }
         waiting.bytes += message.bytes();

@@ -17,7 +17,7 @@ use serde::de::DeserializeOwned;
 use self::credential_queues::CredentialQueues;
 use super::namespace::Register;
 use crate::api::Signature;
-use accounts::{Accounts, AuditCaller, AuditEntry, Requirement, User, UserSummary};
+use accounts::{Accounts, AuditCaller, AuditEntry, AuditLog, Requirement, User, UserSummary};
 use identity::{Account, Proof};
 use protocol::ErrorCode;
 use research::Research;
@@ -77,20 +77,37 @@ pub(super) fn caller_of(ctx: &Context) -> AuditCaller {
     }
 }
 
-/// Records an action of another namespace in the audit log, if accounts are enabled.
+/// [`audit_before`] for an action of another namespace, if accounts are enabled.
 pub(super) async fn audit(
     accounts: Option<&Accounts>,
     ctx: &Context,
     entry: AuditEntry,
 ) -> Result<(), MethodError> {
     let Some(accounts) = accounts else { return Ok(()) };
-    let noted = accounts.audit().record(&caller_of(ctx), entry).await;
-    noted.map_err(|error| super::errors::store(&error))
+    audit_before(accounts.audit(), ctx, entry).await
+}
+
+/// Records an action that is about to be taken. A revocation may pass it while it waits: it is
+/// refused then, and recorded as failed.
+pub(super) async fn audit_before(
+    log: &AuditLog,
+    ctx: &Context,
+    entry: AuditEntry,
+) -> Result<(), MethodError> {
+    let (waiting, (refuse, mut refusal)) = (ctx.clone(), tokio::sync::oneshot::channel());
+    let entry = move || {
+        let permitted = waiting.recheck_account().map_err(|error| refuse.send(error));
+        AuditEntry { done: entry.done && permitted.is_ok(), ..entry }
+    };
+    log.record_with(&caller_of(ctx), entry).await.map_err(|error| super::errors::store(&error))?;
+    refusal.try_recv().map_or(Ok(()), Err)
 }
 
 /// Records a change that was made. A failure is only logged, or the caller would repeat the change.
 pub(super) async fn audit_afterwards(accounts: Option<&Accounts>, ctx: &Context, entry: AuditEntry) {
-    if let Err(error) = audit(accounts, ctx, entry).await {
+    if let Some(accounts) = accounts
+        && let Err(error) = accounts.audit().record(&caller_of(ctx), entry).await
+    {
         tracing::error!(%error, method = ctx.method(), "a change was not recorded in the audit log");
     }
 }

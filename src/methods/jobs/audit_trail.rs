@@ -9,7 +9,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use serde_json::json;
 
-use super::super::accounts::caller_of;
+use super::super::accounts::{audit_before, caller_of};
 use accounts::{Accounts, AuditCaller, AuditEntry, AuditLog};
 use jobs::{Enqueued, JobId};
 use session::dispatch::{Context, MethodError, RateLimitKey};
@@ -65,11 +65,10 @@ impl JobAuditTrail {
     /// Records an operation before it is carried out: what cannot be recorded is refused.
     ///
     /// # Errors
-    /// If the audit log cannot be written.
+    /// If the audit log cannot be written, or the caller has lost rights meanwhile.
     pub(super) async fn record(&self, ctx: &Context, entry: AuditEntry) -> Result<(), MethodError> {
         let Some(inner) = &self.0 else { return Ok(()) };
-        let noted = inner.audit.record(&caller_of(ctx), entry).await;
-        noted.map_err(|error| super::super::errors::store(&error))
+        audit_before(&inner.audit, ctx, entry).await
     }
 
     /// Records jobs that a caller has enqueued.
@@ -83,10 +82,7 @@ impl JobAuditTrail {
         if ids.is_empty() {
             return;
         }
-        let who = (
-            RateLimitKey::of(&ctx.principal(), ctx.starling().address()),
-            ctx.starling().transport().as_str(),
-        );
+        let who = (ctx.caller_key(), ctx.starling().transport().as_str());
         let of_these = Count {
             caller: caller_of(ctx),
             jobs: ids.len() as u64,

@@ -21,6 +21,7 @@ use super::kv::KeyRules;
 use super::namespace::MethodNamespace;
 use super::topics::TopicDeps;
 use crate::api;
+use base::BlockingPool;
 use hub::{Access, NamespaceOptions, TopicOptions};
 use identity::Principal;
 use jobs::JobQueue;
@@ -52,6 +53,8 @@ pub(super) struct JobDeps {
     pub(super) trail: JobAuditTrail,
     /// Plugins that decide about the commands of an acknowledgement.
     pub(super) plugins: Plugins,
+    /// The threads that search among the jobs.
+    pub(super) searches: BlockingPool,
 }
 
 impl JobDeps {

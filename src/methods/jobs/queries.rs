@@ -39,7 +39,7 @@ pub(super) async fn list(
     let queue = deps.queue;
     let list = move || page(&queue, &filter, cursor.as_deref(), limit);
     let page = match searches {
-        true => actix_rt::task::spawn_blocking(list).await.map_err(|_| ErrorCode::InternalError)?,
+        true => deps.searches.run(ctx.caller_key(), list).await.map_err(|_| ErrorCode::InternalError)?,
         false => list(),
     };
     page.map_err(|error| errors::queue(&error))

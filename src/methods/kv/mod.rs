@@ -42,7 +42,8 @@ pub(super) fn add(
     let everyone = options.everyone;
     let rules = Arc::new(KeyRules::new(options));
     let (store, universes, plugins) = (store.clone(), universes.cloned(), plugins.clone());
-    let deps = KvDeps { store, universes, everyone, rules, plugins };
+    let deps =
+        KvDeps { store, universes, everyone, rules, plugins, loads: base::BlockingPool::new(8, 4).into() };
     let mut kv = MethodNamespace { to, deps: &deps, everyone };
     let about = MethodOptions::described;
     let writes = |text| about(text).run_to_completion();

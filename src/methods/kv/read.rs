@@ -25,7 +25,7 @@ pub(super) async fn get(ctx: Context, deps: KvDeps, params: OneKey) -> Result<Op
     deps.check(&ctx, &params.key, KeyAction::Read)?;
     let key = stored(&params.key);
     deps.check_read(&ctx, &target, "GET", Some(&key)).await?;
-    let view = target.view().await?;
+    let view = deps.view(&ctx, target).await?;
     Ok(view.get(&key).map(|entry| values::entry(&key, entry, view.now_ms(), true)))
 }
 
@@ -35,7 +35,7 @@ pub(super) async fn ttl(ctx: Context, deps: KvDeps, params: OneKey) -> Result<Kv
     deps.check(&ctx, &params.key, KeyAction::Read)?;
     let key = stored(&params.key);
     deps.check_read(&ctx, &target, "PTTL", Some(&key)).await?;
-    let view = target.view().await?;
+    let view = deps.view(&ctx, target).await?;
     let entry = view.get(&key);
     let expires = entry.filter(|entry| entry.expires_at != 0);
     let ttl_ms = expires.map(|entry| entry.expires_at.saturating_sub(view.now_ms()));
@@ -46,7 +46,7 @@ pub(super) async fn ttl(ctx: Context, deps: KvDeps, params: OneKey) -> Result<Kv
 pub(super) async fn scan(ctx: Context, deps: KvDeps, params: KvScanParams) -> Result<KvPage, MethodError> {
     let target = deps.get(&ctx, params.universe.as_deref(), READ)?;
     deps.check_read(&ctx, &target, "SCAN", None).await?;
-    let view = target.view().await?;
+    let view = deps.view(&ctx, target).await?;
     let prefix = stored(&params.prefix);
     let start = started(params.cursor.as_deref(), prefix.as_ref())?;
     let limit = params.limit.unwrap_or(LIMIT).clamp(1, LIMIT_MAX);
@@ -63,7 +63,7 @@ pub(super) async fn folders(
 ) -> Result<KvFolders, MethodError> {
     let target = deps.get(&ctx, params.universe.as_deref(), READ)?;
     deps.check_read(&ctx, &target, "SCAN", None).await?;
-    let (view, prefix) = (target.view().await?, stored(&params.prefix));
+    let (view, prefix) = (deps.view(&ctx, target).await?, stored(&params.prefix));
     let start = started(params.cursor.as_deref(), &prefix)?;
     let limit = params.limit.unwrap_or(LIMIT).clamp(1, LIMIT_MAX);
     let (found, mut next) = deps.rules.folders(&ctx.principal(), &view, [prefix.as_ref(), &start], limit);

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use super::super::errors;
 use super::{KeyAction, KeyRules, guard};
+use base::BlockingPool;
 use identity::Principal;
 use plugins::Plugins;
 use protocol::ErrorCode;
@@ -27,6 +28,8 @@ pub(super) struct KvDeps {
     pub(super) rules: Arc<KeyRules>,
     /// Plugins that decide about commands.
     pub(super) plugins: Plugins,
+    /// The threads that load universes from disk.
+    pub(super) loads: Arc<BlockingPool>,
 }
 
 /// The keys that a request works on.
@@ -109,25 +112,23 @@ impl KvDeps {
         })?;
         Ok(KvTarget::Universe(universes.clone(), id))
     }
+
+    /// Returns an immutable snapshot of the keys of a target.
+    pub(super) async fn view(&self, ctx: &Context, target: KvTarget) -> Result<View, MethodError> {
+        let read = match target {
+            KvTarget::Main(store) => return Ok(store.view()),
+            KvTarget::Universe(universes, id) if universes.is_resident(id) => universes.keys(id),
+            KvTarget::Universe(universes, id) => {
+                // Boxed, or each read would have room for it.
+                let load = Box::pin(self.loads.run(ctx.caller_key(), move || universes.keys(id)));
+                load.await.map_err(|_| ErrorCode::InternalError)?
+            }
+        };
+        read.map_err(|error| errors::universe(&error))
+    }
 }
 
 impl KvTarget {
-    /// Returns an immutable snapshot of the keys.
-    pub(super) async fn view(&self) -> Result<View, MethodError> {
-        match self {
-            Self::Main(store) => Ok(store.view()),
-            Self::Universe(universes, id) if universes.is_resident(*id) => {
-                universes.keys(*id).map_err(|error| errors::universe(&error))
-            }
-            Self::Universe(universes, id) => {
-                let (universes, id) = (universes.clone(), *id);
-                let read = actix_rt::task::spawn_blocking(move || universes.keys(id)).await;
-                let read = read.map_err(|_| MethodError::from(ErrorCode::InternalError))?;
-                read.map_err(|error| errors::universe(&error))
-            }
-        }
-    }
-
     /// The current time of the clock by which the keys expire.
     pub(super) fn now_ms(&self) -> u64 {
         match self {

@@ -2,7 +2,6 @@
 //! number is measured; unknown values are null.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use super::super::errors;
 use super::{UniverseDeps, id};
@@ -16,24 +15,24 @@ use session::dispatch::{Context, MethodError};
 use universes::{StateShape, Universe, UniverseError, UniverseId, Universes};
 
 pub(super) async fn analyze(
-    _: Context,
+    ctx: Context,
     deps: UniverseDeps,
     params: UniverseAnalyzeParams,
 ) -> Result<UniverseAnalysis, MethodError> {
-    analysis(&deps, id("universe", &params.universe)?).await
+    analysis(&ctx, &deps, id("universe", &params.universe)?).await
 }
 
 /// The maximum number of related universes to list.
 const LISTED_MAX: usize = 1_000;
 
-pub(super) async fn analysis(deps: &UniverseDeps, id: UniverseId) -> Result<UniverseAnalysis, MethodError> {
+pub(super) async fn analysis(
+    ctx: &Context,
+    deps: &UniverseDeps,
+    id: UniverseId,
+) -> Result<UniverseAnalysis, MethodError> {
     let universe = deps.universes.get(id).map_err(|error| errors::universe(&error))?;
     let universes = deps.universes.clone();
-    // An analysis reads a whole state from disk, so only one runs at a time.
-    let analysis_slot = Arc::clone(&deps.analysis_slot).acquire_owned().await;
-    let analysis_slot = analysis_slot.map_err(|_| MethodError::from(ErrorCode::ServerDraining))?;
     let examined = move || {
-        let _analysis_slot = analysis_slot;
         let shape = (universes.shape(id)?, universes.legacy_id(id)?);
         let issue = match universes.verify(id) {
             Ok(()) => None,
@@ -42,7 +41,9 @@ pub(super) async fn analysis(deps: &UniverseDeps, id: UniverseId) -> Result<Univ
         };
         Ok((shape, issue))
     };
-    let ((shape, legacy_id), issue) = deps.read_blocking(examined).await?;
+    let examined =
+        deps.analyses.run(ctx.caller_key(), examined).await.map_err(|_| ErrorCode::InternalError)?;
+    let ((shape, legacy_id), issue) = examined.map_err(|error| errors::universe(&error))?;
     let head = &universe.head;
     let mean_ms = deps.universes.stats().mean_seconds.map(|seconds| seconds * 1_000.0);
     let advice = advice(&deps.universes, &universe, shape);
@@ -159,13 +160,13 @@ fn relationships(universes: &Universes, universe: &Universe) -> UniverseRelative
 }
 
 pub(super) async fn stats(
-    _: Context,
+    ctx: Context,
     deps: UniverseDeps,
     _: Option<IgnoredParams>,
 ) -> Result<UniverseStatistics, MethodError> {
     let universes = deps.universes.clone();
     let (stats, distribution) =
-        deps.read_blocking(move || Ok((universes.stats(), distribution(&universes)))).await?;
+        deps.read_blocking(&ctx, move || Ok((universes.stats(), distribution(&universes)))).await?;
     let uptime = deps.universes.uptime();
     let (cache, objects) = (stats.objects.cache, stats.objects);
     let lookups = cache.hits + cache.misses;

@@ -49,7 +49,7 @@ pub(super) async fn commit(
 }
 
 pub(super) async fn log(
-    _: Context,
+    ctx: Context,
     deps: UniverseReader,
     params: UniverseLogParams,
 ) -> Result<UniverseLog, MethodError> {
@@ -60,7 +60,7 @@ pub(super) async fn log(
         return Err(MethodError::invalid(["/universe: one of universe and from is required"]));
     }
     let (commits, mut next) = deps
-        .read_blocking(move || {
+        .read_blocking(&ctx, move || {
             let commits = match (from, universe) {
                 (Some(from), _) => universes.log_from(&from, limit)?,
                 (None, Some(universe)) => universes.log(universe, limit)?,
@@ -107,7 +107,7 @@ pub(super) async fn diff(
     let limit = params.limit.unwrap_or(LIMIT_MAX).min(LIMIT_MAX);
     let (universes, values) = (deps.universes.clone(), params.values);
     let diff = deps
-        .read_blocking(move || {
+        .read_blocking(&ctx, move || {
             universes.diff(&state_ref(&params.from), &state_ref(&params.to), limit, values)
         })
         .await?;
@@ -168,14 +168,15 @@ pub(super) async fn gc(
 }
 
 pub(super) async fn materialize(
-    _: Context,
+    ctx: Context,
     deps: UniverseDeps,
     params: UniverseMaterializeParams,
 ) -> Result<MaterializeResult, MethodError> {
     let UniverseMaterializeParams { from, output_dir, include, exclude } = params;
     let universes = deps.universes.clone();
     let filter = FileFilter { include, exclude };
-    let written =
-        deps.read_blocking(move || universes.materialize(&state_ref(&from), &output_dir, &filter)).await?;
+    let written = deps
+        .read_blocking(&ctx, move || universes.materialize(&state_ref(&from), &output_dir, &filter))
+        .await?;
     Ok(written)
 }

@@ -21,7 +21,6 @@ use std::ops::Deref;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use tokio::sync::Semaphore;
 
 pub use self::events::publish_universe_expirations;
 pub(super) use self::reader::UniverseReader;
@@ -31,7 +30,7 @@ use super::namespace::{MethodNamespace, changes_session};
 use super::options::KvOptions;
 use super::topics::TopicDeps;
 use crate::api;
-use base::ByteSize;
+use base::{BlockingPool, ByteSize};
 use hub::{NamespaceOptions, TopicOptions};
 use plugins::Plugins;
 use session::dispatch::{Context, MethodError, MethodOptions, RegistryBuilder};
@@ -46,7 +45,7 @@ pub(super) struct UniverseDeps {
     counts: Arc<Mutex<HashMap<UniverseId, Counts>>>,
     benchmarks: benchmark::Benchmarks,
     /// Allows one analysis at a time: each reads a whole state from disk.
-    analysis_slot: Arc<Semaphore>,
+    analyses: BlockingPool,
 }
 
 impl Deref for UniverseDeps {
@@ -122,7 +121,7 @@ pub(super) fn add(
         plugins: plugins.clone(),
         counts: Arc::default(),
         benchmarks: benchmark::Benchmarks::default(),
-        analysis_slot: Arc::new(Semaphore::new(1)),
+        analyses: BlockingPool::new(1, 1),
     };
     deps.reader.add(to);
     // A subscriber that has lost the permission receives no further events.

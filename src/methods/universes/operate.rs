@@ -102,7 +102,8 @@ impl OperationRunner<'_> {
         let committed =
             self.deps.universes.commit(self.universe, note).await.map_err(|error| report(&error))?;
         let (id, universes) = (committed.commit.to_string(), self.deps.universes.clone());
-        let (commit_id, commit) = self.deps.read_blocking(move || universes.resolve_commit(&id)).await?;
+        let (commit_id, commit) =
+            self.deps.read_blocking(self.ctx, move || universes.resolve_commit(&id)).await?;
         let metadata = json!({
             "type": "snapshot",
             "universeId": self.universe,
@@ -204,7 +205,7 @@ impl OperationRunner<'_> {
     }
 
     async fn analyze(&self, params: &Analyze) -> Result<OperationResult, MethodError> {
-        let analysis = analyze::analysis(self.deps, self.universe).await?;
+        let analysis = analyze::analysis(self.ctx, self.deps, self.universe).await?;
         let metadata =
             json!({ "type": "analysis", "universeId": self.universe, "analysisType": params.kind });
         Ok((json!({ "analysis": analysis, "metadata": metadata }), metadata))
@@ -249,8 +250,10 @@ impl OperationRunner<'_> {
         let (from, to) = (params.from_snapshot, params.to_snapshot);
         let (universes, sides, values) =
             (self.deps.universes.clone(), (state_ref(&from), state_ref(&to)), params.values);
-        let diff =
-            self.deps.read_blocking(move || universes.diff(&sides.0, &sides.1, PATHS_MAX, values)).await?;
+        let diff = self
+            .deps
+            .read_blocking(self.ctx, move || universes.diff(&sides.0, &sides.1, PATHS_MAX, values))
+            .await?;
         let diff = self.deps.redact_diff(self.ctx, diff);
         let metadata = json!({ "type": "diff", "universeId": self.universe });
         let result = json!({
@@ -273,7 +276,7 @@ impl OperationRunner<'_> {
         let (universes, filter) = (self.deps.universes.clone(), FileFilter { include, exclude });
         let written = self
             .deps
-            .read_blocking(move || universes.materialize(&state_ref(&from), &output_dir, &filter))
+            .read_blocking(self.ctx, move || universes.materialize(&state_ref(&from), &output_dir, &filter))
             .await?;
         let metadata = json!({ "type": "materialize", "universeId": self.universe });
         let metrics = json!({ "files": written.files, "bytes": written.bytes });

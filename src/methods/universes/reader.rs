@@ -2,20 +2,20 @@
 
 use std::sync::Arc;
 
-use tokio::sync::Semaphore;
-
 use super::super::errors;
 use super::super::kv::{KeyAction, KeyRules};
 use super::super::namespace::MethodNamespace;
 use super::super::options::KvOptions;
 use super::{READ, history, state};
 use crate::api;
+use base::BlockingPool;
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError, MethodOptions, RegistryBuilder};
 use universes::{Diff, UniverseError, Universes};
 
-/// The most states that are read from disk at the same time.
+/// The most states that are read from disk at the same time, and for one caller.
 const READS_MAX: usize = 8;
+const READS_PER_CALLER: usize = 4;
 
 /// The dependencies of the methods that read universes.
 #[derive(Clone, Debug)]
@@ -23,7 +23,7 @@ pub(in super::super) struct UniverseReader {
     pub(super) universes: Universes,
     kv: KvOptions,
     pub(super) kv_rules: Arc<KeyRules>,
-    read_slots: Arc<Semaphore>,
+    reads: BlockingPool,
 }
 
 impl UniverseReader {
@@ -32,7 +32,7 @@ impl UniverseReader {
             universes: universes.clone(),
             kv: kv.clone(),
             kv_rules: Arc::new(KeyRules::new(kv)),
-            read_slots: Arc::new(Semaphore::new(READS_MAX)),
+            reads: BlockingPool::new(READS_MAX, READS_PER_CALLER),
         }
     }
 
@@ -74,16 +74,10 @@ impl UniverseReader {
     /// memory, so only [`READS_MAX`] run at a time.
     pub(super) async fn read_blocking<T: Send + 'static>(
         &self,
+        ctx: &Context,
         work: impl FnOnce() -> Result<T, UniverseError> + Send + 'static,
     ) -> Result<T, MethodError> {
-        let slot = Arc::clone(&self.read_slots).acquire_owned().await;
-        let slot = slot.map_err(|_| MethodError::from(ErrorCode::ServerDraining))?;
-        let work = move || {
-            // Held until the work has ended, even if the caller is gone.
-            let _slot = slot;
-            work()
-        };
-        match actix_rt::task::spawn_blocking(work).await {
+        match self.reads.run(ctx.caller_key(), work).await {
             Ok(done) => done.map_err(|error| errors::universe(&error)),
             Err(_) => Err(ErrorCode::InternalError.into()),
         }

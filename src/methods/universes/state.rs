@@ -28,16 +28,16 @@ const LIMIT_MAX: usize = 1_000;
 const INLINE_BYTES_MAX: u64 = 64 * 1024;
 
 pub(super) async fn get(
-    _: Context,
+    ctx: Context,
     deps: UniverseReader,
     params: UniverseGetParams,
 ) -> Result<UniverseState, MethodError> {
     let id = id("universe", &params.universe)?;
     let (universe, state) = match params.without_state {
         true => (deps.universes.get(id).map_err(|error| errors::universe(&error))?, None),
-        false => {
-            state(&deps, id, params.at, params.pointer).await.map(|(read, state)| (read, Some(state)))?
-        }
+        false => state(&ctx, &deps, id, params.at, params.pointer)
+            .await
+            .map(|(read, state)| (read, Some(state)))?,
     };
     let (children, _) = deps.universes.children(id, LIMIT_MAX);
     let metadata = shapes::metadata(&deps.universes, &universe);
@@ -46,6 +46,7 @@ pub(super) async fn get(
 
 /// Reads a universe and the value at a JSON Pointer. Fails if there is none.
 async fn state(
+    ctx: &Context,
     deps: &UniverseReader,
     id: UniverseId,
     at: Option<String>,
@@ -57,7 +58,7 @@ async fn state(
         deps.universes.get_with_state(id, None, &pointer).map_err(|error| errors::universe(&error))?
     } else {
         let (universes, pointer) = (deps.universes.clone(), pointer.clone());
-        deps.read_blocking(move || universes.get_with_state(id, at.as_deref(), &pointer)).await?
+        deps.read_blocking(ctx, move || universes.get_with_state(id, at.as_deref(), &pointer)).await?
     };
     found
         .map(|value| (universe, value))
@@ -146,7 +147,7 @@ pub(super) async fn write(
 }
 
 pub(super) async fn files(
-    _: Context,
+    ctx: Context,
     deps: UniverseReader,
     params: UniverseFilesParams,
 ) -> Result<UniverseFiles, MethodError> {
@@ -158,7 +159,7 @@ pub(super) async fn files(
         let files = universes.files(id, at.as_deref())?;
         Ok((files.list(&prefix, &after, limit), files.id().to_string()))
     };
-    let (files, files_id) = deps.read_blocking(read).await?;
+    let (files, files_id) = deps.read_blocking(&ctx, read).await?;
     let next = files.last().filter(|_| files.len() == limit).map(|file| file.path.clone());
     Ok(UniverseFiles { files, files_id, after: next })
 }
@@ -167,7 +168,7 @@ pub(super) async fn files(
 const PIECE_BYTES: usize = 512 * 1024;
 
 pub(super) async fn read(
-    _: Context,
+    ctx: Context,
     deps: UniverseReader,
     params: UniverseReadParams,
 ) -> Result<UniverseFilePart, MethodError> {
@@ -179,7 +180,7 @@ pub(super) async fn read(
         Ok(files.get(&wanted)?.map(|bytes| file_part(wanted, files.id().to_string(), bytes, offset)))
     };
     let missing = || MethodError::of(ErrorCode::UniverseNotFound, format!("there is no file \"{path}\""));
-    deps.read_blocking(read).await?.ok_or_else(missing)
+    deps.read_blocking(&ctx, read).await?.ok_or_else(missing)
 }
 
 fn file_part(path: String, files_id: String, bytes: &[u8], offset: usize) -> UniverseFilePart {

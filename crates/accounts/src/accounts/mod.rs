@@ -46,6 +46,7 @@ use identity::AccountError;
 pub use login::LoginResult;
 pub(super) use options::ACCESS_HONOURED_MAX;
 pub use options::AccountOptions;
+pub(crate) use records::is_active;
 pub use records::{ApiKey, ApiKeySummary, Role, User, UserSummary};
 pub use users::NewUser;
 

@@ -228,3 +228,8 @@ pub(super) fn put_until<T: Serialize>(key: Vec<u8>, record: &T, expiry: Expiry) 
     let value = Value::json(serde_json::to_vec(record).unwrap_or_default());
     Command::Set { key: key.into(), value, condition: Condition::Always, expiry }
 }
+
+/// Whether a user exists and is not disabled.
+pub(crate) fn is_active(view: &View, user: UserId) -> bool {
+    matches!(read::<User>(view, &user_key(user)), Ok((Some(user), _)) if !user.disabled)
+}

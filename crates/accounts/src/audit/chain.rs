@@ -5,13 +5,13 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value as Json;
 use tokio::sync::{Mutex, OwnedMutexGuard};
 
 use super::record::{AuditCaller, AuditEntry, AuditRecord, hash, no_hash};
 use super::segments::{SegmentReader, Segments};
 use super::{HEAD, key_of};
 use crate::error::StoreFailure;
+use base::Bulkhead;
 use store::{
     AtomicCommit, Check, Command, CommandError, CommitOutcome, Condition, Headroom, Store, StoreError, Value,
     View,
@@ -30,6 +30,8 @@ pub struct AuditLog {
     keep_ms: u64,
     /// Held while a record is appended, because the next one needs its hash.
     write_lock: Arc<Mutex<()>>,
+    /// Lets one commit of each caller wait for the lock: a flood must not delay a revocation.
+    turns: Bulkhead,
 }
 
 /// Actions that every user may take in a full store, as long as there is a credential to end.
@@ -80,7 +82,7 @@ impl AuditLog {
     /// [`AuditLog::run_maintenance`] moves older ones to sealed segments, which are kept for
     /// `keep_ms` milliseconds, or forever if that is 0.
     pub fn new(store: &Store, keep: u64, keep_ms: u64) -> Self {
-        Self { store: store.clone(), keep, keep_ms, write_lock: Arc::default() }
+        Self { store: store.clone(), keep, keep_ms, write_lock: Arc::default(), turns: Bulkhead::new(1) }
     }
 
     pub(super) fn store(&self) -> &Store {
@@ -114,7 +116,19 @@ impl AuditLog {
     /// # Errors
     /// If the record cannot be written.
     pub async fn record(&self, caller: &AuditCaller, entry: AuditEntry) -> Result<(), StoreError> {
-        let plan = |_: &View| Ok::<_, StoreError>((entry, AtomicCommit::default()));
+        self.record_with(caller, || entry).await
+    }
+
+    /// As [`AuditLog::record`], with an entry that is made when it has its turn.
+    ///
+    /// # Errors
+    /// If the record cannot be written.
+    pub async fn record_with(
+        &self,
+        caller: &AuditCaller,
+        entry: impl FnOnce() -> AuditEntry + Send + 'static,
+    ) -> Result<(), StoreError> {
+        let plan = |_: &View| Ok::<_, StoreError>((entry(), AtomicCommit::default()));
         written(self.commit(caller, plan).await?)
     }
 
@@ -129,35 +143,14 @@ impl AuditLog {
             if all.is_empty() {
                 return Ok(());
             }
-            written(audit.store.commit(audit.with_records(&view, all, AtomicCommit::default())).await?)
+            written(
+                audit
+                    .store
+                    .commit_with_priority(audit.with_records(&view, all, AtomicCommit::default()))
+                    .await?,
+            )
         })
         .await
-    }
-
-    /// Records what has changed in the configuration since the last start, if anything has.
-    /// `config` is the configuration without secrets.
-    ///
-    /// # Errors
-    /// If the record cannot be written.
-    pub async fn record_config_change(&self, config: Json) -> Result<(), StoreError> {
-        let read = |view: &View| view.value(CONFIG).and_then(|it| serde_json::from_slice(it.as_bytes()).ok());
-        let before: Option<Json> = read(&self.view());
-        if before.as_ref() == Some(&config) {
-            return Ok(());
-        }
-        let plan = move |_: &View| {
-            let (was, is) = match &before {
-                Some(before) => (changed(before, &config), changed(&config, before)),
-                None => (Json::Null, config.clone()),
-            };
-            let entry = AuditEntry::done("config.change", "config").with_change(Some(was), Some(is));
-            let command = Command::set(CONFIG, Value::json(config.to_string().into_bytes()));
-            Ok::<_, StoreError>((entry, AtomicCommit { commands: vec![command], ..AtomicCommit::default() }))
-        };
-        match self.commit(&AuditCaller::server(), plan).await? {
-            CommitOutcome::Refused { refusal, .. } => Err(StoreError::Refused(refusal)),
-            _ => Ok(()),
-        }
     }
 
     /// Writes a commit and its audit record atomically. `plan` builds both from the current version
@@ -179,6 +172,8 @@ impl AuditLog {
         caller: AuditCaller,
         plan: Plan<E>,
     ) -> Result<CommitOutcome, E> {
+        let network = caller.address.filter(|_| caller.name.is_none()).map(base::network);
+        let _turn = self.turns.acquire((caller.user, &caller.name, network)).await;
         self.exclusively(async move |audit| {
             let view = audit.store.view();
             let (entry, commit) = plan(&view)?;
@@ -188,7 +183,7 @@ impl AuditLog {
                 return Ok(CommitOutcome::Refused { command: 0, refusal });
             }
             let commit = audit.with_records(&view, vec![(caller, entry)], commit);
-            audit.store.commit(commit).await.map_err(|error| StoreFailure(error).into())
+            audit.store.commit_with_priority(commit).await.map_err(|error| StoreFailure(error).into())
         })
         .await
     }
@@ -286,21 +281,6 @@ fn written(outcome: CommitOutcome) -> Result<(), StoreError> {
         CommitOutcome::Done { .. } => Ok(()),
         CommitOutcome::Refused { refusal, .. } => Err(StoreError::Refused(refusal)),
         _ => Err(StoreError::Broken("another process writes to the audit log".to_owned())),
-    }
-}
-
-/// The store key of the configuration of the last start, without secrets.
-const CONFIG: &[u8] = b"audit:config";
-
-/// The parts of a JSON tree that differ in another one.
-fn changed(of: &Json, other: &Json) -> Json {
-    match (of, other) {
-        (Json::Object(of), Json::Object(other)) => {
-            let differs = of.iter().filter(|(name, value)| other.get(*name) != Some(value));
-            let there = |name: &String| other.get(name).unwrap_or(&Json::Null);
-            differs.map(|(name, value)| (name.clone(), changed(value, there(name)))).collect()
-        }
-        (of, _) => of.clone(),
     }
 }
 

@@ -114,8 +114,8 @@ impl AuditLog {
         let bytes = serde_json::to_vec(head).unwrap_or_default();
         commands.push(Command::set(HEAD, Value::json(bytes)));
         let checks = vec![Check { key: HEAD.into(), condition: Condition::IfVersion(version) }];
-        let done = self.store().commit(AtomicCommit { checks, commands, ..AtomicCommit::default() }).await;
-        match done {
+        let commit = AtomicCommit { checks, commands, ..AtomicCommit::default() };
+        match self.store().commit_with_priority(commit).await {
             Ok(CommitOutcome::Done { .. }) => Ok(true),
             Ok(_) | Err(StoreError::Closed) => Ok(false),
             Err(error) => Err(io::Error::other(error)),

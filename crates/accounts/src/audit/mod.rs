@@ -10,6 +10,7 @@
 //! both.
 
 mod chain;
+mod config_change;
 mod maintenance;
 mod record;
 mod rollback;

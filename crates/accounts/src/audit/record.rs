@@ -9,7 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::accounts::is_administrator;
+use crate::accounts::{is_active, is_administrator};
 use base::UserId;
 use identity::Principal;
 use store::View;
@@ -46,6 +46,11 @@ impl AuditCaller {
     /// Whether it is the server, its command line, or a user with all permissions.
     pub(super) fn is_administrative(&self, view: &View) -> bool {
         matches!(&*self.face, "server" | "cli") || self.user.is_some_and(|user| is_administrator(view, user))
+    }
+
+    /// Whether its account was disabled or deleted, as of this version of the store.
+    pub fn is_deactivated(&self, view: &View) -> bool {
+        self.user.is_some_and(|user| !is_active(view, user))
     }
 
     /// The same caller, with the name and the account of the user who has just logged in.

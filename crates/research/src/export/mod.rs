@@ -22,7 +22,6 @@ pub use stored::{EXPORT_JOB, ExportStatus, StoredExport, StoredExports};
 
 use crate::actor::Actor;
 use crate::analytics::Analytics;
-use crate::blocking_pool::BlockingPool;
 use crate::catalog::AlgorithmType;
 use crate::domains::Domain;
 use crate::error::ResearchError;
@@ -30,6 +29,7 @@ use crate::id::{RecordId, Time};
 use crate::projects::Project;
 use crate::runs::BoardEntry;
 use accounts::AuditEntry;
+use base::BlockingPool;
 use plugins::Plugins;
 
 /// What is exported.
@@ -112,7 +112,7 @@ impl Exports {
         let (kind, format) = (format!("{:?}", request.kind).to_lowercase(), request.format.clone());
         let failed = |error: String| ResearchError::invalid("format", error);
         let (exports, reader) = (self.clone(), actor.clone());
-        let writing = self.readers.run(actor, move || {
+        let writing = self.readers.run(&actor.subject, move || {
             let mut report = exports.report(&reader, &request)?;
             if let Some((column, ascending)) = &request.sort {
                 report.tables.iter_mut().for_each(|table| table.sort(column, *ascending));

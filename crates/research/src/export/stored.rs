@@ -10,10 +10,10 @@ use serde_json::value::to_raw_value;
 
 use super::{ExportFormat, ExportRequest, Exports};
 use crate::actor::Actor;
-use crate::blocking_pool::BlockingPool;
 use crate::error::{ResearchError, existing};
 use crate::id::{Record, RecordId, Time};
 use crate::records::{self, RecordStore};
+use base::BlockingPool;
 use jobs::{JobContext, JobFailure, JobId, JobOwner, JobQueue, JobReply, NewJob};
 use store::{Command, Condition, Expiry, Transaction, Value, View};
 

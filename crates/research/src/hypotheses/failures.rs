@@ -8,11 +8,11 @@ use serde_json::json;
 use super::failure_ranking::most_similar;
 use super::similarity::words;
 use crate::actor::Actor;
-use crate::blocking_pool::BlockingPool;
 use crate::error::ResearchError;
 use crate::events::{ResearchEvent, ResearchEvents};
 use crate::id::{Record, RecordId, Time};
 use crate::records::{self, RecordChange, RecordStore};
+use base::BlockingPool;
 use store::View;
 
 /// What has failed.
@@ -270,7 +270,7 @@ impl Failures {
     pub async fn similar(&self, actor: &Actor, to: NewFailure) -> Result<SimilarFailures, ResearchError> {
         to.check()?;
         let me = self.clone();
-        Ok(self.readers.run(actor, move || me.compare(&to)).await?)
+        Ok(self.readers.run(&actor.subject, move || me.compare(&to)).await?)
     }
 
     fn compare(&self, to: &NewFailure) -> SimilarFailures {

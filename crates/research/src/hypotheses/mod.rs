@@ -24,7 +24,6 @@ pub(crate) use validation::Validation;
 
 use self::validation::validation_of;
 use crate::actor::Actor;
-use crate::blocking_pool::BlockingPool;
 use crate::domains::Domain;
 use crate::error::ResearchError;
 use crate::events::{ResearchEvent, ResearchEvents};
@@ -34,7 +33,8 @@ use crate::metrics::ResearchMetrics;
 use crate::model::{self, LanguageModel, Opinion};
 use crate::projects::{Project, ProjectRole, Projects, noted};
 use crate::records::{self, RecordChange, RecordStore};
-use crate::user_shares::UserShares;
+use base::BlockingPool;
+use base::Bulkhead;
 use plugins::Plugins;
 use store::{Command, View};
 
@@ -48,7 +48,7 @@ pub struct Hypotheses {
     pub(crate) model: Option<Arc<dyn LanguageModel>>,
     pub(crate) model_calls: BlockingPool,
     /// Limits the validations of a user: each holds its hypothesis until that is written.
-    pub(crate) validations: UserShares,
+    pub(crate) validations: Bulkhead,
     pub(crate) plugins: Option<Plugins>,
 }
 
@@ -181,7 +181,7 @@ impl Hypotheses {
         id: RecordId<Hypothesis>,
         by: &ExaminationOptions,
     ) -> Result<Examination, ResearchError> {
-        let _share = self.validations.acquire(actor).await;
+        let _share = self.validations.acquire(&actor.subject).await;
         let mut hypothesis = self.get(actor, id)?;
         if let Some(project) = hypothesis.project {
             self.projects.needs(&self.records.view(), actor, project, ProjectRole::Editor)?;

@@ -175,7 +175,7 @@ impl Runs {
                 InstanceSummary::from((&read(&new.name, new.problem, &new.text, best_known)?, false));
             Ok::<_, ResearchError>((new, summary))
         };
-        let (new, summary) = self.readers.run(actor, parse).await??;
+        let (new, summary) = self.readers.run(&actor.subject, parse).await??;
         let stored = StoredInstance {
             name: new.name,
             problem: new.problem,

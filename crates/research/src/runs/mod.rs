@@ -30,13 +30,13 @@ pub(crate) use {leaderboard::leaderboard_tests::measured_runs, work::insert_runs
 
 use self::run::quality;
 use crate::actor::Actor;
-use crate::blocking_pool::BlockingPool;
 use crate::error::ResearchError;
 use crate::id::RecordId;
 use crate::metrics::ResearchMetrics;
 use crate::options::ResearchOptions;
 use crate::records::{self, RecordStore};
 use crate::solvers::{Budget, algorithm_by_id};
+use base::BlockingPool;
 use jobs::{Deduplication, JobId, JobOwner, JobQueue, NewJob};
 use store::{Command, Value, View};
 

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
 use super::error::MethodError;
+use super::limits::RateLimitKey;
 use super::method::Method;
 use super::peer::PublishResult;
 use super::registry::MethodId;
@@ -79,6 +80,12 @@ impl Context {
     /// current ones, see [`Starling::principal`].
     pub fn principal(&self) -> Arc<Principal> {
         Arc::clone(&self.0.principal)
+    }
+
+    /// Returns the key by which limits count the caller: its account, else its name, else its
+    /// address.
+    pub fn caller_key(&self) -> RateLimitKey {
+        RateLimitKey::of(&self.0.principal, self.starling().address())
     }
 
     /// Returns the id of the request.

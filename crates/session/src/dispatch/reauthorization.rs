@@ -28,11 +28,20 @@ impl Context {
     pub fn recheck_rights(&self) -> Result<(), MethodError> {
         let (then, now) = (self.first_principal(), self.revalidated_principal()?);
         self.check_permission_of(&now)?;
-        if !Arc::ptr_eq(then, &now) && now.has_lost_rights(then) {
-            let text = "Your permissions were reduced while the call waited: call it again";
-            return Err(MethodError::of(ErrorCode::PermissionDenied, text));
+        if Arc::ptr_eq(then, &now) { Ok(()) } else { check_rights_kept(then, &now) }
+    }
+
+    /// Checks the credentials with which the call began against the store, which has a revocation
+    /// a moment before the session. They may have expired since.
+    ///
+    /// # Errors
+    /// If they were revoked, or their account has lost any role or permission.
+    pub fn recheck_account(&self) -> Result<(), MethodError> {
+        let then = self.first_principal();
+        match self.starling().server().accounts.as_ref().zip(then.account()) {
+            Some((accounts, _)) => check_rights_kept(then, &accounts.revalidate_expired(then)?),
+            None => Ok(()),
         }
-        Ok(())
     }
 
     /// Does work that precedes a write, and calls [`Context::recheck_rights`] if it had to wait.
@@ -80,4 +89,12 @@ impl Context {
         }
         self.method_entry().admits(now)
     }
+}
+
+fn check_rights_kept(then: &Principal, now: &Principal) -> Result<(), MethodError> {
+    if now.has_lost_rights(then) {
+        let text = "Your permissions were reduced while the call waited: call it again";
+        return Err(MethodError::of(ErrorCode::PermissionDenied, text));
+    }
+    Ok(())
 }

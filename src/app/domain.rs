@@ -183,14 +183,13 @@ fn add_server_topics(config: &Config, storage: &Storage, topics: &mut TopicOptio
 }
 
 /// Only namespaces of the application continue on the next leader, and only if each publisher
-/// learns of a publication that has failed. Redis clients do not, nor do other servers.
+/// learns of a publication that has failed. Other servers do not.
 fn replicated_namespaces(config: &Config, storage: &Storage, topics: &TopicOptions) -> Vec<String> {
     // The configuration may have rules for these, too.
     let mut of_server = TopicOptions::default();
     add_server_topics(config, storage, &mut of_server);
-    let of_redis = |name: &str| config.atlas.topics.iter().any(|topic| topic.split(':').next() == Some(name));
     let of_nats = |name: &String| topics.nats.import.contains(name) || topics.nats.mirror.contains(name);
-    let names = topics.namespaces.keys().filter(|name| !of_nats(name) && !of_redis(name));
+    let names = topics.namespaces.keys().filter(|name| !of_nats(name));
     names.filter(|name| !of_server.namespaces.contains_key(*name)).cloned().collect()
 }
 

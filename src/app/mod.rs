@@ -7,7 +7,6 @@ mod domain;
 mod dry_run;
 mod live_options;
 mod proxy;
-mod publish_queue;
 mod registry;
 mod remote_topics;
 mod run;

@@ -2,16 +2,24 @@
 
 use std::sync::Arc;
 
+use futures_util::future::BoxFuture;
+use futures_util::{StreamExt, stream};
 use hub::{
-    DeliveryError, Frame, Hub, Listener, PublishError, PublishRequest, SubscribeError, SubscribeRequest,
-    Subscription,
+    DeliveryError, Frame, Hub, Listener, NotPersisted, PreparedPublication, PublishError, PublishRequest,
+    SubscribeError, SubscribeRequest, Subscription,
 };
 use protocol::{Decoded, Dialect, Incoming, Payload, TopicPattern};
-use redis::{ChannelTopics, Channels};
+use redis::{ChannelPublication, ChannelTopics, Channels};
 use serde_json::Value;
 use serde_json::value::RawValue;
+use tokio::sync::Semaphore;
 
-use super::publish_queue::PublishQueue;
+/// Publications of one connection that are on their way together, and so share a commit or a round
+/// trip to the standby.
+const IN_FLIGHT_MAX: usize = 128;
+
+/// Those of all connections. The others that the hub allows are for other publishers.
+const IN_FLIGHT_TOTAL: usize = 256;
 
 /// The topics that match `atlas.topics`.
 #[derive(Debug)]
@@ -19,7 +27,7 @@ pub(super) struct TopicChannels {
     topics: Vec<String>,
     patterns: Arc<[TopicPattern]>,
     hub: Hub,
-    queue: PublishQueue,
+    in_flight: Semaphore,
     _subscriptions: Vec<Subscription>,
 }
 
@@ -54,9 +62,24 @@ impl TopicChannels {
         };
         let subscriptions = topics.iter().enumerate().map(subscribe);
         let subscriptions = subscriptions.collect::<Result<Vec<_>, SubscribeError>>()?;
-        let queue = PublishQueue::new(hub);
-        let topics = topics.to_owned();
-        Ok(Self { topics, patterns, hub: hub.clone(), queue, _subscriptions: subscriptions })
+        let (topics, in_flight) = (topics.to_owned(), Semaphore::new(IN_FLIGHT_TOTAL));
+        Ok(Self { topics, patterns, hub: hub.clone(), in_flight, _subscriptions: subscriptions })
+    }
+
+    async fn prepare(&self, message: &ChannelPublication) -> Result<PreparedPublication, PublishError> {
+        let ChannelPublication { topic, data } = message;
+        // Before it is parsed.
+        let limit = self.hub.namespace(topic).map_or(0, |namespace| namespace.options().max_size.0);
+        if data.len() > limit {
+            return Err(PublishError::TooLarge { bytes: data.len(), limit });
+        }
+        let payload = as_json(data).map_or_else(|| Payload::json(&String::from_utf8_lossy(data)), Ok);
+        self.hub.prepare(PublishRequest::new(topic, payload.map_err(PublishError::Data)?)).await
+    }
+
+    /// The subscribers of a topic, without the one that stands for the channel.
+    fn subscribers(&self, topic: &str) -> usize {
+        self.hub.subscribers(topic).saturating_sub(self.topics.iter().any(|own| own == topic).into())
     }
 }
 
@@ -69,25 +92,37 @@ fn as_json(data: &[u8]) -> Option<Payload> {
 }
 
 impl ChannelTopics for TopicChannels {
-    fn publish(&self, channel: &[u8], data: &[u8]) -> Option<Result<usize, String>> {
-        let topic = std::str::from_utf8(channel).ok()?;
-        if !self.patterns.iter().any(|pattern| pattern.matches(topic)) {
-            return None;
-        }
-        if self.hub.namespace(topic).is_some_and(|namespace| namespace.is_mirror()) {
-            return Some(Err(PublishError::Mirror(topic.to_owned()).to_string()));
-        }
-        let longest = self.hub.namespace(topic).map_or(0, |namespace| namespace.options().max_size.0);
-        if data.len() > longest {
-            return Some(Err(format!("a publication on this topic has at most {longest} bytes")));
-        }
-        let payload = as_json(data).map_or_else(|| Payload::json(&String::from_utf8_lossy(data)), Ok);
-        let queued = payload.map_err(|error| error.to_string()).and_then(|payload| {
-            self.queue.push(PublishRequest::new(topic, payload)).map_err(|full| full.to_string())
+    fn contains(&self, channel: &str) -> bool {
+        self.patterns.iter().any(|pattern| pattern.matches(channel))
+    }
+
+    fn publish<'a>(
+        &'a self,
+        messages: &'a [ChannelPublication],
+    ) -> BoxFuture<'a, Vec<Result<usize, String>>> {
+        // A publication has its place in the topic after its first poll, and those are in order.
+        let published = stream::iter(messages)
+            .then(move |message| async move { (self.in_flight.acquire().await, self.prepare(message).await) })
+            .map(move |(place, prepared)| async move {
+                let _place = place;
+                self.hub.publish_prepared(prepared?).await
+            })
+            .buffered(IN_FLIGHT_MAX);
+        let answers = published.zip(stream::iter(messages)).map(|(published, message)| match published {
+            Ok(_) => Ok(self.subscribers(&message.topic)),
+            Err(error) => Err(format!("{} {error}", error_code(&error))),
         });
-        // Our own subscription is no reader.
-        let own = usize::from(self.topics.iter().any(|own| own == topic));
-        Some(queued.map(|()| self.hub.subscribers(topic).saturating_sub(own)))
+        Box::pin(answers.collect())
+    }
+}
+
+/// The code that a write gets in the same situation.
+fn error_code(error: &PublishError) -> &'static str {
+    match error {
+        PublishError::NotPersisted(NotPersisted::Full) => "OOM",
+        PublishError::NotPersisted(NotPersisted::OutcomeUnknown) | PublishError::NotReplicated => "UNCERTAIN",
+        PublishError::NotPersisted(NotPersisted::Unavailable) | PublishError::Stopped => "TRYAGAIN",
+        _ => "ERR",
     }
 }
 

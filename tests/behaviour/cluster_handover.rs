@@ -58,7 +58,7 @@ async fn volatile_topics_go_on_after_a_stop() {
     publish(&cluster, leader, "chat:a", [json!(2)]).await;
     let topics = ann.resume().await.topics;
     assert_eq!(topics["chat:a"]["replayed"], 3, "{topics:?}");
-    assert_eq!(topics["channels:a"]["reason"], "other_history", "Redis clients may have published in vain");
+    assert_eq!(topics["channels:a"]["recovered"], true, "{topics:?}");
     for number in 0..3 {
         assert_eq!(ann.expect_publication("chat:a").await, number);
     }

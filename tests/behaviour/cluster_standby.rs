@@ -224,3 +224,17 @@ async fn a_standby_that_is_far_away_is_replaced_by_a_nearer_node() {
     })
     .await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_a_redis_client_has_published_survives_the_leader() {
+    let (mut cluster, [leader, _, other]) = with_known_standby().await;
+    let mut ann = absent_subscriber(&cluster, other, &["channels:a"]).await;
+    for number in 0..5 {
+        assert!(cluster.ask(other, &format!("PUBLISH channels:a {number}")).starts_with(':'));
+    }
+    cluster.kill(leader);
+    assert_eq!(resume_on(&cluster, other, &mut ann).await["channels:a"]["replayed"], 5);
+    for number in 0..5 {
+        assert_eq!(ann.expect_publication("channels:a").await, number);
+    }
+}

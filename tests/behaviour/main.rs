@@ -20,6 +20,7 @@ mod atlas_bombs;
 mod atlas_doors;
 mod atlas_lines;
 mod atlas_port;
+mod atlas_publish;
 mod audit;
 mod backups;
 mod bombs;

@@ -177,6 +177,10 @@ impl Hub {
         let (line, rules) = (entry.write()?, namespace.options());
         self.0.pending_publishes.lock().insert(id, receipt);
         let asked = PendingPublish { hub: self.clone(), id };
+        // After the insertion: nothing would complete a receipt that has missed the closing.
+        if self.is_closed() {
+            return Err(PublishError::Stopped);
+        }
         let age_ms = rules.history_age.as_ms();
         let offset = histories.append(&request.topic, line, rules.history_size as u64, age_ms).await?;
         // Where the topic or a pattern is in use, the publication comes back from the store and

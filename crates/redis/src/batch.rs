@@ -6,13 +6,12 @@ use std::time::Instant;
 
 use super::answer::ResponseBuffer;
 use super::commands::{COMMANDS, PlannedWork, ReadContext, Render};
+use super::outcome_format::OutcomeFormat;
 use super::port::PortState;
-use super::request::{Args, OwnedArgs};
-use super::subscriptions;
+use super::publish::PublishBatch;
+use super::request::Args;
 use plugins::StoreCommand;
-use store::{
-    Command, CommitOutcome, Keyspace, ReadOp, StoreError, StoreWork, Value, WEIGHT_BYTES, WorkResult,
-};
+use store::{Command, Keyspace, ReadOp, StoreError, StoreWork, Value, WEIGHT_BYTES, WorkResult};
 
 /// Commands above this total weight are sent to the store before more are read.
 const WORK_MAX: usize = 1_024;
@@ -43,6 +42,7 @@ pub(super) struct ResponseBatch {
     /// How much room the work takes in the store's queue.
     weight: usize,
     slots: Vec<Slot>,
+    to_publish: PublishBatch,
     /// Whether the version of the store includes every write before these requests.
     pub(super) confirmed: bool,
     /// Whether the client is content with the writes that this node has (READONLY).
@@ -63,18 +63,6 @@ enum Slot {
     Work { command: usize, format: OutcomeFormat },
 }
 
-/// How the outcome of some work becomes a response.
-#[derive(Debug)]
-pub(super) enum OutcomeFormat {
-    /// As one response.
-    Plan(Render),
-    /// As a transaction: for each of its commands the number of its outcomes, and how they are
-    /// written; and what is published then.
-    Exec(Vec<(usize, Render)>, Vec<OwnedArgs>),
-    /// As a JSON line.
-    JsonLine(super::lines::LineOutcomeFormat),
-}
-
 impl ResponseBatch {
     pub(super) fn new(port: Arc<PortState>) -> Self {
         Self {
@@ -86,6 +74,7 @@ impl ResponseBatch {
             written_bytes: 0,
             weight: 0,
             slots: Vec::new(),
+            to_publish: PublishBatch::default(),
             confirmed: false,
             local: false,
             answered: Vec::new(),
@@ -117,7 +106,10 @@ impl ResponseBatch {
 
     /// Whether the batch should be finished before more requests are processed.
     pub(super) fn is_full(&self) -> bool {
-        self.weight >= WORK_MAX || self.reads >= READS_MAX || self.answers.bytes.len() >= ANSWER_BYTES_MAX
+        self.weight >= WORK_MAX
+            || self.reads >= READS_MAX
+            || self.answers.bytes.len() >= ANSWER_BYTES_MAX
+            || self.to_publish.is_full()
     }
 
     /// Whether a read should not be queued behind the writes before it: the store's writer thread
@@ -143,6 +135,19 @@ impl ResponseBatch {
             self.weight = self.weight.saturating_add(answers.bytes.len() / WEIGHT_BYTES);
             self.slots.push(Slot::Ready { command, bytes: answers.bytes });
         }
+    }
+
+    /// Publishes after the writes before it, which a subscriber may read at once.
+    pub(super) async fn publish(&mut self, command: usize, args: Args<'_>) {
+        if !self.is_idle() {
+            self.finish().await;
+        }
+        let (start, request) = (self.answers.bytes.len(), self.answered.len());
+        match self.confirm().await {
+            Ok(()) => self.to_publish.add(&self.port, args, Some(request), &mut self.answers),
+            Err(error) => self.answers.store_error(&error),
+        }
+        self.answered.push((command, succeeded(&self.answers.bytes[start..])));
     }
 
     /// Reads from the store: now, or after the writes before it.
@@ -227,8 +232,11 @@ impl ResponseBatch {
         self.slots.push(Slot::Work { command, format });
     }
 
-    /// Sends the queued work to the store, and writes the responses in order.
+    /// Publishes, sends the queued work to the store, and writes the responses in order.
     pub(super) async fn finish(&mut self) {
+        if !self.to_publish.is_empty() {
+            self.publish_on_topics().await;
+        }
         if !self.work.is_empty() {
             let (store, work) = (&self.port.store, std::mem::take(&mut self.work));
             let is_light = self.weight <= COMBINED_WORK_MAX;
@@ -238,12 +246,21 @@ impl ResponseBatch {
                 Ok(done) => self.write_responses(done.into_iter().map(Ok)),
                 Err(error) => self.write_responses(std::iter::repeat_with(|| Err(error.clone()))),
             }
+            // The messages of transactions.
+            if !self.to_publish.is_empty() {
+                self.publish_on_topics().await;
+            }
         }
         if !self.answered.is_empty() {
             self.port.count(&self.answered, self.began.elapsed());
             self.report();
             self.answered.clear();
         }
+    }
+
+    async fn publish_on_topics(&mut self) {
+        let failed = std::mem::take(&mut self.to_publish).finish(&self.port, &mut self.answers).await;
+        failed.into_iter().for_each(|request| self.answered[request].1 = false);
     }
 
     /// Tells plugins how the answered requests have ended. The others are counted from here on.
@@ -267,7 +284,7 @@ impl ResponseBatch {
                 }
                 Slot::Work { command, format } => {
                     let done = done.next().unwrap_or(Err(StoreError::Closed));
-                    format.write(done, &self.port, &mut self.answers);
+                    format.write(done, &self.port, &mut self.to_publish, &mut self.answers);
                     command
                 }
             };
@@ -279,35 +296,4 @@ impl ResponseBatch {
 /// Whether a response is not an error, in either protocol.
 fn succeeded(answer: &[u8]) -> bool {
     !answer.starts_with(b"-") && !answer.starts_with(b"{\"ok\":false")
-}
-
-impl OutcomeFormat {
-    fn write(self, done: Result<WorkResult, StoreError>, port: &PortState, to: &mut ResponseBuffer) {
-        match (self, done) {
-            (Self::JsonLine(format), done) => format.write(done, &mut to.bytes),
-            (_, Err(error)) => to.store_error(&error),
-            (Self::Plan(render), Ok(WorkResult::One(outcome))) => render.write([outcome], to),
-            (Self::Plan(render), Ok(WorkResult::Commit(CommitOutcome::Done { outcomes, .. }))) => {
-                render.write(outcomes, to);
-            }
-            (
-                Self::Exec(plans, publications),
-                Ok(WorkResult::Commit(CommitOutcome::Done { outcomes, .. })),
-            ) => {
-                let (mut outcomes, mut publications) = (outcomes.into_iter(), publications.iter());
-                to.array(plans.len());
-                for (count, render) in plans {
-                    let publication = (render == Render::Publish).then(|| publications.next()).flatten();
-                    match publication {
-                        Some(args) => subscriptions::publish(port, args.as_args(), to),
-                        None => render.write(outcomes.by_ref().take(count), to),
-                    }
-                }
-            }
-            (Self::Exec(..), Ok(WorkResult::Commit(CommitOutcome::Conflict { .. }))) => to.nil_array(),
-            (_, Ok(WorkResult::Commit(CommitOutcome::Refused { refusal, .. }))) => to.refusal(&refusal),
-            (_, Ok(WorkResult::Failed(error))) => to.store_error(&error),
-            (_, Ok(_)) => to.error("ERR internal error"),
-        }
-    }
 }

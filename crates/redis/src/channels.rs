@@ -22,13 +22,6 @@ pub(super) const PATTERNS_MAX: usize = 10_000;
 /// What a message takes besides its text.
 const MESSAGE_BYTES: usize = 64;
 
-/// Topics of the server that are channels as well.
-pub trait ChannelTopics: Send + Sync + std::fmt::Debug {
-    /// Publishes on a topic. Returns how many subscribers it has or why that failed, or `None` if
-    /// this channel is no topic.
-    fn publish(&self, channel: &[u8], data: &[u8]) -> Option<Result<usize, String>>;
-}
-
 /// The subscribers of all channels and patterns. They live only as long as the connections.
 #[derive(Debug, Default)]
 pub struct Channels {

@@ -7,11 +7,12 @@ use serde::Deserialize;
 use serde_json::{Map, Value as Json, json};
 
 use super::answer::ResponseBuffer;
-use super::batch::{OutcomeFormat, ResponseBatch};
+use super::batch::ResponseBatch;
 use super::commands::COMMANDS;
 use super::http;
 use super::json_reads;
 use super::line_needs::ReadRequirement;
+use super::outcome_format::OutcomeFormat;
 use super::request::Args;
 use super::session::RedisSession;
 use protocol::Raw;

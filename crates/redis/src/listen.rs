@@ -9,9 +9,10 @@ use tokio::sync::mpsc;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 
-use super::channels::{ChannelTopics, Channels};
+use super::channels::Channels;
 use super::options::AtlasOptions;
 use super::port::PortState;
+use super::publish::ChannelTopics;
 use super::relay::{ClientRelay, ClientStream};
 use super::worker::{ForwardedClient, PortWorker};
 use accounts::Accounts;
@@ -159,6 +160,11 @@ impl AtlasPort {
     /// Takes over what clients have changed by CONFIG SET on an earlier port of the same store.
     pub fn inherit_config(&self, earlier: &Self) {
         self.port.notifications.set(earlier.port.notifications.events(), &self.port.store);
+    }
+
+    /// Whether some of its channels are topics of the server.
+    pub fn has_topics(&self) -> bool {
+        self.port.topics.is_some()
     }
 
     /// The address it listens on.

@@ -9,7 +9,7 @@ use serde_json::Value as Json;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use super::channels::{ChannelTopics, Channels};
+use super::channels::Channels;
 use super::client_list::ClientList;
 use super::commands::COMMANDS;
 use super::cursors::Cursors;
@@ -17,6 +17,7 @@ use super::draining::DrainDeadline;
 use super::notifications::{KeyspaceEvents, Notifications};
 use super::options::AtlasOptions;
 use super::pending_logins::PendingLogins;
+use super::publish::ChannelTopics;
 use super::relay::{ClientRelay, PeerRequest};
 use accounts::Accounts;
 use plugins::Plugins;

@@ -16,7 +16,7 @@ use super::http;
 use super::login::AccountLogin;
 use super::port::PortState;
 use super::request::{Args, OwnedArgs};
-use super::subscriptions::{self, ChannelSubscriptions};
+use super::subscriptions::ChannelSubscriptions;
 use super::transaction::QueuedTransaction;
 use store::{Check, Keyspace, Store, is_reserved};
 
@@ -272,17 +272,11 @@ impl RedisSession {
             | SessionCommand::Unsubscribe
             | SessionCommand::PSubscribe
             | SessionCommand::PUnsubscribe => {
+                // Earlier publications go to the subscriptions as they were.
+                batch.finish().await;
                 self.subscribe(command, local, args, batch);
             }
-            SessionCommand::Publish => {
-                // A subscriber may read at once what was written before.
-                batch.finish().await;
-                let confirmed = batch.confirm().await;
-                batch.answer(command, |to| match confirmed {
-                    Ok(()) => subscriptions::publish(&self.port, args, to),
-                    Err(error) => to.store_error(&error),
-                });
-            }
+            SessionCommand::Publish => batch.publish(command, args).await,
             SessionCommand::Wait => {
                 batch.finish().await;
                 let replicas = self.port.replicas().await;

@@ -1,4 +1,4 @@
-//! SUBSCRIBE, PUBLISH and their relatives.
+//! SUBSCRIBE and its relatives.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -166,22 +166,6 @@ fn confirm(to: &mut ResponseBuffer, verb: &str, name: Option<&[u8]>, count: usiz
     to.bulk(verb.as_bytes());
     to.bulk_or_nil(name);
     to.integer(count as i64);
-}
-
-/// PUBLISH channel message. Whatever was written before it can be read already.
-pub(super) fn publish(port: &PortState, args: Args<'_>, to: &mut ResponseBuffer) {
-    let (channel, data) = (args.get(1), args.get(2));
-    if channel.len() > NAME_BYTES_MAX {
-        return to.error(&format!("ERR the name of a channel has at most {NAME_BYTES_MAX} bytes"));
-    }
-    let elsewhere = port.topics.as_ref().and_then(|topics| topics.publish(channel, data));
-    let receivers = match elsewhere {
-        // It comes back from the topic, in the order of its publications.
-        Some(Ok(elsewhere)) => elsewhere + port.channels.receivers(channel),
-        Some(Err(text)) => return to.error(&format!("ERR {text}")),
-        None => port.channels.deliver(channel, data),
-    };
-    to.integer(receivers as i64);
 }
 
 /// PUBSUB CHANNELS [pattern] | NUMSUB [channel ...] | NUMPAT.

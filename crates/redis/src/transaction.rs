@@ -2,8 +2,9 @@
 //! concurrency control by the versions of watched keys.
 
 use super::answer::ResponseBuffer;
-use super::batch::{OutcomeFormat, ResponseBatch};
+use super::batch::ResponseBatch;
 use super::commands::{COMMANDS, CommandKind, PlannedWork, Render, SessionCommand};
+use super::outcome_format::OutcomeFormat;
 use super::port::PortState;
 use super::request::{Args, OwnedArgs};
 use super::session::RedisSession;

@@ -259,6 +259,10 @@ impl RunningServer {
     pub fn stop(mut self) -> BoxFuture<'static, ()> {
         Box::pin(async move {
             self.stop_work().await;
+            // Before the topics end. Otherwise it stays open: `hooks.closed` may need it.
+            if let Some(port) = self.port.as_ref().filter(|port| port.has_topics()) {
+                port.drain().await;
+            }
             // Before the HTTP workers end: their unfinished requests must not look answered.
             self.gateway.starlings.close_all(CloseCode::Restart, "the server restarts");
             self.gateway.starlings.stop_receiving().await;

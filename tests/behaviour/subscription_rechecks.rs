@@ -251,3 +251,23 @@ async fn a_member_whose_removal_commits_after_its_timeout_is_unsubscribed() {
     drop(disk);
     tokio::time::timeout(PATIENCE, reported(&mut bob, "topic:ended")).await.expect("it ends");
 }
+
+#[tokio::test]
+async fn topics_that_a_client_has_left_make_room_for_those_of_others() {
+    let server = server_with(|config| config.topics.topics_max = 10);
+    let (mut ann, mut bob) = (server.peer().await, server.peer().await);
+    for method in ["topic:subscribe", "topic:unsubscribe", "topic:subscribe"] {
+        ask(&mut bob, method, json!({ "topic": "demo:kept" })).await;
+    }
+    for round in 0..3 {
+        let topics = Vec::from_iter((0..9).map(|it| format!("demo:r{round}t{it}")));
+        ask(&mut ann, "topic:subscribe", json!({ "topics": topics })).await;
+        ask(&mut ann, "topic:unsubscribe", json!({ "topics": topics })).await;
+    }
+    subscribe(&mut bob, "demo:new").await;
+    for topic in ["demo:kept", "demo:new"] {
+        ask(&mut ann, "topic:publish", json!({ "topic": topic, "data": 1 })).await;
+    }
+    expect_data(&mut bob, &[1, 1]).await;
+    assert_eq!(server.hub().totals().topics, 10);
+}

@@ -1,7 +1,8 @@
 //! Maintenance of topics over time: history expiry, the end of presence grace periods, presence
-//! diffs, and eviction of idle topics. One timer wheel serves all of it, so idle topics cost
-//! nothing. It only ticks while it has tasks.
+//! diffs, and eviction of idle topics. One timer serves all of it, so idle topics cost nothing.
+//! It only ticks while it has tasks.
 
+use std::collections::VecDeque;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -26,11 +27,16 @@ const WIDTH: usize = 2_048;
 /// The shortest interval between presence diffs of one topic.
 const PRESENCE_DIFF_INTERVAL: DurationOption = DurationOption::millis(250);
 
+/// How many topics one early eviction looks at: they may be in use again.
+const EVICTION_TRIES: usize = 10_000;
+
 /// Scheduled tasks.
 #[derive(Debug)]
 pub(super) struct Tasks {
     started: Instant,
     wheel: TimerWheel<Task>,
+    /// The tasks for idle topics, oldest first: all wait equally long.
+    idle: VecDeque<Task>,
 }
 
 #[derive(Debug)]
@@ -54,7 +60,11 @@ enum TaskKind {
 
 impl Tasks {
     pub(super) fn new() -> Self {
-        Self { started: Instant::now(), wheel: TimerWheel::new(WIDTH, 0) }
+        Self { started: Instant::now(), wheel: TimerWheel::new(WIDTH, 0), idle: VecDeque::new() }
+    }
+
+    fn is_empty(&self) -> bool {
+        self.wheel.is_empty() && self.idle.is_empty()
     }
 
     fn now(&self) -> u64 {
@@ -64,15 +74,23 @@ impl Tasks {
     fn plan(&mut self, topic: &Arc<Topic>, kind: TaskKind, wait_ms: u64) {
         // One more tick, because the current one has started.
         let due = self.now() + wait_ms.div_ceil(TICK.as_millis() as u64) + 1;
-        self.wheel.insert(due, Task { due, topic: Arc::downgrade(topic), kind });
+        let task = Task { due, topic: Arc::downgrade(topic), kind };
+        match kind {
+            TaskKind::Idle(_) => self.idle.push_back(task),
+            _ => self.wheel.insert(due, task),
+        }
     }
 
     fn due(&mut self) -> Vec<Task> {
         let (now, mut handed) = (self.now(), Vec::new());
         self.wheel.advance(now, &mut handed);
-        let (due, early): (Vec<_>, Vec<_>) = handed.into_iter().partition(|task| task.due <= now);
+        let (mut due, early): (Vec<_>, Vec<_>) = handed.into_iter().partition(|task| task.due <= now);
         for task in early {
             self.wheel.insert(task.due, task);
+        }
+        due.extend(self.idle.drain(..self.idle.partition_point(|task| task.due <= now)));
+        if self.idle.len() < self.idle.capacity() / 4 {
+            self.idle.shrink_to(2 * self.idle.len());
         }
         due
     }
@@ -82,7 +100,7 @@ impl Hub {
     /// Runs due tasks until [`Hub::close`].
     pub async fn run_maintenance(self) {
         while !self.0.closed.load(Ordering::SeqCst) {
-            if self.0.tasks.lock().wheel.is_empty() {
+            if self.0.tasks.lock().is_empty() {
                 self.0.tasks_changed.notified().await;
                 continue;
             }
@@ -119,7 +137,7 @@ impl Hub {
 
     fn perform(&self, topic: &Arc<Topic>, kind: TaskKind) {
         match kind {
-            TaskKind::Idle(used) => self.forget(topic, used),
+            TaskKind::Idle(used) => _ = self.forget(topic, used),
             TaskKind::Expiry => {
                 let mut state = topic.state.lock();
                 state.expiry_planned = false;
@@ -179,7 +197,7 @@ impl Hub {
         self.plan(topic, TaskKind::Idle(state.used), self.0.options.linger.as_ms());
     }
 
-    /// Counts a use of a topic, which keeps it for `linger` at least.
+    /// Counts a use of a topic, which keeps it for `linger` unless the table is full.
     pub(super) fn postpone_eviction(&self, topic: &Arc<Topic>, state: &mut TopicState) {
         state.used = state.used.wrapping_add(1);
         self.schedule_idle_check(topic, state);
@@ -192,18 +210,35 @@ impl Hub {
         }
     }
 
-    pub(super) fn forget(&self, topic: &Arc<Topic>, used: u32) {
+    /// Evicts the oldest idle topic before its `linger` is over. Returns whether one was found.
+    pub(super) fn evict_idle_topic(&self) -> bool {
+        let tasks = std::iter::from_fn(|| self.0.tasks.lock().idle.pop_front());
+        tasks.take(EVICTION_TRIES).enumerate().any(|(tries, task)| {
+            let Some(topic) = task.topic.upgrade() else { return false };
+            let used = match task.kind {
+                // One that was used since, as by a mirror, goes to the back (second chance).
+                TaskKind::Idle(used) if tries < EVICTION_TRIES / 2 => used,
+                _ => topic.state.lock().used,
+            };
+            self.forget(&topic, used)
+        })
+    }
+
+    /// Evicts a topic that is idle and was not used since. Returns whether it did.
+    pub(super) fn forget(&self, topic: &Arc<Topic>, used: u32) -> bool {
         topic.state.lock().idle_planned = false;
         let evicted = |state: &mut TopicState| {
             self.history_changed(state.history.bytes(), 0);
             state.history = HistoryBuffer::after(state.history.offset());
             self.mark_changed(topic, state);
         };
-        if self.0.table.forget(topic, used, evicted) {
+        let is_evicted = self.0.table.forget(topic, used, evicted);
+        if is_evicted {
             self.0.deps.metrics.topics.set(self.0.table.count() as i64);
         } else {
             self.schedule_idle_check(topic, &mut topic.state.lock());
         }
+        is_evicted
     }
 
     /// Schedules the end of the grace period of a disconnected session.

@@ -21,7 +21,7 @@ pub struct TopicOptions {
     pub subscriptions_max: usize,
     /// Length of a topic name, in characters.
     pub name_max: usize,
-    /// Topics in memory at the same time.
+    /// Topics in memory at the same time. At this limit, idle ones do not linger.
     pub topics_max: usize,
     /// Distinct patterns with subscribers, per namespace.
     pub patterns_max: usize,

@@ -248,10 +248,13 @@ impl Hub {
             return Err(SubscribeError::NoTopic(name.to_owned()));
         }
         let namespace = self.require_namespace(name)?;
-        let made = self.0.table.get_or_make(name, namespace, self.0.options.topics_max);
-        let topic = made.map_err(|_| SubscribeError::TooMany)?;
-        self.0.deps.metrics.topics.set(self.0.table.count() as i64);
-        Ok(topic)
+        loop {
+            if let Ok(topic) = self.0.table.get_or_make(name, namespace, self.0.options.topics_max) {
+                self.0.deps.metrics.topics.set(self.0.table.count() as i64);
+                return Ok(topic);
+            }
+            self.evict_idle_topic().then_some(()).ok_or(SubscribeError::TooMany)?;
+        }
     }
 
     /// Returns the topic with a name if it is in memory or may have a durable history.

@@ -118,7 +118,8 @@ impl TopicMirror {
     pub fn next_queries(&mut self, limit: usize) -> Vec<HistoryQuery> {
         let unanswered = std::mem::take(&mut self.asked).into_iter().map(|(sync, _)| sync);
         let room = limit.saturating_sub(unanswered.len());
-        for sync in unanswered.chain(std::iter::from_fn(|| self.queue.pop()).take(room)) {
+        let queued = std::iter::from_fn(|| self.queue.pop()).filter(|sync| !sync.topic.state.lock().gone);
+        for sync in unanswered.chain(queued.take(room)) {
             let since = sync.topic.position(sync.topic.state.lock().history.offset());
             self.asked.push((sync, since));
         }

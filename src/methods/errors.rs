@@ -216,7 +216,7 @@ pub(super) fn queue(error: &QueueError) -> MethodError {
         QueueError::Status { id, status, .. } => {
             MethodError::of(ErrorCode::Conflict, text).with_details(&json!({ "id": id, "status": status }))
         }
-        QueueError::WorkerTaken(worker) => {
+        QueueError::WorkerTaken(worker) | QueueError::WorkerSuperseded(worker) => {
             MethodError::of(ErrorCode::Conflict, text).with_details(&json!({ "worker": worker }))
         }
         QueueError::Store(error) => store(error),

@@ -1,13 +1,13 @@
 //! The registration of a worker, and requests that arrive while it waits for the disk.
 
-use helios::client::Client;
+use helios::client::{Client, Received};
 use helios::testing::TestServer;
 use serde_json::{Value, json};
 
 use crate::accounts::{admin, logged_in, peer_of, server_with, text};
 use crate::cluster_cli::Running;
-use crate::jobs::{ask, enqueue, job, lease, lost, refused, workers};
-use crate::wait::{found, slow_disk};
+use crate::jobs::{ask, enqueue, held, job, lease, lost, refused, workers};
+use crate::wait::{PATIENCE, found, slow_disk};
 
 /// Sends all requests before the store handles the first. Returns the answers of those that
 /// succeed.
@@ -132,4 +132,42 @@ async fn an_older_session_neither_stops_a_worker_nor_resumes_in_its_place() {
     assert_eq!(refused(&mut old, "jobs:work", resumed).await.0, "CONFLICT");
     assert_eq!(refused(&mut old, "jobs:rest", json!({ "worker": "w" })).await.0, "CONFLICT");
     assert_eq!(workers(&ask(&mut new, "jobs:stats", json!({})).await)[0]["concurrency"], 1);
+}
+
+#[tokio::test]
+async fn a_worker_ends_with_its_login_and_keeps_its_leases_if_it_registers_again() {
+    let server = server_with(|config| config.jobs.everyone = false);
+    let (mut root, mut worker) = (peer_of(&server, &admin(&server).await).await, server.peer().await);
+    let login = json!({ "username": "root", "password": "root password" });
+    ask(&mut worker, "auth:login", login.clone()).await;
+    for name in ["busy", "idle"] {
+        ask(&mut worker, "jobs:work", json!({ "worker": name, "types": [name], "concurrency": 2 })).await;
+    }
+    enqueue(&mut root, "busy", json!({ "maxAttempts": 1 })).await;
+    let held = held(&lease(&mut worker).await);
+    let cancelled = enqueue(&mut root, "busy", json!({})).await;
+    lease(&mut worker).await;
+    ask(&mut worker, "auth:logout", json!({})).await;
+    let is_end = |it: &Received| matches!(it, Received::Notification { topic, .. } if topic == "jobs:ended");
+    for _ in 0..2 {
+        tokio::time::timeout(PATIENCE, worker.expect(is_end)).await.unwrap().unwrap();
+    }
+    ask(&mut root, "jobs:cancel", json!({ "id": cancelled })).await;
+    assert_eq!(lost(&mut worker).await["id"], cancelled);
+    ask(&mut worker, "auth:login", login).await;
+    let again = json!({ "worker": "busy", "types": ["busy"], "concurrency": 2, "held": [held] });
+    assert_eq!(ask(&mut worker, "jobs:work", again).await["lost"], json!([]));
+    assert_eq!(ask(&mut worker, "jobs:ack", held).await["status"], "DONE");
+    let left = workers(&ask(&mut root, "jobs:stats", json!({})).await);
+    assert_eq!((&left[0]["worker"], &left[1]), (&json!("busy"), &Value::Null));
+}
+
+#[tokio::test]
+async fn a_session_stops_the_worker_that_it_has_registered_as_another_user() {
+    let server = server_with(|config| config.jobs.everyone = true);
+    let mut peer = server.peer().await;
+    ask(&mut peer, "jobs:work", json!({ "worker": "w", "concurrency": 1 })).await;
+    ask(&mut peer, "auth:login", json!({ "username": "root", "password": "root password" })).await;
+    ask(&mut peer, "jobs:rest", json!({ "worker": "w" })).await;
+    assert_eq!(workers(&ask(&mut peer, "jobs:stats", json!({})).await), json!([]));
 }

@@ -68,6 +68,9 @@ pub enum QueueError {
     /// Another caller uses this worker name.
     #[error("another caller works as \"{0}\": choose another worker name")]
     WorkerTaken(String),
+    /// The same caller has registered this worker name again since.
+    #[error("the worker \"{0}\" has a newer registration: give each worker a name of its own")]
+    WorkerSuperseded(String),
     /// The store cannot write.
     #[error(transparent)]
     Store(#[from] StoreError),

@@ -228,6 +228,11 @@ impl WorkerSession {
         self.queue.0.workers.table.lock().workers.get(&self.number).is_some_and(|entry| entry.silent)
     }
 
+    /// Whether the worker is registered and holds no lease.
+    pub fn is_idle(&self) -> bool {
+        self.queue.0.workers.table.lock().workers.get(&self.number).is_some_and(|entry| entry.held.is_empty())
+    }
+
     /// Stops leasing to the worker. It keeps the leases that it holds.
     pub fn rest(&self) {
         if let Some(entry) = self.queue.0.workers.table.lock().workers.get_mut(&self.number) {

@@ -12,8 +12,11 @@ impl WorkerTable {
     pub(super) fn take_over(&mut self, number: u64, mut entry: WorkerEntry) -> Result<Slots, QueueError> {
         let mut left = Slots::new();
         if let Some((before, there)) = self.find_by_name(&entry.request.worker) {
-            if there.request.by != entry.request.by || is_outdated((number, &entry), (before, there)) {
+            if there.request.by != entry.request.by {
                 return Err(QueueError::WorkerTaken(entry.request.worker));
+            }
+            if is_outdated((number, &entry), (before, there)) {
+                return Err(QueueError::WorkerSuperseded(entry.request.worker));
             }
             let is_other_session = there.request.session != entry.request.session;
             if is_other_session {

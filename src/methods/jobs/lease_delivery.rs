@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde::Serialize;
 use serde_json::json;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, sleep, timeout_at};
 use tokio_util::sync::CancellationToken;
 
 use super::work::WorkerNames;
@@ -15,6 +15,7 @@ use crate::api::{HeldLease, JobShape};
 use jobs::{JobQueue, WorkerMessage, WorkerSession};
 use session::dispatch::{Context, SendError};
 use session::{DeliveryError, Session};
+use telemetry::{RequestLabels, in_request};
 
 /// Topics of the notifications to workers.
 const LEASE: &str = "jobs:lease";
@@ -32,6 +33,9 @@ const ROOM_WAIT: Duration = Duration::from_secs(10);
 
 /// How long the leases of a worker without a token wait for it, if it is expected back.
 const RETURN: Duration = Duration::from_secs(15);
+
+/// How often a dismissed worker is checked for leases: no message tells of their acknowledgement.
+const IDLE_CHECK: Duration = Duration::from_secs(1);
 
 /// Delivers leases to one worker.
 pub(super) struct LeaseDelivery {
@@ -67,25 +71,36 @@ impl LeaseDelivery {
         let lost_nodes = || self.client.lost_nodes();
         let mut lost_before = lost_nodes();
         let mut has_lost_node = || std::mem::replace(&mut lost_before, lost_nodes()) != lost_before;
-        let mut is_denied = false;
+        let (mut principal, mut is_dismissed) = (self.client.principal_changes(), false);
+        // It may have changed during the registration.
+        principal.mark_changed();
         let gone = loop {
+            if is_dismissed && session.is_idle() {
+                break true;
+            }
             tokio::select! {
                 Ok(()) = presence.changed() => {
-                    session.set_away(!*presence.borrow_and_update());
+                    session.set_away(!*presence.borrow_and_update() || is_dismissed);
                     if has_lost_node() {
                         self.deps.queue.grant_worker_grace(&self.worker).await;
                     }
                 }
+                // At once: without the permission, the client could not even stop the worker.
+                Ok(()) = principal.changed() => if !self.is_permitted() {
+                    self.dismiss(&session, &mut is_dismissed);
+                },
                 message = session.next() => match message {
                     // Another session has taken over the worker, or the worker was unregistered.
                     None => break false,
-                    Some(message) => if let Err(error) = self.deliver(message, &mut session).await {
-                        is_denied = matches!(error, SendError::PermissionLost);
-                        break true;
+                    Some(message) => match self.deliver(message, &mut session).await {
+                        Ok(()) => {}
+                        Err(SendError::PermissionLost) => self.dismiss(&session, &mut is_dismissed),
+                        Err(_) => break true,
                     },
                 },
                 // The worker has let a lease expire: it gets no more until it sends a heartbeat.
                 () = starling.confirm_alive(), if session.is_silent() => session.record_heartbeat(),
+                () = async { sleep(IDLE_CHECK).await }, if is_dismissed => {}
                 () = self.page_ended.cancelled() => break true,
             }
         };
@@ -96,9 +111,20 @@ impl LeaseDelivery {
             }
             self.end(session, self.reconnects || self.client.is_sent_away()).await;
         }
-        if is_denied {
+    }
+
+    fn is_permitted(&self) -> bool {
+        self.deps.may(&self.ctx.starling().principal(), WORK)
+    }
+
+    /// Stops leasing to a worker that has lost its permission, and tells it once. Its leases go on,
+    /// in case it gets the permission back.
+    fn dismiss(&self, session: &WorkerSession, is_dismissed: &mut bool) {
+        session.set_away(true);
+        if !std::mem::replace(is_dismissed, true) {
             // A session that has ended needs no message.
-            let _ = starling.notify(ENDED, &json!({ "worker": self.worker, "reason": "permission" }));
+            let _ =
+                self.ctx.starling().notify(ENDED, &json!({ "worker": self.worker, "reason": "permission" }));
         }
     }
 
@@ -110,8 +136,14 @@ impl LeaseDelivery {
             let _ = tokio::time::timeout(RETURN, self.wait_for_takeover(&mut session)).await;
         }
         starling.extensions().with(|workers: &mut WorkerNames| workers.0.remove(&self.worker));
+        // As its user, so that a busy store takes the worker's last acknowledgements first.
+        let labels = RequestLabels {
+            id: self.ctx.request_id().as_ascii(),
+            user: starling.principal().user(),
+            trace: None,
+        };
         // Its jobs may have been started.
-        if let Err(error) = session.unregister(false).await {
+        if let Err(error) = in_request(labels, session.unregister(false)).await {
             let worker = &self.worker;
             tracing::warn!(%error, worker, "the leases of a disconnected worker could not be ended: they end when they expire");
         }
@@ -158,7 +190,7 @@ impl LeaseDelivery {
         if leases.is_empty() {
             return Ok(());
         }
-        if !self.deps.may(&self.ctx.starling().principal(), WORK) {
+        if !self.is_permitted() {
             session.set_away(true);
             self.give_back(leases).await;
             return Err(SendError::PermissionLost);

@@ -1,7 +1,7 @@
 //! Leasing: workers that get leases pushed over their session (`jobs:work`, `jobs:rest`), and polls
 //! for jobs (`jobs:lease`).
 
-use std::collections::HashSet;
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -43,9 +43,9 @@ pub(super) fn add(jobs: &mut MethodNamespace<'_, JobDeps>) {
     jobs.method(api::JOBS_LEASE, WORK, about(text).with_timeout(patience), lease);
 }
 
-/// The names of the workers of a session.
+/// The names of the workers of a session, each with the user as whom it was registered.
 #[derive(Default)]
-pub(super) struct WorkerNames(pub(super) HashSet<String>);
+pub(super) struct WorkerNames(pub(super) HashMap<String, Option<String>>);
 
 /// Serializes `jobs:work` and `jobs:rest` of a session: a registration waits for the store.
 #[derive(Default)]
@@ -72,7 +72,7 @@ async fn work(ctx: Context, deps: JobDeps, params: JobsWorkParams) -> Result<Job
     let full = ctx
         .starling()
         .extensions()
-        .with(|workers: &mut WorkerNames| !workers.0.contains(&worker) && workers.0.len() >= WORKERS_MAX);
+        .with(|workers: &mut WorkerNames| !workers.0.contains_key(&worker) && workers.0.len() >= WORKERS_MAX);
     if full {
         let text = format!("A session may have at most {WORKERS_MAX} workers");
         return Err(
@@ -84,7 +84,7 @@ async fn work(ctx: Context, deps: JobDeps, params: JobsWorkParams) -> Result<Job
     let session = Some(ctx.starling().id());
     let request = WorkerRegistration {
         worker: worker.clone(),
-        by,
+        by: by.clone(),
         types,
         concurrency,
         held,
@@ -94,7 +94,7 @@ async fn work(ctx: Context, deps: JobDeps, params: JobsWorkParams) -> Result<Job
         reconnects,
     };
     let session = answer(deps.queue.register_worker(request).await)?;
-    ctx.starling().extensions().with(|workers: &mut WorkerNames| workers.0.insert(worker.clone()));
+    ctx.starling().extensions().with(|workers: &mut WorkerNames| workers.0.insert(worker.clone(), by));
     let answer = JobWorker { worker: worker.clone(), lost: session.lost().to_vec() };
     actix_rt::spawn(
         LeaseDelivery { ctx, client, deps, worker, together, reconnects, page_ended }.run(session),
@@ -104,17 +104,19 @@ async fn work(ctx: Context, deps: JobDeps, params: JobsWorkParams) -> Result<Job
 
 async fn rest(ctx: Context, deps: JobDeps, params: JobsRestParams) -> Result<JobsRunning, MethodError> {
     check_name(&params.worker)?;
-    let by = ctx.principal().name().map(str::to_owned);
+    let mut by = ctx.principal().name().map(str::to_owned);
     let _lock = lock_registrations(&ctx).await;
-    let was_own = ctx.starling().extensions().with(|WorkerNames(names)| match params.finish {
-        true => names.contains(&params.worker),
+    let registered_as = ctx.starling().extensions().with(|WorkerNames(names)| match params.finish {
+        true => names.get(&params.worker).cloned(),
         false => names.remove(&params.worker),
     });
     // A worker that was taken over must not stop its successor. After a restart, only the age of
     // the sessions tells them apart.
     let own = ctx.starling().id();
     match deps.queue.session_of_worker(&params.worker) {
-        Some(holder) if was_own && holder != own => return Ok(JobsRunning { running: 0 }),
+        // The session may have another user by now.
+        Some(holder) if holder == own => by = registered_as.unwrap_or(by),
+        Some(_) if registered_as.is_some() => return Ok(JobsRunning { running: 0 }),
         Some(holder) if holder > own => {
             let text = "A newer session has this worker: stop it there, or from a new session";
             return Err(

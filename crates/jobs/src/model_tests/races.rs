@@ -38,6 +38,6 @@ async fn a_registration_that_was_overtaken_does_not_replace_the_later_one() {
         earlier = Box::pin(register(1));
     }
     let _later = register(2).await.unwrap();
-    assert!(matches!(earlier.await, Err(QueueError::WorkerTaken(_))));
+    assert!(matches!(earlier.await, Err(QueueError::WorkerSuperseded(_))));
     assert_eq!(queue.workers()[0].concurrency, 2);
 }

@@ -86,7 +86,7 @@ impl Office {
         self.ask(async move {
             match queue.register_worker(request).await {
                 // A later registration has overtaken it.
-                Err(QueueError::WorkerTaken(_)) => {}
+                Err(QueueError::WorkerSuperseded(_)) => {}
                 session => sessions.borrow_mut().push(session.unwrap()),
             }
         });

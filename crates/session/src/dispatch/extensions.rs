@@ -22,6 +22,13 @@ impl Extensions {
         values.push(value);
         result
     }
+
+    /// As [`Extensions::with`], but does nothing if there is no such value yet.
+    pub(crate) fn if_present<T: 'static>(&self, use_it: impl FnOnce(&mut T)) {
+        if let Some(value) = self.0.lock().iter_mut().find_map(|value| value.downcast_mut()) {
+            use_it(value);
+        }
+    }
 }
 
 impl fmt::Debug for Extensions {

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use serde_json::json;
+use tokio::sync::watch;
 
 use super::{ConnectionEpoch, Session};
 use crate::dispatch::{Peer, SessionPeer};
@@ -14,7 +15,16 @@ use protocol::{CloseCode, TOPIC_AUTH_CHANGED, TOPIC_AUTH_EXPIRED};
 #[derive(Default)]
 struct HasFormerOwner(bool);
 
+/// See [`Session::principal_changes`].
+#[derive(Default)]
+struct PrincipalChanges(watch::Sender<()>);
+
 impl Session {
+    /// Returns a receiver that is notified whenever the owner or its permissions have changed.
+    pub fn principal_changes(&self) -> watch::Receiver<()> {
+        self.extensions().with(|PrincipalChanges(changes)| changes.subscribe())
+    }
+
     /// Whether a named owner has logged out or was replaced, since this process has the session.
     pub fn has_former_owner(&self) -> bool {
         self.extensions().with(|former: &mut HasFormerOwner| former.0)
@@ -66,6 +76,7 @@ impl Session {
         if let Some(hook) = &self.shared.hooks.on_identity {
             hook.call(self, from);
         }
+        self.extensions().if_present(|PrincipalChanges(changes)| changes.send_replace(()));
         // After the hook, so that the new owner does not appear in topics that are closed to it.
         if is_new_owner {
             self.show_new_owner();

@@ -77,6 +77,27 @@ impl<'a> MethodCaller<'a> {
         if gateway.shared.drain_phase() == DrainPhase::Refusing {
             return Err(ErrorCode::ServerDraining.into());
         }
+        Self::authenticate(gateway, request, transport)
+    }
+
+    /// As [`MethodCaller::of`], for a REST request that calls only this method. A drain may still
+    /// admit it.
+    pub(super) fn of_method(
+        gateway: &'a GatewayState,
+        request: &HttpRequest,
+        method: &str,
+    ) -> Result<Self, MethodError> {
+        match gateway.shared.admits_report(method) {
+            true => Self::authenticate(gateway, request, Transport::Rest),
+            false => Self::of(gateway, request, Transport::Rest),
+        }
+    }
+
+    fn authenticate(
+        gateway: &'a GatewayState,
+        request: &HttpRequest,
+        transport: Transport,
+    ) -> Result<Self, MethodError> {
         let (query, headers) = (request.query_string(), request.headers());
         let header =
             |name: &str| headers.get(name).map(|value| value.to_str().unwrap_or_default().to_owned());

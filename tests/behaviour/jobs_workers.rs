@@ -9,7 +9,8 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 use crate::accounts::{admin, peer_of, server_with};
-use crate::jobs::{ask, enqueue, job, lease, refused, workers};
+use crate::jobs::{ask, endless_call, enqueue, held, job, lease, refused, workers};
+use crate::rest::with;
 use crate::signals::send_signal;
 use crate::wait::{found, until};
 
@@ -250,4 +251,19 @@ async fn large_leases_go_at_the_speed_of_the_workers_connection() {
     for _ in 0..100 {
         assert_eq!(lease(worker.peer()).await["attempts"], 1);
     }
+}
+
+#[tokio::test]
+async fn in_a_drain_a_job_is_acknowledged_over_http() {
+    let mut server = TestServer::start();
+    let (mut peer, _busy) = (server.peer().await, endless_call(&server).await);
+    let id = enqueue(&mut peer, "a", json!({})).await;
+    let lease = held(&ask(&mut peer, "jobs:lease", json!({ "worker": "w" })).await["jobs"][0]);
+    let _drained = server.drain();
+    found("it refuses requests", async || peer.request("demo:echo", &json!(1)).await.err()).await;
+    let http = with(&server, "");
+    assert_eq!(http.post("/api/v1/rpc/jobs:enqueue", json!({ "type": "a" })).await.0, 503);
+    assert_eq!(http.post("/api/v1/rpc/jobs:extend", lease.clone()).await.0, 200);
+    let ack = json!({ "lease_token": lease["leaseToken"] });
+    assert_eq!(http.post(&format!("/api/v1/jobs/{id}/ack"), ack).await.0, 200);
 }

@@ -202,6 +202,12 @@ impl ServerState {
         self.nested_requests.load(Ordering::SeqCst) && !self.is_deposed()
     }
 
+    /// Whether a method still runs in [`DrainPhase::Refusing`]: it only reports on work, and the
+    /// drain waits for other calls anyway.
+    pub fn admits_report(&self, method: &str) -> bool {
+        self.admits_nested_requests() && self.registry.get(method).is_some_and(|it| it.options().reports_work)
+    }
+
     /// Whether a [`CompoundRequest`](crate::CompoundRequest) may still make calls.
     pub fn has_compound_requests(&self) -> bool {
         !self.compound_requests.is_empty()

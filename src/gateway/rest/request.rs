@@ -62,7 +62,7 @@ pub(in crate::gateway) async fn disconnected(request: &HttpRequest) {
 impl RestRequest {
     /// Calls a method.
     pub(super) async fn call<A: DeserializeOwned>(&self, request: MethodRequest<A>) -> Result<A, RestError> {
-        self.call_as(self.caller()?, request).await
+        self.call_as(self.caller(request.method)?, request).await
     }
 
     /// Calls a method, and responds with its answer as a bare object.
@@ -76,7 +76,7 @@ impl RestRequest {
         &self,
         request: MethodRequest<A>,
     ) -> Result<A, RestError> {
-        self.call_as(self.caller()?.without_limits(), request).await
+        self.call_as(self.caller(request.method)?.without_limits(), request).await
     }
 
     /// Calls a public method without the credentials of the request.
@@ -93,7 +93,7 @@ impl RestRequest {
         payload: Json,
         progress: Option<ProgressSender>,
     ) -> Result<A, RestError> {
-        let caller = self.caller()?;
+        let caller = self.caller(method)?;
         let anonymous = caller.principal().name().is_none();
         self.answered(caller.call(method, payload, progress).await, anonymous)
     }
@@ -151,14 +151,15 @@ impl RestRequest {
 
     /// Checks that the caller may call a method, before the body is read.
     pub(super) fn check(&self, method: &str) -> Result<(), RestError> {
-        let caller = self.caller()?;
+        let caller = self.caller(method)?;
         let anonymous = caller.principal().name().is_none();
         caller.check(method).map_err(|error| self.failure(&error, anonymous))
     }
 
     /// Checks that the caller has a permission which no method requires.
     pub(super) fn need(&self, permission: &str) -> Result<(), RestError> {
-        let caller = self.caller()?;
+        let caller = MethodCaller::of(&self.gateway, &self.request, Transport::Rest);
+        let caller = caller.map_err(|error| self.failure(&error, false))?;
         if caller.principal().has_permission(permission) {
             return Ok(());
         }
@@ -166,8 +167,8 @@ impl RestRequest {
         Err(self.failure(&MethodError::permission(permission), anonymous))
     }
 
-    fn caller(&self) -> Result<MethodCaller<'_>, RestError> {
-        MethodCaller::of(&self.gateway, &self.request, Transport::Rest)
+    fn caller(&self, method: &str) -> Result<MethodCaller<'_>, RestError> {
+        MethodCaller::of_method(&self.gateway, &self.request, method)
             .map_err(|error| self.failure(&error, false))
     }
 

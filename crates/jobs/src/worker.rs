@@ -22,6 +22,7 @@ use super::job::Job;
 use super::lease::Lease;
 use super::worker_outcome::{OutcomeReporter, wait_if_disk_full};
 use super::worker_registry::{WorkerMessage, WorkerRegistration};
+use super::worker_session::WorkerSession;
 use store::Command;
 use telemetry::in_request;
 
@@ -178,7 +179,7 @@ where
             registered => break registered?,
         }
     };
-    let mut running: HashMap<JobId, (LeaseToken, CancellationToken)> = HashMap::new();
+    let mut running = Attempts::new();
     let mut tasks = JoinSet::new();
     loop {
         tokio::select! {
@@ -210,13 +211,30 @@ where
         }
     }
     session.rest();
-    if tokio::time::timeout(grace, all_of(&mut tasks)).await.is_err() {
+    if tokio::time::timeout(grace, finish(&mut tasks, &mut session, &running)).await.is_err() {
         running.values().for_each(|(_, cancelled)| cancelled.cancel());
         let _ = tokio::time::timeout(TIDY, all_of(&mut tasks)).await;
         tasks.shutdown().await;
     }
     // Unfinished jobs are released and lose no attempt, because it was this side that stopped.
     session.unregister(true).await
+}
+
+/// The lease of each job that runs, and the token that cancels its handler.
+type Attempts = HashMap<JobId, (LeaseToken, CancellationToken)>;
+
+/// Waits for the attempts that run, and cancels those whose lease is lost meanwhile.
+async fn finish(tasks: &mut JoinSet<(JobId, LeaseToken)>, session: &mut WorkerSession, running: &Attempts) {
+    loop {
+        tokio::select! {
+            () = all_of(tasks) => return,
+            Some(message) = session.next() => if let WorkerMessage::Lost { id, .. } = message
+                && let Some((_, cancelled)) = running.get(&id)
+            {
+                cancelled.cancel();
+            },
+        }
+    }
 }
 
 async fn all_of(tasks: &mut JoinSet<(JobId, LeaseToken)>) {

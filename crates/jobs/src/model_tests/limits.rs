@@ -23,7 +23,7 @@ fn queue_with(data_bytes_max: ByteSize, queue: &QueueOptions) -> JobQueue {
     JobQueue::new(&Store::open(&options, deps).unwrap(), queue, Random::seeded(1))
 }
 
-fn job_of(subject: &str) -> NewJob {
+pub(super) fn job_of(subject: &str) -> NewJob {
     let owner = Some(JobOwner { subject: Some(subject.to_owned()), ..JobOwner::default() });
     NewJob { owner, ..NewJob::new("a".parse().unwrap(), RawValue::NULL.to_owned()) }
 }

@@ -1,10 +1,12 @@
 //! Operations that overtake each other.
 
+use std::time::Duration;
+
 use futures_util::FutureExt;
 use serde_json::json;
 
 use super::super::*;
-use super::limits::{queue_in, until};
+use super::limits::{job_of, queue_in, until};
 use base::{ByteSize, StarlingId};
 
 #[tokio::test]
@@ -40,4 +42,23 @@ async fn a_registration_that_was_overtaken_does_not_replace_the_later_one() {
     let _later = register(2).await.unwrap();
     assert!(matches!(earlier.await, Err(QueueError::WorkerSuperseded(_))));
     assert_eq!(queue.workers()[0].concurrency, 2);
+}
+
+#[tokio::test]
+async fn a_worker_that_stops_still_learns_of_a_cancellation() {
+    let (queue, stop) = (queue_in(ByteSize::mib(1)), CancellationToken::new());
+    let job = NewJob { visibility_timeout: Some(3_600), ..job_of("ann") };
+    let (id, grace) = (queue.enqueue(job).await.unwrap().id, Duration::from_secs(3_600));
+    let options = WorkerOptions { worker: "w".into(), types: Vec::new(), concurrency: 1, grace };
+    let worker = tokio::spawn(run_worker(queue.clone(), options, stop.clone(), move |job: JobContext| {
+        stop.cancel();
+        async move {
+            job.cancelled().await;
+            Err(JobFailure::retry("cancelled"))
+        }
+    }));
+    tokio::spawn(queue.clone().run_maintenance());
+    until(|| queue.workers().first().is_some_and(|it| it.concurrency == 0)).await;
+    queue.cancel(id, None).await.unwrap();
+    until(|| worker.is_finished()).await;
 }

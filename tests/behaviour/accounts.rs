@@ -209,6 +209,20 @@ async fn failed_logins_are_throttled_by_name_and_address() {
 }
 
 #[tokio::test]
+async fn a_login_that_times_out_before_its_password_is_hashed_is_no_failed_attempt() {
+    let overloaded = |config: &mut Config| {
+        (config.auth.bcrypt_cost, config.auth.hash_threads) = (15, 1);
+        (config.auth.attempts, config.auth.attempt_interval) = (4, DurationOption::secs(600));
+        (config.methods.timeout, config.limits.enabled) = (DurationOption::millis(20), false);
+    };
+    let server = TestServer::start_with(overloaded, |builder| builder);
+    let (mut peer, login) = (server.peer().await, json!({ "username": "ann", "password": PASSWORD }));
+    for _ in 0..6 {
+        assert_eq!(refused(&mut peer, "auth:login", login.clone()).await.0, "REQUEST_TIMEOUT");
+    }
+}
+
+#[tokio::test]
 async fn a_refresh_token_works_once_and_one_that_is_shown_twice_ends_its_login() {
     let clock = helios::base::Clock::manual(1_795_000_000_000);
     let hands = clock.clone();

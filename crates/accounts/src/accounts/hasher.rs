@@ -4,6 +4,7 @@
 use std::net::IpAddr;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
 use parking_lot::{Condvar, Mutex};
@@ -31,6 +32,7 @@ pub(super) struct PasswordHasher {
     pool: Arc<Handle>,
     /// The network of the caller, which has a share of the queue.
     network: Option<IpAddr>,
+    has_begun: Arc<AtomicBool>,
 }
 
 #[derive(Debug)]
@@ -90,12 +92,21 @@ impl PasswordHasher {
         }
         // Salt and digest are zeros. To compute a hash would delay each start and fail-over.
         let decoy = format!("$2b${cost:02}${}", ".".repeat(53));
-        Ok(Self { pool: Arc::new(Handle { shared, cost, decoy }), network: None })
+        Ok(Self { pool: Arc::new(Handle { shared, cost, decoy }), network: None, has_begun: Arc::default() })
     }
 
     /// Returns a handle whose work counts against the share of a caller.
     pub(super) fn for_caller(&self, caller: &AuditCaller) -> Self {
-        Self { pool: Arc::clone(&self.pool), network: caller.address.map(base::network) }
+        Self {
+            pool: Arc::clone(&self.pool),
+            network: caller.address.map(base::network),
+            has_begun: Arc::default(),
+        }
+    }
+
+    /// Whether a thread has begun any work of this caller's handle.
+    pub(super) fn has_begun(&self) -> bool {
+        self.has_begun.load(Ordering::Relaxed)
     }
 
     /// Hashes a password.
@@ -157,7 +168,9 @@ impl PasswordHasher {
         let answer = Arc::new(Mutex::new(Some(answer)));
         let wanted = Arc::clone(&answer);
         let is_wanted = move || wanted.lock().as_ref().is_some_and(|answer| !answer.is_closed());
+        let has_begun = Arc::clone(&self.has_begun);
         let run = move || {
+            has_begun.store(true, Ordering::Relaxed);
             // A panic in the library fails one login, not all later ones.
             let given = catch_unwind(AssertUnwindSafe(work)).map_err(|_| {
                 tracing::error!("bcrypt panicked while hashing a password");

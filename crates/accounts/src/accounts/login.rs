@@ -7,6 +7,7 @@ use super::hasher::PasswordMatch;
 use super::known_networks::KnownNetworks;
 use super::records::{LoginRecord, User, put, read, roles_of_key, user_key, username_key};
 use super::roles::ROLES_MAX;
+use super::throttle::QueuedAttempt;
 use super::validation::{fold_name, name_problem, password_problem};
 use super::{Accounts, NewUser, PlannedChange, secret};
 use crate::audit::{AuditCaller, AuditEntry};
@@ -205,11 +206,9 @@ impl Accounts {
         let attempt = self.0.throttle.attempt(&fold_name(name), caller.address, known, self.now_ms())?;
         let user = self.user_by_name(name)?;
         let hash = user.as_ref().map(|user| user.password_hash.clone());
-        let verified =
-            self.0.hasher.for_caller(caller).verify(password.to_owned(), hash).await.inspect_err(|_| {
-                // The password was not verified, so the attempt does not count.
-                self.0.throttle.forgive(&attempt);
-            })?;
+        let hasher = self.0.hasher.for_caller(caller);
+        let _queued = QueuedAttempt { throttle: &self.0.throttle, attempt: &attempt, hasher: &hasher };
+        let verified = hasher.verify(password.to_owned(), hash).await?;
         let user = match user {
             Some(user) if verified != PasswordMatch::Wrong && !user.disabled => user,
             other => {

@@ -8,6 +8,7 @@ use std::net::IpAddr;
 use foldhash::fast::FixedState;
 use parking_lot::Mutex;
 
+use super::hasher::PasswordHasher;
 use base::{BoundedTable, TokenBucket, network};
 use identity::AccountError;
 
@@ -31,6 +32,22 @@ pub(super) struct LoginThrottle {
 pub(super) struct LoginAttempt {
     /// The keys of the buckets that it has taken a token from.
     taken: Vec<u64>,
+}
+
+/// Forgives an attempt that ends before its password is hashed: by a full queue, or a timeout in
+/// it. Otherwise a storm of logins would lock out users with the right password.
+pub(super) struct QueuedAttempt<'a> {
+    pub(super) throttle: &'a LoginThrottle,
+    pub(super) attempt: &'a LoginAttempt,
+    pub(super) hasher: &'a PasswordHasher,
+}
+
+impl Drop for QueuedAttempt<'_> {
+    fn drop(&mut self) {
+        if !self.hasher.has_begun() {
+            self.throttle.forgive(self.attempt);
+        }
+    }
 }
 
 impl LoginThrottle {

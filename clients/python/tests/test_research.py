@@ -156,7 +156,10 @@ class ExistingClientTest(unittest.IsolatedAsyncioTestCase):
     """Requests as clients of earlier servers send them, with a key of an account."""
 
     async def asyncSetUp(self) -> None:
-        self.server = await Server("serve", HELIOS_ADMIN_USER="root", HELIOS_ADMIN_PASSWORD="root password").start()
+        # Without the rate limit, which polling reaches on a fast machine.
+        self.server = await Server(
+            "serve", HELIOS_ADMIN_USER="root", HELIOS_ADMIN_PASSWORD="root password", HELIOS__LIMITS__POLICIES__API__CAPACITY="0",
+        ).start()
         self.addAsyncCleanup(self.server.remove)
         self.api = f"http://127.0.0.1:{self.server.port}/api/v1"
         async with Starling(self.server.url) as root:

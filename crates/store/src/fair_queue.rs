@@ -63,11 +63,12 @@ impl<T> FairQueue<T> {
         FairQueueTicket { user, arrival }
     }
 
-    /// Takes the next item if it `fits`. No other one passes it, so heavy items do not starve.
+    /// Takes the next item if it `fits`. Its turn has come either way: later items do not pass it,
+    /// so heavy ones do not starve.
     pub(super) fn pop_if(&mut self, fits: impl FnOnce(&T) -> bool) -> Option<T> {
         let (&FlowTurn { finish, arrival }, &user) = self.turns.first_key_value()?;
-        self.flows.get(&user)?.items.get(&arrival).filter(|(_, item)| fits(item))?;
         self.now = self.now.max(finish);
+        self.flows.get(&user)?.items.get(&arrival).filter(|(_, item)| fits(item))?;
         self.edit(user, |flow| {
             flow.start = finish;
             flow.items.remove(&arrival).map(|(_, item)| item)
@@ -121,6 +122,15 @@ mod tests {
             serve(&mut queue, 1)
         };
         assert_eq!((0..5).map(round).collect::<String>(), "lllHl");
+    }
+
+    #[test]
+    fn later_items_do_not_pass_one_that_waits_for_room() {
+        let mut queue = FairQueue::default();
+        queue.push(None, 10_000, 'H');
+        assert_eq!(queue.pop_if(|_| false), None);
+        queue.push(Some(UserId::generate()), 1, 'l');
+        assert_eq!(serve(&mut queue, 2), "Hl");
     }
 
     #[test]

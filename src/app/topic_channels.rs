@@ -18,7 +18,8 @@ use tokio::sync::Semaphore;
 /// trip to the standby.
 const IN_FLIGHT_MAX: usize = 128;
 
-/// Those of all connections. The others that the hub allows are for other publishers.
+/// Those of all connections, on durable and on volatile topics each: only the first wait for the
+/// disk. The others that the hub allows are for other publishers.
 const IN_FLIGHT_TOTAL: usize = 256;
 
 /// The topics that match `atlas.topics`.
@@ -27,7 +28,8 @@ pub(super) struct TopicChannels {
     topics: Vec<String>,
     patterns: Arc<[TopicPattern]>,
     hub: Hub,
-    in_flight: Semaphore,
+    durable_in_flight: Semaphore,
+    volatile_in_flight: Semaphore,
     _subscriptions: Vec<Subscription>,
 }
 
@@ -62,8 +64,21 @@ impl TopicChannels {
         };
         let subscriptions = topics.iter().enumerate().map(subscribe);
         let subscriptions = subscriptions.collect::<Result<Vec<_>, SubscribeError>>()?;
-        let (topics, in_flight) = (topics.to_owned(), Semaphore::new(IN_FLIGHT_TOTAL));
-        Ok(Self { topics, patterns, hub: hub.clone(), in_flight, _subscriptions: subscriptions })
+        Ok(Self {
+            topics: topics.to_owned(),
+            patterns,
+            hub: hub.clone(),
+            durable_in_flight: Semaphore::new(IN_FLIGHT_TOTAL),
+            volatile_in_flight: Semaphore::new(IN_FLIGHT_TOTAL),
+            _subscriptions: subscriptions,
+        })
+    }
+
+    fn in_flight(&self, topic: &str) -> &Semaphore {
+        match self.hub.namespace(topic).is_some_and(|namespace| namespace.options().durable) {
+            true => &self.durable_in_flight,
+            false => &self.volatile_in_flight,
+        }
     }
 
     async fn prepare(&self, message: &ChannelPublication) -> Result<PreparedPublication, PublishError> {
@@ -102,7 +117,9 @@ impl ChannelTopics for TopicChannels {
     ) -> BoxFuture<'a, Vec<Result<usize, String>>> {
         // A publication has its place in the topic after its first poll, and those are in order.
         let published = stream::iter(messages)
-            .then(move |message| async move { (self.in_flight.acquire().await, self.prepare(message).await) })
+            .then(move |message| async move {
+                (self.in_flight(&message.topic).acquire().await, self.prepare(message).await)
+            })
             .map(move |(place, prepared)| async move {
                 let _place = place;
                 self.hub.publish_prepared(prepared?).await

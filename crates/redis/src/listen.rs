@@ -176,6 +176,7 @@ impl AtlasPort {
 impl Drop for AtlasPort {
     fn drop(&mut self) {
         self.begin_drain();
+        self.port.dropped.cancel();
         for thread in self.threads.drain(..) {
             // A thread that has panicked has reported it.
             let _ = thread.join();

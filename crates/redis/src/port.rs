@@ -56,6 +56,8 @@ pub(super) struct PortState {
     /// The connections that may still execute requests.
     pub(super) executing: TaskTracker,
     pub(super) drain: DrainDeadline,
+    /// Cancelled when the port is dropped. That blocks a thread, which may have subscribers.
+    pub(super) dropped: CancellationToken,
     pub(super) pending_logins: PendingLogins,
     pub(super) accepted: AtomicU64,
     pub(super) commands: AtomicU64,
@@ -143,6 +145,7 @@ impl PortState {
             http_logged: AtomicBool::new(false),
             saving: AtomicBool::new(false),
             drain: DrainDeadline::default(),
+            dropped: CancellationToken::new(),
             executing: TaskTracker::new(),
             clients: AtomicUsize::new(0),
             accepted: AtomicU64::new(0),

@@ -11,6 +11,8 @@ use super::request::Args;
 /// A batch with so many messages for topics is finished before more requests are processed.
 const MESSAGES_MAX: usize = 512;
 
+const INTERRUPTED: &str = "UNCERTAIN the server is stopping, and the message may have been published";
+
 /// Topics of the server that are channels as well.
 pub trait ChannelTopics: Send + Sync + std::fmt::Debug {
     /// Whether a channel is a topic.
@@ -73,7 +75,8 @@ impl PublishBatch {
     /// Publishes the messages and inserts their responses. Returns the requests that have failed.
     pub(super) async fn finish(self, port: &PortState, to: &mut ResponseBuffer) -> Vec<usize> {
         let Some(topics) = &port.topics else { return Vec::new() };
-        let results = topics.publish(&self.messages).await;
+        let results = port.dropped.run_until_cancelled(topics.publish(&self.messages)).await;
+        let results = results.unwrap_or_else(|| vec![Err(INTERRUPTED.to_owned()); self.messages.len()]);
         let (others, mut copied, mut failed) = (std::mem::take(&mut to.bytes), 0, Vec::new());
         for ((message, (offset, request)), result) in self.messages.iter().zip(self.places).zip(results) {
             to.bytes.extend_from_slice(&others[copied..offset]);

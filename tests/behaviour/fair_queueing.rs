@@ -6,9 +6,9 @@ use helios::testing::TestServer;
 use serde_json::{Value, json};
 
 use crate::accounts::{admin, logged_in, peer_of, server, server_with, text};
-use crate::jobs::{ask, enqueue, job};
+use crate::jobs::{ask, enqueue, held, job, lease, workers};
 use crate::universes::create;
-use crate::wait::{slow_disk, until};
+use crate::wait::{found, slow_disk, until};
 
 async fn user(server: &TestServer, name: &str) -> Client {
     peer_of(server, &text(&logged_in(server, name).await["accessToken"])).await
@@ -39,6 +39,26 @@ async fn users_take_turns_at_a_busy_store_and_each_keeps_its_order() {
         }
         assert!(turns.is_sorted() && turns.last() <= Some(&last), "{turns:?}");
     }
+}
+
+#[tokio::test]
+async fn the_end_of_a_worker_that_has_logged_out_does_not_pass_its_acknowledgement() {
+    let server = server_with(|config| (config.store.queue_max, config.jobs.everyone) = (8, false));
+    let (mut root, mut worker) = (peer_of(&server, &admin(&server).await).await, server.peer().await);
+    ask(&mut worker, "auth:login", json!({ "username": "root", "password": "root password" })).await;
+    ask(&mut worker, "jobs:work", json!({ "worker": "w", "concurrency": 1 })).await;
+    let id = enqueue(&mut root, "a", json!({ "maxAttempts": 1 })).await;
+    let (held, disk) = (held(&lease(&mut worker).await), slow_disk(&server).await);
+    begin(&mut root, 200, "kv:increment", &json!({ "key": "busy" })).await;
+    begin(&mut worker, 1, "jobs:ack", &held).await;
+    worker.send_request("auth:logout", Some(&json!({}))).await.unwrap();
+    worker.close().await.unwrap();
+    let is_gone =
+        async || (workers(&ask(&mut root, "jobs:stats", json!({})).await) == json!([])).then_some(());
+    found("the worker is gone", is_gone).await;
+    drop(disk);
+    let ended = async || Some(job(&mut root, &id).await["status"].take()).filter(|it| it != "IN_PROGRESS");
+    assert_eq!(found("the job has ended", ended).await, "DONE");
 }
 
 #[tokio::test]

@@ -136,10 +136,10 @@ impl LeaseDelivery {
             let _ = tokio::time::timeout(RETURN, self.wait_for_takeover(&mut session)).await;
         }
         starling.extensions().with(|workers: &mut WorkerNames| workers.0.remove(&self.worker));
-        // As its user, so that a busy store takes the worker's last acknowledgements first.
+        // As its user, also after a logout: a busy store must take its acknowledgements first.
         let labels = RequestLabels {
             id: self.ctx.request_id().as_ascii(),
-            user: starling.principal().user(),
+            user: starling.principal().user().or(self.ctx.principal().user()),
             trace: None,
         };
         // Its jobs may have been started.

@@ -165,6 +165,8 @@ class Starling:
         self._socket: ClientConnection | None = None
         self._unconfirmed: list[tuple[str, Any]] = []
         self._lost_registrations = False
+        self._registering: dict[Callable[[], Awaitable[None]], object] = {}
+        """For each registration, the one call of `register_again` that may still retry it."""
         self.registrations: list[Callable[[], Awaitable[None]]] = []
         """Called when the server has lost what was registered in the session, such as a worker."""
         self.caught_up = asyncio.Event()
@@ -723,6 +725,7 @@ class Starling:
     def _lose_registrations(self) -> None:
         """Withdraws those that are pending: repeated, they would run beside the next ones."""
         self._lost_registrations = True
+        self._registering.clear()
         for pending in [pending for pending in self._pending.values() if pending.registers]:
             del self._pending[pending.id]
             pending.fail(OutdatedRegistration())
@@ -740,8 +743,9 @@ class Starling:
 
     async def register_again(self, register: Callable[[], Awaitable[None]]) -> None:
         """Repeats one of :attr:`registrations` until it succeeds: the server may be busy just after its start."""
-        lifetime, delay = self._lifetime, 1.0
-        while lifetime is self._lifetime and register in self.registrations:
+        attempts = self._registering[register] = object()
+        delay = 1.0
+        while self._registering.get(register) is attempts and register in self.registrations:
             try:
                 return await register()
             except HeliosError as error:

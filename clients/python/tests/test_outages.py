@@ -446,6 +446,19 @@ class OutageTest(unittest.IsolatedAsyncioTestCase):
         client._socket.transport.abort()
         await asyncio.wait_for(registered.wait(), 10)
 
+    async def test_a_registration_that_is_repeated_ends_the_retries_of_the_previous_one(self) -> None:
+        client, attempts = await self.client((await self.start())[0].url), []
+
+        async def register() -> None:
+            attempts.append(len(attempts))
+            if len(attempts) == 1:
+                raise RequestError("METHOD_BUSY", "busy")
+
+        client.registrations.append(register)
+        with self.assertLogs("helios"):
+            await asyncio.gather(client.register_again(register), client.register_again(register))
+        self.assertEqual(attempts, [0, 1])
+
     async def test_the_client_connects_on_uvloop_which_races_no_addresses(self) -> None:
         server, _ = await self.start()
 

@@ -175,7 +175,9 @@ impl JobStep<'_> {
                 false => Ok(Enqueued { id: there.id, duplicate: true, status: there.status }),
             };
         }
-        self.check_capacity(new.owner.as_ref())?;
+        // A schedule has no caller who could try again.
+        let reserve = if new.schedule.is_some() { self.options.waiting_max.div_ceil(10) } else { 0 };
+        self.check_capacity(new.owner.as_ref(), reserve)?;
         let id = match new.id {
             Some(id) if read(self.view, id).is_some() => return Err(QueueError::Duplicate(id)),
             id => id.unwrap_or_else(JobId::generate),
@@ -194,13 +196,14 @@ impl JobStep<'_> {
         Ok(Enqueued { id, duplicate: false, status: Status::Pending })
     }
 
-    /// Checks the limits of the queue: whether one more job of this owner may wait.
-    pub(super) fn check_capacity(&self, owner: Option<&JobOwner>) -> Result<(), QueueError> {
-        let limit = self.options.waiting_max;
+    /// Checks whether one more job of this owner may wait. Each limit may be exceeded by `reserve`.
+    pub(super) fn check_capacity(&self, owner: Option<&JobOwner>, reserve: usize) -> Result<(), QueueError> {
+        let limit = self.options.waiting_max.saturating_add(reserve);
         if self.view.count(keys::READY.as_bytes()) + self.view.count(keys::DELAYED.as_bytes()) >= limit {
             return Err(QueueError::Full { limit });
         }
-        let (limit, subject) = (self.options.share(), owner.and_then(|owner| owner.subject.as_deref()));
+        let limit = self.options.share().saturating_add(reserve);
+        let subject = owner.and_then(|owner| owner.subject.as_deref());
         match subject.is_some_and(|it| shares::waiting_of(self.view, it) >= limit) {
             true => Err(QueueError::ShareFull { limit }),
             false => Ok(()),

@@ -79,7 +79,7 @@ impl JobStep<'_> {
                     }
                     strays += 1;
                 }
-                if given.len() >= LEASES_MAX || strays >= STRAY_MAX {
+                if given.len() >= LEASES_MAX || strays >= STRAY_MAX || self.is_full() {
                     break 'rounds;
                 }
             }

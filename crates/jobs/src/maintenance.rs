@@ -37,16 +37,14 @@ impl JobQueue {
         loop {
             let view = self.store().view();
             let now_ms = self.store().now_ms();
-            if now_ms < before_ms {
-                self.replan(now_ms).await;
-            }
-            before_ms = now_ms;
+            let is_replanning = now_ms < before_ms && self.replan(now_ms).await;
+            before_ms = if is_replanning { u64::MAX } else { now_ms };
             let due = tick::next_due(&view, &self.0.heads, self.options().retention_max);
             let mut wait = due.map_or(LOOK_EVERY, |at| Duration::from_millis(at.saturating_sub(now_ms)));
             wait = wait.clamp(Duration::from_millis(1), LOOK_EVERY);
             if due.is_some_and(|at| at <= now_ms) {
-                let is_draining = self.0.draining.is_cancelled();
-                match self.transact(move |step| Ok(step.tick(batch, is_draining))).await {
+                let (room_bytes, is_draining) = (self.store().room_bytes(), self.0.draining.is_cancelled());
+                match self.transact(move |step| Ok(step.tick(batch, room_bytes, is_draining))).await {
                     // Delayed jobs may be ready now.
                     Ok(_) => {
                         (refused, batch) = (false, (2 * batch).min(tick::BATCH));
@@ -87,18 +85,20 @@ impl JobQueue {
         let _ = deleted.await;
     }
 
-    /// Plans schedules again if their next run was planned by a clock that was ahead.
-    async fn replan(&self, now_ms: u64) {
+    /// Plans schedules again if their next run was planned by a clock that was ahead. Returns
+    /// whether there were any: some may be left.
+    async fn replan(&self, now_ms: u64) -> bool {
         if !self.schedules().iter().any(|schedule| schedule.earlier(now_ms).is_some()) {
-            return;
+            return false;
         }
         let planned = self.transact(|step| {
             step.replan();
             Ok(())
         });
         if let Err(error) = planned.await {
-            tracing::error!(%error, "schedules cannot be planned again after the clock was set back");
+            tracing::debug!(%error, "schedules cannot be planned again until the store can write");
         }
+        true
     }
 
     /// Refreshes the index of job types, for keys that other programs have written to the store.

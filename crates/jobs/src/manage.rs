@@ -149,7 +149,7 @@ impl JobStep<'_> {
     }
 
     fn requeue(&mut self, mut job: Job) -> Result<(), QueueError> {
-        self.check_capacity(job.owner.as_ref())?;
+        self.check_capacity(job.owner.as_ref(), 0)?;
         self.restore_dedup(&mut job)?;
         self.unindex(&job);
         job.status = Status::Pending;

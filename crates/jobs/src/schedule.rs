@@ -17,7 +17,7 @@ use super::error::{QueueError, check_depth};
 use super::ids::JobType;
 use super::job::JobOwner;
 use super::keys;
-use super::step::JobStep;
+use super::step::{JobStep, STEP_BYTES_MAX};
 use store::{Expiry, Value, View};
 
 /// What happens to runs that were missed because the server was down (misfire policy).
@@ -87,8 +87,14 @@ const LATE_MS: u64 = 60_000;
 /// The start of 2024: an expression without any match after it is rejected.
 const NEVER_FROM_MS: u64 = 1_704_067_200_000;
 
-/// The highest number of missed runs that are made up for at once.
+/// The highest number of missed runs that are made up for.
 const CAUGHT_UP_MAX: usize = 100;
+
+/// Roughly what a job takes in the store besides its payload.
+const JOB_BYTES: usize = 1_024;
+
+/// If the clock is set back by more than this, times that have run come again, as in Vixie cron.
+const SET_BACK_MAX_MS: u64 = 3 * 3_600_000;
 
 impl Schedule {
     /// Validates what does not depend on the state of the queue.
@@ -141,9 +147,26 @@ impl Schedule {
     /// The next run by the current clock, if it is earlier than the planned one, which was planned
     /// by a clock that was ahead.
     pub(super) fn earlier(&self, now_ms: u64) -> Option<u64> {
-        // A time that it has run for does not come again.
-        let next = self.next_after(now_ms.max(self.last_at.unwrap_or(0)))?;
+        let next = self.next_after(now_ms.max(self.ran_until(now_ms)))?;
         self.next_at.is_some_and(|planned| next < planned).then_some(next)
+    }
+
+    /// The time of the last run. 0 without one, or if it is far in the future.
+    fn ran_until(&self, now_ms: u64) -> u64 {
+        self.last_at.filter(|at| at.saturating_sub(now_ms) <= SET_BACK_MAX_MS).unwrap_or(0)
+    }
+
+    /// The times from `at` on that get a job now. Missed ones may take `bytes_max` together: later
+    /// schedules would wait for a commit that the store refuses.
+    fn due_times(&self, at: u64, now_ms: u64, bytes_max: usize) -> Vec<u64> {
+        let next = |at: &u64| (self.missed == MissedRunPolicy::All).then(|| self.next_after(*at))?;
+        let mut due = std::iter::successors(Some(at), next).take_while(|at| *at <= now_ms);
+        let runs = (bytes_max / (self.payload.get().len() + JOB_BYTES)).clamp(1, CAUGHT_UP_MAX);
+        let times = Vec::from_iter(due.by_ref().take(runs));
+        if due.next().is_some() {
+            tracing::warn!(schedule = self.name, runs, "a schedule makes up for only some missed runs");
+        }
+        times
     }
 
     fn job(&self) -> NewJob {
@@ -190,11 +213,13 @@ impl JobStep<'_> {
         Ok(())
     }
 
-    /// Writes a schedule with its next run after a time.
+    /// Writes a schedule with its next run after a time. One that it has run for does not come
+    /// again.
     fn plan(&mut self, before: Option<&Schedule>, schedule: &mut Schedule, after_ms: u64) {
         if let Some(at) = before.and_then(|before| before.next_at) {
             self.remove(keys::due(at, &schedule.name));
         }
+        let after_ms = after_ms.max(schedule.ran_until(self.now_ms));
         schedule.next_at = if schedule.paused { None } else { schedule.next_after(after_ms) };
         if let Some(at) = schedule.next_at {
             self.put_index_key(keys::due(at, &schedule.name), Expiry::Never);
@@ -211,13 +236,15 @@ impl JobStep<'_> {
             names.filter_map(|name| read(view, std::str::from_utf8(name).ok()?)).collect();
         let now_ms = self.now_ms;
         for mut schedule in all.into_iter().filter(|schedule| schedule.earlier(now_ms).is_some()) {
-            let (before, from_ms) = (schedule.clone(), now_ms.max(schedule.last_at.unwrap_or(0)));
-            self.plan(Some(&before), &mut schedule, from_ms);
+            if self.is_full() {
+                return;
+            }
+            self.plan(Some(&schedule.clone()), &mut schedule, now_ms);
         }
     }
 
-    /// Enqueues the jobs of all schedules that are due.
-    pub(super) fn fire_schedules(&mut self, left: &mut usize) {
+    /// Enqueues the jobs of schedules that are due. `room_bytes` are left in the store.
+    pub(super) fn fire_schedules(&mut self, left: &mut usize, room_bytes: usize) {
         let due: Vec<(u64, String)> = self
             .view
             .prefix(keys::DUE.as_bytes())
@@ -228,31 +255,30 @@ impl JobStep<'_> {
             .collect();
         *left -= due.len();
         for (at, name) in due {
+            if self.is_full() {
+                return;
+            }
             match read(self.view, &name) {
-                Some(schedule) => self.fire(schedule, at),
+                Some(schedule) => self.fire(schedule, at, room_bytes.saturating_sub(self.bytes)),
                 None => self.remove(keys::due(at, &name)),
             }
         }
     }
 
-    fn fire(&mut self, mut schedule: Schedule, at: u64) {
+    fn fire(&mut self, mut schedule: Schedule, at: u64, room_bytes: usize) {
         let before = schedule.clone();
         let late = self.now_ms.saturating_sub(at) > LATE_MS;
-        let mut times = vec![at];
-        if schedule.missed == MissedRunPolicy::All {
-            while times.len() < CAUGHT_UP_MAX
-                && let Some(next) =
-                    schedule.next_after(times[times.len() - 1]).filter(|next| *next <= self.now_ms)
-            {
-                times.push(next);
-            }
+        if late && at <= schedule.ran_until(self.now_ms) {
+            // It was planned by a clock that was far behind.
+            return self.plan(Some(&before), &mut schedule, at);
         }
-        let last = times[times.len() - 1];
+        let mut times = schedule.due_times(at, self.now_ms, STEP_BYTES_MAX.min(room_bytes / 2));
+        schedule.last_at = times.last().copied();
         if schedule.missed == MissedRunPolicy::Skip && late {
             times.clear();
         }
         for _ in &times {
-            // If the queue is full, the run is lost: the time passes, and the log says so.
+            // If even the reserve of the queue is full, the run is lost, and the log says so.
             match self.enqueue(schedule.job()) {
                 Ok(_) => schedule.fired += 1,
                 Err(error) => {
@@ -260,7 +286,6 @@ impl JobStep<'_> {
                 }
             }
         }
-        schedule.last_at = Some(last);
         self.plan(Some(&before), &mut schedule, self.now_ms);
     }
 }

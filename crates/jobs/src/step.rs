@@ -76,7 +76,13 @@ pub(super) struct JobStep<'a> {
     pub(super) events: Vec<JobEvent>,
     /// By how much the number of waiting jobs changes, for each owner.
     pub(super) shares: BTreeMap<String, isize>,
+    /// The bytes of the values in `commands`.
+    pub(super) bytes: usize,
 }
+
+/// A step with so many bytes of values takes on no further job or schedule. The store refuses a
+/// commit of 64 MiB, and would refuse it again at each retry.
+pub(super) const STEP_BYTES_MAX: usize = 16 << 20;
 
 /// A longer payload is stored under a key of its own, so that changes of its job do not rewrite it.
 pub(super) const PAYLOAD_INSIDE_MAX: usize = 2_048;
@@ -89,7 +95,12 @@ impl<'a> JobStep<'a> {
         random: &'a mut Random,
     ) -> Self {
         let (commands, events, shares) = Default::default();
-        Self { view, now_ms: view.now_ms(), options, heads, random, commands, events, shares }
+        Self { view, now_ms: view.now_ms(), options, heads, random, commands, events, shares, bytes: 0 }
+    }
+
+    /// Whether the rest of the work is left to the next step.
+    pub(super) fn is_full(&self) -> bool {
+        self.bytes >= STEP_BYTES_MAX
     }
 
     /// Ends the step, and returns what follows from it.
@@ -105,6 +116,7 @@ impl<'a> JobStep<'a> {
 
     pub(super) fn put(&mut self, key: String, value: Value, expiry: Expiry) {
         let (key, condition) = (key.into_bytes().into(), Condition::Always);
+        self.bytes += value.len();
         self.commands.push(Command::Set { key, value, condition, expiry });
     }
 

@@ -11,13 +11,14 @@ use store::View;
 pub(super) const BATCH: usize = 500;
 
 impl JobStep<'_> {
-    /// Handles what is due, at most so many jobs. Returns whether there may be more.
-    pub(super) fn tick(&mut self, mut left: usize, is_draining: bool) -> bool {
+    /// Handles what is due, at most so many jobs. `room_bytes` are left in the store. Returns
+    /// whether there may be more.
+    pub(super) fn tick(&mut self, mut left: usize, room_bytes: usize, is_draining: bool) -> bool {
         self.expire_leases(&mut left, is_draining);
         self.promote_delayed(&mut left);
-        self.fire_schedules(&mut left);
+        self.fire_schedules(&mut left, room_bytes);
         self.forget_beyond(&mut left);
-        left == 0
+        left == 0 || self.is_full()
     }
 
     fn expire_leases(&mut self, left: &mut usize, is_draining: bool) {

@@ -118,6 +118,12 @@ impl Store {
         StoreLimits::of(self.options()).usage(&self.view()) >= 0.99
     }
 
+    /// Returns the bytes that are left below `data_bytes_max`.
+    pub fn room_bytes(&self) -> usize {
+        let limits = StoreLimits::of(self.options());
+        limits.data_bytes.saturating_sub(limits.counted(&self.view()))
+    }
+
     /// Returns the bytes that are free on the disk of the data directory, if the system knows.
     pub fn disk_free_bytes(&self) -> Option<u64> {
         self.0.shared.disk.free_bytes(&self.0.options.data_dir)

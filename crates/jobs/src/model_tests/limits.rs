@@ -8,6 +8,7 @@ use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
 use super::super::*;
+use super::schedules::set_schedule;
 use base::{ByteSize, Clock};
 use store::testing::MemoryDisk;
 use store::{CommandError, StoreDeps, StoreOptions};
@@ -16,7 +17,7 @@ pub(super) fn queue_in(data_bytes_max: ByteSize) -> JobQueue {
     queue_with(data_bytes_max, &QueueOptions::default())
 }
 
-fn queue_with(data_bytes_max: ByteSize, queue: &QueueOptions) -> JobQueue {
+pub(super) fn queue_with(data_bytes_max: ByteSize, queue: &QueueOptions) -> JobQueue {
     let options = StoreOptions { data_dir: "/store".into(), data_bytes_max, ..StoreOptions::default() };
     let (disk, clock) = (Arc::new(MemoryDisk::new(1)), Clock::manual(1_000_000));
     let deps = StoreDeps { disk, clock, ..StoreDeps::default() };
@@ -69,11 +70,7 @@ async fn a_job_whose_effects_do_not_fit_is_retried() {
 #[tokio::test]
 async fn a_schedule_whose_job_does_not_fit_does_not_keep_old_jobs() {
     let queue = queue_with(ByteSize(100_000), &QueueOptions { retention_max: 1, ..QueueOptions::default() });
-    let schedule = json!({
-        "name": "s", "cron": "* * * * *", "timezone": "UTC", "type": "b", "payload": "x".repeat(60_000),
-        "created_at": 0,
-    });
-    queue.set_schedule(serde_json::from_str(&schedule.to_string()).unwrap()).await.unwrap();
+    set_schedule(&queue, "s", json!({ "payload": "x".repeat(60_000) })).await;
     queue.enqueue_each(vec![job_of("ann"); 3]).await;
     let worker = WorkerRegistration { worker: "w".into(), concurrency: 3, ..Default::default() };
     for Lease { job, token, .. } in queue.lease(worker, Duration::ZERO).await.unwrap() {
@@ -177,4 +174,17 @@ async fn a_deduplication_key_does_not_outlive_its_job() {
     queue.cancel(id, None).await.unwrap();
     queue.purge(FinishedJobFilter { status: Status::Cancelled, kind: None, before: None }, 1).await.unwrap();
     assert_eq!(expiry(), None);
+}
+
+#[tokio::test]
+async fn jobs_with_large_records_are_leased_in_several_commits() {
+    let queue = queue_in(ByteSize::mib(256));
+    let large = NewJob { created_by: Some("x".repeat(1 << 20)), ..job_of("ann") };
+    for _ in 0..70 {
+        queue.enqueue(large.clone()).await.unwrap();
+    }
+    let worker = WorkerRegistration { worker: "w".into(), concurrency: 70, ..Default::default() };
+    let _session = queue.register_worker(worker).await.unwrap();
+    tokio::spawn(queue.clone().run_maintenance());
+    until(|| queue.totals().ready == 0).await;
 }

@@ -5,6 +5,7 @@
 mod limits;
 mod races;
 mod run;
+mod schedules;
 mod workers;
 
 use std::collections::HashMap;
@@ -236,7 +237,7 @@ impl Run {
 
     fn tick(&mut self, queue: &JobQueue) -> bool {
         loop {
-            match self.rt.block_on(queue.transact(|step| Ok(step.tick(tick::BATCH, false)))) {
+            match self.rt.block_on(queue.transact(|step| Ok(step.tick(tick::BATCH, usize::MAX, false)))) {
                 Ok(true) => {}
                 Ok(false) => break,
                 Err(_) => return false,

@@ -7,17 +7,14 @@ use serde_json::json;
 
 use super::super::*;
 use super::limits::{job_of, queue_in, until};
+use super::schedules::set_schedule;
 use base::{ByteSize, StarlingId};
 
 #[tokio::test]
 async fn a_run_that_is_due_is_kept_when_its_schedule_is_set_again() {
     let queue = queue_in(ByteSize::mib(1));
-    let set = async |name: &str, cron: &str| {
-        let schedule = json!({
-            "name": name, "cron": cron, "timezone": "UTC", "type": "a", "payload": null, "created_at": 0,
-        });
-        queue.set_schedule(serde_json::from_str(&schedule.to_string()).unwrap()).await.unwrap().next_at
-    };
+    let set =
+        async |name: &str, cron: &str| set_schedule(&queue, name, json!({ "cron": cron })).await.next_at;
     let due = set("same", "* * * * *").await;
     set("changed", "* * * * *").await;
     queue.store().clock().advance_ms(60_000);

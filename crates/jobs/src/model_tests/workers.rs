@@ -61,7 +61,9 @@ impl Office {
             6 => {
                 let by = self.chance(3_000);
                 self.run.clock.advance_ms(by);
-                self.ask(async move { queue.transact(|step| Ok(step.tick(tick::BATCH, false))).await });
+                self.ask(async move {
+                    queue.transact(|step| Ok(step.tick(tick::BATCH, usize::MAX, false))).await
+                });
             }
             7 => {
                 let worker = self.chance(WORKERS);

@@ -124,7 +124,7 @@ async fn what_is_done_with_jobs_is_recorded() {
     ann.post(&format!("{path}/retry"), Value::Null).await;
     root.post("/api/v1/jobs/dlq/replay", json!({ "limit": 1 })).await;
     root.post("/api/v1/jobs/dlq/purge", Value::Null).await;
-    let nightly = json!({ "cron": "0 3 * * *", "type": "a" });
+    let nightly = json!({ "cron": "0 3 * * *", "type": "a", "payload": "x".repeat(10_000) });
     root.put("/api/v1/jobs/schedules/nightly", nightly).await;
     root.put("/api/v1/jobs/schedules/wrong", json!({ "cron": "0 0 30 2 *", "type": "a" })).await;
     root.delete("/api/v1/jobs/schedules/nightly").await;
@@ -153,6 +153,8 @@ async fn what_is_done_with_jobs_is_recorded() {
         (&json!("ann"), &json!("root"))
     );
     assert_eq!(of("job.enqueue")["after"]["first"], made["job_id"]);
+    assert_eq!(of("job.schedule")["after"]["payload"]["bytes"], 10_002, "not the payload itself");
+    assert_eq!(of("job.unschedule")["before"]["payload"], of("job.schedule")["after"]["payload"]);
     // The others of the minute are written down when it is over, or the server stops.
     let mut server = server;
     server.drain().recv().unwrap();

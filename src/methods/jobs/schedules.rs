@@ -1,7 +1,7 @@
 //! Schedules: `jobs:schedule`, `jobs:unschedule` and `jobs:schedules`.
 
-use serde_json::json;
 use serde_json::value::to_raw_value;
+use serde_json::{Value, json};
 
 use super::super::errors;
 use super::JobDeps;
@@ -17,6 +17,9 @@ use session::dispatch::{Context, MethodError};
 
 /// The most schedules of one page.
 const LIMIT_MAX: usize = 500;
+
+/// The largest payload in an audit record, in bytes. A thousand records are sealed in one commit.
+const AUDITED_PAYLOAD_MAX: usize = 8 << 10;
 
 pub(super) async fn set(
     ctx: Context,
@@ -43,9 +46,8 @@ pub(super) async fn set(
         owner: Some(owner_of(&ctx.principal())),
     };
     let target = format!("schedule:{}", schedule.name);
-    let before = deps.queue.schedule(&schedule.name).ok().map(|before| json!(JobSchedule::from(before)));
-    let entry = AuditEntry::done("job.schedule", target)
-        .with_change(before, Some(json!(JobSchedule::from(schedule.clone()))));
+    let before = deps.queue.schedule(&schedule.name).ok().map(audited);
+    let entry = AuditEntry::done("job.schedule", target).with_change(before, Some(audited(schedule.clone())));
     schedule.check().map_err(|error| errors::queue(&error))?;
     deps.trail.record(&ctx, entry).await?;
     let set = deps.queue.set_schedule(schedule).await.map_err(|error| errors::queue(&error))?;
@@ -59,9 +61,21 @@ pub(super) async fn remove(
 ) -> Result<JobScheduleRemoved, MethodError> {
     let before = deps.queue.schedule(&params.name).map_err(|error| errors::queue(&error))?;
     let entry = AuditEntry::done("job.unschedule", format!("schedule:{}", params.name));
-    deps.trail.record(&ctx, entry.with_change(Some(json!(JobSchedule::from(before))), None)).await?;
+    deps.trail.record(&ctx, entry.with_change(Some(audited(before)), None)).await?;
     deps.queue.remove_schedule(params.name).await.map_err(|error| errors::queue(&error))?;
     Ok(JobScheduleRemoved { removed: true })
+}
+
+/// A schedule as the audit log has it: a large payload is replaced by its size and its hash.
+fn audited(schedule: Schedule) -> Value {
+    let payload = schedule.payload.get().as_bytes();
+    let digest = (payload.len() > AUDITED_PAYLOAD_MAX)
+        .then(|| json!({ "bytes": payload.len(), "blake3": blake3::hash(payload).to_string() }));
+    let mut fields = json!(JobSchedule::from(schedule));
+    if let Some(digest) = digest {
+        fields["payload"] = digest;
+    }
+    fields
 }
 
 pub(super) async fn list(

@@ -49,7 +49,7 @@ enum ClusterCommand {
         #[arg(value_name = "ADDRESS")]
         new: String,
     },
-    /// Shows the round-trip latency from the node to the others, in milliseconds.
+    /// Shows the round-trip latency from the node to the others, in milliseconds. Ask the leader.
     Latency,
     /// Shows the uptime of the node and its time in each role.
     Uptime,

@@ -48,15 +48,19 @@ pub(super) fn add_access_rule(to: &mut RegistryBuilder) {
 
 /// Publishes the events until the hub is closed.
 pub async fn publish_cluster_events(administrator: Administrator, hub: Hub, store: Store) {
-    let (mut before, clock) = (None, store.clock());
+    let (mut before, clock) = (None::<ClusterStatus>, store.clock());
     let mut published: Option<Vec<PublishedMember>> =
         store.view().value(PUBLISHED_MEMBERS).and_then(|it| serde_json::from_slice(it.as_bytes()).ok());
     for look in (1_u64..).take_while(|_| !hub.is_closed()) {
         let now = ClusterState { status: administrator.status(), latency: administrator.latency() };
-        let members = Vec::from_iter(now.status.peers.iter().map(PublishedMember::of));
+        let known = published.as_deref().unwrap_or_default();
+        let members = now.members(known);
         let mut events = Vec::from_iter(before.is_none().then(|| ("state_change", json!(now.status.node))));
         events.extend(member_changes(published.as_ref().unwrap_or(&members), &members));
-        events.extend(now.changes_since(before.as_ref()));
+        events.extend(now.reachability_changes(known, &members));
+        if before.is_some_and(|before| before.snapshot != now.status.snapshot) {
+            events.push(("snapshot", json!(now.status.snapshot)));
+        }
         let mut are_published = true;
         for (kind, data) in events {
             are_published &= publish(&hub, clock, kind, &data).await;
@@ -70,7 +74,7 @@ pub async fn publish_cluster_events(administrator: Administrator, hub: Hub, stor
         if look.is_multiple_of(LOOKS_PER_UPDATE) {
             publish(&hub, clock, STATUS_UPDATE, &json!(now.status)).await;
         }
-        before = Some(now);
+        before = Some(now.status);
         tokio::time::sleep(LOOK).await;
     }
 }
@@ -100,13 +104,11 @@ struct PublishedMember {
     name: String,
     address: String,
     votes: bool,
+    #[serde(default)]
+    unreachable: bool,
 }
 
 impl PublishedMember {
-    fn of(peer: &ClusterPeer) -> Self {
-        Self { id: peer.id, name: peer.name.clone(), address: peer.address.clone(), votes: peer.votes }
-    }
-
     fn event(&self, change: &str) -> ClusterEvent {
         ("peer_change", json!({ "change": change, "name": self.name, "address": self.address }))
     }
@@ -130,27 +132,32 @@ struct ClusterState {
 }
 
 impl ClusterState {
-    fn is_unreachable(&self, name: &str) -> bool {
-        self.latency.peers.get(name).is_some_and(|latency| !latency.reachable)
+    /// The members. A new leader that has no verdict on one yet keeps the one that is `known`.
+    fn members(&self, known: &[PublishedMember]) -> Vec<PublishedMember> {
+        let member = |peer: &ClusterPeer| {
+            let unreachable = match self.latency.peers.get(&peer.name) {
+                _ if peer.name == self.status.node.name => false,
+                Some(latency) if latency.connection_healthy || !latency.reachable => !latency.reachable,
+                _ => is_unreachable(known, &peer.name),
+            };
+            let (name, address) = (peer.name.clone(), peer.address.clone());
+            PublishedMember { id: peer.id, name, address, votes: peer.votes, unreachable }
+        };
+        self.status.peers.iter().map(member).collect()
     }
 
-    /// The events of reachability and snapshots. A new leader has no earlier state.
-    fn changes_since(&self, before: Option<&Self>) -> Vec<ClusterEvent> {
-        let mut events = Vec::new();
-        for name in self.latency.peers.keys() {
-            let change = match (before.is_some_and(|it| it.is_unreachable(name)), self.is_unreachable(name)) {
-                (false, true) => "unreachable",
-                (true, false) => "reachable",
-                _ => continue,
-            };
-            // A replacement has the name of the dead node before it.
-            let named = self.status.peers.iter().filter(|peer| peer.name == *name);
-            let last_heard = named.min_by_key(|peer| peer.contact_ms.unwrap_or(u64::MAX));
-            events.extend(last_heard.map(|peer| PublishedMember::of(peer).event(change)));
-        }
-        if before.is_some_and(|before| before.status.snapshot != self.status.snapshot) {
-            events.push(("snapshot", json!(self.status.snapshot)));
-        }
-        events
+    fn reachability_changes(&self, before: &[PublishedMember], now: &[PublishedMember]) -> Vec<ClusterEvent> {
+        // A replacement has the name of the dead node before it.
+        let is_last_heard = |member: &&PublishedMember| {
+            let named = self.status.peers.iter().filter(|peer| peer.name == member.name);
+            named.min_by_key(|peer| peer.contact_ms.unwrap_or(u64::MAX)).is_some_and(|it| it.id == member.id)
+        };
+        let changed = now.iter().filter(|it| it.unreachable != is_unreachable(before, &it.name));
+        let event = |it: &PublishedMember| it.event(if it.unreachable { "unreachable" } else { "reachable" });
+        changed.filter(is_last_heard).map(event).collect()
     }
+}
+
+fn is_unreachable(members: &[PublishedMember], name: &str) -> bool {
+    members.iter().any(|member| member.name == name && member.unreachable)
 }

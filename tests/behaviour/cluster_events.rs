@@ -5,7 +5,8 @@ use helios::client::{Client, ClientOptions, ConnectError};
 use helios::testing::{MockFrame, MockStarling, MockWebSocket};
 use serde_json::{Value, json};
 
-use crate::cluster_nodes::{Cluster, LATE_ELECTIONS};
+use crate::cluster_nodes::{Cluster, LATE_ELECTIONS, wait_for};
+use crate::cluster_roles::transfer;
 
 /// The data of the next event of a type.
 async fn event(starling: &mut MockStarling, kind: &str) -> Value {
@@ -148,4 +149,44 @@ async fn a_removal_right_after_a_transfer_is_published() {
     assert!(admin.resume().await.recovered);
     let published = async { while event(&mut admin, "peer_change").await["change"] != "removed" {} };
     tokio::time::timeout(std::time::Duration::from_secs(30), published).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_node_that_is_lost_under_one_leader_and_returns_under_the_next_is_reported_once_each() {
+    let mut cluster = Cluster::start("serve", LATE_ELECTIONS);
+    let leader = cluster.leader();
+    let (next, lost) = ((leader + 1) % 3, (leader + 2) % 3);
+    let mut admin =
+        MockStarling::connect(&format!("{}?token={}", cluster.url(next), cluster.login(next))).await;
+    admin.subscribe("cluster:events").await;
+    let name = cluster.members[lost].name.clone();
+    let next_change = async |admin: &mut MockStarling| loop {
+        let change = event(admin, "peer_change").await;
+        if change["name"] == name {
+            return change["change"].clone();
+        }
+    };
+    cluster.kill(lost);
+    while next_change(&mut admin).await != "unreachable" {}
+    // By then, this leader has stored what it has published.
+    event(&mut admin, "status_update").await;
+    admin.cut();
+    transfer(&cluster, next);
+    assert!(admin.resume().await.recovered);
+    event(&mut admin, "state_change").await;
+    cluster.run(lost);
+    assert_eq!(next_change(&mut admin).await, "reachable");
+}
+
+#[test]
+fn a_former_leader_no_longer_reports_a_node_as_missing() {
+    let mut cluster = Cluster::start("serve", LATE_ELECTIONS);
+    let leader = cluster.leader();
+    let unhealthy = |cluster: &Cluster, count: u64| {
+        cluster.admin(leader, &["latency"]).filter(|report| report["health_summary"]["unhealthy"] == count)
+    };
+    cluster.kill((leader + 2) % 3);
+    wait_for("the node is missing", || unhealthy(&cluster, 1));
+    transfer(&cluster, (leader + 1) % 3);
+    wait_for("that is left to the next leader", || unhealthy(&cluster, 0));
 }

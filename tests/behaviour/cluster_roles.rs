@@ -119,7 +119,7 @@ async fn a_follower_takes_more_clients_when_the_limit_is_raised() {
     }
 }
 
-fn transfer(cluster: &Cluster, to: usize) {
+pub(crate) fn transfer(cluster: &Cluster, to: usize) {
     let name = &cluster.members[to].name;
     wait_for("it leads", || {
         cluster.admin(to, &["transfer", name]);

@@ -37,9 +37,11 @@ impl RaftNode {
     fn count_time(&self) {
         let now = self.metrics();
         let purged = now.purged.map_or(0, |purged| purged.index);
-        let members: Vec<_> =
-            now.membership_config.membership().nodes().map(|(_, member)| member.name.clone()).collect();
-        self.statistics.tick(RaftState { state: now.state, term: now.current_term, purged }, &members);
+        // A node that follows a leader asks nobody, so what it knew of the others goes stale.
+        let follows = !now.state.is_leader() && !now.state.is_candidate() && self.has_majority();
+        let members = now.membership_config.membership().nodes().filter(|_| !follows);
+        let peers = Vec::from_iter(members.map(|(_, member)| member.name.clone()));
+        self.statistics.tick(RaftState { state: now.state, term: now.current_term, purged }, &peers);
     }
 
     fn measure_lag(&self) {

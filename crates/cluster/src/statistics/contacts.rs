@@ -77,7 +77,7 @@ impl Contacts {
         }
     }
 
-    /// Forgets nodes that left the cluster. Returns their names.
+    /// Forgets all other nodes. Returns their names.
     pub(super) fn keep(&mut self, members: &[String]) -> Vec<String> {
         self.0.extract_if(.., |name, _| !members.contains(name)).map(|(name, _)| name).collect()
     }

@@ -221,7 +221,7 @@ impl ClusterMetrics {
         }
     }
 
-    /// Removes a node that has left the cluster.
+    /// Removes the series of a node.
     pub(super) fn forget(&self, peer: &str) {
         // Those that were never set are not there.
         [&self.healthy, &self.silence, &self.failures, &self.peer_lag]

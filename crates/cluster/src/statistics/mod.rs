@@ -76,9 +76,9 @@ impl Statistics {
         self.metrics.snapshot(kind, of, took);
     }
 
-    /// Counts the time since the last call, and updates the metrics.
-    pub(crate) fn tick(&self, state: RaftState, members: &[String]) {
-        self.contacts.lock().keep(members).iter().for_each(|gone| self.metrics.forget(gone));
+    /// Counts the time since the last call, forgets all nodes but `peers`, and updates the metrics.
+    pub(crate) fn tick(&self, state: RaftState, peers: &[String]) {
+        self.contacts.lock().keep(peers).iter().for_each(|gone| self.metrics.forget(gone));
         let passed = std::mem::replace(&mut *self.ticked.lock(), Instant::now()).elapsed();
         let (now_ms, mut uptime) = (self.clock.now_ms(), self.uptime.lock());
         uptime.tick(state, now_ms, passed.as_millis() as u64);

@@ -159,6 +159,18 @@ fn all_ports_of_all_nodes_share_one_rate_limit() {
 }
 
 #[test]
+fn a_read_port_admits_a_client_when_its_next_window_has_begun_on_the_leader() {
+    let all = Replicas::start(
+        "universes.everyone = true\n\
+         limits.policies.demo = { by = \"address\", face = \"demo\", capacity = 3, per = \"1h\", window = true }",
+    );
+    let status = || http(&all.ports[all.follower(1)], "GET /api/universes", "", &Value::Null).unwrap().0;
+    assert_eq!([(); 3].map(|()| status()), [200; 3]);
+    all.call("limits:reset", &json!({ "policy": "demo", "client": "address:127.0.0.1" }));
+    assert_eq!([(); 4].map(|()| status()), [200, 200, 200, 429]);
+}
+
+#[test]
 fn the_rate_limit_of_a_read_port_goes_on_under_the_next_leader() {
     let mut all =
         Replicas::start("limits.policies.get = { methods = [\"universe:get\"], capacity = 3, per = \"1h\" }");

@@ -11,7 +11,7 @@ use actix_rt::task::spawn_blocking;
 use base::Live;
 use hub::{Hub, HubDeps, TopicOptions};
 use parking_lot::Mutex;
-use session::dispatch::{RateLimiter, RegistryBuilder};
+use session::dispatch::{LimitOptions, PolicyOptions, RateLimiter, RegistryBuilder};
 use session::{Hooks, ServerState, SessionDeps, Starlings, write_message_frame};
 use store::Store;
 use telemetry::Metrics;
@@ -20,6 +20,7 @@ use universes::UniverseReplica;
 use super::node_config::{ConfigInputs, NodeConfig};
 use crate::adapters::take_on_leader;
 use crate::app::start::StartError;
+use crate::config::Config;
 use crate::gateway::{GatewayOptions, GatewayState, LeaderRounds, LiveGateway, ReadBarrier};
 use crate::methods;
 
@@ -48,7 +49,7 @@ impl ReadReplica {
             relay: node.relay(),
             universes: UniverseReplica::new(&store, &config.universes),
             tokens: KeyRing::read_only(&store, &config.tokens),
-            limits: RateLimiter::new(&config.rate_limits(), store.clock(), store.metrics()),
+            limits: RateLimiter::new(&flood_limits(&config), store.clock(), store.metrics()),
             options: LiveGateway::new(&config.gateway, &config.connections.origins),
             configured: Arc::default(),
             store,
@@ -152,8 +153,19 @@ impl ReadReplica {
         }
         *configured = now;
         let config = self.config.effective();
-        self.limits.reconfigure(&config.rate_limits());
+        self.limits.reconfigure(&flood_limits(&config));
         let listen = config.cluster.read_address().unwrap_or(config.gateway.listen);
         self.options.set(&GatewayOptions { listen, ..config.gateway }, &config.connections.origins);
     }
+}
+
+/// The rate limits by which a replica keeps a flood away from the leader. A fixed window of its own
+/// can overlap two of the leader's, so it admits twice as much.
+fn flood_limits(config: &Config) -> LimitOptions {
+    let mut limits = config.rate_limits();
+    let twice = |tokens: u64| tokens.saturating_mul(2).min(PolicyOptions::CAPACITY_MAX);
+    for policy in limits.policies.values_mut().filter(|policy| policy.window) {
+        (policy.capacity, policy.refill) = (twice(policy.capacity), twice(policy.refill));
+    }
+    limits
 }

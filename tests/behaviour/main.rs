@@ -34,6 +34,7 @@ mod cli_terminal;
 mod cli_universe;
 mod client_cases;
 mod client_heartbeat;
+mod clock_correction;
 mod cluster;
 mod cluster_audit;
 mod cluster_balancer;

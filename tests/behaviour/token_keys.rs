@@ -68,7 +68,14 @@ async fn a_session_of_an_api_key_that_was_taken_by_a_forged_state_token_ends() {
     let principal = Some(text(&owner.request("auth:me", json!({})).await.unwrap()["userId"]));
     owner.cut();
     let starling = owner.session().parse().unwrap();
-    let token = StateToken { starling, principal, states: Map::new(), claims: Map::new(), lifetime_s: None };
+    let token = StateToken {
+        starling,
+        principal,
+        states: Map::new(),
+        claims: Map::new(),
+        lifetime_s: None,
+        timestamp_min: 0,
+    };
     let forged = leak(&server).issue_state(&token, server.store().now_ms(), 60, 4_096).unwrap().token;
     let mut thief = MockStarling::connect(server.ws_url()).await;
     thief.set_token(&forged);

@@ -64,7 +64,14 @@ fn neither_kind_of_token_passes_for_the_other() {
     let access = issue(&keys, &claims).unwrap();
     assert!(state_token::verify(&keys, &access, NOW).is_err());
     let (starling, principal) = (StarlingId::generate(), Some("ann".to_owned()));
-    let state = StateToken { starling, principal, states: Map::new(), claims: Map::new(), lifetime_s: None };
+    let state = StateToken {
+        starling,
+        principal,
+        states: Map::new(),
+        claims: Map::new(),
+        lifetime_s: None,
+        timestamp_min: 0,
+    };
     let state = state_token::issue(&keys, &state, NOW, 900, 16_384).unwrap().token;
     assert!(!is_access_token(&state));
     assert_eq!(verify(&keys, &state, NOW), Err(TokenError::Invalid));

@@ -28,6 +28,9 @@ pub struct StateToken {
     pub claims: Map<String, Value>,
     /// How long it is valid, if not as long as usual.
     pub lifetime_s: Option<u64>,
+    /// The least `timestamp`, in milliseconds since the Unix epoch. It orders the tokens of a
+    /// session, also if the clock was set back.
+    pub timestamp_min: u64,
 }
 
 /// An issued token.
@@ -91,7 +94,7 @@ pub(super) fn issue(
     let sealed = signing::seal(key, &token.starling.to_string(), &states).ok_or(TokenIssueError::Unsigned)?;
     let written = JwtClaims {
         starling: token.starling,
-        timestamp: now_ms,
+        timestamp: now_ms.max(token.timestamp_min),
         sub: token.principal.clone(),
         state: json!({ "connected": true, "lastConnected": null }),
         states: sealed.into(),

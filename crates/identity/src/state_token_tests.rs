@@ -22,6 +22,7 @@ fn token() -> StateToken {
         states,
         claims,
         lifetime_s: None,
+        timestamp_min: 0,
     }
 }
 

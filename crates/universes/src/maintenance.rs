@@ -44,7 +44,7 @@ impl UniverseWriter {
     }
 
     fn expire(&mut self) {
-        self.engine.now_ms = self.shared.store.now_ms().max(self.engine.now_ms);
+        self.engine.now_ms = self.shared.store.now_ms();
         let mut count = DELETIONS_MAX;
         while count == DELETIONS_MAX {
             let deleted = self.engine.expire();

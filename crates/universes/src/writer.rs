@@ -107,8 +107,7 @@ impl UniverseWriter {
     }
 
     fn carry_out(&mut self, operation: QueuedOperation, place: usize) -> CompletedOperation {
-        let now_ms = self.shared.store.now_ms();
-        self.engine.now_ms = now_ms.max(self.engine.now_ms);
+        self.engine.now_ms = self.shared.store.now_ms();
         // The revision of the commit will be higher, so no version is used twice, even by a
         // restart.
         self.engine.version = (self.shared.store.view().revision() + 1) << PLACE_BITS | place as u64;

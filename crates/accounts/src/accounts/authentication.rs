@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use uuid::Uuid;
 
-use super::records::{ApiKey, User, api_key_key, read, revoked_key, user_key};
+use super::records::{ApiKey, User, api_key_key, login_key, read, revoked_key, user_key};
 use super::secret;
 use super::{ACCESS_HONOURED_MAX, Accounts};
 use base::UserId;
@@ -65,14 +65,20 @@ impl Accounts {
         let view = self.view();
         let user = read::<User>(&view, &user_key(user))?.0.filter(|user| !user.disabled);
         let user = user.ok_or(AuthenticationError::Revoked)?;
-        let ended = proof.expires_at().is_some_and(|at| at.saturating_add(grace_ms) <= self.now_ms());
+        let now_ms = self.now_ms();
+        let ended = proof.expires_at().is_some_and(|at| at.saturating_add(grace_ms) <= now_ms);
         let mut scopes = None;
         match proof {
-            Proof::Token { jti, sid, generation, key_epoch, .. } => {
+            Proof::Token { jti, sid, generation, key_epoch, expires_at } => {
                 let void = |id: Uuid| view.get(&revoked_key(id)).is_some();
                 // A later generation belongs to a change of the password that is just being
                 // committed.
                 if generation < user.generation || void(sid) || void(jti) {
+                    return Err(AuthenticationError::Revoked.into());
+                }
+                // A jump of the clock can delete a revocation, but does not bring a login back.
+                if generation == user.generation && now_ms < expires_at && view.get(&login_key(sid)).is_none()
+                {
                     return Err(AuthenticationError::Revoked.into());
                 }
                 if key_epoch != self.0.ring.key_epoch() {

@@ -31,7 +31,7 @@ fn latest(sid: Uuid, shown: &str, login: &LoginRecord, now_ms: u64) -> Option<St
     for replaced_at in login.refreshed.iter().rev() {
         let (token, hash) = secret::next_refresh_token(sid, &secret, &login.mac_key);
         if hash == login.hash {
-            return Some(token).filter(|_| now_ms.saturating_sub(*replaced_at) <= REUSE_GRACE_MS);
+            return Some(token).filter(|_| now_ms.abs_diff(*replaced_at) <= REUSE_GRACE_MS);
         }
         secret = secret::parse(secret::REFRESH, &token)?.1.to_owned();
     }
@@ -86,8 +86,7 @@ impl Accounts {
                 };
             }
             let (token, hash) = secret::next_refresh_token(sid, shown, &login.mac_key);
-            let is_known =
-                |at: &u64| login.refreshed_from == from && now_ms.saturating_sub(*at) <= REUSE_GRACE_MS;
+            let is_known = |at: &u64| login.refreshed_from == from && now_ms.abs_diff(*at) <= REUSE_GRACE_MS;
             let mut refreshed: Vec<u64> = login.refreshed.iter().copied().filter(is_known).collect();
             refreshed.push(now_ms);
             let superfluous = refreshed.len().saturating_sub(REPLACED_MAX);

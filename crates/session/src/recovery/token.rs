@@ -35,7 +35,8 @@ pub(crate) async fn issue(
     claims.extend(more);
     let principal = owner.subject();
     let lifetime_s = lifetime.map(|lifetime| lifetime.as_secs().max(1));
-    let token = StateToken { starling: session.id(), principal, states, claims, lifetime_s };
+    let timestamp_min = session.used_token_ms();
+    let token = StateToken { starling: session.id(), principal, states, claims, lifetime_s, timestamp_min };
     let issued = shared.tokens.issue(&token).map_err(|error| not_issued(&error))?;
     // A session with a token must store its requests, also those that would make room.
     if !session.is_resumable() && shared.journal.storage().is_some_and(|storage| !storage.has_room()) {

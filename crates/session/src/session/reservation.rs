@@ -76,6 +76,11 @@ impl Session {
         }
     }
 
+    /// The timestamp of the last token that has resumed the session. Older ones are refused.
+    pub(crate) fn used_token_ms(&self) -> u64 {
+        self.state.lock().resume.as_ref().map_or(0, |resume| resume.used)
+    }
+
     /// Whether the client of this name has the session, or had it last.
     pub(crate) fn has_client(&self, name: &str) -> bool {
         self.state.lock().resume.as_ref().is_some_and(|resume| resume.instance.as_deref() == Some(name))

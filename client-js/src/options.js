@@ -28,7 +28,8 @@ export const DEFAULTS = Object.freeze({
   connectTimeout: 10_000,
   reconnect: true,
   backoffMin: 500,
-  backoffMax: 20_000,
+  // Below the default grace of presence, so that nobody leaves after an outage.
+  backoffMax: 8_000,
   queue: 'wait',
   queueMax: 1000,
   heartbeat: 30_000,

@@ -129,7 +129,7 @@ class Starling:
         timeout: float = 30.0,
         heartbeat: float = 20.0,
         queue_max: int = 1000,
-        backoff: tuple[float, float] = (0.5, 20.0),
+        backoff: tuple[float, float] = (0.5, 8.0),
         on_recovery: Callable[[Recovery], None] | None = None,
     ) -> None:
         self.connected = False

@@ -180,11 +180,10 @@ async fn a_deduplication_key_does_not_outlive_its_job() {
 async fn jobs_with_large_records_are_leased_in_several_commits() {
     let queue = queue_in(ByteSize::mib(256));
     let large = NewJob { created_by: Some("x".repeat(1 << 20)), ..job_of("ann") };
-    for _ in 0..70 {
-        queue.enqueue(large.clone()).await.unwrap();
-    }
-    let worker = WorkerRegistration { worker: "w".into(), concurrency: 70, ..Default::default() };
+    queue.enqueue_each(vec![large; 17]).await;
+    let worker = WorkerRegistration { worker: "w".into(), concurrency: 17, ..Default::default() };
     let _session = queue.register_worker(worker).await.unwrap();
-    tokio::spawn(queue.clone().run_maintenance());
-    until(|| queue.totals().ready == 0).await;
+    for leases in [16, 1] {
+        assert_eq!(queue.lease_for(queue.0.workers.demands()).await.unwrap().len(), leases);
+    }
 }

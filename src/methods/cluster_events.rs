@@ -49,8 +49,7 @@ pub(super) fn add_access_rule(to: &mut RegistryBuilder) {
 /// Publishes the events until the hub is closed.
 pub async fn publish_cluster_events(administrator: Administrator, hub: Hub, store: Store) {
     let (mut before, clock) = (None::<ClusterStatus>, store.clock());
-    let mut published: Option<Vec<PublishedMember>> =
-        store.view().value(PUBLISHED_MEMBERS).and_then(|it| serde_json::from_slice(it.as_bytes()).ok());
+    let mut published = published_members(&hub, &store).await;
     for look in (1_u64..).take_while(|_| !hub.is_closed()) {
         let now = ClusterState { status: administrator.status(), latency: administrator.latency() };
         let known = published.as_deref().unwrap_or_default();
@@ -77,6 +76,22 @@ pub async fn publish_cluster_events(administrator: Administrator, hub: Hub, stor
         before = Some(now.status);
         tokio::time::sleep(LOOK).await;
     }
+}
+
+/// The members as the events of earlier leaders describe them.
+async fn published_members(hub: &Hub, store: &Store) -> Option<Vec<PublishedMember>> {
+    let mut members: Vec<PublishedMember> =
+        serde_json::from_slice(store.view().value(PUBLISHED_MEMBERS)?.as_bytes()).ok()?;
+    // A leader that loses its majority writes an event, but not the members after it.
+    hub.preload(&[CLUSTER_EVENTS.to_owned()]).await;
+    let history = hub.history(CLUSTER_EVENTS, None, usize::MAX).ok().and_then(|(_, history)| history.ok());
+    for event in history.iter().flatten().filter_map(|entry| entry.data.read::<Json>().ok()) {
+        let named = members.iter_mut().filter(|member| event["data"]["name"] == member.name);
+        if let Some(change @ ("reachable" | "unreachable")) = event["data"]["change"].as_str() {
+            named.for_each(|member| member.unreachable = change == "unreachable");
+        }
+    }
+    Some(members)
 }
 
 const STATUS_UPDATE: &str = "status_update";

@@ -190,3 +190,22 @@ fn a_former_leader_no_longer_reports_a_node_as_missing() {
     transfer(&cluster, (leader + 1) % 3);
     wait_for("that is left to the next leader", || unhealthy(&cluster, 0));
 }
+
+#[test]
+fn nodes_whose_loss_has_cost_the_majority_are_reported_as_back() {
+    let mut cluster = Cluster::start("serve", "");
+    let leader = cluster.leader();
+    let (token, lost) = (cluster.login(leader), [(leader + 1) % 3, (leader + 2) % 3]);
+    lost.into_iter().for_each(|node| cluster.kill(node));
+    wait_for("it stops serving", || cluster.admin(leader, &["status"]).filter(|it| it["majority"] == false));
+    lost.into_iter().for_each(|node| cluster.run(node));
+    wait_for("each is reachable again", || {
+        let topic = json!({ "topic": "cluster:events" });
+        let (_, history) = cluster.http(leader, "POST /api/v1/rpc/topic:history", &token, &topic)?;
+        let count = |change: &str| {
+            let events = history["data"]["publications"].as_array()?.iter();
+            Some(events.filter(|it| it["data"]["data"]["change"] == change).count())
+        };
+        (count("unreachable")? == count("reachable")?).then_some(())
+    });
+}

@@ -28,7 +28,7 @@ export const DEFAULTS = Object.freeze({
   connectTimeout: 10_000,
   reconnect: true,
   backoffMin: 500,
-  // Below the default grace of presence, so that nobody leaves after an outage.
+  // Below the default `presence_grace`, so that an outage rarely ends in a false leave.
   backoffMax: 8_000,
   queue: 'wait',
   queueMax: 1000,

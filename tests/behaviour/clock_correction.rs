@@ -1,4 +1,4 @@
-//! A clock that was far ahead for a moment leaves nothing wrong behind.
+//! Clock jumps: universes, logouts and sessions after the clock was far ahead for a moment.
 
 use helios::base::Clock;
 use helios::testing::{MockStarling, TestServer};

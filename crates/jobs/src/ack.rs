@@ -180,21 +180,12 @@ impl JobStep<'_> {
         Ok(AckOutcome { status: Status::Pending, run_at: None, repeated: false })
     }
 
-    /// Extends the leases that a worker still holds when it registers again. Returns the jobs whose
-    /// leases are lost.
-    pub(super) fn resume(&mut self, held: &[(JobId, LeaseToken)]) -> Vec<JobId> {
-        let over = held.iter().filter(|(id, token)| self.extend(*id, *token, None).is_err());
-        over.map(|(id, _)| *id).collect()
-    }
-
-    /// Ends leases that no worker holds. Each is a failed attempt, unless they are to be released.
-    pub(super) fn reclaim(&mut self, leases: &[(JobId, LeaseToken)], release: bool) {
-        for &(id, token) in leases {
-            match release {
-                // If it has expired, the timer handles it.
-                true => drop(self.release(id, token)),
-                false => self.abandon(id, token),
-            }
+    /// Ends a lease that no worker holds. It is a failed attempt, unless it is to be released.
+    pub(super) fn reclaim(&mut self, id: JobId, token: LeaseToken, release: bool) {
+        match release {
+            // If it has expired, the timer handles it.
+            true => drop(self.release(id, token)),
+            false => self.abandon(id, token),
         }
     }
 

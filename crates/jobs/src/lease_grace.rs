@@ -32,10 +32,8 @@ impl JobQueue {
 
     async fn grant_grace_to(&self, jobs: &[JobId]) {
         for batch in jobs.chunks(BATCH).map(<[JobId]>::to_vec) {
-            let extended = self.transact(move |step| {
-                batch.into_iter().for_each(|id| step.grant_grace(id));
-                Ok(())
-            });
+            #[expect(clippy::redundant_closure_for_method_calls, reason = "a path would fix the lifetime")]
+            let extended = self.transact_for(batch, |step, id| step.grant_grace(id));
             if let Err(error) = extended.await {
                 return tracing::warn!(%error, "leases cannot be extended: their jobs may run again");
             }

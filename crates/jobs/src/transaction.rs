@@ -44,6 +44,21 @@ impl JobQueue {
         .await
     }
 
+    /// Runs a step for each item, in several commits if there are many: the records of a thousand
+    /// jobs can be too large for one.
+    pub(super) async fn transact_for<I: Send + 'static, T: Send + 'static>(
+        &self,
+        items: impl IntoIterator<Item = I>,
+        transact: impl FnOnce(&mut JobStep<'_>, I) -> T + Copy + Send + 'static,
+    ) -> Result<Vec<T>, QueueError> {
+        let step_for = |item| self.transaction(0, move |step| Ok(transact(step, item)));
+        let steps: Vec<_> = items.into_iter().map(step_for).collect();
+        if steps.is_empty() {
+            return Ok(Vec::new());
+        }
+        self.transact_each(steps).await.into_iter().collect()
+    }
+
     /// Runs the commands of steps in order. They share commits, and so records of the log; one that
     /// is refused leaves the others in force.
     pub(super) async fn run(&self, commands: Vec<Command>) -> Vec<StepOutcome> {

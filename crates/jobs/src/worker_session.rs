@@ -78,12 +78,9 @@ impl JobQueue {
         let number = self.0.workers.table.lock().next_number();
         let mut left = self.unregistered_leases(&request.worker, request.by.as_deref()).await?;
         left.retain(|lease| !request.held.contains(lease));
-        let (held, resumed) = (request.held.clone(), request.resumed);
-        let resuming = self.transact(move |step| {
-            step.reclaim(&left, resumed);
-            Ok(step.resume(&held))
-        });
-        let mut lost = resuming.await?;
+        let resumed = request.resumed;
+        self.reclaim(left, resumed).await?;
+        let mut lost = self.resume_leases(request.held.clone()).await?;
         let (sink, messages) = mpsc::unbounded_channel();
         let left = {
             let mut table = self.0.workers.table.lock();
@@ -116,14 +113,19 @@ impl JobQueue {
     }
 
     pub(super) async fn reclaim(&self, leases: Leases, release: bool) -> Result<(), QueueError> {
-        if leases.is_empty() {
-            return Ok(());
+        self.transact_for(leases, move |step, (id, token)| step.reclaim(id, token, release)).await.map(drop)
+    }
+
+    /// Extends the leases that a worker still holds when it registers again. Returns the jobs whose
+    /// leases are lost.
+    async fn resume_leases(&self, held: Leases) -> Result<Vec<JobId>, QueueError> {
+        if held.is_empty() {
+            // A registration always comes after the acknowledgements that wait for the store.
+            return self.transact(|_| Ok(Vec::new())).await;
         }
-        self.transact(move |step| {
-            step.reclaim(&leases, release);
-            Ok(())
-        })
-        .await
+        let lost =
+            self.transact_for(held, |step, (id, token)| step.extend(id, token, None).err().map(|_| id));
+        Ok(lost.await?.into_iter().flatten().collect())
     }
 
     /// Stops leasing to a worker. Releases its jobs, or lets it `finish` them. Returns how many.

@@ -187,3 +187,22 @@ async fn jobs_with_large_records_are_leased_in_several_commits() {
         assert_eq!(queue.lease_for(queue.0.workers.demands()).await.unwrap().len(), leases);
     }
 }
+
+#[tokio::test]
+async fn the_leases_of_a_worker_are_renewed_and_returned_in_several_commits() {
+    let queue = queue_in(ByteSize::mib(256));
+    queue.enqueue_each(vec![job_of("ann"); 200]).await;
+    let worker = WorkerRegistration { worker: "w".into(), concurrency: 200, ..Default::default() };
+    let mut session = queue.register_worker(worker.clone()).await.unwrap();
+    tokio::spawn(queue.clone().run_maintenance());
+    let mut held = Vec::new();
+    while held.len() < 200 {
+        let Some(WorkerMessage::Lease(lease)) = session.next().await else { panic!("no lease") };
+        held.push((lease.job.id, lease.token));
+    }
+    let before = queue.store().view().revision();
+    let session = queue.register_worker(WorkerRegistration { held, ..worker }).await.unwrap();
+    assert!(session.lost().is_empty());
+    session.unregister(true).await.unwrap();
+    assert_eq!((queue.totals().ready, queue.store().view().revision()), (200, before + 4));
+}

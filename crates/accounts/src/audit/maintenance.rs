@@ -1,10 +1,11 @@
 //! Maintenance of the audit log: seals old records into segments, and deletes expired segments.
 
 use std::io;
+use std::ops::Range;
 use std::time::Duration;
 
 use super::chain::{AuditHead, AuditLog};
-use super::segments::{AuditSegment, SEGMENT};
+use super::segments::{AuditSegment, SEGMENT, SEGMENT_BYTES};
 use super::{HEAD, key_of};
 use store::{AtomicCommit, Check, Command, CommitOutcome, Condition, StoreError, Value, View};
 
@@ -50,7 +51,7 @@ impl AuditLog {
         self.delete_expired().await
     }
 
-    /// The number of records in a segment.
+    /// The highest number of records in a segment.
     fn segment(&self) -> u64 {
         SEGMENT.min(self.keep()).max(1)
     }
@@ -59,9 +60,9 @@ impl AuditLog {
         let _guard = self.write_lock().await;
         let (view, segments) = (self.view(), self.segments());
         let (mut head, version) = AuditHead::of(&view);
-        let segment = AuditSegment { first: head.first, last: head.first + self.segment() - 1 };
-        let sealed = records(&view, segment);
+        let sealed = records(&view, head.first..head.first + self.segment());
         let Some(last) = sealed.last().map(|last| super::record::hash(last)) else { return Ok(false) };
+        let segment = AuditSegment { first: head.first, last: head.first + sealed.len() as u64 - 1 };
         blocking(move || segments.seal(segment, &sealed)).await?;
         (head.oldest, head.first, head.before) = (head.oldest(), segment.last + 1, Some(last));
         let gone = (segment.first..=segment.last).map(|number| Command::delete(key_of(number)));
@@ -123,10 +124,18 @@ impl AuditLog {
     }
 }
 
-/// The records of a segment as they are in the store; empty if one is missing.
-fn records(view: &View, segment: AuditSegment) -> Vec<Vec<u8>> {
-    let one = |number| view.get(&key_of(number)).map(|entry| entry.value.as_bytes().to_vec());
-    (segment.first..=segment.last).map(one).collect::<Option<Vec<_>>>().unwrap_or_default()
+/// The records as they are in the store, as many as fit into a segment; empty if one is missing.
+fn records(view: &View, numbers: Range<u64>) -> Vec<Vec<u8>> {
+    let (mut records, mut bytes) = (Vec::new(), 0);
+    for number in numbers {
+        let Some(entry) = view.get(&key_of(number)) else { return Vec::new() };
+        records.push(entry.value.as_bytes().to_vec());
+        bytes += entry.value.len();
+        if bytes >= SEGMENT_BYTES {
+            break;
+        }
+    }
+    records
 }
 
 async fn blocking<T: Send + 'static>(work: impl FnOnce() -> io::Result<T> + Send + 'static) -> io::Result<T> {

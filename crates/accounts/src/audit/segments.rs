@@ -14,6 +14,9 @@ const KIND: &str = "audit";
 /// The number of records in a segment, unless the store keeps fewer.
 pub(super) const SEGMENT: u64 = 1_000;
 
+/// A segment with so many bytes takes no further record: on a cluster, it is one commit.
+pub(super) const SEGMENT_BYTES: usize = 4 << 20;
+
 /// The sealed segments of a log.
 #[derive(Clone, Debug)]
 pub(super) struct Segments(pub(super) ArchiveFiles);
@@ -56,6 +59,12 @@ impl Segments {
 
     /// Writes a segment with records as they are in the store.
     pub(super) fn seal(&self, segment: AuditSegment, records: &[Vec<u8>]) -> io::Result<()> {
+        // An attempt that was cut short before it wrote the head may have chosen another length.
+        for stray in self.between(segment.first, u64::MAX)? {
+            if stray.first == segment.first && stray != segment {
+                self.remove(stray)?;
+            }
+        }
         let mut bytes = records.join(&b'\n');
         bytes.push(b'\n');
         self.0.write(KIND, &segment.name(), &bytes)

@@ -234,3 +234,28 @@ async fn who_gives_up_waiting_breaks_nothing() {
     }
     assert!(verify(&store.view(), &store.archive()).unwrap().last >= 20);
 }
+
+#[tokio::test]
+async fn large_records_are_sealed_in_shorter_segments() {
+    let (_directory, store) = store();
+    let audit = AuditLog::new(&store, 10, 0);
+    for _ in 0..10 {
+        let entry = AuditEntry::done("config.apply", "config");
+        let entry = entry.with_change(None, Some("x".repeat(900_000).into()));
+        audit.record(&AuditCaller::cli(), entry).await.unwrap();
+    }
+    filled(&store, 10, 15).await;
+    while audit.seal_or_delete().await.unwrap() {}
+    let segments = audit.segments().between(1, u64::MAX).unwrap();
+    assert_eq!(Vec::from_iter(segments.iter().map(|it| (it.first, it.last))), [(1, 5), (6, 10)]);
+    assert_eq!(audit.verify().unwrap().records, 25);
+}
+
+#[tokio::test]
+async fn a_segment_of_another_length_that_a_crash_has_left_is_replaced() {
+    let (_directory, store) = store();
+    let audit = filled(&store, 10, 20).await;
+    audit.segments().seal(super::super::segments::AuditSegment { first: 1, last: 7 }, &[]).unwrap();
+    while audit.seal_or_delete().await.unwrap() {}
+    assert_eq!(audit.verify().unwrap().records, 20);
+}

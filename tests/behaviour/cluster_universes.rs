@@ -1,12 +1,12 @@
 //! Universes on a cluster: they survive the loss of each node, and come and go with the data of a
 //! store by itself.
 
-use helios::base::{DurationOption, Random};
+use helios::base::{ByteSize, DurationOption, Random};
 use helios::client::{Client, ClientOptions};
-use helios::testing::MockStarling;
+use helios::testing::{MockStarling, TestServer};
 use serde_json::{Value, json};
 
-use crate::accounts::{admin, peer_of, server_with, text};
+use crate::accounts::{admin, peer_of, refused, server_with, text};
 use crate::backups::{run, start};
 use crate::cluster_nodes::{Cluster, wait_for};
 use crate::cluster_serve::OPEN;
@@ -158,6 +158,43 @@ async fn garbage_collection_makes_room_in_a_cluster_that_history_has_filled() {
     let (_, swept) = cluster.http(leader, "POST /api/v1/rpc/universe:gc", &token, &json!({})).unwrap();
     assert!(swept["data"]["bytes"].as_u64() > Some(1 << 20), "{swept}");
     ask(&mut ann, "universe:create", states.next().unwrap()).await;
+}
+
+/// A store in memory has its objects in keys, like that of a cluster.
+fn limited_in_memory() -> TestServer {
+    server_with(|config| {
+        (config.store.in_memory, config.store.data_bytes_max) = (true, ByteSize::mib(1));
+        config.universes.checkpoint_interval = DurationOption::secs(3_600);
+    })
+}
+
+#[tokio::test]
+async fn garbage_collection_makes_room_in_a_store_that_the_journal_has_filled() {
+    let (server, text) = (limited_in_memory(), large_text());
+    let mut root = peer_of(&server, &admin(&server).await).await;
+    let mut states = (0..).map(|number| json!({ "state": { "text": text[number..number + 20_000] } }));
+    let mut made = Vec::new();
+    while let Ok(answer) = root.request("universe:create", &states.next().unwrap()).await {
+        made.push(answer["universes"][0]["id"].clone());
+    }
+    assert!(made.len() > 30, "{}", made.len());
+    for universe in made {
+        ask(&mut root, "universe:delete", json!({ "universe": universe })).await;
+    }
+    ask(&mut root, "universe:gc", json!({})).await;
+    ask(&mut root, "universe:create", states.next().unwrap()).await;
+}
+
+#[tokio::test]
+async fn a_fork_of_the_keys_that_does_not_fit_writes_nothing() {
+    let server = limited_in_memory();
+    let mut root = peer_of(&server, &admin(&server).await).await;
+    for thousand in 0..12 {
+        let set = |number| json!({ "op": "set", "key": format!("{thousand}/{number}"), "value": number });
+        ask(&mut root, "kv:commit", json!({ "operations": Vec::from_iter((0..1_000).map(set)) })).await;
+    }
+    assert_eq!(refused(&mut root, "universe:fork", json!({ "from": "main" })).await.0, "QUOTA_EXCEEDED");
+    assert_eq!(server.store().view().count(b"universe:object:"), 0);
 }
 
 /// A store in memory has its objects in keys, like that of a cluster.

@@ -14,15 +14,14 @@ pub enum Headroom {
     Requests,
     /// 3/64: logins and other audited changes by users who are not administrators.
     Users,
-    /// 4/64: jobs, which grow before they are deleted; objects, which must leave the log before
-    /// garbage collection can make room; revocations of sessions.
+    /// 4/64: jobs, which grow before they are deleted; revocations of sessions.
     Maintenance,
     /// 8/64: accounts, the audit log, the configuration, plugins, cluster events, the standby,
     /// the epochs of topics.
     Administration,
     /// The record of a stored session, which must be able to say that its changes were refused;
-    /// where garbage collection cuts a history, which it notes before it deletes anything; the
-    /// index key of a lease, which each renewal replaces.
+    /// objects, whose writers check for room first, and which must leave the log before garbage
+    /// collection can make any; the index key of a lease, which each renewal replaces.
     Unlimited,
 }
 
@@ -41,8 +40,8 @@ const PREFIXES: [(&[&str], Headroom); 7] = [
         ],
         Headroom::Administration,
     ),
-    (&["universe:name:cut", "queue:leased:"], Headroom::Unlimited),
-    (&OBJECT_PREFIXES, Headroom::Maintenance),
+    (&["queue:leased:"], Headroom::Unlimited),
+    (&OBJECT_PREFIXES, Headroom::Unlimited),
     (&["queue:", "session:revoked:"], Headroom::Maintenance),
     // Deletions in the research workspace write these.
     (&["research:activity", "research:deleted-", "research:outbox"], Headroom::Users),

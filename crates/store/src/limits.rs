@@ -98,6 +98,11 @@ impl StoreLimits {
         self.check_total(self.counted(view) + bytes, Headroom::None)
     }
 
+    /// What a key of this length counts beside its value.
+    pub(super) fn overhead(&self, key_bytes: usize) -> usize {
+        key_bytes + self.entry_bytes
+    }
+
     fn check_total(&self, bytes: usize, headroom: Headroom) -> Result<(), CommandError> {
         let fits = bytes.saturating_sub(self.data_bytes) <= headroom.bytes(self.data_bytes);
         if fits { Ok(()) } else { Err(CommandError::Quota { limit: self.data_bytes }) }

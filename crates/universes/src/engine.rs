@@ -48,6 +48,9 @@ pub(super) struct PendingChanges {
     pub(super) tags: BTreeMap<String, Option<ContentId>>,
 }
 
+/// A state of the engine to roll back to.
+pub(super) type Savepoint = (UniverseTable, PendingChanges);
+
 /// A commit that is not in the log yet, with its state and a persisted state as the base of the
 /// delta.
 #[derive(Clone, Debug)]
@@ -280,11 +283,11 @@ impl UniverseEngine {
     }
 
     /// Takes a savepoint, to roll back to if the next operation fails.
-    pub(super) fn savepoint(&self) -> (UniverseTable, PendingChanges) {
+    pub(super) fn savepoint(&self) -> Savepoint {
         (self.table.clone(), self.effects.clone())
     }
 
-    pub(super) fn roll_back(&mut self, (table, effects): (UniverseTable, PendingChanges)) {
+    pub(super) fn roll_back(&mut self, (table, effects): Savepoint) {
         (self.table, self.effects) = (table, effects);
         self.commands.clear();
         self.checks.clear();

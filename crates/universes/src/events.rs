@@ -37,13 +37,15 @@ impl UniverseEvents {
 
     /// Counts the operations of a group commit, as written or failed. `took` has the latency of
     /// each since its request.
-    pub(super) fn wrote(&self, took: impl ExactSizeIterator<Item = Duration>, done: bool) {
+    pub(super) fn wrote(&self, took: impl Iterator<Item = Duration>, done: bool) {
         let universes = &self.metrics;
         if !done {
-            return universes.failures.inc_by(took.len() as u64);
+            return universes.failures.inc_by(took.count() as u64);
         }
-        universes.operations.inc_by(took.len() as u64);
-        took.for_each(|took| universes.operation_duration.observe(took.as_secs_f64()));
+        for took in took {
+            universes.operations.inc();
+            universes.operation_duration.observe(took.as_secs_f64());
+        }
     }
 
     /// Measures what a group commit is about to write.

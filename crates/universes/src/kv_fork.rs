@@ -13,7 +13,7 @@ use super::path::KV;
 use super::shared::UniversesShared;
 use super::strategy::{self, ConflictRules};
 use super::{ConflictResolution, MergeSide, MergeStrategy, UniverseId, Universes};
-use store::{Command, CommitOutcome, StoreEntry, View};
+use store::{Command, CommitOutcome, ObjectTotals, StoreEntry, View};
 use trie::{ContentId, Tree};
 
 /// The keys at the last fork, the base of the next one. They are in the object store.
@@ -90,6 +90,8 @@ impl Universes {
             sizes.entries =
                 sizes.entries + u64::from(change.after.is_some()) - u64::from(change.before.is_some());
         }
+        // For all at once: a fork that is refused midway would leave the store full.
+        shared.archive.objects.check_room_for(|visit| tree.new_nodes(&base.tree, visit))?;
         let (mut batch, mut bytes, mut failed) = (Vec::new(), 0, None);
         tree.new_nodes(&base.tree, |id, record| {
             if failed.is_some() {
@@ -201,7 +203,8 @@ impl KvForkBase {
 }
 
 fn put(shared: &UniversesShared, batch: Vec<(ContentId, Vec<u8>)>) -> Result<(), UniverseError> {
-    shared.archive.objects.check_room(batch.iter().map(|(_, record)| record.len()).sum())?;
+    // Other writes may have filled the store meanwhile.
+    shared.archive.objects.check_room(ObjectTotals::default())?;
     shared.archive.objects.put(batch.iter().map(|(id, record)| (*id, record.as_slice())), [])?;
     Ok(())
 }

@@ -28,6 +28,7 @@ mod error;
 mod events;
 mod files;
 mod gc;
+mod group_commit;
 mod history_reads;
 mod journal;
 mod kv_fork;
@@ -273,12 +274,13 @@ impl Universes {
     }
 
     /// Shuts down gracefully: finishes the operations that run, makes a last checkpoint and stops
-    /// the writer thread. Queued operations, a garbage collection that is still marking, and
-    /// later calls fail with [`UniverseError::Closed`].
+    /// the writer thread. Queued operations and later calls fail with [`UniverseError::Closed`]. A
+    /// garbage collection is cut short, unless it is deleting from a file.
     pub async fn close(&self) {
         let Some(thread) = self.0.thread.lock().take() else { return };
         // If the queue is closed already, the thread is about to stop.
         let _ = self.shared().queue.push(UniverseMessage::Close, usize::MAX);
+        self.shared().archive.objects.end_sweeps();
         let (ended, end) = oneshot::channel();
         thread::spawn(move || {
             // A panic of the thread was logged by its guard.

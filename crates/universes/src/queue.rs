@@ -205,12 +205,13 @@ impl OperationQueue {
         waiting.take()
     }
 
-    /// Takes the next element if it is an operation that may share a commit with others.
-    pub(super) fn take_batchable(&self) -> Option<QueuedOperation> {
+    /// Takes the next element if it is an operation that may share a commit with others, and its
+    /// bytes.
+    pub(super) fn take_batchable(&self) -> Option<(QueuedOperation, usize)> {
         let mut waiting = self.messages.lock();
         match waiting.messages.front() {
             Some(UniverseMessage::Run { exclusive: false, .. }) => match waiting.take() {
-                Some(UniverseMessage::Run { operation, .. }) => Some(operation),
+                Some(UniverseMessage::Run { operation, bytes, .. }) => Some((operation, bytes)),
                 _ => None,
             },
             _ => None,

@@ -12,20 +12,11 @@ use super::engine::UniverseEngine;
 use super::error::UniverseError;
 use super::journal;
 use super::path::display_path;
-use super::queue::{CompletedOperation, QueuedOperation, UniverseMessage};
+use super::queue::UniverseMessage;
 use super::shared::UniversesShared;
 use super::universe::UniverseId;
 use super::write_batch::WriteBatch;
-use store::{AtomicCommit, Check, Command, CommitOutcome, StoreWork, WorkResult};
-
-/// The maximum number of operations in one group commit.
-const BATCH_MAX: usize = 64;
-
-/// The lowest bits of a version distinguish the operations of one commit.
-const PLACE_BITS: u32 = BATCH_MAX.ilog2();
-
-/// The number of changed universes that ends a group commit: the size of a store commit is limited.
-const BATCH_HEADS_MAX: usize = 1_000;
+use store::{AtomicCommit, Check, Command, CommitOutcome, ObjectTotals, StoreWork, WorkResult};
 
 /// New objects above this size are written to the object store before the commit, not to the log.
 const JOURNAL_BYTES_MAX: usize = 1 << 20;
@@ -59,7 +50,9 @@ impl UniverseWriter {
     pub(super) fn run(mut self) {
         loop {
             match self.shared.queue.take(self.timeout()) {
-                Some(UniverseMessage::Run { operation, exclusive, .. }) => self.work(operation, exclusive),
+                Some(UniverseMessage::Run { operation, exclusive, bytes, .. }) => {
+                    self.work(operation, bytes, exclusive)
+                }
                 Some(UniverseMessage::Checkpointed(done)) => self.checkpointed(done),
                 Some(UniverseMessage::Sweep { retention, answer }) => {
                     let swept = catch_unwind(AssertUnwindSafe(|| self.sweep(&retention)));
@@ -78,48 +71,6 @@ impl UniverseWriter {
             Some(since) if !self.checkpointing => interval.saturating_sub(since.elapsed()).min(TICK_INTERVAL),
             _ => TICK_INTERVAL,
         }
-    }
-
-    /// Runs an operation together with further queued ones, and writes them in one group commit.
-    fn work(&mut self, first: QueuedOperation, exclusive: bool) {
-        let (mut answers, mut requested_at, mut next) = (Vec::new(), Vec::new(), Some(first));
-        while let Some(operation) = next.take() {
-            let completed = self.carry_out(operation, requested_at.len());
-            if completed.failed && requested_at.is_empty() {
-                (completed.answer)(Ok(()));
-            } else {
-                // An error may depend on changes that are not written yet, so its answer waits too.
-                requested_at.extend((!completed.failed).then_some(completed.requested_at));
-                answers.push(completed.answer);
-            }
-            if !exclusive && answers.len() < BATCH_MAX && self.engine.changed() < BATCH_HEADS_MAX {
-                next = self.shared.queue.take_batchable();
-            }
-        }
-        if requested_at.is_empty() {
-            return;
-        }
-        let written = self.write();
-        self.shared.events.wrote(requested_at.iter().map(Instant::elapsed), written.is_ok());
-        for answer in answers {
-            answer(written.clone());
-        }
-    }
-
-    fn carry_out(&mut self, operation: QueuedOperation, place: usize) -> CompletedOperation {
-        self.engine.now_ms = self.shared.store.now_ms();
-        // The revision of the commit will be higher, so no version is used twice, even by a
-        // restart.
-        self.engine.version = (self.shared.store.view().revision() + 1) << PLACE_BITS | place as u64;
-        let before = self.engine.savepoint();
-        let completed = catch_unwind(AssertUnwindSafe(|| operation(&mut self.engine))).unwrap_or_else(|_| {
-            tracing::error!("an operation on universes panicked");
-            CompletedOperation { requested_at: Instant::now(), failed: true, answer: Box::new(|_| {}) }
-        });
-        if completed.failed {
-            self.engine.roll_back(before);
-        }
-        completed
     }
 
     /// Writes the pending changes and publishes them. If the write fails, they are discarded.
@@ -143,6 +94,14 @@ impl UniverseWriter {
         written
     }
 
+    /// Checks that new objects fit. Those in the journal need keys of their own too, at the next
+    /// checkpoint.
+    pub(super) fn check_room(&self, objects: usize, bytes: usize) -> Result<(), UniverseError> {
+        let archive = &self.shared.archive;
+        let objects = (objects + archive.overlay.read().objects.len()) as u64;
+        Ok(archive.objects.check_room(ObjectTotals { objects, bytes: bytes as u64 })?)
+    }
+
     fn write_to_store(
         &mut self,
         batch: &WriteBatch,
@@ -154,9 +113,11 @@ impl UniverseWriter {
         let entry_bytes = batch.bytes + 4 * batch.objects.len() + 1;
         let limit = self.shared.store.options().value_bytes_max.0.min(JOURNAL_BYTES_MAX);
         let journaled = entry_bytes <= limit;
+        if !batch.objects.is_empty() {
+            self.check_room(batch.objects.len(), batch.bytes)?;
+        }
         if !journaled {
             // A large batch goes to the object store only, with everything that it refers to.
-            self.shared.archive.objects.check_room(batch.bytes)?;
             let below = batch.objects.iter().flat_map(|(_, object)| referenced_ids(object)).collect();
             let below = pending_objects(&self.shared.archive, below);
             let objects = batch.objects.iter().chain(&below).map(|(id, object)| (*id, &**object));

@@ -13,10 +13,10 @@ use std::collections::HashSet;
 use std::mem;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use super::pack::{pack, unpack_verified};
-use super::{Contents, ObjectStoreError, ObjectStoreStats, ObjectTotals};
+use super::{Contents, ObjectStoreError, ObjectStoreStats, ObjectTotals, ObjectVisitor};
 use crate::limits::StoreLimits;
 use crate::{AtomicCommit, Command, CommitOutcome, Store, StoreError, StoreWork, Value, View, WorkResult};
 use trie::ContentId;
@@ -28,6 +28,9 @@ const NAMES: &str = "universe:name:";
 
 /// All prefixes of this module.
 pub(crate) const OBJECT_PREFIXES: [&str; 3] = [OBJECT_KEYS, PARTS, NAMES];
+
+/// The length of the key of an object, whose id is 71 characters long.
+const OBJECT_KEY_BYTES: usize = OBJECT_KEYS.len() + 71;
 
 /// The first byte of an object that is stored in parts. No packed object begins with it.
 const IN_PARTS: u8 = 255;
@@ -51,6 +54,7 @@ pub(super) struct ObjectKeys {
     path: PathBuf,
     /// The size of all packed objects.
     bytes: AtomicU64,
+    sweeps_ended: AtomicBool,
 }
 
 #[derive(Debug)]
@@ -69,7 +73,8 @@ impl ObjectKeys {
     }
 
     fn of(directory: &Path, source: Source) -> Self {
-        let keys = Self { source, path: directory.to_owned(), bytes: AtomicU64::new(0) };
+        let (bytes, sweeps_ended) = Default::default();
+        let keys = Self { source, path: directory.to_owned(), bytes, sweeps_ended };
         keys.count_bytes();
         keys
     }
@@ -122,9 +127,33 @@ impl ObjectKeys {
         Ok(added)
     }
 
-    pub(super) fn check_room(&self, bytes: usize) -> Result<(), ObjectStoreError> {
+    pub(super) fn check_room(&self, new: ObjectTotals) -> Result<(), ObjectStoreError> {
         let Source::Store(store) = &self.source else { return Ok(()) };
-        Ok(StoreLimits::of(store.options()).check_room(&store.view(), bytes)?)
+        let limits = StoreLimits::of(store.options());
+        let bytes = new.bytes as usize + new.objects as usize * limits.overhead(OBJECT_KEY_BYTES);
+        Ok(limits.check_room(&store.view(), bytes)?)
+    }
+
+    pub(super) fn check_room_for(
+        &self,
+        walk: impl FnOnce(&mut ObjectVisitor<'_>),
+    ) -> Result<(), ObjectStoreError> {
+        let (view, mut new) = (self.view(), ObjectTotals::default());
+        walk(&mut |id, object| {
+            if view.get(&object_key(id)).is_none() {
+                new.objects += 1;
+                new.bytes += pack(&object).len() as u64;
+            }
+        });
+        self.check_room(new)
+    }
+
+    pub(super) fn end_sweeps(&self) {
+        self.sweeps_ended.store(true, Ordering::Relaxed);
+    }
+
+    fn check_sweeping(&self) -> Result<(), StoreError> {
+        if self.sweeps_ended.load(Ordering::Relaxed) { Err(StoreError::Closed) } else { Ok(()) }
     }
 
     pub(super) fn named(&self, name: &[u8]) -> Option<Vec<u8>> {
@@ -147,12 +176,14 @@ impl ObjectKeys {
         let (view, mut writer, mut gone) = (self.view(), self.writer()?, ObjectTotals::default());
         // What refers to something goes before it, because a sweep may be cut short.
         for (key, entry) in view.prefix(NAMES.as_bytes()) {
+            self.check_sweeping()?;
             if !keep_name(&key[NAMES.len()..], entry.value.as_bytes()) {
                 writer.push(Command::delete(key))?;
             }
         }
         for prefix in [OBJECT_KEYS, PARTS] {
             for (key, entry) in view.prefix(prefix.as_bytes()) {
+                self.check_sweeping()?;
                 if id_in(key, prefix).is_some_and(|id| !keep(&id)) {
                     gone.objects += u64::from(prefix == OBJECT_KEYS);
                     gone.bytes += entry.value.len() as u64;
@@ -172,13 +203,15 @@ impl ObjectKeys {
         rank: impl Fn(&[u8]) -> Option<u64>,
     ) -> Result<ObjectTotals, ObjectStoreError> {
         let (view, mut writer, mut gone) = (self.view(), self.writer()?, ObjectTotals::default());
-        let ranked = view.prefix(OBJECT_KEYS.as_bytes()).filter_map(|(key, entry)| {
+        let objects = view.prefix(OBJECT_KEYS.as_bytes()).take_while(|_| self.check_sweeping().is_ok());
+        let ranked = objects.filter_map(|(key, entry)| {
             let id = id_in(key, OBJECT_KEYS).filter(|id| !keep(id))?;
             Some((rank(&self.find(id).ok()??)?, id, entry.value.len()))
         });
         let mut ranked: Vec<_> = ranked.collect();
         ranked.sort_unstable_by_key(|(rank, ..)| Reverse(*rank));
         for (_, id, bytes) in ranked {
+            self.check_sweeping()?;
             gone.objects += 1;
             gone.bytes += bytes as u64;
             writer.push(Command::delete(object_key(id)))?;

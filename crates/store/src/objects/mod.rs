@@ -32,6 +32,9 @@ pub(super) use self::verify::{opens, verify};
 use super::disk::RealDisk;
 use trie::ContentId;
 
+/// Is shown objects with their ids.
+type ObjectVisitor<'a> = dyn FnMut(ContentId, Vec<u8>) + 'a;
+
 /// The object store of a data directory. Clones share it.
 #[derive(Clone, Debug)]
 pub struct ObjectStore(Arc<Inner>);
@@ -169,17 +172,30 @@ impl ObjectStore {
         Ok(added)
     }
 
-    /// Checks that there is room for so many bytes of new data. On a cluster, [`ObjectStore::put`]
-    /// may exceed the limit of the store a little: that is for objects which leave its log, so that
-    /// a full store can still be swept.
+    /// Checks that there is room for new objects. On a cluster, [`ObjectStore::put`] ignores the
+    /// limit of the store: objects must leave its log before a full store can be swept.
     ///
     /// # Errors
     /// If the objects are in a store that would exceed its limit.
-    pub fn check_room(&self, bytes: usize) -> Result<(), ObjectStoreError> {
-        match &self.0.backend {
-            Backend::Keys(keys) => keys.check_room(bytes),
-            Backend::File(_) | Backend::Unavailable(_) => Ok(()),
-        }
+    pub fn check_room(&self, new: ObjectTotals) -> Result<(), ObjectStoreError> {
+        self.in_keys().map_or(Ok(()), |keys| keys.check_room(new))
+    }
+
+    /// The same for those objects of a walk that are missing. It runs only if there is a limit.
+    ///
+    /// # Errors
+    /// As [`ObjectStore::check_room`].
+    pub fn check_room_for(&self, walk: impl FnOnce(&mut ObjectVisitor<'_>)) -> Result<(), ObjectStoreError> {
+        self.in_keys().map_or(Ok(()), |keys| keys.check_room_for(walk))
+    }
+
+    /// On a cluster: cuts the running sweep short, and all later ones. A handover would wait.
+    pub fn end_sweeps(&self) {
+        self.in_keys().into_iter().for_each(ObjectKeys::end_sweeps);
+    }
+
+    fn in_keys(&self) -> Option<&ObjectKeys> {
+        if let Backend::Keys(keys) = &self.0.backend { Some(keys) } else { None }
     }
 
     /// Returns the value of a name.

@@ -149,13 +149,34 @@ fn a_node_without_the_file_does_not_serve_an_import_that_was_cut_short() {
 
 /// A store in memory has its objects in keys, like that of a cluster.
 #[test]
-fn a_store_that_is_full_beyond_its_headroom_takes_the_cuts_of_a_garbage_collection() {
+fn objects_in_keys_need_room_for_their_keys_and_are_written_beyond_it() {
     let options =
         StoreOptions { in_memory: true, data_bytes_max: ByteSize::kib(64), ..StoreOptions::default() };
     let store = Store::open(&options, StoreDeps::default()).unwrap();
     let objects = store.objects(0).unwrap();
-    let name = |name: String| objects.put([], [(name.into_bytes(), vec![0; 32])]);
-    assert!((0..10_000).any(|number| name(number.to_string()).is_err()));
-    name("cut:commit".into()).unwrap();
-    name("cuts-are-named".into()).unwrap();
+    let tiny =
+        Vec::from_iter((0..1_000_u32).map(|it| it.to_le_bytes().to_vec()).map(|it| (ContentId::of(&it), it)));
+    let fit = |all: &[(ContentId, Vec<u8>)]| {
+        objects.check_room_for(|visit| all.iter().for_each(|(id, it)| visit(*id, it.clone()))).is_ok()
+    };
+    assert!(fit(&tiny[..500]) && !fit(&tiny[..800]));
+    put(&objects, &tiny[..500]);
+    assert!(fit(&tiny[..600]), "what is there needs no room");
+    put(&objects, &tiny);
+    assert_eq!(objects.sweep(|_| false, |_, _| false).unwrap().objects, 1_000);
+}
+
+#[test]
+fn a_sweep_that_is_ended_while_it_ranks_deletes_nothing() {
+    let options = StoreOptions { in_memory: true, ..StoreOptions::default() };
+    let store = Store::open(&options, StoreDeps::default()).unwrap();
+    let objects = store.objects(0).unwrap();
+    put(&objects, &some(3));
+    let rank = |_: &[u8]| {
+        objects.end_sweeps();
+        Some(1)
+    };
+    assert!(objects.sweep_in_order(|_| false, rank).is_err());
+    assert!(objects.sweep(|_| false, |_, _| false).is_err());
+    assert_eq!(objects.stats().objects, 3);
 }

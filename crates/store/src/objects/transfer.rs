@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::file::{FILE, ObjectFile};
 use super::keys::{ObjectKeys, commit, has_object_keys};
-use super::{Backend, Contents, ObjectStore, ObjectStoreError};
+use super::{Backend, Contents, ObjectStore, ObjectStoreError, ObjectTotals};
 use crate::{Command, Store, Value};
 use trie::ContentId;
 
@@ -48,7 +48,11 @@ impl Store {
             let file = self.object_file(0)?;
             commit(self, vec![Command::set(IMPORTING, Value::bytes([]))])?;
             // An import that was cut short has brought a part already.
-            objects.check_room(file.packed_bytes()?.saturating_sub(objects.stats().file_bytes) as usize)?;
+            let have = objects.stats();
+            objects.check_room(ObjectTotals {
+                objects: file.stats().objects.saturating_sub(have.objects),
+                bytes: file.packed_bytes()?.saturating_sub(have.file_bytes),
+            })?;
             copy_all(file.contents()?, |id| file.find(id), &objects)?;
             commit(self, vec![Command::delete(IMPORTING), Command::set(IMPORTED, Value::bytes([]))])?;
             tracing::info!(objects = objects.stats().objects, "the cluster has the objects of {FILE} now");

@@ -3,12 +3,14 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 
 import { RequestError } from '../src/index.js';
+import { Starling } from '../src/node.js';
 import { serve } from '../src/service.js';
 import { clients } from './clients.js';
 import { startServer, until } from './helper.js';
+import { memory } from './tabs.js';
 
 let server;
-const { connected, wired } = clients(() => server);
+const { open, connected, wired } = clients(() => server);
 before(async () => {
   server = await startServer();
 });
@@ -89,6 +91,51 @@ test('when a provider dies, idempotent calls go to another and others are report
   line.cut();
   assert.equal(await read, 'from the other');
   await assert.rejects(write, failsWith('REQUEST_INTERRUPTED'));
+});
+
+/** The next page of a provider: it resumes the session from the storage, and has the same handlers. */
+async function reloaded(client, provide) {
+  const items = new Map(client.options.storage.items);
+  client.disconnect();
+  const next = new Starling(server.url, { storage: memory(items) });
+  open.push(next);
+  const services = provide(next);
+  await next.connect();
+  await Promise.all(services.map(({ ready }) => ready));
+  assert.equal(next.session.id, client.session.id);
+}
+
+test('the next page of a provider runs only unanswered calls again, and only idempotent ones', async () => {
+  const [caller, provider] = [await connected(), await connected({ storage: memory() })];
+  const runs = [];
+  const provide = (client) => ['read', 'write', 'done'].map((name) => serve(client, `paged:${name}`, () => {
+    runs.push(name);
+    return client === provider && name !== 'done' ? new Promise(() => {}) : name;
+  }, { idempotent: name === 'read' }));
+  await Promise.all(provide(provider).map(({ ready }) => ready));
+  const calls = Promise.allSettled([caller.request('paged:read'), caller.request('paged:write')]);
+  await until('both have begun', () => runs.length === 2);
+  await caller.request('paged:done');
+  await reloaded(provider, provide);
+  const [read, write] = await calls;
+  assert.deepEqual([read.value, write.reason?.code], ['read', 'REQUEST_INTERRUPTED']);
+  assert.deepEqual(runs.sort(), ['done', 'read', 'read', 'write']);
+});
+
+test('a call that has waited long for a slot outlasts a short absence of the provider', async () => {
+  const caller = await connected();
+  const { line, client } = await wired({ backoffMin: 500, backoffMax: 500 });
+  let finish;
+  const finished = new Promise((resolve) => { finish = resolve; });
+  await serve(client, 'narrow:work', (number) => finished.then(() => number), { concurrency: 1 }).ready;
+  const calls = Promise.all([1, 2].map((number) => caller.request('narrow:work', number)));
+  // Longer than the grace of a provider.
+  await assert.rejects(caller.request('narrow:work', 3, { timeout: 2_200 }));
+  const back = client.events.once('connected');
+  line.cut();
+  await back;
+  finish();
+  assert.deepEqual(await calls, [1, 2]);
 });
 
 test('a provider provides again after a reconnect', async () => {

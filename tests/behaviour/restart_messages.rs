@@ -104,7 +104,9 @@ async fn a_notification_does_not_overtake_a_request_that_a_drain_has_refused() {
     let listener =
         Some(Box::new(move |topic: &str, _: Option<Raw<'_>>| hear.send(topic.to_owned()).unwrap()) as _);
     let method = MethodName::new("client:sum").unwrap();
-    let call = session.call(PeerCall { method, payload: None, timeout: PATIENCE, caller: None, listener });
+    let (timeout, at_most_once) = (PATIENCE, false);
+    let call =
+        session.call(PeerCall { method, payload: None, timeout, caller: None, listener, at_most_once });
     tokio::join!(call, answer).0.unwrap();
     assert_eq!(Vec::from_iter(parts.try_iter()), ["part"]);
     drop(session);

@@ -21,6 +21,7 @@ struct PendingCall {
     listener: Option<Arc<CallListener>>,
     /// The number of the request in the replay buffer.
     number: Option<u64>,
+    at_most_once: bool,
 }
 
 impl fmt::Debug for PendingCall {
@@ -34,9 +35,14 @@ impl fmt::Debug for PendingCall {
 pub(super) struct PendingRequests(Mutex<Option<Box<Waiting>>>);
 
 impl PendingRequests {
-    fn insert(&self, id: RequestId, listener: Option<CallListener>) -> oneshot::Receiver<Answer> {
+    fn insert(
+        &self,
+        id: RequestId,
+        listener: Option<CallListener>,
+        at_most_once: bool,
+    ) -> oneshot::Receiver<Answer> {
         let (answer, receiver) = oneshot::channel();
-        let call = PendingCall { answer, listener: listener.map(Arc::new), number: None };
+        let call = PendingCall { answer, listener: listener.map(Arc::new), number: None, at_most_once };
         self.0.lock().get_or_insert_default().insert(id, call);
         receiver
     }
@@ -73,23 +79,22 @@ impl PendingRequests {
         sender
     }
 
-    /// Passes a response to the request that waits for it. `false` if there is none.
-    pub(super) fn answer(&self, response: &Response<'_>) -> bool {
-        let Some(call) = self.remove(&response.id) else { return false };
-        let answer = match &response.result {
-            Ok(data) => Ok(data.map(Raw::to_owned)),
-            Err(failure) => Err(failure.into()),
-        };
-        // The caller may have stopped waiting just now.
-        let _ = call.answer.send(answer);
-        true
-    }
-
     /// Fails the requests after message `number`, which the peer will never get.
     pub(super) fn fail_after(&self, number: u64) {
-        let mut waiting = self.0.lock();
-        waiting.take_if(|waiting| {
-            waiting.retain(|_, call| call.number.is_none_or(|own| own <= number));
+        self.retain(|call| call.number.is_none_or(|own| own <= number));
+    }
+
+    /// Fails the requests that must not run twice, and passes their numbers to `withdraw`.
+    pub(super) fn fail_at_most_once(&self, mut withdraw: impl FnMut(u64)) {
+        self.retain(|call| {
+            call.number.filter(|_| call.at_most_once).into_iter().for_each(&mut withdraw);
+            !call.at_most_once
+        });
+    }
+
+    fn retain(&self, mut keep: impl FnMut(&PendingCall) -> bool) {
+        self.0.lock().take_if(|waiting| {
+            waiting.retain(|_, call| keep(call));
             waiting.is_empty()
         });
     }
@@ -116,12 +121,28 @@ impl Drop for Entry {
     }
 }
 
+/// Passes a response to the request that waits for it. `false` if there is none.
+pub(super) fn answer(session: &Session, response: &Response<'_>) -> bool {
+    let Some(call) = session.pending.remove(&response.id) else { return false };
+    // It stays buffered while the handler of an earlier message runs.
+    if let Some(number) = call.number {
+        session.withdraw_call(number);
+    }
+    let answer = match &response.result {
+        Ok(data) => Ok(data.map(Raw::to_owned)),
+        Err(failure) => Err(failure.into()),
+    };
+    // The caller may have stopped waiting just now.
+    let _ = call.answer.send(answer);
+    true
+}
+
 /// Calls a method of the peer and waits for the response.
 pub(super) async fn request(session: Arc<Session>, call: PeerCall) -> Result<Option<Payload>, CallError> {
-    let PeerCall { method, payload, timeout: limit, caller, listener } = call;
+    let PeerCall { method, payload, timeout: limit, caller, listener, at_most_once } = call;
     let id = RequestId::generate();
     let callbacks = &session.shared.connection_metrics.callbacks.clone();
-    let answer = session.pending.insert(id, listener);
+    let answer = session.pending.insert(id, listener, at_most_once);
     let _entry = Entry { session: Arc::downgrade(&session), id };
     let (payload, peer) = (payload.as_ref().map(Payload::as_raw), caller.as_ref().map(Payload::as_raw));
     let trace = session.dialect().extensions.then(current_trace_fields).flatten();

@@ -8,6 +8,7 @@ use tracing::debug;
 use super::hooks::catch_panic;
 use super::idempotency::IdempotentCall;
 use super::inbound::{InboundMessages, is_connection_notification};
+use super::pending;
 use super::proxy;
 use super::responses::{InFlightRequest, too_many_requests};
 use super::shared::DrainPhase;
@@ -120,7 +121,7 @@ impl InboundMessages {
     }
 
     pub(super) fn response(&self, response: &Response<'_>) {
-        if self.session.pending.answer(response) || proxy::response(&self.session, response) {
+        if pending::answer(&self.session, response) || proxy::response(&self.session, response) {
             return;
         }
         debug!(starling = %self.session.id(), id = %response.id, "a response matches no request");

@@ -107,7 +107,7 @@ async fn free_slot(
     tried: &[StarlingId],
 ) -> Result<ProviderSlot, MethodError> {
     let busy = || MethodError::from(ErrorCode::MethodBusy);
-    let (mut waiting, started) = (None, Instant::now());
+    let (mut waiting, mut disconnected_since) = (None, None);
     loop {
         let mut changed = pin!(service.changed.notified());
         // From here on, no change is missed.
@@ -121,12 +121,15 @@ async fn free_slot(
             }
             Ok(slot) => return Ok(slot),
             Err(Unavailable::Nobody) => return Err(nobody(ctx)),
-            Err(Unavailable::Disconnected) if started.elapsed() > GRACE => {
+            Err(Unavailable::Disconnected)
+                if disconnected_since.get_or_insert_with(Instant::now).elapsed() > GRACE =>
+            {
                 return Err(
                     busy().with_message(format!("The providers of {} are disconnected", ctx.method()))
                 );
             }
             Err(_) if ctx.remaining().is_zero() => return Err(busy()),
+            Err(Unavailable::Busy) => disconnected_since = None,
             Err(_) => {}
         }
         if waiting.is_none() {
@@ -174,6 +177,7 @@ async fn call(
             // The caller may have gone.
             let _ = back.forward(topic, data);
         })),
+        at_most_once: !method.idempotent,
     };
     let starling = &provider.starling;
     tokio::select! {

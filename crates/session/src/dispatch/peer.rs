@@ -97,6 +97,9 @@ pub struct PeerCall {
     pub caller: Option<Payload>,
     /// Receives progress and other notifications that belong to the call.
     pub listener: Option<CallListener>,
+    /// Whether the call fails with [`CallError::Lost`] if a reloaded page takes the session over.
+    /// Otherwise that page gets it too, although the former one may have begun it.
+    pub at_most_once: bool,
 }
 
 impl fmt::Debug for PeerCall {

@@ -147,7 +147,8 @@ impl Starling {
         timeout: Duration,
     ) -> Result<Option<Payload>, CallError> {
         let method = MethodName::built_in(method).map_err(SendError::from)?;
-        self.call(PeerCall { method, payload, timeout, caller: None, listener: None }).await
+        self.call(PeerCall { method, payload, timeout, caller: None, listener: None, at_most_once: false })
+            .await
     }
 
     /// Calls a method of the peer on behalf of another caller.

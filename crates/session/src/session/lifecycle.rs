@@ -63,13 +63,13 @@ impl Session {
         if let Some(resume) = &mut state.resume {
             resume.attached(self.shared.clock.now_ms());
         }
+        let former_page = opened.positions.only.then(|| self.end_page(&mut state)).flatten();
         let greeting = self.catch_up(&mut state, link, opened, received);
         self.watch_socket(&mut state);
         state.events.push(SessionEvent::Connected);
         if let Some(greeting) = greeting {
             state.events.push(greeting.event(&opened.claims));
         }
-        let former_page = state.page_token.take_if(|_| opened.positions.only);
         drop(state);
         if !self.dialect.extensions {
             self.resume_subscriptions();

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use serde::Serialize;
+use tokio_util::sync::CancellationToken;
 
 use super::Session;
 use super::replay_buffer::{BufferLimits, Durability, ReplayBuffer};
@@ -196,9 +197,17 @@ impl Session {
         Ok(self.after_send(sent)?)
     }
 
-    /// Keeps a request from being replayed: it would run long after its caller was told otherwise.
+    /// Keeps a request from being replayed: it has run, or its caller was told that it has failed.
     pub(crate) fn withdraw_call(&self, number: u64) {
         self.state.lock().replay_buffer.iter_mut().for_each(|replay_buffer| replay_buffer.withdraw(number));
+    }
+
+    /// Before the replay to a reloaded page: fails the requests that the former one may have begun,
+    /// if they must not run twice. Returns the token of that page: cancel it without the lock.
+    pub(super) fn end_page(&self, state: &mut SessionState) -> Option<CancellationToken> {
+        let SessionState { replay_buffer, page_token, .. } = state;
+        self.pending.fail_at_most_once(|number| replay_buffer.iter_mut().for_each(|it| it.withdraw(number)));
+        page_token.take()
     }
 
     /// The current connection.

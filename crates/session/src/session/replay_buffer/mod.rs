@@ -38,7 +38,8 @@ pub(crate) enum Durability {
     Withheld,
     /// The same for a notification.
     Volatile,
-    /// A request whose caller no longer waits. A placeholder is also replayed instead.
+    /// A request that is answered, or whose caller no longer waits. A placeholder is also replayed
+    /// instead.
     Withdrawn,
 }
 

@@ -2999,6 +2999,8 @@ export type ClusterSnapshot = {
 
 /** A node, and what it knows of the others. */
 export type ClusterStatus = {
+  /** Whether this node waits for a snapshot, or lacks what was committed while it was away. */
+  catching_up: boolean;
   /** The log positions of this node. */
   indices: LogIndices;
   /** The leader, if one is known. */

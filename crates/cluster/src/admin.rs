@@ -154,7 +154,7 @@ impl RaftNode {
     pub(crate) fn status(&self) -> ClusterStatus {
         let (now, peers, tls) = (self.metrics(), self.peers(), self.options.tls.enabled());
         let leader = peers.iter().find(|peer| peer.leads).cloned();
-        let snapshot = self.replica.snapshot_file().map(|file| file.meta);
+        let (snapshot, indices) = (self.replica.snapshot_file().map(|file| file.meta), self.indices());
         ClusterStatus {
             node: NodeRole {
                 id: self.id(),
@@ -168,8 +168,9 @@ impl RaftNode {
                 address,
                 is_leader: id == self.id(),
             }),
-            indices: self.indices(),
             majority: self.has_majority(),
+            catching_up: !self.catch_up.is_reached(&indices),
+            indices,
             level: self.level(),
             peers,
             snapshot: snapshot.map(|meta| ClusterSnapshot {

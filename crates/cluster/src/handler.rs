@@ -48,6 +48,9 @@ impl RaftNode {
                 let is_leader =
                     matches!(&response, NodeResponse::Appended(it) if !matches!(it, Appended::HigherVote(_)));
                 if is_leader && !partitioned {
+                    if let Some(commit) = commit.filter(|_| !self.has_majority()) {
+                        self.catch_up.raise(commit);
+                    }
                     *self.heard.lock() = Some(tokio::time::Instant::now());
                 }
                 response

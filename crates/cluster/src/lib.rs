@@ -16,6 +16,7 @@ mod admin_request;
 mod administrator;
 mod admission;
 mod append_stream;
+mod catch_up;
 mod certificates;
 mod clock_skew;
 mod cluster_node;

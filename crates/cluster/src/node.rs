@@ -16,6 +16,7 @@ use tokio::sync::broadcast;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
+use crate::catch_up::CatchUpTarget;
 use crate::drift::ConfigDrift;
 use crate::error::ClusterError;
 use crate::lagging::LaggingFollowers;
@@ -47,6 +48,7 @@ pub(crate) struct RaftNode {
     pub(crate) member: Member,
     pub(crate) options: ClusterOptions,
     pub(crate) arriving: ArrivingSnapshot,
+    pub(crate) catch_up: CatchUpTarget,
     pub(crate) lagging: Arc<LaggingFollowers>,
     /// One change of the members at a time.
     pub(crate) changing: tokio::sync::Mutex<()>,
@@ -129,6 +131,7 @@ impl RaftNode {
             member,
             options,
             arriving,
+            catch_up: CatchUpTarget::default(),
             lagging,
             changing,
             heard: Mutex::default(),
@@ -162,6 +165,7 @@ impl RaftNode {
         node.spawn(Arc::clone(&node).confirm_reads());
         node.spawn(Arc::clone(&node).run_maintenance());
         node.spawn(Arc::clone(&node).keep_statistics());
+        node.spawn(Arc::clone(&node).remove_abandoned_snapshots());
         node.spawn(Arc::clone(&node).watch_disk());
         node.spawn(Arc::clone(&node).watch_replication(health));
         node.spawn(Arc::clone(&node).watch_reachability());

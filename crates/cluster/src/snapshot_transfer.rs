@@ -2,6 +2,8 @@
 //! that was interrupted goes on after the bytes that the follower has.
 
 use std::io::{self, Read};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -20,6 +22,9 @@ const PIECE_BYTES: usize = 1 << 20;
 
 /// How long the other node may take for a piece.
 const PIECE_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The time between two looks for a partial snapshot that is not needed any more.
+const ABANDONED_AFTER: Duration = Duration::from_secs(30);
 
 impl<D> Network<D> {
     /// Sends a snapshot as the leader with this vote. Returns the vote of the other node.
@@ -71,6 +76,8 @@ fn read_piece<R: Read>(mut reader: R, skipped: u64) -> io::Result<(R, Vec<u8>)> 
 #[derive(Default, Debug)]
 pub(crate) struct ArrivingSnapshot {
     writer: Mutex<Option<(SnapshotMeta, SnapshotWriter)>>,
+    /// Whether a piece has arrived since the last look.
+    is_active: AtomicBool,
     /// The log position of the last snapshot whose failure was logged.
     failed: parking_lot::Mutex<Option<LogPosition>>,
 }
@@ -98,6 +105,8 @@ impl RaftNode {
         if vote.term < own.term {
             return Ok(NodeResponse::SnapshotInstalled { vote: own });
         }
+        self.catch_up.raise(meta.at);
+        self.arriving.is_active.store(true, Ordering::Relaxed);
         let mut arriving = self.arriving.writer.lock().await;
         let known = arriving.take().filter(|(known, _)| *known == meta);
         let mut writer = match known {
@@ -121,6 +130,23 @@ impl RaftNode {
         match self.raft.install_full_snapshot(raft_vote(vote), snapshot).await {
             Ok(response) => Ok(NodeResponse::SnapshotInstalled { vote: raft_types::vote(&response.vote) }),
             Err(failed) => Err(io::Error::other(failed.to_string())),
+        }
+    }
+
+    /// Deletes what an interrupted transfer has left, once this node has caught up without it: the
+    /// next leader may still have had the log.
+    pub(crate) async fn remove_abandoned_snapshots(self: Arc<Self>) {
+        loop {
+            tokio::time::sleep(ABANDONED_AFTER).await;
+            let mut arriving = self.arriving.writer.lock().await;
+            if self.arriving.is_active.swap(false, Ordering::Relaxed) || self.status().problem().is_some() {
+                continue;
+            }
+            *arriving = None;
+            let replica = self.replica.clone();
+            if let Err(error) = blocking(self.mode, move || replica.remove_partial_snapshots()).await {
+                tracing::warn!(%error, "a partial snapshot cannot be deleted");
+            }
         }
     }
 

@@ -18,6 +18,9 @@ pub struct ClusterStatus {
     pub indices: LogIndices,
     /// False on a leader that a majority has not answered lately.
     pub majority: bool,
+    /// Whether this node waits for a snapshot, or lacks what was committed while it was away.
+    #[serde(default)]
+    pub catching_up: bool,
     /// The protocol level that all nodes understand.
     pub level: u32,
     /// All nodes, including this one.
@@ -71,7 +74,7 @@ impl ClusterStatus {
         let votes = self.peers.iter().any(|peer| peer.id == self.node.id && peer.votes);
         if self.leader.is_none() || !self.majority {
             Some("no leader")
-        } else if self.indices.lag_of(self.indices.applied_index) > LAG_MAX {
+        } else if self.catching_up || self.indices.lag_of(self.indices.applied_index) > LAG_MAX {
             Some("catching up")
         } else {
             (!votes).then_some("not a voter")

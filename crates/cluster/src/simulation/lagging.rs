@@ -99,3 +99,53 @@ fn a_follower_that_hears_heartbeats_but_gets_no_entries_is_not_ready() {
         world.stop().await;
     });
 }
+
+/// A cluster with a follower that has missed so many writes of 200 bytes, and is still off.
+async fn missed(writes: usize) -> (Arc<World>, Arc<RaftNode>, usize) {
+    let (world, leader, machine) = writing(1, Duration::from_secs(3_600)).await;
+    world.power_off(machine);
+    for _ in 0..writes {
+        leader.store().run(Command::set(*b"key", Value::bytes(vec![b'x'; 200]))).await.unwrap().unwrap();
+    }
+    sleep(Duration::from_secs(10)).await;
+    (world, leader, machine)
+}
+
+#[test]
+fn a_follower_is_not_ready_until_it_has_what_it_has_missed() {
+    // The first fit into the log, the others need a snapshot.
+    for writes in [2, 200] {
+        in_simulated_time(async {
+            let (world, leader, machine) = missed(writes).await;
+            world
+                .slow
+                .lock()
+                .insert(machine, |_, bytes| Duration::from_secs(if bytes > 0 { 100 } else { 0 }));
+            world.power_on(machine).await;
+            let follower = world.node(machine).unwrap();
+            until("it hears its leader", || follower.has_majority() && follower.leader().is_some()).await;
+            assert_eq!(follower.status().problem(), Some("catching up"));
+            world.slow.lock().clear();
+            until("it is ready", || follower.status().problem().is_none()).await;
+            assert_eq!(follower.store().view().revision(), leader.store().view().revision());
+            world.stop().await;
+        });
+    }
+}
+
+#[test]
+fn a_partial_snapshot_that_is_not_needed_is_deleted() {
+    in_simulated_time(async {
+        let (world, leader, machine) = missed(200).await;
+        world.power_on(machine).await;
+        let follower = world.node(machine).unwrap();
+        until("it is ready", || follower.status().problem().is_none()).await;
+        let meta = leader.replica.snapshot_file().unwrap().meta;
+        let received = || follower.replica.receive_snapshot(meta.clone(), 100).unwrap().received();
+        follower.replica.receive_snapshot(meta.clone(), 100).unwrap().write(b"half").unwrap();
+        assert_eq!(received(), 4);
+        sleep(Duration::from_secs(61)).await;
+        assert_eq!(received(), 0);
+        world.stop().await;
+    });
+}

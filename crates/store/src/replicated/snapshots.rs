@@ -192,6 +192,16 @@ impl Replica {
         Ok(SnapshotWriter { meta, disk, path, file, written })
     }
 
+    /// Deletes what has arrived of snapshots whose transfer was interrupted.
+    ///
+    /// # Errors
+    /// If the disk fails.
+    pub fn remove_partial_snapshots(&self) -> io::Result<()> {
+        let disk = &self.0.shared.disk;
+        let files = disk.list(&self.0.options.data_dir)?;
+        files.iter().filter(|path| is_part(path)).try_for_each(|path| disk.remove(path))
+    }
+
     /// Replaces the whole state by a snapshot of another node. Requests in progress may be part of
     /// it or not; watches end, and resume from a new snapshot.
     ///
@@ -239,5 +249,7 @@ impl Replica {
 }
 
 fn is_part(path: &Path) -> bool {
-    path.extension().is_some_and(|extension| extension == "part")
+    let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
+    // Other programs may use the directory too.
+    name.starts_with("dump-") && name.ends_with(".part")
 }

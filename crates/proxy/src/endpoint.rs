@@ -127,6 +127,10 @@ impl BackendEndpoint {
             if !self.retired.is_cancelled() {
                 self.metrics.changed(condition.is_up(), condition.circuit());
             }
+            // What it has answered before it was down must not get it ejected now.
+            if before == Availability::Down && after != before {
+                self.latency.forget();
+            }
             self.generation.fetch_add(1, Ordering::Release);
             drop(condition);
             match after {

@@ -46,8 +46,14 @@ pub(crate) struct Choice<'a> {
     pub(crate) hash: u64,
     /// The backend that a cookie names.
     pub(crate) sticky: Option<&'a str>,
-    /// A backend that has failed this request before.
-    pub(crate) failed: Option<&'a Arc<BackendEndpoint>>,
+    /// The backends that have failed this request before.
+    pub(crate) failed: &'a [Arc<BackendEndpoint>],
+}
+
+impl Choice<'_> {
+    fn excludes(&self, member: &PoolMember) -> bool {
+        self.failed.iter().any(|failed| Arc::ptr_eq(failed, &member.endpoint))
+    }
 }
 
 impl Pool {
@@ -79,22 +85,22 @@ impl Pool {
         let selection = self.selection();
         let turn = self.turn.fetch_add(1, Ordering::Relaxed);
         if let Some(kept) = choice.sticky.and_then(|tag| self.tagged(&selection, tag))
-            && choice.failed.is_none_or(|failed| !Arc::ptr_eq(failed, &self.members[kept].endpoint))
+            && !choice.excludes(&self.members[kept])
             && let Some(permit) = self.members[kept].endpoint.admit(selection.desperate)
         {
             return Some((kept, permit));
         }
         let (mut refused, mut passed_by): (Vec<usize>, Vec<usize>) = Default::default();
-        if let Some(failed) = choice.failed {
-            let same = |index: &usize| Arc::ptr_eq(&self.members[*index].endpoint, failed);
-            refused.extend(selection.available.iter().copied().find(same));
+        if !choice.failed.is_empty() {
+            refused.extend(selection.available.iter().filter(|it| choice.excludes(&self.members[**it])));
         }
         loop {
             let Some(index) = self.candidate(&selection, turn, choice.hash, &refused) else {
                 // Nobody else takes it.
                 let admit =
                     |index: usize| Some((index, self.members[index].endpoint.admit(selection.desperate)?));
-                return passed_by.into_iter().chain(self.reserve(&selection, choice)).find_map(admit);
+                let others = passed_by.into_iter().chain(self.reserve(&selection, choice)).find_map(admit);
+                return others.or_else(|| self.recovering(choice));
             };
             let endpoint = &self.members[index].endpoint;
             // Slow start: most requests pass by one that has just come back, if others are further.
@@ -116,11 +122,21 @@ impl Pool {
     fn reserve(&self, selection: &Selection, choice: Choice<'_>) -> Vec<usize> {
         let endpoint = |index: &usize| &self.members[*index].endpoint;
         let mut reserve = selection.reserve.clone();
-        reserve.retain(|it| choice.failed.is_none_or(|failed| !Arc::ptr_eq(failed, endpoint(it))));
+        reserve.retain(|it| !choice.excludes(&self.members[*it]));
         reserve.sort_by_cached_key(|it| {
             (endpoint(it).availability() != Availability::Ready, endpoint(it).running())
         });
         reserve
+    }
+
+    /// The last resort: a member that is down, but whose last check has passed. In a rolling
+    /// restart, the last backend may stop before the others have passed enough of them.
+    fn recovering(&self, choice: Choice<'_>) -> Option<(usize, Permit)> {
+        let fits =
+            |it: &PoolMember| !it.draining && !choice.excludes(it) && it.endpoint.condition().is_recovering();
+        let recovering = self.members.iter().enumerate().filter(|(_, member)| fits(member));
+        let (index, member) = recovering.min_by_key(|(_, member)| member.endpoint.running())?;
+        Some((index, member.endpoint.admit(true)?))
     }
 
     fn candidate(&self, selection: &Selection, turn: u64, hash: u64, refused: &[usize]) -> Option<usize> {

@@ -34,6 +34,8 @@ pub(super) struct Attempt<'a> {
     pub(super) upgrade: bool,
     /// Whether it may be sent twice.
     pub(super) repeatable: bool,
+    /// Whether the backend may have got it over an old connection, before a new one was tried.
+    pub(super) was_sent: bool,
     pub(super) early: Option<SharedClient>,
     /// When the request was received.
     pub(super) started: Instant,
@@ -57,6 +59,7 @@ impl Attempt<'_> {
         body: RequestBody,
     ) -> Result<BackendReply, Failed> {
         let started = Instant::now();
+        self.was_sent = false;
         let result = match permit.server.http2 && !self.upgrade {
             true => self.over_http2(permit, body).await,
             false => self.over_http1(permit, body).await,
@@ -113,6 +116,7 @@ impl Attempt<'_> {
                     if !(stale && body.rewind()) {
                         return Err((failure, Some(body)));
                     }
+                    self.was_sent = true;
                 }
             }
         }
@@ -168,6 +172,7 @@ impl Attempt<'_> {
                 // Backends end their connections now and then, which says nothing about them.
                 Err((UpstreamFailure::Http2(error), rest)) if reused && is_stale(&error, self.repeatable) => {
                     permit.idle.retire_http2(worker, &connection);
+                    self.was_sent = self.repeatable;
                     match rest {
                         Some(rest) => body = rest,
                         None => return Err((UpstreamFailure::Http2(error), None)),

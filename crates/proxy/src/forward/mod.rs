@@ -30,6 +30,9 @@ use crate::io::{Deadline, ProxyTransport};
 use crate::table::RouteEntry;
 use crate::worker::ProxyWorker;
 
+/// The further backends that a request is tried on. At most two in all receive it.
+const RETRIES_MAX: usize = 3;
+
 /// A request of a client, in whichever version of HTTP it came.
 #[derive(Debug)]
 pub(crate) struct ClientRequest {
@@ -102,14 +105,15 @@ pub(crate) async fn forward(
         length,
         upgrade,
         repeatable,
+        was_sent: false,
         early,
         started: record.started,
         deadline,
     };
-    let mut failed = None;
+    let (mut failed, mut is_repeated) = (Vec::new(), false);
     let mut last: Option<ProxyRefusal> = None;
     loop {
-        let choice = Choice { hash, sticky: sticky.as_deref(), failed: failed.as_ref() };
+        let choice = Choice { hash, sticky: sticky.as_deref(), failed: &failed };
         let Some((member, mut permit)) = route.pool.choose(choice) else {
             let refusal = last.unwrap_or_else(|| ProxyRefusal::unavailable(&route.pool.explain()));
             return ForwardedAnswer::Response(refusal.with_format(accepts, record));
@@ -127,14 +131,17 @@ pub(crate) async fn forward(
             Err((failure, rest)) => {
                 tracing::debug!(backend = &*permit.id, error = %failure, "a backend has not answered");
                 let refusal = ProxyRefusal::failed(&failure);
-                let faulty = failure.is_of_backend();
-                let again = failed.is_none() && faulty && (repeatable || failure.reached_nobody());
+                // What has reached nobody adds no load, so it needs no budget.
+                let is_unsent = failure.reached_nobody() && !attempt.was_sent;
+                let is_safe = is_unsent || (repeatable && !std::mem::replace(&mut is_repeated, true));
+                let again = failure.is_of_backend() && is_safe && failed.len() < RETRIES_MAX;
                 let rest = rest.filter(|_| again).and_then(|mut rest| rest.rewind().then_some(rest));
-                let Some(rest) = rest.filter(|_| route.budget.withdraw()) else {
+                let Some(rest) = rest.filter(|_| is_unsent || route.budget.withdraw()) else {
                     return ForwardedAnswer::Response(refusal.with_format(accepts, record));
                 };
                 shared.metrics.retries.inc();
-                (body, failed, last) = (rest, Some(Arc::clone(&permit)), Some(refusal));
+                failed.push(Arc::clone(&permit));
+                (body, last) = (rest, Some(refusal));
             }
         }
     }
@@ -148,19 +155,23 @@ fn finish(
     cookie: Option<&str>,
     gzip: bool,
 ) -> ForwardedAnswer {
+    let edit = |headers: &mut HeaderMap, record: &RequestRecord| {
+        if let (Some(name), Some(id)) = (cookie, record.backend()) {
+            headers::set_sticky_cookie(headers, name, id);
+        }
+        route.edits.response(headers);
+    };
     match reply {
         BackendReply::Upgrade(mut head, transport, early) => {
             record.responded(head.parts.status);
             headers::prepare_upgrade(&mut head.parts.headers);
+            edit(&mut head.parts.headers, &record);
             ForwardedAnswer::Upgrade(Box::new((head, transport, early, record)))
         }
         BackendReply::Response(mut head, source) => {
             record.responded(head.parts.status);
             headers::prepare_response(&mut head.parts.headers, head.length);
-            if let (Some(name), Some(id)) = (cookie, record.backend()) {
-                headers::set_sticky_cookie(&mut head.parts.headers, name, id);
-            }
-            route.edits.response(&mut head.parts.headers);
+            edit(&mut head.parts.headers, &record);
             let body = ResponseBody::new(source, head.length, record, route.timeout);
             let body = if gzip { compress::compress(&mut head.parts, body) } else { body };
             ForwardedAnswer::Response(Response::from_parts(head.parts, body))

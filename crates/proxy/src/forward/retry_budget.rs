@@ -9,12 +9,14 @@ pub(crate) struct RetryBudget(AtomicU32);
 
 const PRICE: u32 = 5;
 
-/// The most that is saved up: 100 retries, for when a backend with many requests is lost at once.
-const SAVED_MAX: u32 = 100 * PRICE;
+/// What a route begins with, and the most that it saves up: a backend that is lost may have had
+/// hundreds of long polls.
+const INITIAL: u32 = 100 * PRICE;
+const SAVED_MAX: u32 = 1_000 * PRICE;
 
 impl Default for RetryBudget {
     fn default() -> Self {
-        Self(AtomicU32::new(SAVED_MAX))
+        Self(AtomicU32::new(INITIAL))
     }
 }
 
@@ -41,11 +43,13 @@ mod tests {
     #[test]
     fn a_fifth_of_all_requests_may_be_repeated() {
         let budget = RetryBudget::default();
-        assert_eq!((0..1_000).filter(|_| budget.withdraw()).count(), 100, "what was saved");
+        assert_eq!((0..1_000).filter(|_| budget.withdraw()).count(), 100, "what it begins with");
         let repeated = (0..1_000).filter(|_| {
             budget.deposit();
             budget.withdraw()
         });
         assert_eq!(repeated.count(), 200);
+        (0..10_000).for_each(|_| budget.deposit());
+        assert_eq!((0..10_000).filter(|_| budget.withdraw()).count(), 1_000, "what was saved");
     }
 }

@@ -87,6 +87,11 @@ impl HealthCondition {
         self.up
     }
 
+    /// Whether it is down although its last check has passed.
+    pub(crate) fn is_recovering(&self) -> bool {
+        !self.up && self.contrary > 0
+    }
+
     pub(crate) fn circuit(&self) -> CircuitState {
         self.circuit.state()
     }

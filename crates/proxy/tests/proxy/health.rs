@@ -34,7 +34,8 @@ fn a_sick_backend_gets_no_requests_until_it_is_well() {
     assert_eq!(answer.status(), 503);
     assert_eq!(answer.body(), "no backend is available: of 1 backends, 1 failing health checks\n");
     backend.set_sick(false);
-    eventually("it is back", || server.get("/").status() == 200);
+    eventually("it is back", || server.backend("b0").state == BackendState::Ready);
+    assert_eq!(server.get("/").status(), 200);
     assert!(server.metrics().contains(r#"proxy_backend_healthy{backend_id="b0"} 1"#));
 }
 
@@ -70,6 +71,65 @@ fn a_killed_backend_costs_no_idempotent_request() {
     let again = Backend::at(two.address, "two");
     eventually("it is back", || server.backend("b1").state == BackendState::Ready);
     eventually("it gets requests again", || !again.seen().is_empty() || server.get("/").status() != 200);
+}
+
+#[test]
+fn what_was_not_sent_goes_on_to_further_backends() {
+    let backends = ["one", "two", "three"].map(Backend::start);
+    let server = start(&backends.each_ref());
+    backends[..2].iter().for_each(Backend::kill);
+    for _ in 0..6 {
+        let post = server.ask("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 0\r\nConnection: close\r\n\r\n");
+        assert_eq!((post.status(), post.body()), (200, "three"));
+    }
+}
+
+#[test]
+fn a_request_that_kills_its_backends_reaches_two_of_them() {
+    let backends = ["one", "two", "three"].map(Backend::start);
+    let server =
+        start_with(&ProxyOptions { workers: 1, ..options() }, &backends.each_ref(), Route::default());
+    // Each has an idle connection then.
+    assert!((0..3).all(|_| server.get("/").status() == 200));
+    let mut client = server.connect();
+    client.write_all(b"GET /slow/20000 HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n").unwrap();
+    let mut alive = Vec::from_iter(&backends);
+    for _ in 0..2 {
+        eventually("another one has it", || alive.iter().any(|it| it.requests() == 2));
+        let at = alive.iter().position(|it| it.requests() == 2).unwrap();
+        alive.remove(at).kill();
+    }
+    assert_eq!((Answer::read(&mut client).status(), alive[0].requests()), (502, 1));
+}
+
+#[test]
+fn a_backend_that_passes_its_checks_again_is_the_last_resort() {
+    let (back, last) = (Backend::start("back"), Backend::start("last"));
+    let mut config = quick(config(&[&back, &last], Route::default()));
+    config.backends.get_mut("b0").unwrap().health.up = 100;
+    let server = start(&[]);
+    server.apply(config);
+    back.set_sick(true);
+    eventually("it is down", || server.backend("b0").state == BackendState::Down);
+    back.set_sick(false);
+    eventually("a check has passed", || server.backend("b0").last_failure.is_none());
+    assert!((0..4).all(|_| server.get("/").body() == "last"));
+    last.kill();
+    assert!((0..4).all(|_| server.get("/").body() == "back"));
+}
+
+#[test]
+fn errors_from_before_a_backend_was_down_do_not_count_against_it() {
+    let backend = Backend::start("one");
+    let server = start(&[]);
+    server.apply(quick(config(&[&backend], Route::default())));
+    assert!((0..8).all(|_| server.get("/status/503").status() == 503));
+    assert!(server.backend("b0").recent_errors > 0);
+    for (is_sick, state) in [(true, BackendState::Down), (false, BackendState::Ready)] {
+        backend.set_sick(is_sick);
+        eventually("its state has changed", || server.backend("b0").state == state);
+    }
+    assert_eq!(server.backend("b0").recent_errors, 0);
 }
 
 #[test]

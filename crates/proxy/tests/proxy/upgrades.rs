@@ -3,8 +3,10 @@
 use std::io::{Read, Write};
 use std::net::Shutdown;
 
+use proxy::Route;
+
 use super::backend::Backend;
-use super::setup::{Answer, eventually, start};
+use super::setup::{Answer, eventually, options, start, start_with};
 
 pub(super) const UPGRADE: &str =
     "GET /upgrade HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: shout\r\n\r\n";
@@ -42,4 +44,19 @@ fn a_backend_may_decline_an_upgrade() {
         server.ask("GET /x HTTP/1.1\r\nHost: a\r\nConnection: close, Upgrade\r\nUpgrade: shout\r\n\r\n");
     assert_eq!((answer.status(), answer.body()), (200, "one"));
     assert!(backend.seen()[0].contains("connection: upgrade\r\nupgrade: shout"), "{:?}", backend.seen());
+}
+
+#[test]
+fn an_upgrade_gets_the_sticky_cookie_and_the_headers_of_its_route() {
+    let backend = Backend::start("one");
+    let mut route = Route { sticky_cookie: "backend".into(), ..Route::default() };
+    route.response_headers.set.insert("x-team".into(), "blue".into());
+    let server = start_with(&options(), &[&backend], route);
+    let mut stream = server.connect();
+    stream.write_all(UPGRADE.as_bytes()).unwrap();
+    stream.read_exact(&mut [0]).unwrap();
+    stream.shutdown(Shutdown::Write).unwrap();
+    let answer = Answer::read(&mut stream);
+    assert_eq!((answer.status(), answer.header("x-team")), (101, Some("blue")));
+    assert!(answer.header("set-cookie").unwrap().starts_with("backend="));
 }

@@ -152,8 +152,8 @@ impl NodeServer {
                     // The other node keeps the client until there is a leader.
                     _ => refusal("this node does not serve clients now"),
                 },
-                NodeRequest::Link { via, groups } => {
-                    return self.serve_link(stream.into_inner(), via, groups).await;
+                NodeRequest::Link { via, groups, deep } => {
+                    return self.serve_link(stream.into_inner(), via, groups, deep).await;
                 }
                 NodeRequest::ResumeLink { link, received } => {
                     self.links.resume(link, (stream.into_inner(), received));
@@ -171,11 +171,21 @@ impl NodeServer {
     }
 
     /// Passes on the clients that another node forwards over a link, until that ends.
-    async fn serve_link(&self, connection: Box<dyn Stream>, via: u64, groups: bool) -> io::Result<()> {
+    async fn serve_link(
+        &self,
+        connection: Box<dyn Stream>,
+        via: u64,
+        groups: bool,
+        deep: bool,
+    ) -> io::Result<()> {
         let (opened, mut arriving) = mpsc::channel(OPENING_MAX);
         // A stream that is dropped is refused: the other node keeps its client, and tries again.
         let opened = move |stream, client| drop(opened.try_send((stream, client)));
-        let link = self.links.serve(LinkDriver::new(self.node.store().metrics().group(), opened), connection);
+        let driver = LinkDriver::new(self.node.store().metrics().group(), opened);
+        if deep {
+            driver.link().deepen_sent();
+        }
+        let link = self.links.serve(driver, connection);
         let admit = async {
             while let Some((stream, client)) = arriving.recv().await {
                 if let Ok(place) = self.forward.reserve().await

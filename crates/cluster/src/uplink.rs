@@ -4,6 +4,7 @@
 use std::future::pending;
 use std::io;
 use std::net::SocketAddr;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use listener::PendingConnections;
@@ -19,6 +20,10 @@ use crate::wire::{ClientPort, NodeRequest, NodeResponse};
 /// Clients that a node takes to the leader at the same time. After a fail-over, all of them at once
 /// (a thundering herd) would delay the heartbeats until the next election.
 const DIALS_MAX: usize = 16;
+
+/// A stream that is being opened takes up to so many places, and fewer the farther away the leader
+/// is: otherwise each round trip would admit only [`DIALS_MAX`] clients.
+const PLACES_MAX: u32 = 16;
 
 /// From this feature level on, each leader has links.
 const LINKS_LEVEL: u32 = 2;
@@ -36,6 +41,9 @@ pub(crate) struct Uplink {
     dials: Semaphore,
     /// The same for streams of the link, which must not wait behind a flood on another port.
     openings: Semaphore,
+    /// The shortest time that opening a stream of the link has taken, in milliseconds: a round trip
+    /// without load.
+    fastest_opening_ms: AtomicU32,
     /// The link for web clients, and the term in which it was opened. That of an earlier term is
     /// about to end, also if the same node leads again.
     link: Mutex<Option<(u64, LinkAttempt)>>,
@@ -54,7 +62,8 @@ impl Default for Uplink {
     fn default() -> Self {
         Self {
             dials: Semaphore::new(DIALS_MAX),
-            openings: Semaphore::new(DIALS_MAX),
+            openings: Semaphore::new(DIALS_MAX * PLACES_MAX as usize),
+            fastest_opening_ms: AtomicU32::new(u32::MAX),
             link: Mutex::default(),
             lingering: PendingConnections::new(LINGERING_MAX),
         }
@@ -62,6 +71,15 @@ impl Default for Uplink {
 }
 
 impl Uplink {
+    /// The places of a stream that is being opened: 8,000 can be opened in a second, up to a round
+    /// trip of 32 ms.
+    fn places(&self) -> u32 {
+        match self.fastest_opening_ms.load(Ordering::Relaxed) {
+            0 | u32::MAX => PLACES_MAX,
+            ms => (2 * PLACES_MAX / ms).clamp(1, PLACES_MAX),
+        }
+    }
+
     /// Completes when a client has to make room. The limits of the leader no longer count one that
     /// it has `closed`, although it may read slowly, or never.
     pub(crate) async fn linger(&self, closed: Option<impl Future>, client: SocketAddr) {
@@ -89,9 +107,14 @@ impl Relay {
             return Err(io::Error::other("the cluster has no leader that this node hears"));
         }
         if port == ClientPort::Web {
-            let _place = self.uplink.openings.acquire().await.map_err(io::Error::other)?;
+            let _place =
+                self.uplink.openings.acquire_many(self.uplink.places()).await.map_err(io::Error::other)?;
             if let Some(link) = self.link().await? {
+                let began = Instant::now();
                 let stream = link.open(client).await?;
+                self.uplink
+                    .fastest_opening_ms
+                    .fetch_min(began.elapsed().as_millis() as u32, Ordering::Relaxed);
                 let closed = stream.closed();
                 return Ok((Box::new(stream), Some(closed)));
             }
@@ -117,7 +140,7 @@ impl Relay {
             _ => {}
         }
         let mut connection = self.dialer.connect(&member.address, Some(leader)).await?;
-        let request = NodeRequest::Link { via: self.node.id(), groups: true };
+        let request = NodeRequest::Link { via: self.node.id(), groups: true, deep: true };
         let asked = exchange(&mut connection, &request, &[]).await;
         let Ok((NodeResponse::Done(id), _)) = asked else {
             if self.node.level() >= LINKS_LEVEL {
@@ -128,6 +151,8 @@ impl Relay {
         };
         let driver = LinkDriver::new(self.node.store().metrics().group(), |_, _| ());
         let (link, dialer) = (driver.link(), self.dialer.clone());
+        link.deepen_received();
+        self.uplink.fastest_opening_ms.store(u32::MAX, Ordering::Relaxed);
         tokio::spawn(async move {
             let dial = || dialer.connect(&member.address, Some(leader));
             let run = carry_to_leader(driver, (connection, id.as_u64()), dial);
@@ -148,5 +173,20 @@ impl Relay {
     pub(crate) async fn dial_leader(&self, dialer: &Dialer) -> io::Result<Box<dyn Stream>> {
         let (id, member) = self.leader()?;
         dialer.connect(&member.address, Some(id)).await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn more_streams_are_opened_at_once_if_the_leader_is_far_away() {
+        let uplink = Uplink::default();
+        let at_once = [u32::MAX, 70, 10, 2, 0].map(|ms| {
+            uplink.fastest_opening_ms.store(ms, Ordering::Relaxed);
+            uplink.openings.available_permits() / uplink.places() as usize
+        });
+        assert_eq!(at_once, [16, 256, 85, 16, 16]);
     }
 }

@@ -113,6 +113,9 @@ pub enum NodeRequest {
         /// Whether its version knows multicast groups.
         #[serde(default)]
         groups: bool,
+        /// Whether it remembers more than 16 chunks for deduplication.
+        #[serde(default)]
+        deep: bool,
     },
     /// From here on it continues a link whose connection was cut. The answer is the bytes that the
     /// node has received.

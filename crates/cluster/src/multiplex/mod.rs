@@ -53,6 +53,16 @@ impl MultiplexedLink {
         LinkStream { link: self.clone(), id }.accepted().await
     }
 
+    /// On a follower: remembers more of what has arrived, so that the leader can refer to it.
+    pub(crate) fn deepen_received(&self) {
+        self.0.lock().received.deepen();
+    }
+
+    /// On the leader: makes use of that.
+    pub(crate) fn deepen_sent(&self) {
+        self.0.lock().sent.deepen();
+    }
+
     /// Whether it has ended.
     pub(crate) fn is_broken(&self) -> bool {
         self.0.lock().is_broken()

@@ -2,9 +2,10 @@
 //! of them get once, whatever their number.
 //!
 //! These bytes are outside the windows of the streams. Instead, the follower reports a stream that
-//! has a window of them unread, and it drops out of its groups until it has caught up.
+//! stays a window behind, and it drops out of its groups until it has caught up.
 
 use bytes::Bytes;
+use tokio::time::Instant;
 
 use super::MultiplexedLink;
 use super::frame::{CHUNK_BYTES_MAX, GroupId, LinkFrame, StreamId};
@@ -103,10 +104,10 @@ impl Multiplexer {
     /// Passes the chunks that have arrived for a group to its members.
     pub(super) fn fan_out(&mut self) {
         let Some((chunk, members)) = self.inbox.take() else { return };
-        let mut congested = Vec::new();
+        let (mut congested, now) = (Vec::new(), Instant::now());
         for id in members {
             let Some(stream) = self.streams.get_mut(&id) else { continue };
-            congested.extend(stream.receive_multicast(&chunk).then_some(id));
+            congested.extend(stream.receive_multicast(&chunk, now).then_some(id));
             self.readable.extend(stream.reader.take());
         }
         congested.into_iter().for_each(|id| self.send(id, LinkFrame::Congested));

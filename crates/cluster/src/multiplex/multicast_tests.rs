@@ -1,11 +1,11 @@
 use base::Random;
 use futures_util::future::join_all;
-use tokio::io::{AsyncReadExt, AsyncWriteExt, duplex};
+use tokio::io::{AsyncReadExt, AsyncWriteExt, duplex, split};
 use tokio::time::{sleep, timeout};
 
 use super::super::LinkStream;
 use super::super::multiplexer::OUTPUT_BYTES_MAX;
-use super::super::stream_state::WINDOW_BYTES;
+use super::super::stream_state::{BURST_BYTES, WINDOW_BYTES};
 use super::super::tests::{CLIENT, LinkEnd, STUCK, end, ends, streams};
 use super::*;
 
@@ -94,6 +94,33 @@ async fn a_slow_reader_drops_out_with_all_that_was_sent_before_and_returns_when_
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_member_may_be_behind_for_a_moment_but_not_without_bound() {
+    let (_ends, mut streams, group) = group_of(2).await;
+    let piece = Bytes::from(vec![0; BURST_BYTES / 16]);
+    for _ in 0..15 {
+        assert_eq!(group.send(&[&piece]), (2, vec![]));
+        sleep(STUCK / 100).await;
+    }
+    assert_eq!(read(&mut streams[1].0).await.len(), 15 * piece.len());
+    group.send(&[&piece, &piece]);
+    sleep(STUCK / 100).await;
+    assert_eq!(group.send(&[]), (1, vec![0]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_round_of_publications_crosses_the_link_once_for_streams_without_a_group() {
+    let ((follower, leader), mut streams, _) = group_of(10).await;
+    follower.link.deepen_received();
+    leader.link.deepen_sent();
+    let round = Vec::from_iter((0..=u8::MAX).map(|number| Bytes::from(vec![number; 100])));
+    for (near, far) in &mut streams {
+        assert!(round.iter().all(|frame| far.forwarding_node(1).try_write_shared(frame)));
+        assert_eq!(read(near).await, round.concat());
+    }
+    assert_eq!(leader.metrics.deduplicated_bytes.get(), 9 * 256 * 100);
+}
+
+#[tokio::test(start_paused = true)]
 async fn the_window_of_a_member_neither_grows_nor_shrinks() {
     let (_ends, mut streams, group) = group_of(1).await;
     let (near, far) = &mut streams[0];
@@ -131,4 +158,45 @@ async fn all_members_drop_out_of_a_link_that_takes_nothing() {
     assert_eq!(group.send(&[&vec![0; OUTPUT_BYTES_MAX].into()]), (1, vec![]));
     assert_eq!(group.send(&[&"x".into()]), (0, vec![7]));
     assert!(!join(&stream, &group, 7));
+}
+
+#[tokio::test(start_paused = true)]
+async fn bulk_transfers_on_a_slow_link_take_turns_and_dissolve_no_group() {
+    let ((near, mut one), (far, mut other)) = (duplex(20_000), duplex(20_000));
+    let (follower, mut leader) = (end(near), end(far));
+    tokio::spawn(async move {
+        let ((mut from_one, mut to_one), (mut from_other, mut to_other)) =
+            (split(&mut one), split(&mut other));
+        // 2 MB a second.
+        let down = async {
+            let mut piece = vec![0; 20_000];
+            while let Ok(length @ 1..) = from_other.read(&mut piece).await {
+                to_one.write_all(&piece[..length]).await.unwrap();
+                sleep(STUCK / 10).await;
+            }
+        };
+        tokio::join!(tokio::io::copy(&mut from_one, &mut to_other), down).0
+    });
+    let mut streams = streams(&follower, &mut leader, 101).await;
+    let (_near, member) = streams.remove(0);
+    let group = member.forwarding_node(1).open_group();
+    assert!(join(&member, &group, 0));
+    let downloads = streams.into_iter().zip(0..).map(|((mut near, mut far), seed)| {
+        let mut random = Random::seeded(seed);
+        tokio::spawn(async move {
+            while far.write_all(&random.next_u64().to_le_bytes().repeat(2_000)).await.is_ok() {}
+        });
+        tokio::spawn(async move {
+            let mut read = Vec::new();
+            drop(timeout(STUCK * 80, near.read_to_end(&mut read)).await);
+            read.len()
+        })
+    });
+    let downloads = Vec::from_iter(downloads);
+    for _ in 0..80 {
+        sleep(STUCK).await;
+        assert_eq!(group.send(&[&"x".into()]), (1, vec![]));
+    }
+    let least = join_all(downloads).await.into_iter().map(Result::unwrap).min();
+    assert!(least > Some(WINDOW_BYTES), "{least:?} of about 160,000 bytes");
 }

@@ -19,6 +19,10 @@ use super::stream_state::{PeerPhase, StreamState};
 /// Backpressure: while so many bytes wait for the link, no stream can write.
 pub(super) const OUTPUT_BYTES_MAX: usize = 1 << 20;
 
+/// The rest is reserved for what many streams get. Bulk transfers must not dissolve a group: its
+/// members would each need their own copy, and keep the link full for good.
+const UNICAST_BYTES_MAX: usize = OUTPUT_BYTES_MAX / 2;
+
 /// The state of one end of a link.
 #[derive(Debug)]
 pub(super) struct Multiplexer {
@@ -30,6 +34,8 @@ pub(super) struct Multiplexer {
     /// Frames that wait for the link, and the task that writes them.
     output: Vec<u8>,
     sender: Option<Waker>,
+    /// The streams that wait for room there, in the order of their turns.
+    blocked: Vec<StreamId>,
     pub(super) sent: RecentChunks,
     pub(super) received: RecentChunks,
     pub(super) phase: LinkPhase,
@@ -63,6 +69,7 @@ impl Multiplexer {
             inbox,
             output,
             sender: None,
+            blocked: Vec::new(),
             sent,
             received,
             phase: LinkPhase::Connected,
@@ -129,7 +136,7 @@ impl Multiplexer {
         bytes: &[u8],
         waker: &Waker,
     ) -> Poll<io::Result<usize>> {
-        let has_room = self.has_room();
+        let has_room = self.has_room() && self.output.len() < UNICAST_BYTES_MAX;
         let stream =
             self.streams.get_mut(&id).filter(|_| self.phase != LinkPhase::Broken).ok_or_else(lost)?;
         let chunk = &bytes[..bytes.len().min(CHUNK_BYTES_MAX)];
@@ -138,6 +145,9 @@ impl Multiplexer {
         }
         if chunk.is_empty() {
             return Poll::Ready(Ok(0));
+        }
+        if !has_room && !std::mem::replace(&mut stream.is_blocked, true) {
+            self.blocked.push(id);
         }
         if !has_room || !stream.reserve(chunk.len()) {
             return wait(&mut stream.writer, waker);
@@ -153,7 +163,8 @@ impl Multiplexer {
         let fits = self.has_room() && self.streams.get_mut(&id).is_some_and(reserve);
         if fits {
             for chunk in bytes.chunks(CHUNK_BYTES_MAX) {
-                self.send_chunk(id, (chunk, self.sent.age_of(chunk)), || bytes.slice_ref(chunk));
+                let age = self.sent.age_of_shared(chunk).or_else(|| self.sent.age_of(chunk));
+                self.send_chunk(id, (chunk, age), || bytes.slice_ref(chunk));
             }
         }
         fits
@@ -187,15 +198,18 @@ impl Multiplexer {
         if self.output.is_empty() {
             return wait(&mut self.sender, waker);
         }
-        if self.output.len() >= OUTPUT_BYTES_MAX {
-            self.wake_writers();
-        }
+        self.wake_writers();
         std::mem::swap(&mut self.output, empty);
         Poll::Ready(())
     }
 
     fn wake_writers(&mut self) {
-        self.wakers.extend(self.streams.values_mut().filter_map(|stream| stream.writer.take()));
+        for id in self.blocked.drain(..) {
+            if let Some(stream) = self.streams.get_mut(&id) {
+                stream.is_blocked = false;
+                self.wakers.extend(stream.writer.take());
+            }
+        }
     }
 
     /// The connection has ended: streams read what has arrived, and wait.

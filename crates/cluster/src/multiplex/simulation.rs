@@ -113,7 +113,9 @@ impl Leader {
         let (random, mut positions) = (Arc::new(Mutex::new(Random::seeded(seed))), [0; CLIENTS]);
         loop {
             let (mut connection, is_last) = self.connect(&mut random.lock());
-            let answer = exchange(&mut connection, &NodeRequest::Link { via: seed, groups: true }, &[]).await;
+            let answer =
+                exchange(&mut connection, &NodeRequest::Link { via: seed, groups: true, deep: false }, &[])
+                    .await;
             let Ok((NodeResponse::Done(id), _)) = answer else { panic!("seed {seed}: {answer:?}") };
             let driver = LinkDriver::new(Metrics::new().group(), |_, _| ());
             let (link, leader, random) = (driver.link(), Arc::clone(self), Arc::clone(&random));

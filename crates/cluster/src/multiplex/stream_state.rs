@@ -4,9 +4,11 @@
 use std::collections::VecDeque;
 use std::io;
 use std::task::Waker;
+use std::time::Duration;
 
 use bytes::{Buf, Bytes};
 use tokio::io::ReadBuf;
+use tokio::time::Instant;
 
 use super::frame::{CHUNK_BYTES_MAX, violation};
 
@@ -15,6 +17,11 @@ pub(super) const WINDOW_BYTES: usize = 64 * 1024;
 
 /// What a chunk counts beside its bytes, so that the window also bounds the memory of tiny ones.
 const CHUNK_COST: usize = 64;
+
+/// A reader may be more than a window behind its groups for this long, and by so many bytes: in a
+/// burst, that much arrives before its turn. On one server, the buffer of its socket would take it.
+pub(super) const BURST: Duration = Duration::from_millis(250);
+pub(super) const BURST_BYTES: usize = 4 << 20;
 
 #[derive(Debug, Default)]
 pub(super) struct StreamState {
@@ -26,10 +33,14 @@ pub(super) struct StreamState {
     read_bytes: usize,
     /// The unread bytes of its groups, which are outside the window.
     multicast_bytes: usize,
-    /// Whether they have exceeded a window, and were not all read since.
+    /// Since when they exceed a window.
+    behind_since: Option<Instant>,
+    /// Whether that was more than a burst, and they were not all read since.
     congested: bool,
     /// The same, as the other end has reported it.
     pub(super) peer_congested: bool,
+    /// Whether its writer is in the queue for room on the link.
+    pub(super) is_blocked: bool,
     pub(super) peer: PeerPhase,
     pub(super) reader: Option<Waker>,
     pub(super) writer: Option<Waker>,
@@ -78,10 +89,12 @@ impl StreamState {
     }
 
     /// Keeps a chunk of a group for the reader. Returns whether the stream has become congested.
-    pub(super) fn receive_multicast(&mut self, chunk: &Bytes) -> bool {
+    pub(super) fn receive_multicast(&mut self, chunk: &Bytes, now: Instant) -> bool {
         self.multicast_bytes += CHUNK_COST + chunk.len();
         self.unread.push_back(chunk.clone());
-        self.multicast_bytes > WINDOW_BYTES && !std::mem::replace(&mut self.congested, true)
+        self.multicast_bytes > WINDOW_BYTES
+            && (now - *self.behind_since.get_or_insert(now) > BURST || self.multicast_bytes > BURST_BYTES)
+            && !std::mem::replace(&mut self.congested, true)
     }
 
     /// Ends the congestion if the reader has caught up. Returns whether it did.
@@ -105,6 +118,7 @@ impl StreamState {
         // Whichever chunks these were, the sums are right once all are read.
         let of_groups = read.min(self.multicast_bytes);
         self.multicast_bytes -= of_groups;
+        self.behind_since.take_if(|_| self.multicast_bytes <= WINDOW_BYTES);
         self.read_bytes += read - of_groups;
         // An idle stream keeps no room for a burst.
         if self.unread.is_empty() {

@@ -254,6 +254,24 @@ async fn large_leases_go_at_the_speed_of_the_workers_connection() {
 }
 
 #[tokio::test]
+async fn a_worker_that_reads_slowly_but_steadily_is_no_slow_consumer() {
+    let server = TestServer::start();
+    let (mut boss, mut worker) = (server.peer().await, server.peer().await);
+    for _ in 0..100 {
+        enqueue(&mut boss, "a", json!({ "payload": "x".repeat(400_000) })).await;
+    }
+    ask(&mut worker, "jobs:work", json!({ "worker": "w", "concurrency": 100 })).await;
+    for number in 0..100 {
+        assert_eq!(lease(&mut worker).await["attempts"], 1);
+        // For longer than leases wait for it.
+        if number < 48 {
+            tokio::time::sleep(std::time::Duration::from_millis(250)).await;
+        }
+    }
+    assert_eq!(server.connection_metrics().slow_consumers.get(), 0);
+}
+
+#[tokio::test]
 async fn in_a_drain_a_job_is_acknowledged_over_http() {
     let mut server = TestServer::start();
     let (mut peer, _busy) = (server.peer().await, endless_call(&server).await);

@@ -28,7 +28,8 @@ const MESSAGE_LEASES_MAX: usize = 100;
 const MESSAGE_BYTES_MAX: usize = 64 * 1024;
 
 /// How long leases that have arrived together wait for a worker that reads slowly. Their time runs
-/// meanwhile, so after that it is a slow consumer, and they are given back.
+/// meanwhile, so after that they are given back. It is a slow consumer if it has taken none in the
+/// second half.
 const ROOM_WAIT: Duration = Duration::from_secs(10);
 
 /// How long the leases of a worker without a token wait for it, if it is expected back.
@@ -163,9 +164,11 @@ impl LeaseDelivery {
     async fn deliver(&self, first: WorkerMessage, session: &mut WorkerSession) -> Result<(), SendError> {
         let (mut leases, mut bytes) = (Vec::new(), 0);
         let (mut next, patience_ends) = (Some(first), Instant::now() + ROOM_WAIT);
+        let (mut late, mut is_reading) = (Vec::new(), false);
         while let Some(message) = next {
             match message {
                 WorkerMessage::Silent => {}
+                WorkerMessage::Lease(lease) if !late.is_empty() => late.push(JobShape::of_lease(*lease)),
                 WorkerMessage::Lost { id, kind } => {
                     self.hand_over(std::mem::take(&mut leases), session).await?;
                     let lost = json!({ "id": id, "reason": kind.as_str() });
@@ -175,7 +178,11 @@ impl LeaseDelivery {
                     bytes += lease.job.payload.as_ref().map_or(0, |payload| payload.get().len());
                     leases.push(JobShape::of_lease(*lease));
                     if !self.together || leases.len() == MESSAGE_LEASES_MAX || bytes > MESSAGE_BYTES_MAX {
-                        let _late = timeout_at(patience_ends, self.ctx.starling().wait_for_room(bytes)).await;
+                        if self.has_room_by(patience_ends, bytes).await {
+                            is_reading = Instant::now() + ROOM_WAIT / 2 > patience_ends;
+                        } else if is_reading {
+                            late.append(&mut leases);
+                        }
                         self.hand_over(std::mem::take(&mut leases), session).await?;
                         bytes = 0;
                     }
@@ -183,7 +190,15 @@ impl LeaseDelivery {
             }
             next = session.try_next();
         }
+        self.give_back(late).await;
         self.hand_over(leases, session).await
+    }
+
+    async fn has_room_by(&self, deadline: Instant, bytes: usize) -> bool {
+        let began = Instant::now();
+        // The wait also ends by a timeout of its own.
+        timeout_at(deadline, self.ctx.starling().wait_for_room(bytes)).await.is_ok()
+            && began.elapsed() < ROOM_WAIT
     }
 
     async fn hand_over(&self, leases: Vec<JobShape>, session: &WorkerSession) -> Result<(), SendError> {

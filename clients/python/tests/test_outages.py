@@ -209,8 +209,9 @@ class OutageTest(unittest.IsolatedAsyncioTestCase):
             await (await self.scripted(script)).subscribe("a:b").ready()
 
     async def test_a_method_that_is_served_twice_and_withdrawn_does_not_return_after_a_crash(self) -> None:
-        server, proxy = await self.start()
+        server, proxy = await self.start("serve", **ADMIN)
         client = await self.client(proxy.url)
+        await client.login("root", "root password")
         for name in ("a:gone", "a:gone", "a:kept"):
             await client.serve(name, lambda payload, call: 1)
         await client.withdraw("a:gone")
@@ -219,7 +220,9 @@ class OutageTest(unittest.IsolatedAsyncioTestCase):
         await server.kill()
         proxy.target = (await server.start()).port
         self.assertEqual(await client.request("a:kept"), 2)
-        self.assertNotIn("a:gone", [method["name"] for method in (await client.request("system:methods"))["methods"]])
+        # The server may still know the other name: it stores withdrawals in the background.
+        services = (await client.request("services:list"))["services"]
+        self.assertEqual([service["name"] for service in services if service["providers"]], ["a:kept"])
 
     async def test_a_cancelled_connect_in_a_with_statement_stops_the_client(self) -> None:
         client = Starling(f"ws://127.0.0.1:{NOBODY}/ws", **FAST)

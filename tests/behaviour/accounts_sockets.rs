@@ -188,7 +188,7 @@ async fn a_revoked_login_is_out_within_a_second_and_does_not_come_back() {
     }
 }
 
-fn base64url(text: &str) -> Vec<u8> {
+pub(crate) fn base64url(text: &str) -> Vec<u8> {
     use base64::Engine;
     base64::engine::general_purpose::URL_SAFE_NO_PAD.decode(text).unwrap()
 }

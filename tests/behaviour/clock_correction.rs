@@ -4,7 +4,8 @@ use helios::base::Clock;
 use helios::testing::{MockStarling, TestServer};
 use serde_json::{Value, json};
 
-use crate::accounts::{logged_in, text};
+use crate::accounts::{admin, logged_in, server_of, text};
+use crate::accounts_sockets::base64url;
 use crate::jobs::ask;
 use crate::rest::with;
 use crate::universes::create;
@@ -16,7 +17,7 @@ const HOUR_MS: u64 = 3_600_000;
 fn server() -> (TestServer, Clock) {
     let clock = Clock::manual(NOW_MS);
     let its_clock = clock.clone();
-    (TestServer::start_with(|_| {}, move |builder| builder.clock(its_clock)), clock)
+    (server_of(|config| config.kv.everyone = true, move |builder| builder.clock(its_clock)), clock)
 }
 
 #[tokio::test]
@@ -42,6 +43,25 @@ async fn a_logout_holds_although_its_revocation_has_expired_early() {
     clock.set_ms(NOW_MS);
     until("the revocation is gone", || server.store().view().prefix(b"auth:revoked:").next().is_none()).await;
     assert_eq!(ann.get("/api/v1/auth/me").await.0, 401);
+}
+
+#[tokio::test]
+async fn a_revoked_token_stays_revoked_however_far_the_clock_was_ahead() {
+    // A login lasts a week.
+    for days in [2, 9] {
+        let (server, clock) = server();
+        let token = text(&logged_in(&server, "ann").await["accessToken"]);
+        let claims: Value = serde_json::from_slice(&base64url(token.split('.').nth(1).unwrap())).unwrap();
+        let params = json!({ "user": "ann", "jti": claims["jti"] });
+        let root = with(&server, &admin(&server).await);
+        assert_eq!(root.post("/api/v1/rpc/users:revokeToken", params).await.0, 200);
+        clock.advance_ms(days * 24 * HOUR_MS);
+        let mut peer = server.peer().await;
+        ask(&mut peer, "kv:set", json!({ "key": "a", "value": 1 })).await;
+        clock.set_ms(NOW_MS);
+        ask(&mut peer, "kv:set", json!({ "key": "a", "value": 2 })).await;
+        assert_eq!(with(&server, &token).get("/api/v1/auth/me").await.0, 401, "{days} days");
+    }
 }
 
 #[tokio::test]

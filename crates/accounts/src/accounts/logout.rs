@@ -24,7 +24,7 @@ impl Accounts {
         self.change(caller, move |me, view| {
             let user = me.user_in(view, id)?;
             let mut commands = vec![Command::delete(login_key(sid))];
-            commands.extend([sid, jti].map(|id| me.revocation(id, user.id)));
+            commands.extend([sid, jti].map(|id| me.revocation(id, user.id, 0)));
             Ok(PlannedChange { entry: AuditEntry::done("auth.logout", target(&user)), commands, result: () })
         })
         .await
@@ -56,7 +56,8 @@ impl Accounts {
     ) -> Result<(), AccountError> {
         self.change(caller, move |me, view| {
             let user = me.user_in(view, user)?;
-            let commands = vec![me.revocation(jti, user.id)];
+            // Its login goes on. A jump of the clock that deletes the revocation must end that too.
+            let commands = vec![me.revocation(jti, user.id, me.0.options.refresh_lifetime.as_ms())];
             let entry = AuditEntry::done("auth.token.revoke", format!("{} token:{jti}", target(&user)));
             Ok(PlannedChange { entry, commands, result: () })
         })

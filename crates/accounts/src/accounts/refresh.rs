@@ -121,7 +121,7 @@ impl Accounts {
     ) -> Result<AuthenticationError, AccountError> {
         let (id, target) = (user.id, target(user));
         let plan = move |me: &Self, _: &View| {
-            let commands = vec![Command::delete(login_key(sid)), me.revocation(sid, id)];
+            let commands = vec![Command::delete(login_key(sid)), me.revocation(sid, id, 0)];
             let entry = AuditEntry::failed("auth.refresh.reused", target);
             Ok(PlannedChange { entry, commands, result: () })
         };
@@ -138,9 +138,10 @@ impl Accounts {
     }
 
     /// Marks a token or a login as revoked, for as long as any of its access tokens may be
-    /// accepted: they may have been signed when the configured lifetime was longer.
-    pub(super) fn revocation(&self, id: Uuid, user: UserId) -> Command {
-        let until = self.now_ms() + ACCESS_HONOURED_MAX.as_ms();
+    /// accepted, and `extra_ms` more: they may have been signed when the configured lifetime was
+    /// longer.
+    pub(super) fn revocation(&self, id: Uuid, user: UserId, extra_ms: u64) -> Command {
+        let until = self.now_ms() + ACCESS_HONOURED_MAX.as_ms() + extra_ms;
         let whose: Json = json!({ "user": user });
         put_until(revoked_key(id), &whose, Expiry::At(until))
     }

@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 use std::fmt::Debug;
+use std::io;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
@@ -73,6 +74,8 @@ pub fn open_replica(
     let manifest = read_manifest(&*disk, options, &atlas, clock.now_ms())?;
     let (state, snapshot) = load(&*disk, directory, &manifest)?;
     let mut content = LogContent::read(&*disk, directory)?;
+    // Errors are ignored: these files only take room.
+    let _ = remove_orphaned_snapshots(&*disk, directory, &manifest);
     snapshot.iter().for_each(|snapshot| content.begin_after(snapshot.at));
     events::replica_recovered(&atlas, &content, state.revision, began.elapsed());
     atlas.writable.set(1);
@@ -126,6 +129,26 @@ fn load(
     let path = snapshot::path(directory, revision);
     let state = recovery::load(disk, &path).map_err(OpenError::io(&path, "read"))?;
     Ok((state, manifest.snapshot.clone()))
+}
+
+/// Deletes the snapshots that a crash has left beside the one in force. Those from before the
+/// cluster, or before its recovery, stay with their manifest.
+fn remove_orphaned_snapshots(
+    disk: &dyn Disk,
+    directory: &Path,
+    manifest: &ReplicaManifest,
+) -> io::Result<()> {
+    let in_force = manifest.snapshot.as_ref().map(|record| record.revision);
+    let mut orphans = disk.list(directory)?;
+    orphans.retain(|path| {
+        let revision = snapshot::revision_of(path);
+        revision > manifest.imported && revision != in_force
+    });
+    if !orphans.is_empty() {
+        // Otherwise a power failure could bring back a manifest that names one of them.
+        disk.sync_dir(directory)?;
+    }
+    orphans.iter().try_for_each(|path| disk.remove(path))
 }
 
 impl Replica {
@@ -182,7 +205,7 @@ impl Replica {
     ///
     /// # Errors
     /// If the disk is full or fails.
-    pub fn begin_history(&self) -> std::io::Result<()> {
+    pub fn begin_history(&self) -> io::Result<()> {
         let epoch = Random::from_system().next_u64();
         let mut manifest = self.0.manifest.lock();
         manifest.epoch = epoch;

@@ -240,7 +240,7 @@ impl Replica {
             return Err(error);
         }
         if let Some(before) = before.filter(|before| before.revision != revision) {
-            // A leftover does no harm.
+            // A leftover is deleted by the next start.
             let _ = disk.remove(&snapshot::path(directory, before.revision));
         }
         self.0.shared.saved(revision);

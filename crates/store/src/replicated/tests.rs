@@ -9,7 +9,7 @@ use super::*;
 use crate::disk::Disk;
 use crate::state::StoreState;
 use crate::testing::MemoryDisk;
-use crate::{Command, OpenError, StoreDeps, StoreEntry, StoreError, Value};
+use crate::{Command, OpenError, StoreDeps, StoreEntry, StoreError, Value, snapshot};
 use base::Random;
 
 fn open(disk: &MemoryDisk) -> Result<ReplicaStart, OpenError> {
@@ -261,6 +261,31 @@ fn a_snapshot_has_the_expired_keys_that_other_nodes_have_yet_to_delete() {
     drop(replica);
     let view = open(&disk).unwrap().replica.store().view();
     assert_eq!((view.count(b""), view.len()), (1, 0));
+}
+
+#[test]
+fn a_start_deletes_the_snapshots_that_a_power_failure_has_orphaned() {
+    let directory = StoreOptions::default().data_dir;
+    for seed in 0..200 {
+        let disk = MemoryDisk::new(seed);
+        let replica = open(&disk).unwrap().replica;
+        disk.put(&snapshot::path(&directory, 1), b"from before the cluster".to_vec());
+        replica.0.manifest.lock().imported = Some(1);
+        let save = |index| {
+            let mut state = StoreState::default();
+            state.finish(index, 100);
+            replica.replace_state(1, state, LogPosition { term: 1, index }, Default::default());
+            replica.begin_snapshot().unwrap().run()
+        };
+        save(2).unwrap();
+        disk.cut_power_after(seed % 20);
+        let _ = save(3);
+        let disk = disk.after_power_cut();
+        let in_force = open(&disk).unwrap().replica.store().view().revision();
+        let files = disk.list(&directory).unwrap();
+        let left = Vec::from_iter(files.iter().filter_map(|path| snapshot::revision_of(path)));
+        assert_eq!(left, [1, in_force], "seed {seed}");
+    }
 }
 
 #[test]

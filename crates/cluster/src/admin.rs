@@ -169,7 +169,7 @@ impl RaftNode {
                 is_leader: id == self.id(),
             }),
             majority: self.has_majority(),
-            catching_up: !self.catch_up.is_reached(&indices),
+            catching_up: !self.catch_up.is_reached(&indices, now.state.is_leader()),
             indices,
             level: self.level(),
             peers,

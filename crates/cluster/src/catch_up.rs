@@ -1,7 +1,7 @@
 //! Whether a node that was away has caught up. Its lag in entries does not tell: a few hundred can
 //! be large, or gone from the leader's log, so that the whole store has to arrive first.
 
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use store::LogPosition;
 
@@ -9,16 +9,32 @@ use crate::reports::LogIndices;
 
 /// The index up to which a node must have applied the log.
 #[derive(Default, Debug)]
-pub(crate) struct CatchUpTarget(AtomicU64);
+pub(crate) struct CatchUpTarget {
+    index: AtomicU64,
+    /// Whether the node has not heard yet how much it has missed.
+    is_unknown: AtomicBool,
+}
 
 impl CatchUpTarget {
-    /// Raises it to the first commit that the node hears after a silence, or to the end of a
-    /// snapshot that arrives. Later commits do not count, or a busy follower would never be ready.
-    pub(crate) fn raise(&self, to: LogPosition) {
-        self.0.fetch_max(to.index, Ordering::Relaxed);
+    /// Notes the commit in a request of the leader of `term`. The first one after a silence is the
+    /// target. Later ones do not count, or a busy follower would never be ready.
+    pub(crate) fn hear(&self, commit: Option<LogPosition>, term: u64, was_silent: bool) {
+        if was_silent || self.is_unknown.load(Ordering::SeqCst) {
+            // A new leader knows all that is committed only with a commit of its own.
+            let known = commit.filter(|commit| commit.term == term);
+            known.into_iter().for_each(|commit| self.raise(commit));
+            self.is_unknown.store(known.is_none(), Ordering::SeqCst);
+        }
     }
 
-    pub(crate) fn is_reached(&self, indices: &LogIndices) -> bool {
-        indices.applied_index.unwrap_or(0) >= self.0.load(Ordering::Relaxed)
+    /// Raises the target, as to the end of a snapshot that arrives.
+    pub(crate) fn raise(&self, to: LogPosition) {
+        self.index.fetch_max(to.index, Ordering::SeqCst);
+    }
+
+    /// Whether the node has all that it has missed. A leader hears of no target.
+    pub(crate) fn is_reached(&self, indices: &LogIndices, is_leader: bool) -> bool {
+        (is_leader || !self.is_unknown.load(Ordering::SeqCst))
+            && indices.applied_index.unwrap_or(0) >= self.index.load(Ordering::SeqCst)
     }
 }

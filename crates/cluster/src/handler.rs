@@ -48,9 +48,7 @@ impl RaftNode {
                 let is_leader =
                     matches!(&response, NodeResponse::Appended(it) if !matches!(it, Appended::HigherVote(_)));
                 if is_leader && !partitioned {
-                    if let Some(commit) = commit.filter(|_| !self.has_majority()) {
-                        self.catch_up.raise(commit);
-                    }
+                    self.catch_up.hear(commit, vote.term, !self.has_majority());
                     *self.heard.lock() = Some(tokio::time::Instant::now());
                 }
                 response

@@ -134,6 +134,24 @@ fn a_follower_is_not_ready_until_it_has_what_it_has_missed() {
 }
 
 #[test]
+fn a_follower_is_not_ready_while_a_restarted_leader_needs_it_for_its_first_commit() {
+    in_simulated_time(async {
+        let (world, leader, machine) = missed(2).await;
+        let written = leader.store().view().revision();
+        (0..3).for_each(|machine| world.power_off(machine));
+        // It hears heartbeats, but the entries take their time.
+        let delay = |_: &NodeRequest, bytes| Duration::from_millis(if bytes > 0 { 300 } else { 0 });
+        world.slow.lock().insert(machine, delay);
+        world.power_on(machine).await;
+        world.power_on((machine + 1) % 3).await;
+        let follower = world.node(machine).unwrap();
+        until("it is ready", || follower.status().problem().is_none()).await;
+        assert_eq!(follower.store().view().revision(), written);
+        world.stop().await;
+    });
+}
+
+#[test]
 fn a_partial_snapshot_that_is_not_needed_is_deleted() {
     in_simulated_time(async {
         let (world, leader, machine) = missed(200).await;

@@ -161,6 +161,17 @@ async fn all_members_drop_out_of_a_link_that_takes_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn answers_to_members_dissolve_no_group() {
+    let (_ends, streams, group) = group_of(100).await;
+    // The link gets no turn meanwhile.
+    let answers = streams.iter().zip(0..).filter(|((_, far), byte)| {
+        far.forwarding_node(1).try_write_shared(&vec![*byte; OUTPUT_BYTES_MAX / 64].into())
+    });
+    assert!((1..100).contains(&answers.count()));
+    assert_eq!(group.send(&[&"x".into()]), (100, vec![]));
+}
+
+#[tokio::test(start_paused = true)]
 async fn bulk_transfers_on_a_slow_link_take_turns_and_dissolve_no_group() {
     let ((near, mut one), (far, mut other)) = (duplex(20_000), duplex(20_000));
     let (follower, mut leader) = (end(near), end(far));

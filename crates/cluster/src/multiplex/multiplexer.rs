@@ -23,6 +23,9 @@ pub(super) const OUTPUT_BYTES_MAX: usize = 1 << 20;
 /// members would each need their own copy, and keep the link full for good.
 const UNICAST_BYTES_MAX: usize = OUTPUT_BYTES_MAX / 2;
 
+/// The last quarter is for groups alone: their members get answers by write-through too.
+const WRITE_THROUGH_BYTES_MAX: usize = OUTPUT_BYTES_MAX / 4 * 3;
+
 /// The state of one end of a link.
 #[derive(Debug)]
 pub(super) struct Multiplexer {
@@ -160,7 +163,8 @@ impl Multiplexer {
     pub(super) fn try_write_shared(&mut self, id: StreamId, bytes: &Bytes) -> bool {
         let reserve =
             |stream: &mut StreamState| stream.peer != PeerPhase::Closed && stream.reserve(bytes.len());
-        let fits = self.has_room() && self.streams.get_mut(&id).is_some_and(reserve);
+        let has_room = self.has_room() && self.output.len() < WRITE_THROUGH_BYTES_MAX;
+        let fits = has_room && self.streams.get_mut(&id).is_some_and(reserve);
         if fits {
             for chunk in bytes.chunks(CHUNK_BYTES_MAX) {
                 let age = self.sent.age_of_shared(chunk).or_else(|| self.sent.age_of(chunk));

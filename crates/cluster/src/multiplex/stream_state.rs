@@ -35,7 +35,7 @@ pub(super) struct StreamState {
     multicast_bytes: usize,
     /// Since when they exceed a window.
     behind_since: Option<Instant>,
-    /// Whether that was more than a burst, and they were not all read since.
+    /// Whether the reader has fallen behind by more than a burst, and has not caught up yet.
     congested: bool,
     /// The same, as the other end has reported it.
     pub(super) peer_congested: bool,

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use listener::PendingConnections;
-use tokio::sync::{Mutex, Semaphore};
+use tokio::sync::{Mutex, Semaphore, SemaphorePermit};
 use tokio::time::{Instant, sleep};
 
 use crate::multiplex::{LinkDriver, MultiplexedLink, carry_to_leader};
@@ -41,6 +41,8 @@ pub(crate) struct Uplink {
     dials: Semaphore,
     /// The same for streams of the link, which must not wait behind a flood on another port.
     openings: Semaphore,
+    /// Held by the first client that waits for places there.
+    next_opening: Mutex<()>,
     /// The shortest time that opening a stream of the link has taken, in milliseconds: a round trip
     /// without load.
     fastest_opening_ms: AtomicU32,
@@ -63,6 +65,7 @@ impl Default for Uplink {
         Self {
             dials: Semaphore::new(DIALS_MAX),
             openings: Semaphore::new(DIALS_MAX * PLACES_MAX as usize),
+            next_opening: Mutex::default(),
             fastest_opening_ms: AtomicU32::new(u32::MAX),
             link: Mutex::default(),
             lingering: PendingConnections::new(LINGERING_MAX),
@@ -71,6 +74,13 @@ impl Default for Uplink {
 }
 
 impl Uplink {
+    /// Waits for the places of a stream. Their number is chosen when its turn has come: after a
+    /// fail-over, thousands of clients queue before the first round trip is measured.
+    async fn take_places(&self) -> io::Result<SemaphorePermit<'_>> {
+        let _turn = self.next_opening.lock().await;
+        self.openings.acquire_many(self.places()).await.map_err(io::Error::other)
+    }
+
     /// The places of a stream that is being opened: 8,000 can be opened in a second, up to a round
     /// trip of 32 ms.
     fn places(&self) -> u32 {
@@ -107,8 +117,7 @@ impl Relay {
             return Err(io::Error::other("the cluster has no leader that this node hears"));
         }
         if port == ClientPort::Web {
-            let _place =
-                self.uplink.openings.acquire_many(self.uplink.places()).await.map_err(io::Error::other)?;
+            let _places = self.uplink.take_places().await?;
             if let Some(link) = self.link().await? {
                 let began = Instant::now();
                 let stream = link.open(client).await?;
@@ -188,5 +197,17 @@ mod tests {
             uplink.openings.available_permits() / uplink.places() as usize
         });
         assert_eq!(at_once, [16, 256, 85, 16, 16]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn clients_that_have_queued_before_the_first_round_trip_benefit_from_it() {
+        let (uplink, began) = (Uplink::default(), Instant::now());
+        let open = async |_| {
+            let _places = uplink.take_places().await.unwrap();
+            sleep(Duration::from_millis(40)).await;
+            uplink.fastest_opening_ms.store(40, Ordering::Relaxed);
+        };
+        futures_util::future::join_all((0..4_000).map(open)).await;
+        assert!(began.elapsed() < Duration::from_secs(1), "{:?}", began.elapsed());
     }
 }

@@ -274,20 +274,30 @@ impl Attempt<'_> {
     }
 
     fn connect_timeout(&self) -> Duration {
-        self.worker.shared.options.connect_timeout.get()
+        self.within_route_timeout(self.worker.shared.options.connect_timeout.get())
+    }
+
+    /// Whether the timeout of the route has not passed yet.
+    pub(super) fn has_time_left(&self) -> bool {
+        self.route.timeout.is_zero() || self.started.elapsed() < self.route.timeout
     }
 
     /// Gives the response its time anew, unless that of the whole request is over.
     fn extend_deadline(&mut self) {
-        if self.route.timeout.is_zero() || self.started.elapsed() < self.route.timeout {
+        if self.has_time_left() {
             let limit = self.response_timeout();
             self.deadline.set(limit);
         }
     }
 
-    /// How long the response may take to begin: no longer than the whole request.
+    /// How long the response may take to begin.
     fn response_timeout(&self) -> Duration {
         let limit = self.route.response_timeout.unwrap_or(self.worker.shared.options.response_timeout.get());
+        self.within_route_timeout(limit)
+    }
+
+    /// Shortens a time limit to what is left for the whole request.
+    fn within_route_timeout(&self, limit: Duration) -> Duration {
         match self.route.timeout.is_zero() {
             true => limit,
             // Zero would be no limit.

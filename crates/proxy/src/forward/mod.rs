@@ -134,7 +134,10 @@ pub(crate) async fn forward(
                 // What has reached nobody adds no load, so it needs no budget.
                 let is_unsent = failure.reached_nobody() && !attempt.was_sent;
                 let is_safe = is_unsent || (repeatable && !std::mem::replace(&mut is_repeated, true));
-                let again = failure.is_of_backend() && is_safe && failed.len() < RETRIES_MAX;
+                let again = failure.is_of_backend()
+                    && is_safe
+                    && failed.len() < RETRIES_MAX
+                    && attempt.has_time_left();
                 let rest = rest.filter(|_| again).and_then(|mut rest| rest.rewind().then_some(rest));
                 let Some(rest) = rest.filter(|_| is_unsent || route.budget.withdraw()) else {
                     return ForwardedAnswer::Response(refusal.with_format(accepts, record));

@@ -1,10 +1,11 @@
 //! E010–E015, E022–E025: checks, the circuit breaker, retries.
 
 use std::io::Write;
+use std::net::TcpListener;
 use std::time::{Duration, Instant};
 
 use base::DurationOption;
-use proxy::{BackendState, CircuitState, FailureOptions, ProxyConfig, ProxyOptions, Route};
+use proxy::{BackendState, CircuitState, FailureOptions, ProxyConfig, ProxyOptions, Route, UpstreamTls};
 
 use super::backend::Backend;
 use super::setup::{Answer, config, eventually, options, start, start_with};
@@ -82,6 +83,26 @@ fn what_was_not_sent_goes_on_to_further_backends() {
         let post = server.ask("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 0\r\nConnection: close\r\n\r\n");
         assert_eq!((post.status(), post.body()), (200, "three"));
     }
+}
+
+#[test]
+fn no_backend_gets_a_request_after_the_timeout_of_its_route() {
+    let (silent, good) = (TcpListener::bind("127.0.0.1:0").unwrap(), Backend::start("good"));
+    let route = Route { timeout: DurationOption::millis(300), ..Route::default() };
+    let mut config = config(&[&good, &good], route);
+    // The handshake with it never ends.
+    let first = config.backends.get_mut("b0").unwrap();
+    (first.address, first.tls) = (silent.local_addr().unwrap().to_string(), Some(UpstreamTls::default()));
+    first.health.timeout = DurationOption::secs(60);
+    let server = start_with(
+        &ProxyOptions { connect_timeout: DurationOption::secs(60), ..options() },
+        &[],
+        Route::default(),
+    );
+    server.apply(config);
+    let mut statuses = [0; 2].map(|_| server.get("/").status());
+    statuses.sort_unstable();
+    assert_eq!((statuses, good.requests()), ([200, 504], 1));
 }
 
 #[test]

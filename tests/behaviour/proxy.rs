@@ -1,7 +1,7 @@
 //! Messages from peer to peer.
 
 use helios::base::DurationOption;
-use helios::client::{Client, Received};
+use helios::client::{Client, ClientOptions, Received, Resume};
 use helios::dispatch::MethodError;
 use helios::protocol::{Failure, Outgoing, Payload, RequestId};
 use helios::session::{ProxyKind, ProxyMode};
@@ -267,4 +267,26 @@ async fn a_drain_does_not_wait_for_a_receiver_that_is_disconnected() {
     target.cut();
     let _drained = server.drain();
     assert_eq!(answer(&mut caller, id).await.0, Err("PROXY_ERROR".to_owned()));
+}
+
+#[tokio::test]
+async fn a_request_that_is_answered_or_has_timed_out_is_not_replayed_to_its_receiver() {
+    let server = by_id();
+    let (mut caller, mut target) = (server.peer().await, MockStarling::connect(server.ws_url()).await);
+    target.acknowledge().await;
+    let (to, position) = (json!({ "starling": target.session() }), target.position());
+    let done = call(&mut caller, &to, "client:done", &json!(1)).await;
+    let late = call(&mut caller, &to, "client:late", &json!(2)).await;
+    asked(target.peer()).await;
+    target.peer().send(&Outgoing::Response { id: &done, result: Ok(None), peer: None }).await.unwrap();
+    assert!(answer(&mut caller, done).await.0.is_ok());
+    assert_eq!(answer(&mut caller, late).await.0, Err("PROXY_TIMEOUT".into()));
+    target.cut();
+    // Like a reloaded page, which has the position from before the first of them.
+    let resume = Some(Resume { token: target.token().into(), position: Some(position), ..Resume::default() });
+    let mut next = server.connect(&ClientOptions { resume, ..ClientOptions::default() }).await;
+    let Received::Notification { data: hello, .. } = next.receive().await.unwrap() else { panic!() };
+    assert_eq!(hello["recovery"]["replayed"], 2, "{hello}");
+    call(&mut caller, &to, "client:new", &json!(3)).await;
+    assert_eq!(asked(&mut next).await.1, "client:new");
 }

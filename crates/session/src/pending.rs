@@ -146,7 +146,8 @@ pub(super) async fn request(session: Arc<Session>, call: PeerCall) -> Result<Opt
     let _entry = Entry { session: Arc::downgrade(&session), id };
     let (payload, peer) = (payload.as_ref().map(Payload::as_raw), caller.as_ref().map(Payload::as_raw));
     let trace = session.dialect().extensions.then(current_trace_fields).flatten();
-    session.send_call(&id, &Outgoing::Request { id: &id, method: method.as_str(), payload, peer, trace })?;
+    let request = Outgoing::Request { id: &id, method: method.as_str(), payload, peer, trace };
+    session.send_call(&request, |number| session.pending.set_number(&id, number))?;
     callbacks.with_label_values(&["sent"]).inc();
     drop(session);
     let (outcome, result) = match timeout(limit, answer).await {

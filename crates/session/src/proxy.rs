@@ -117,21 +117,22 @@ impl ForwardedCall<'_> {
             return Err(MethodError::of(ErrorCode::ProxyError, text));
         };
         let peer = Payload::json(&nested_peer(self.caller.session.id(), self.peer)).ok();
-        let sent = target.send(&Outgoing::Request {
+        let request = Outgoing::Request {
             id: &self.id,
             method: self.method,
             payload: self.payload.as_ref().map(Payload::as_raw),
             peer: peer.as_ref().map(Payload::as_raw),
             trace: self.trace.clone().filter(|_| target.dialect().extensions),
-        });
-        if let Err(error) = sent {
+        };
+        let mut number = None;
+        if let Err(error) = target.send_call(&request, |sent_as| number = Some(sent_as)) {
             debug!(%error, "a request cannot be forwarded");
             outcome("undeliverable");
             return Err(ErrorCode::ProxyError.into());
         }
         outcome("forwarded");
         let (theirs, ours) = (target.ended(), self.caller.session.ended());
-        tokio::select! {
+        let answer = tokio::select! {
             biased;
             Ok(answer) = answer => answer,
             () = tokio::time::sleep(shared.options.get().proxy_timeout.get()) => {
@@ -140,7 +141,9 @@ impl ForwardedCall<'_> {
             }
             () = theirs.cancelled() => Err(ErrorCode::ProxyError.into()),
             () = ours.cancelled() => Err(ErrorCode::ConnectionLost.into()),
-        }
+        };
+        number.into_iter().for_each(|number| target.withdraw_call(number));
+        answer
     }
 }
 

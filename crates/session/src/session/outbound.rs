@@ -15,7 +15,7 @@ use crate::link::Link;
 use crate::shared::ServerState;
 use crate::websocket::{Opcode, write_frame};
 use hub::DeliveryError;
-use protocol::{Codec, Dialect, Outgoing, Payload, RequestId, is_about_connection};
+use protocol::{Codec, Dialect, Outgoing, Payload, is_about_connection};
 
 /// How long a peer has to answer a ping, and the pause before the next one.
 const ANSWER_WITHIN: Duration = Duration::from_secs(5);
@@ -184,14 +184,18 @@ impl Session {
         replay_buffer.messages_after(number).filter(replay).count()
     }
 
-    /// Sends a pending request, and notes its number.
-    pub(crate) fn send_call(&self, id: &RequestId, request: &Outgoing<'_>) -> Result<(), SendError> {
+    /// Sends a request. If it is buffered, `numbered` gets its number, under the lock.
+    pub(crate) fn send_call(
+        &self,
+        request: &Outgoing<'_>,
+        numbered: impl FnOnce(u64),
+    ) -> Result<(), SendError> {
         let payload = self.written(request)?;
         let mut state = self.state.lock();
         let sent = state.send(&payload, MessageScope::WITHHELD, self.dialect, &self.shared);
         // The messages of a dormant session have no final numbers yet.
         if let (Ok(_), Some(replay_buffer), None) = (&sent, &state.replay_buffer, &state.dormant) {
-            self.pending.set_number(id, replay_buffer.sent());
+            numbered(replay_buffer.sent());
         }
         drop(state);
         Ok(self.after_send(sent)?)

@@ -46,6 +46,8 @@ pub(super) struct PendingChanges {
     pub(super) bases: HashMap<UniverseId, Tree<StoreEntry>>,
     pub(super) commits: Vec<NewCommit>,
     pub(super) tags: BTreeMap<String, Option<ContentId>>,
+    /// An upper bound of the bytes that merges and restores have taken from other states.
+    pub(super) copied_bytes: u64,
 }
 
 /// A state of the engine to roll back to.

@@ -58,7 +58,7 @@ impl UniverseWriter {
 
     fn has_room_after(&self, group: &Group) -> bool {
         let changed = self.engine.changed();
-        let bytes = group.bytes + changed * UNIVERSE_BYTES;
+        let bytes = group.bytes + self.engine.effects.copied_bytes as usize + changed * UNIVERSE_BYTES;
         group.operations.len() < BATCH_MAX
             && changed < BATCH_HEADS_MAX
             && bytes < self.shared.store.room_bytes()
@@ -98,13 +98,13 @@ impl UniverseWriter {
 
 #[cfg(test)]
 mod tests {
-    use base::ByteSize;
+    use base::{ByteSize, DurationOption};
     use futures_util::future::join_all;
     use serde_json::{Map, json};
     use store::{CommandError, Store, StoreDeps, StoreOptions};
     use tokio::sync::oneshot;
 
-    use crate::{CreateRequest, UniverseError, UniverseOptions, Universes};
+    use crate::{CreateRequest, MergeRequest, MergeStrategy, UniverseError, UniverseOptions, Universes};
 
     fn request(count: usize, note_bytes: usize) -> CreateRequest {
         let metadata = Map::from_iter([("note".to_owned(), json!("x".repeat(note_bytes)))]);
@@ -112,11 +112,36 @@ mod tests {
         CreateRequest { count, metadata, state, ..CreateRequest::default() }
     }
 
-    #[tokio::test]
-    async fn an_operation_that_the_store_has_no_room_for_fails_alone() {
+    fn small_store() -> Store {
         let options =
             StoreOptions { in_memory: true, data_bytes_max: ByteSize::mib(1), ..StoreOptions::default() };
-        let store = Store::open(&options, StoreDeps::default()).unwrap();
+        Store::open(&options, StoreDeps::default()).unwrap()
+    }
+
+    #[tokio::test]
+    async fn a_merge_that_the_store_has_no_room_for_fails_alone() {
+        let options =
+            UniverseOptions { checkpoint_interval: DurationOption::secs(3_600), ..Default::default() };
+        let universes = Universes::open(&small_store(), &options).unwrap();
+        let state = Map::from_iter((0..60).map(|it| (it.to_string(), json!(format!("{it:>10000}")))));
+        let sources = universes.create(CreateRequest { state, ..request(1, 0) }).await.unwrap();
+        let small = universes.create(request(3, 0)).await.unwrap();
+        let (strategy, resolutions, note) = (MergeStrategy::Union, Default::default(), Default::default());
+        let merge =
+            MergeRequest { target: small[0], sources, strategy, on_conflict: None, resolutions, note };
+        // The writer waits until all are queued.
+        let (end, ended) = oneshot::channel();
+        let waiting = universes.run(0, move |_| Ok(ended.blocking_recv()));
+        let deleting = join_all([small[1], small[2]].map(|id| universes.delete(id)));
+        let (_, merged, deleted, _) =
+            tokio::join!(biased; waiting, universes.merge(merge), deleting, async { end.send(()) });
+        assert!(matches!(merged, Err(UniverseError::Refused(CommandError::Quota { .. }))), "{merged:?}");
+        assert!(deleted.iter().all(Result::is_ok), "{deleted:?}");
+    }
+
+    #[tokio::test]
+    async fn an_operation_that_the_store_has_no_room_for_fails_alone() {
+        let store = small_store();
         let universes = Universes::open(&store, &UniverseOptions::default()).unwrap();
         // The writer waits until all are queued.
         let (end, ended) = oneshot::channel();

@@ -26,7 +26,7 @@ impl UniverseEngine {
     /// Builds the batch of all pending changes. Content ids are computed here, once for all
     /// operations of the group commit.
     pub(super) fn write_batch(&mut self) -> WriteBatch {
-        let PendingChanges { changed, deleted, bases, commits, tags } = std::mem::take(&mut self.effects);
+        let PendingChanges { changed, deleted, bases, commits, tags, .. } = std::mem::take(&mut self.effects);
         let mut batch = WriteBatch { deleted, tags, ..WriteBatch::default() };
         let mut seen = HashSet::new();
         // Heads first: they account for new nodes, and commits add only what is left.

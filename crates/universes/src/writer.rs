@@ -94,11 +94,14 @@ impl UniverseWriter {
         written
     }
 
-    /// Checks that new objects fit. Those in the journal need keys of their own too, at the next
-    /// checkpoint.
-    pub(super) fn check_room(&self, objects: usize, bytes: usize) -> Result<(), UniverseError> {
+    /// Checks that new objects and names fit. Those in the journal need keys of their own too, at
+    /// the next checkpoint.
+    pub(super) fn check_room(&self, keys: usize, bytes: usize) -> Result<(), UniverseError> {
         let archive = &self.shared.archive;
-        let objects = (objects + archive.overlay.read().objects.len()) as u64;
+        let objects = {
+            let overlay = archive.overlay.read();
+            (keys + overlay.objects.len() + overlay.names.len()) as u64
+        };
         Ok(archive.objects.check_room(ObjectTotals { objects, bytes: bytes as u64 })?)
     }
 
@@ -114,7 +117,7 @@ impl UniverseWriter {
         let limit = self.shared.store.options().value_bytes_max.0.min(JOURNAL_BYTES_MAX);
         let journaled = entry_bytes <= limit;
         if !batch.objects.is_empty() {
-            self.check_room(batch.objects.len(), batch.bytes)?;
+            self.check_room(batch.objects.len() + batch.names.len(), batch.bytes)?;
         }
         if !journaled {
             // A large batch goes to the object store only, with everything that it refers to.

@@ -167,6 +167,20 @@ fn objects_in_keys_need_room_for_their_keys_and_are_written_beyond_it() {
 }
 
 #[test]
+fn an_import_needs_room_for_the_names_of_its_file() {
+    for (names, fit) in [(300, true), (1_000, false)] {
+        let directory = tempfile::tempdir().unwrap();
+        let (data_dir, data_bytes_max) = (directory.path().to_owned(), ByteSize::kib(64));
+        let options = StoreOptions { data_dir, data_bytes_max, ..StoreOptions::default() };
+        let store = Store::open(&options, StoreDeps::default()).unwrap();
+        let all = (0..names).map(|it| (format!("{it:032}").into_bytes(), vec![0; 32]));
+        store.objects(0).unwrap().put([], all).unwrap();
+        assert_eq!(store.objects_in_keys().is_ok(), fit);
+        assert_eq!(store.view().count(b"universe:name:"), if fit { names } else { 0 });
+    }
+}
+
+#[test]
 fn a_sweep_that_is_ended_while_it_ranks_deletes_nothing() {
     let options = StoreOptions { in_memory: true, ..StoreOptions::default() };
     let store = Store::open(&options, StoreDeps::default()).unwrap();

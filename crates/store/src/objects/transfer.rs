@@ -39,7 +39,7 @@ impl Store {
         ObjectFile::open(Arc::clone(&self.0.shared.disk), &self.options().data_dir, cache_bytes)
     }
 
-    fn objects_in_keys(&self) -> Result<ObjectStore, ObjectStoreError> {
+    pub(super) fn objects_in_keys(&self) -> Result<ObjectStore, ObjectStoreError> {
         let directory = &self.options().data_dir;
         let objects = self.replicated_objects();
         let has_file =
@@ -48,12 +48,14 @@ impl Store {
             let file = self.object_file(0)?;
             commit(self, vec![Command::set(IMPORTING, Value::bytes([]))])?;
             // An import that was cut short has brought a part already.
-            let have = objects.stats();
+            let (have, mut contents) = (objects.stats(), file.contents()?);
+            contents.names.retain(|(name, value)| objects.named(name).ok().flatten().as_ref() != Some(value));
+            // A name takes a key, like an object.
             objects.check_room(ObjectTotals {
-                objects: file.stats().objects.saturating_sub(have.objects),
+                objects: file.stats().objects.saturating_sub(have.objects) + contents.names.len() as u64,
                 bytes: file.packed_bytes()?.saturating_sub(have.file_bytes),
             })?;
-            copy_all(file.contents()?, |id| file.find(id), &objects)?;
+            copy_all(contents, |id| file.find(id), &objects)?;
             commit(self, vec![Command::delete(IMPORTING), Command::set(IMPORTED, Value::bytes([]))])?;
             tracing::info!(objects = objects.stats().objects, "the cluster has the objects of {FILE} now");
         } else if self.view().get(IMPORTING).is_some() {

@@ -88,6 +88,7 @@ impl UniverseEngine {
         let head = UniverseHead { snapshots: universe.head.snapshots + 1, ..universe.head.clone() };
         let size_change = head.sizes.json_bytes as i64 - before as i64;
         let (snapshot, resident) = (head.committed, universe.resident.lock().clone());
+        self.effects.copied_bytes += head.memory_max();
         self.put(head, resident, None);
         Ok(MergeResult { size_change, changes, commit, snapshot })
     }

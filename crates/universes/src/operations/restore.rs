@@ -64,6 +64,7 @@ impl UniverseEngine {
         }
         (draft.sizes.file_bytes, draft.sizes.entries) = (found.1.sizes.file_bytes, draft.tree.len() as u64);
         draft.check_size()?;
+        self.effects.copied_bytes += universe.head.memory_max();
         Ok(self.put_restored(&universe, (draft.tree, draft.sizes), persisted))
     }
 

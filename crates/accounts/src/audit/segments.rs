@@ -59,9 +59,9 @@ impl Segments {
 
     /// Writes a segment with records as they are in the store.
     pub(super) fn seal(&self, segment: AuditSegment, records: &[Vec<u8>]) -> io::Result<()> {
-        // An attempt that was cut short before it wrote the head may have chosen another length.
+        // Attempts whose head a crash has lost may have chosen other lengths.
         for stray in self.between(segment.first, u64::MAX)? {
-            if stray.first == segment.first && stray != segment {
+            if stray.first <= segment.last && stray != segment {
                 self.remove(stray)?;
             }
         }

@@ -252,10 +252,12 @@ async fn large_records_are_sealed_in_shorter_segments() {
 }
 
 #[tokio::test]
-async fn a_segment_of_another_length_that_a_crash_has_left_is_replaced() {
+async fn segments_of_other_lengths_that_a_crash_has_left_are_replaced() {
     let (_directory, store) = store();
     let audit = filled(&store, 10, 20).await;
-    audit.segments().seal(super::super::segments::AuditSegment { first: 1, last: 7 }, &[]).unwrap();
+    for (first, last) in [(1, 4), (5, 8)] {
+        audit.segments().seal(super::super::segments::AuditSegment { first, last }, &[]).unwrap();
+    }
     while audit.seal_or_delete().await.unwrap() {}
     assert_eq!(audit.verify().unwrap().records, 20);
 }

@@ -242,6 +242,15 @@ impl WorkerSession {
         }
     }
 
+    /// Returns leases that the worker was not told of: their jobs wait again, and the attempts do
+    /// not count.
+    ///
+    /// # Errors
+    /// If the store cannot write: then the leases end when they expire.
+    pub async fn release(&self, leases: Vec<(JobId, LeaseToken)>) -> Result<(), QueueError> {
+        self.queue.reclaim(leases, true).await
+    }
+
     /// Unregisters the worker. Its jobs count as failed attempts, or are released if `untouched`.
     ///
     /// # Errors

@@ -155,7 +155,7 @@ impl LeaseDelivery {
         session.set_away(true);
         while let Some(message) = session.next().await {
             if let WorkerMessage::Lease(lease) = message {
-                self.give_back(vec![JobShape::of_lease(*lease)]).await;
+                give_back(session, vec![JobShape::of_lease(*lease)]).await;
             }
         }
     }
@@ -190,7 +190,7 @@ impl LeaseDelivery {
             }
             next = session.try_next();
         }
-        self.give_back(late).await;
+        give_back(session, late).await;
         self.hand_over(leases, session).await
     }
 
@@ -207,7 +207,7 @@ impl LeaseDelivery {
         }
         if !self.is_permitted() {
             session.set_away(true);
-            self.give_back(leases).await;
+            give_back(session, leases).await;
             return Err(SendError::PermissionLost);
         }
         // The next server could not tell the worker if they end, so it leases the jobs anew.
@@ -231,7 +231,7 @@ impl LeaseDelivery {
                 // The worker is a slow consumer, and its socket is being closed; the session may be
                 // resumed.
                 session.set_away(true);
-                self.give_back(leases).await;
+                give_back(session, leases).await;
                 Ok(())
             }
             (sent, _) => {
@@ -242,14 +242,13 @@ impl LeaseDelivery {
             }
         }
     }
+}
 
-    /// Releases leases that the worker was not notified of.
-    async fn give_back(&self, leases: Vec<JobShape>) {
-        for HeldLease { id, lease_token } in leases.iter().filter_map(JobShape::held_lease) {
-            if let Err(error) = self.deps.queue.release(id, lease_token).await {
-                tracing::debug!(%error, job = %id, "an undelivered lease could not be released: it ends when it expires");
-            }
-        }
+/// Releases leases that the worker was not notified of.
+async fn give_back(session: &WorkerSession, leases: Vec<JobShape>) {
+    let held = leases.iter().filter_map(JobShape::held_lease).map(|it| (it.id, it.lease_token));
+    if let Err(error) = session.release(held.collect()).await {
+        tracing::debug!(%error, "undelivered leases could not be released: they end when they expire");
     }
 }
 

@@ -129,8 +129,8 @@ async fn free_slot(
                 );
             }
             Err(_) if ctx.remaining().is_zero() => return Err(busy()),
-            Err(Unavailable::Busy) => disconnected_since = None,
-            Err(_) => {}
+            Err(Unavailable::Busy | Unavailable::Expected) => disconnected_since = None,
+            Err(Unavailable::Disconnected) => {}
         }
         if waiting.is_none() {
             waiting = Some(service.wait(ctx.starling().id()).ok_or_else(busy)?);

@@ -5,7 +5,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::task::Poll;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use bytes::BytesMut;
 use http::header::{CONTENT_LENGTH, EXPECT, HOST, HeaderMap};
@@ -87,7 +87,8 @@ impl Attempt<'_> {
                 Some(connection) => connection,
                 None => {
                     let opened = Instant::now();
-                    match permit.connector.connect(self.connect_timeout(), false).await {
+                    let limit = self.within_route_timeout(self.connect_timeout());
+                    match permit.connector.connect(limit, false).await.and_then(|it| self.in_time(it)) {
                         Ok(transport) => BackendConnection::new(opened, transport),
                         Err(failure) => return Err((failure, Some(body))),
                     }
@@ -251,12 +252,13 @@ impl Attempt<'_> {
         }
     }
 
-    /// A new connection, for this request and the next ones.
+    /// A new connection, for this request and the next ones. It may take longer than the timeout of
+    /// the route: otherwise a backend with a slow handshake would never be reached.
     async fn open_http2(&self, permit: &Permit) -> Result<Http2Connection, UpstreamFailure> {
         let opened = Instant::now();
         let connection = open_http2(permit.connector.connect(self.connect_timeout(), true).await?).await?;
         permit.idle.put_http2(self.worker.index, opened, connection.clone());
-        Ok(connection)
+        self.in_time(connection)
     }
 
     fn http2_request(&self, body: RequestBody, tls: bool) -> Request<RequestBody> {
@@ -271,40 +273,6 @@ impl Attempt<'_> {
             request.headers_mut().insert(CONTENT_LENGTH, length.into());
         }
         request
-    }
-
-    fn connect_timeout(&self) -> Duration {
-        self.within_route_timeout(self.worker.shared.options.connect_timeout.get())
-    }
-
-    /// Whether the timeout of the route has not passed yet.
-    pub(super) fn has_time_left(&self) -> bool {
-        self.route.timeout.is_zero() || self.started.elapsed() < self.route.timeout
-    }
-
-    /// Gives the response its time anew, unless that of the whole request is over.
-    fn extend_deadline(&mut self) {
-        if self.has_time_left() {
-            let limit = self.response_timeout();
-            self.deadline.set(limit);
-        }
-    }
-
-    /// How long the response may take to begin.
-    fn response_timeout(&self) -> Duration {
-        let limit = self.route.response_timeout.unwrap_or(self.worker.shared.options.response_timeout.get());
-        self.within_route_timeout(limit)
-    }
-
-    /// Shortens a time limit to what is left for the whole request.
-    fn within_route_timeout(&self, limit: Duration) -> Duration {
-        match self.route.timeout.is_zero() {
-            true => limit,
-            // Zero would be no limit.
-            false => limit
-                .min(self.route.timeout.saturating_sub(self.started.elapsed()))
-                .max(Duration::from_millis(1)),
-        }
     }
 }
 

@@ -7,6 +7,7 @@ mod record;
 mod refusal;
 mod response;
 mod retry_budget;
+mod timeouts;
 
 pub(crate) use headers::Edits;
 pub(crate) use record::RequestRecord;

@@ -1,10 +1,14 @@
 //! HTTP/2 to clients and to backends, with and without TLS.
 
-use std::io::{Read, Write};
+use std::io::{self, Read, Write};
+use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread;
+use std::time::Duration;
 
+use base::DurationOption;
 use listener::TlsOptions;
 use proxy::{Backend as Record, ProxyConfig, ProxyOptions, Route, UpstreamTls};
 
@@ -154,7 +158,7 @@ fn backends_may_speak_http2_with_and_without_tls() {
             assert_eq!(outer.ask(large).status(), 413, "the client's fault, not the backend's");
         }
         let mut hasty = outer.proxy.config();
-        hasty.routes.get_mut("all").unwrap().response_timeout = Some(base::DurationOption::millis(100));
+        hasty.routes.get_mut("all").unwrap().response_timeout = Some(DurationOption::millis(100));
         outer.apply(hasty);
         let half = outer.ask("POST /echo HTTP/1.1\r\nHost: a\r\nContent-Length: 8\r\n\r\nhalf");
         assert_eq!(half.status(), 408, "{half:?}");
@@ -198,11 +202,11 @@ fn a_client_that_does_not_read_stalls_no_other_on_a_shared_connection() {
 
 #[test]
 fn an_upload_that_stalls_ends_with_its_response() {
-    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let record = Record { http2: true, ..Record::new(listener.local_addr().unwrap().to_string()) };
     let is_reset = Arc::new(AtomicBool::new(false));
     let of_backend = Arc::clone(&is_reset);
-    std::thread::spawn(move || {
+    thread::spawn(move || {
         listener.set_nonblocking(true).unwrap();
         tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
             let listener = tokio::net::TcpListener::from_std(listener).unwrap();
@@ -238,4 +242,46 @@ async fn answer_before_reading(socket: tokio::net::TcpStream, is_reset: Arc<Atom
             }
         });
     }
+}
+
+/// Forwards each connection to `to`, after a delay.
+fn delaying(to: SocketAddr, delay: Duration) -> SocketAddr {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = listener.local_addr().unwrap();
+    let forward = move |mut near: TcpStream| {
+        thread::sleep(delay);
+        let mut far = TcpStream::connect(to)?;
+        let (mut from, mut back) = (far.try_clone()?, near.try_clone()?);
+        thread::spawn(move || io::copy(&mut from, &mut back));
+        io::copy(&mut near, &mut far)
+    };
+    thread::spawn(move || {
+        listener.incoming().flatten().for_each(|near| drop(thread::spawn(move || forward(near))))
+    });
+    address
+}
+
+#[test]
+fn a_handshake_that_outlasts_the_timeout_of_a_route_serves_the_next_request() {
+    let (directory, backend) = (tempfile::tempdir().unwrap(), Backend::start("one"));
+    let certificate = certificate(directory.path(), "inner.test");
+    let secure = ProxyOptions {
+        listen_tls: "127.0.0.1:0".into(),
+        certificates: vec![certificate.clone()],
+        ..options()
+    };
+    let inner = start_with(&secure, &[&backend], Route::default());
+    let address = delaying(inner.proxy.addresses()[1], Duration::from_millis(1_100));
+    let tls = Some(UpstreamTls { ca: certificate.cert, name: "inner.test".into() });
+    let record = Record { http2: true, tls, ..Record::new(address.to_string()) };
+    let route =
+        Route { backend_pool: vec!["inner".into()], timeout: DurationOption::secs(1), ..Route::default() };
+    let patient = ProxyOptions { workers: 1, connect_timeout: DurationOption::secs(20), ..options() };
+    let outer = start_with(&patient, &[], Route::default());
+    outer.apply(ProxyConfig {
+        backends: [("inner".to_owned(), record)].into(),
+        routes: [("all".to_owned(), route)].into(),
+    });
+    assert_eq!([0; 2].map(|_| outer.get("/").status()), [504, 200]);
+    assert_eq!(backend.requests(), 1);
 }

@@ -1,0 +1,47 @@
+//! The timeouts of an attempt: for its connection and its response, within that of the route.
+
+use std::time::Duration;
+
+use super::attempt::Attempt;
+use crate::upstream::UpstreamFailure;
+
+impl Attempt<'_> {
+    pub(super) fn connect_timeout(&self) -> Duration {
+        self.worker.shared.options.connect_timeout.get()
+    }
+
+    /// Whether the timeout of the route has not passed yet.
+    pub(super) fn has_time_left(&self) -> bool {
+        self.route.timeout.is_zero() || self.started.elapsed() < self.route.timeout
+    }
+
+    /// Gives the response its time anew, unless that of the whole request is over.
+    pub(super) fn extend_deadline(&mut self) {
+        if self.has_time_left() {
+            let limit = self.response_timeout();
+            self.deadline.set(limit);
+        }
+    }
+
+    /// How long the response may take to begin.
+    pub(super) fn response_timeout(&self) -> Duration {
+        let limit = self.route.response_timeout.unwrap_or(self.worker.shared.options.response_timeout.get());
+        self.within_route_timeout(limit)
+    }
+
+    /// Shortens a time limit to what is left for the whole request.
+    pub(super) fn within_route_timeout(&self, limit: Duration) -> Duration {
+        match self.route.timeout.is_zero() {
+            true => limit,
+            // Zero would be no limit.
+            false => limit
+                .min(self.route.timeout.saturating_sub(self.started.elapsed()))
+                .max(Duration::from_millis(1)),
+        }
+    }
+
+    /// Refuses a connection that has come too late for this request.
+    pub(super) fn in_time<T>(&self, connection: T) -> Result<T, UpstreamFailure> {
+        self.has_time_left().then_some(connection).ok_or(UpstreamFailure::ConnectTimeout(self.route.timeout))
+    }
+}

@@ -116,6 +116,45 @@ async fn a_notification_does_not_overtake_a_request_that_a_drain_has_refused() {
 }
 
 #[tokio::test]
+async fn a_call_that_times_out_before_its_receiver_has_resumed_at_the_next_server_is_not_replayed() {
+    let machine = Machine::start(|_| {});
+    let mut ann = MockStarling::connect(machine.server.ws_url()).await;
+    ann.cut();
+    let machine = machine.crash(0);
+    let session = only_session(&machine);
+    let call = |method, timeout| {
+        let method = MethodName::new(method).unwrap();
+        session.call(PeerCall {
+            method,
+            payload: None,
+            timeout,
+            caller: None,
+            listener: None,
+            at_most_once: false,
+        })
+    };
+    session.notify("first", &1).unwrap();
+    call("client:late", Duration::from_millis(1)).await.unwrap_err();
+    let answer = async {
+        let (mut next, _) = resume(&machine, &resuming(ann.token(), "a", ann.position(), 1)).await;
+        let Ok(Received::Request { id, method, .. }) =
+            next.expect(|it| matches!(it, Received::Request { .. })).await
+        else {
+            panic!("no call")
+        };
+        assert_eq!(method, "client:answered");
+        next.respond(&id, &json!(1)).await.unwrap();
+        next
+    };
+    let (answered, next) = tokio::join!(biased; call("client:answered", PATIENCE), answer);
+    answered.unwrap();
+    drop(next);
+    // Both have other numbers by now.
+    let (mut next, _) = resume(&machine, &resuming(ann.token(), "a", ann.position(), 2)).await;
+    assert_eq!(replayed(&mut next).await, ["first", "starling:withheld", "starling:withheld"]);
+}
+
+#[tokio::test]
 async fn the_next_server_replays_no_refusal_because_it_may_run_the_repeated_request() {
     let mut machine = Machine::start(|_| {});
     let mut ann = MockStarling::connect(machine.server.ws_url()).await;

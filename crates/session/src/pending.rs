@@ -19,8 +19,8 @@ type Waiting = HashMap<RequestId, PendingCall, RandomState>;
 struct PendingCall {
     answer: oneshot::Sender<Answer>,
     listener: Option<Arc<CallListener>>,
-    /// The number of the request in the replay buffer.
-    number: Option<u64>,
+    /// The ordinal of the request in the replay buffer.
+    ordinal: Option<u64>,
     at_most_once: bool,
 }
 
@@ -42,14 +42,14 @@ impl PendingRequests {
         at_most_once: bool,
     ) -> oneshot::Receiver<Answer> {
         let (answer, receiver) = oneshot::channel();
-        let call = PendingCall { answer, listener: listener.map(Arc::new), number: None, at_most_once };
+        let call = PendingCall { answer, listener: listener.map(Arc::new), ordinal: None, at_most_once };
         self.0.lock().get_or_insert_default().insert(id, call);
         receiver
     }
 
-    pub(super) fn set_number(&self, id: &RequestId, number: u64) {
+    pub(super) fn set_ordinal(&self, id: &RequestId, ordinal: u64) {
         if let Some(call) = self.0.lock().as_mut().and_then(|waiting| waiting.get_mut(id)) {
-            call.number = Some(number);
+            call.ordinal = Some(ordinal);
         }
     }
 
@@ -79,15 +79,15 @@ impl PendingRequests {
         sender
     }
 
-    /// Fails the requests after message `number`, which the peer will never get.
-    pub(super) fn fail_after(&self, number: u64) {
-        self.retain(|call| call.number.is_none_or(|own| own <= number));
+    /// Fails the requests after the message with this ordinal, which the peer will never get.
+    pub(super) fn fail_after(&self, ordinal: u64) {
+        self.retain(|call| call.ordinal.is_none_or(|own| own <= ordinal));
     }
 
-    /// Fails the requests that must not run twice, and passes their numbers to `withdraw`.
+    /// Fails the requests that must not run twice, and passes their ordinals to `withdraw`.
     pub(super) fn fail_at_most_once(&self, mut withdraw: impl FnMut(u64)) {
         self.retain(|call| {
-            call.number.filter(|_| call.at_most_once).into_iter().for_each(&mut withdraw);
+            call.ordinal.filter(|_| call.at_most_once).into_iter().for_each(&mut withdraw);
             !call.at_most_once
         });
     }
@@ -114,9 +114,9 @@ struct Entry {
 impl Drop for Entry {
     fn drop(&mut self) {
         if let Some(session) = self.session.upgrade()
-            && let Some(number) = session.pending.remove(&self.id).and_then(|call| call.number)
+            && let Some(ordinal) = session.pending.remove(&self.id).and_then(|call| call.ordinal)
         {
-            session.withdraw_call(number);
+            session.withdraw_call(ordinal);
         }
     }
 }
@@ -125,8 +125,8 @@ impl Drop for Entry {
 pub(super) fn answer(session: &Session, response: &Response<'_>) -> bool {
     let Some(call) = session.pending.remove(&response.id) else { return false };
     // It stays buffered while the handler of an earlier message runs.
-    if let Some(number) = call.number {
-        session.withdraw_call(number);
+    if let Some(ordinal) = call.ordinal {
+        session.withdraw_call(ordinal);
     }
     let answer = match &response.result {
         Ok(data) => Ok(data.map(Raw::to_owned)),
@@ -147,7 +147,7 @@ pub(super) async fn request(session: Arc<Session>, call: PeerCall) -> Result<Opt
     let (payload, peer) = (payload.as_ref().map(Payload::as_raw), caller.as_ref().map(Payload::as_raw));
     let trace = session.dialect().extensions.then(current_trace_fields).flatten();
     let request = Outgoing::Request { id: &id, method: method.as_str(), payload, peer, trace };
-    session.send_call(&request, |number| session.pending.set_number(&id, number))?;
+    session.send_call(&request, |ordinal| session.pending.set_ordinal(&id, ordinal))?;
     callbacks.with_label_values(&["sent"]).inc();
     drop(session);
     let (outcome, result) = match timeout(limit, answer).await {

@@ -124,8 +124,8 @@ impl ForwardedCall<'_> {
             peer: peer.as_ref().map(Payload::as_raw),
             trace: self.trace.clone().filter(|_| target.dialect().extensions),
         };
-        let mut number = None;
-        if let Err(error) = target.send_call(&request, |sent_as| number = Some(sent_as)) {
+        let mut ordinal = None;
+        if let Err(error) = target.send_call(&request, |sent_as| ordinal = Some(sent_as)) {
             debug!(%error, "a request cannot be forwarded");
             outcome("undeliverable");
             return Err(ErrorCode::ProxyError.into());
@@ -142,7 +142,7 @@ impl ForwardedCall<'_> {
             () = theirs.cancelled() => Err(ErrorCode::ProxyError.into()),
             () = ours.cancelled() => Err(ErrorCode::ConnectionLost.into()),
         };
-        number.into_iter().for_each(|number| target.withdraw_call(number));
+        ordinal.into_iter().for_each(|ordinal| target.withdraw_call(ordinal));
         answer
     }
 }

@@ -153,7 +153,7 @@ impl Session {
             }
             greeting.refusal = Some(recovery.refusal.unwrap_or(ResumeRefusal::MessagesLost));
             state.resume.iter_mut().for_each(|resume| resume.gaps = resume.gaps.saturating_add(1));
-            self.pending.fail_after(from);
+            self.pending.fail_after(replay_buffer.ordinal_of(from));
         }
         let from = if whole { from } else { replay_buffer.sent() };
         greeting.recovered = whole;

@@ -184,33 +184,33 @@ impl Session {
         replay_buffer.messages_after(number).filter(replay).count()
     }
 
-    /// Sends a request. If it is buffered, `numbered` gets its number, under the lock.
+    /// Sends a request. If it is buffered, `buffered` gets its ordinal, under the lock.
     pub(crate) fn send_call(
         &self,
         request: &Outgoing<'_>,
-        numbered: impl FnOnce(u64),
+        buffered: impl FnOnce(u64),
     ) -> Result<(), SendError> {
         let payload = self.written(request)?;
         let mut state = self.state.lock();
         let sent = state.send(&payload, MessageScope::WITHHELD, self.dialect, &self.shared);
-        // The messages of a dormant session have no final numbers yet.
-        if let (Ok(_), Some(replay_buffer), None) = (&sent, &state.replay_buffer, &state.dormant) {
-            numbered(replay_buffer.sent());
+        if let (Ok(_), Some(replay_buffer)) = (&sent, &state.replay_buffer) {
+            buffered(replay_buffer.ordinal_of(replay_buffer.sent()));
         }
         drop(state);
         Ok(self.after_send(sent)?)
     }
 
     /// Keeps a request from being replayed: it has run, or its caller was told that it has failed.
-    pub(crate) fn withdraw_call(&self, number: u64) {
-        self.state.lock().replay_buffer.iter_mut().for_each(|replay_buffer| replay_buffer.withdraw(number));
+    pub(crate) fn withdraw_call(&self, ordinal: u64) {
+        self.state.lock().replay_buffer.iter_mut().for_each(|replay_buffer| replay_buffer.withdraw(ordinal));
     }
 
     /// Before the replay to a reloaded page: fails the requests that the former one may have begun,
     /// if they must not run twice. Returns the token of that page: cancel it without the lock.
     pub(super) fn end_page(&self, state: &mut SessionState) -> Option<CancellationToken> {
         let SessionState { replay_buffer, page_token, .. } = state;
-        self.pending.fail_at_most_once(|number| replay_buffer.iter_mut().for_each(|it| it.withdraw(number)));
+        self.pending
+            .fail_at_most_once(|ordinal| replay_buffer.iter_mut().for_each(|it| it.withdraw(ordinal)));
         page_token.take()
     }
 

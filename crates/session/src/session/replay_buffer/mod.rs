@@ -65,6 +65,8 @@ pub(crate) struct ReplayBuffer {
     done: Vec<u64>,
     /// Messages up to this number were checked for persistence.
     collected: u64,
+    /// What the numbers of the messages of this process have grown by since a restart.
+    shift: u64,
 }
 
 #[derive(Debug)]
@@ -101,6 +103,7 @@ impl ReplayBuffer {
             }
         }
         if let Some(later) = later {
+            replay_buffer.shift = replay_buffer.sent;
             later.messages().for_each(|(_, payload, kind)| replay_buffer.append(payload, kind));
             replay_buffer.done.extend(later.written.iter().chain(&later.done));
             replay_buffer.gap = later.gap;
@@ -112,6 +115,7 @@ impl ReplayBuffer {
     pub(crate) fn start_numbering_after(&mut self, number: u64) {
         if self.collected == 0 {
             (self.sent, self.acked, self.collected) = (self.sent + number, number, number);
+            self.shift += number;
         }
     }
 
@@ -245,9 +249,14 @@ impl ReplayBuffer {
         !self.gap && number <= self.sent && self.first() <= number + 1
     }
 
+    /// The ordinal of a message: unlike its number, it stays when a restored session resumes.
+    pub(crate) fn ordinal_of(&self, number: u64) -> u64 {
+        number.saturating_sub(self.shift)
+    }
+
     /// Marks a request, if it is still buffered, so that it is not replayed.
-    pub(crate) fn withdraw(&mut self, number: u64) {
-        let at = number.checked_sub(self.first());
+    pub(crate) fn withdraw(&mut self, ordinal: u64) {
+        let at = (ordinal + self.shift).checked_sub(self.first());
         if let Some(Entry::Inline { kind, .. }) = at.and_then(|at| self.entries.get_mut(at as usize)) {
             *kind = Durability::Withdrawn;
         }

@@ -185,6 +185,13 @@ impl BackendEndpoint {
         counts
     }
 
+    /// Counts a request or a connection that it has failed.
+    pub(crate) fn count_failure(&self) {
+        self.metrics.errors.inc();
+        self.apply(HealthEvent::RequestFailed);
+        self.check_now.notify_one();
+    }
+
     /// Asks to send a request. `None` if a trial is running whose outcome decides, unless nobody
     /// else is left.
     pub(crate) fn admit(self: &Arc<Self>, desperate: bool) -> Option<Permit> {
@@ -216,11 +223,7 @@ impl Permit {
                 // A trial ends without a result.
                 self.trial = trial;
             }
-            RequestOutcome::Lost { .. } | RequestOutcome::Failed => {
-                endpoint.metrics.errors.inc();
-                endpoint.apply(HealthEvent::RequestFailed);
-                endpoint.check_now.notify_one();
-            }
+            RequestOutcome::Lost { .. } | RequestOutcome::Failed => endpoint.count_failure(),
         }
     }
 }

@@ -252,13 +252,16 @@ impl Attempt<'_> {
         }
     }
 
-    /// A new connection, for this request and the next ones. It may take longer than the timeout of
-    /// the route: otherwise a backend with a slow handshake would never be reached.
+    /// A new connection, for this request and the next ones.
     async fn open_http2(&self, permit: &Permit) -> Result<Http2Connection, UpstreamFailure> {
-        let opened = Instant::now();
-        let connection = open_http2(permit.connector.connect(self.connect_timeout(), true).await?).await?;
-        permit.idle.put_http2(self.worker.index, opened, connection.clone());
-        self.in_time(connection)
+        let (endpoint, worker, limit) = (Arc::clone(permit), self.worker.index, self.connect_timeout());
+        let opening = async move {
+            let opened = Instant::now();
+            let connection = open_http2(endpoint.connector.connect(limit, true).await?).await?;
+            endpoint.idle.put_http2(worker, opened, connection.clone());
+            Ok(connection)
+        };
+        self.detach_if_late(permit, opening).await
     }
 
     fn http2_request(&self, body: RequestBody, tls: bool) -> Request<RequestBody> {

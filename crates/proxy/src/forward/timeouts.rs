@@ -1,9 +1,13 @@
 //! The timeouts of an attempt: for its connection and its response, within that of the route.
 
+use std::sync::Arc;
 use std::time::Duration;
 
+use tokio::time::timeout;
+
 use super::attempt::Attempt;
-use crate::upstream::UpstreamFailure;
+use crate::endpoint::BackendEndpoint;
+use crate::upstream::{Http2Connection, UpstreamFailure};
 
 impl Attempt<'_> {
     pub(super) fn connect_timeout(&self) -> Duration {
@@ -43,5 +47,25 @@ impl Attempt<'_> {
     /// Refuses a connection that has come too late for this request.
     pub(super) fn in_time<T>(&self, connection: T) -> Result<T, UpstreamFailure> {
         self.has_time_left().then_some(connection).ok_or(UpstreamFailure::ConnectTimeout(self.route.timeout))
+    }
+
+    /// Waits for a shared connection until the timeout of the route. Then it goes on being opened
+    /// for the next requests, or a backend with a slow handshake would never be reached.
+    pub(super) async fn detach_if_late(
+        &self,
+        endpoint: &Arc<BackendEndpoint>,
+        opening: impl Future<Output = Result<Http2Connection, UpstreamFailure>> + Send + 'static,
+    ) -> Result<Http2Connection, UpstreamFailure> {
+        let mut opening = Box::pin(opening);
+        if let Ok(opened) = timeout(self.within_route_timeout(Duration::MAX), &mut opening).await {
+            return opened;
+        }
+        let endpoint = Arc::clone(endpoint);
+        tokio::spawn(async move {
+            if opening.await.is_err_and(|failure| failure.is_of_backend()) {
+                endpoint.count_failure();
+            }
+        });
+        Err(UpstreamFailure::StillConnecting(self.route.timeout))
     }
 }

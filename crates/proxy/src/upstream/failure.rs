@@ -16,6 +16,9 @@ pub(crate) enum UpstreamFailure {
     Connect(#[source] io::Error),
     #[error("it did not accept a connection within {0:?}")]
     ConnectTimeout(Duration),
+    /// Not the fault of the backend yet: the timeout of the route has passed first.
+    #[error("it did not accept a connection within {0:?}")]
+    StillConnecting(Duration),
     #[error("the TLS handshake with it failed")]
     Tls(#[source] io::Error),
     #[error("its TLS settings cannot be used: {0}")]
@@ -40,7 +43,7 @@ pub(crate) enum UpstreamFailure {
 impl UpstreamFailure {
     /// Whether it says something about the backend.
     pub(crate) fn is_of_backend(&self) -> bool {
-        !matches!(self, Self::Client(_) | Self::Exhausted)
+        !matches!(self, Self::Client(_) | Self::Exhausted | Self::StillConnecting(_))
     }
 
     /// Whether nothing of the request has reached the backend, so that it can be sent again
@@ -51,6 +54,7 @@ impl UpstreamFailure {
             Self::Unresolved
                 | Self::Connect(_)
                 | Self::ConnectTimeout(_)
+                | Self::StillConnecting(_)
                 | Self::Tls(_)
                 | Self::TlsSettings(_)
         )
@@ -59,7 +63,7 @@ impl UpstreamFailure {
     /// The status that tells a client about it.
     pub(crate) fn status(&self) -> u16 {
         match self {
-            Self::ConnectTimeout(_) | Self::ResponseTimeout(_) => 504,
+            Self::ConnectTimeout(_) | Self::StillConnecting(_) | Self::ResponseTimeout(_) => 504,
             Self::Client(error) => error.status(),
             Self::Exhausted => 503,
             _ => 502,

@@ -1,12 +1,11 @@
 //! HTTP/2 to clients and to backends, with and without TLS.
 
-use std::io::{self, Read, Write};
-use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::io::{Read, Write};
+use std::net::TcpListener;
 use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
-use std::time::Duration;
 
 use base::DurationOption;
 use listener::TlsOptions;
@@ -24,7 +23,7 @@ fn curl(arguments: &[&str]) -> String {
 }
 
 /// A certificate for a name, in files.
-fn certificate(directory: &std::path::Path, name: &str) -> TlsOptions {
+pub(super) fn certificate(directory: &std::path::Path, name: &str) -> TlsOptions {
     let made = rcgen::generate_simple_self_signed([name.to_owned()]).unwrap();
     let (cert, key) = (directory.join(format!("{name}.pem")), directory.join(format!("{name}.key")));
     std::fs::write(&cert, made.cert.pem()).unwrap();
@@ -242,46 +241,4 @@ async fn answer_before_reading(socket: tokio::net::TcpStream, is_reset: Arc<Atom
             }
         });
     }
-}
-
-/// Forwards each connection to `to`, after a delay.
-fn delaying(to: SocketAddr, delay: Duration) -> SocketAddr {
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let address = listener.local_addr().unwrap();
-    let forward = move |mut near: TcpStream| {
-        thread::sleep(delay);
-        let mut far = TcpStream::connect(to)?;
-        let (mut from, mut back) = (far.try_clone()?, near.try_clone()?);
-        thread::spawn(move || io::copy(&mut from, &mut back));
-        io::copy(&mut near, &mut far)
-    };
-    thread::spawn(move || {
-        listener.incoming().flatten().for_each(|near| drop(thread::spawn(move || forward(near))))
-    });
-    address
-}
-
-#[test]
-fn a_handshake_that_outlasts_the_timeout_of_a_route_serves_the_next_request() {
-    let (directory, backend) = (tempfile::tempdir().unwrap(), Backend::start("one"));
-    let certificate = certificate(directory.path(), "inner.test");
-    let secure = ProxyOptions {
-        listen_tls: "127.0.0.1:0".into(),
-        certificates: vec![certificate.clone()],
-        ..options()
-    };
-    let inner = start_with(&secure, &[&backend], Route::default());
-    let address = delaying(inner.proxy.addresses()[1], Duration::from_millis(1_100));
-    let tls = Some(UpstreamTls { ca: certificate.cert, name: "inner.test".into() });
-    let record = Record { http2: true, tls, ..Record::new(address.to_string()) };
-    let route =
-        Route { backend_pool: vec!["inner".into()], timeout: DurationOption::secs(1), ..Route::default() };
-    let patient = ProxyOptions { workers: 1, connect_timeout: DurationOption::secs(20), ..options() };
-    let outer = start_with(&patient, &[], Route::default());
-    outer.apply(ProxyConfig {
-        backends: [("inner".to_owned(), record)].into(),
-        routes: [("all".to_owned(), route)].into(),
-    });
-    assert_eq!([0; 2].map(|_| outer.get("/").status()), [504, 200]);
-    assert_eq!(backend.requests(), 1);
 }

@@ -16,6 +16,7 @@ mod health;
 mod http2;
 mod nginx;
 mod setup;
+mod slow_handshake;
 mod smuggling;
 mod streaming;
 mod upgrades;

@@ -149,7 +149,7 @@ async fn a_call_that_times_out_before_its_receiver_has_resumed_at_the_next_serve
     let (answered, next) = tokio::join!(biased; call("client:answered", PATIENCE), answer);
     answered.unwrap();
     drop(next);
-    // Both have other numbers by now.
+    // The first resume has renumbered both calls.
     let (mut next, _) = resume(&machine, &resuming(ann.token(), "a", ann.position(), 2)).await;
     assert_eq!(replayed(&mut next).await, ["first", "starling:withheld", "starling:withheld"]);
 }

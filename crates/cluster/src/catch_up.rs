@@ -22,12 +22,14 @@ impl CatchUpTarget {
         if was_silent || self.is_unknown.load(Ordering::SeqCst) {
             // A new leader knows all that is committed only with a commit of its own.
             let known = commit.filter(|commit| commit.term == term);
-            known.into_iter().for_each(|commit| self.raise(commit));
+            if let Some(commit) = known {
+                self.raise(commit);
+            }
             self.is_unknown.store(known.is_none(), Ordering::SeqCst);
         }
     }
 
-    /// Raises the target, as to the end of a snapshot that arrives.
+    /// Raises the target to a commit, or to the end of a snapshot that arrives.
     pub(crate) fn raise(&self, to: LogPosition) {
         self.index.fetch_max(to.index, Ordering::SeqCst);
     }

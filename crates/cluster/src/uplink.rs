@@ -41,7 +41,7 @@ pub(crate) struct Uplink {
     dials: Semaphore,
     /// The same for streams of the link, which must not wait behind a flood on another port.
     openings: Semaphore,
-    /// Held by the first client that waits for places there.
+    /// Held by the client that is next to get places of `openings`.
     next_opening: Mutex<()>,
     /// The shortest time that opening a stream of the link has taken, in milliseconds: a round trip
     /// without load.

@@ -185,7 +185,7 @@ impl BackendEndpoint {
         counts
     }
 
-    /// Counts a request or a connection that it has failed.
+    /// Counts a failed request or connection attempt against the backend, and asks for a check.
     pub(crate) fn count_failure(&self) {
         self.metrics.errors.inc();
         self.apply(HealthEvent::RequestFailed);

@@ -142,7 +142,9 @@ impl ForwardedCall<'_> {
             () = theirs.cancelled() => Err(ErrorCode::ProxyError.into()),
             () = ours.cancelled() => Err(ErrorCode::ConnectionLost.into()),
         };
-        ordinal.into_iter().for_each(|ordinal| target.withdraw_call(ordinal));
+        if let Some(ordinal) = ordinal {
+            target.withdraw_call(ordinal);
+        }
         answer
     }
 }

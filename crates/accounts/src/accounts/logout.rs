@@ -56,7 +56,8 @@ impl Accounts {
     ) -> Result<(), AccountError> {
         self.change(caller, move |me, view| {
             let user = me.user_in(view, user)?;
-            // Its login goes on. A jump of the clock that deletes the revocation must end that too.
+            // The token's login stays valid, so the revocation must outlive it: a clock jump that
+            // expires the revocation then expires the login too.
             let commands = vec![me.revocation(jti, user.id, me.0.options.refresh_lifetime.as_ms())];
             let entry = AuditEntry::done("auth.token.revoke", format!("{} token:{jti}", target(&user)));
             Ok(PlannedChange { entry, commands, result: () })

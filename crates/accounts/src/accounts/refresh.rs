@@ -138,8 +138,8 @@ impl Accounts {
     }
 
     /// Marks a token or a login as revoked, for as long as any of its access tokens may be
-    /// accepted, and `extra_ms` more: they may have been signed when the configured lifetime was
-    /// longer.
+    /// accepted: they may have been signed when the configured lifetime was longer. The mark is
+    /// kept for `extra_ms` beyond that.
     pub(super) fn revocation(&self, id: Uuid, user: UserId, extra_ms: u64) -> Command {
         let until = self.now_ms() + ACCESS_HONOURED_MAX.as_ms() + extra_ms;
         let whose: Json = json!({ "user": user });

@@ -7,6 +7,7 @@ use tokio::time::timeout;
 
 use super::attempt::Attempt;
 use crate::endpoint::BackendEndpoint;
+use crate::io::ProxyTransport;
 use crate::upstream::{Http2Connection, UpstreamFailure};
 
 impl Attempt<'_> {
@@ -44,13 +45,13 @@ impl Attempt<'_> {
         }
     }
 
-    /// Refuses a connection that has come too late for this request.
-    pub(super) fn in_time<T>(&self, connection: T) -> Result<T, UpstreamFailure> {
+    /// Refuses an HTTP/1 connection that has come too late for this request.
+    pub(super) fn in_time(&self, connection: ProxyTransport) -> Result<ProxyTransport, UpstreamFailure> {
         self.has_time_left().then_some(connection).ok_or(UpstreamFailure::ConnectTimeout(self.route.timeout))
     }
 
-    /// Waits for a shared connection until the timeout of the route. Then it goes on being opened
-    /// for the next requests, or a backend with a slow handshake would never be reached.
+    /// Waits for an HTTP/2 connection until the timeout of the route. After that, a background task
+    /// opens it for later requests: otherwise a backend with a slow handshake is never reached.
     pub(super) async fn detach_if_late(
         &self,
         endpoint: &Arc<BackendEndpoint>,

@@ -65,7 +65,8 @@ pub(crate) struct ReplayBuffer {
     done: Vec<u64>,
     /// Messages up to this number were checked for persistence.
     collected: u64,
-    /// What the numbers of the messages of this process have grown by since a restart.
+    /// The number of a message minus its ordinal. Messages for a restored session are numbered
+    /// from 1 until it resumes, and are then renumbered to follow the stored ones.
     shift: u64,
 }
 

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, Semaphore};
 use tokio_util::sync::CancellationToken;
 
 use crate::config::Backend;
@@ -20,6 +20,10 @@ pub(crate) type Generation = Arc<AtomicU64>;
 /// Connections that are lost within this time have one cause.
 const BURST: Duration = Duration::from_millis(100);
 
+/// The connection attempts to a backend that may outlive their requests: enough for their failures
+/// to open the circuit. Each holds a file descriptor.
+const DETACHED_MAX: usize = 8;
+
 /// One server. It lives on when the configuration changes, as long as it is the same server.
 #[derive(Debug)]
 pub(crate) struct BackendEndpoint {
@@ -28,6 +32,8 @@ pub(crate) struct BackendEndpoint {
     pub(crate) server: Backend,
     pub(crate) connector: Connector,
     pub(crate) idle: IdleConnections,
+    /// Limits the connection attempts that have outlived their requests.
+    pub(crate) detached: Semaphore,
     pub(crate) latency: Latency,
     pub(crate) metrics: BackendMetrics,
     /// Asks for an active check without waiting for the next one.
@@ -93,6 +99,7 @@ impl BackendEndpoint {
             server: server.clone(),
             connector,
             idle,
+            detached: Semaphore::new(DETACHED_MAX),
             latency: Latency::default(),
             metrics,
             check_now: Notify::new(),

@@ -63,6 +63,7 @@ impl Attempt<'_> {
         }
         let endpoint = Arc::clone(endpoint);
         tokio::spawn(async move {
+            let Ok(_place) = endpoint.detached.try_acquire() else { return };
             if opening.await.is_err_and(|failure| failure.is_of_backend()) {
                 endpoint.count_failure();
             }

@@ -1,6 +1,6 @@
 //! HTTP/2 backends whose handshake outlasts the timeout of a route.
 
-use std::io;
+use std::io::{self, Read};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::thread;
 
@@ -64,4 +64,26 @@ fn a_connection_that_fails_after_its_request_counts_against_the_backend() {
     let server = waiting_for(&listener, tls, DurationOption::secs(1));
     assert_eq!(server.get("/").status(), 504);
     eventually("it has failed", || server.backend("slow").failure_count == 1);
+}
+
+#[test]
+fn few_connection_attempts_outlive_their_requests() {
+    let directory = tempfile::tempdir().unwrap();
+    let tls = UpstreamTls { ca: certificate(directory.path(), "inner.test").cert, name: "inner.test".into() };
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let server = waiting_for(&listener, tls, DurationOption::secs(600));
+    thread::scope(|scope| {
+        for _ in 0..40 {
+            scope.spawn(|| assert_eq!(server.get("/").status(), 504));
+        }
+    });
+    listener.set_nonblocking(true).unwrap();
+    let mut open: Vec<_> = listener.incoming().map_while(Result::ok).collect();
+    assert!(open.len() > 20, "{} connections", open.len());
+    eventually("eight and that of the health check are left", || {
+        open.retain_mut(|it| {
+            it.set_nonblocking(true).and_then(|()| it.read_to_end(&mut Vec::new())).is_err()
+        });
+        open.len() <= 9
+    });
 }

@@ -14,6 +14,7 @@ use thiserror::Error;
 
 use crate::client::{SharedClient, Streams};
 use crate::http1::BadMessage;
+use crate::waiting_for::WaitingFor;
 
 /// Why the body of a request was not received completely.
 #[derive(Debug, Error)]
@@ -69,8 +70,7 @@ enum Source {
 pub(crate) struct BodyWatch {
     /// The number of pieces so far.
     pub(crate) progress: AtomicU64,
-    /// Whether the backend could take more than the client has sent.
-    pub(crate) starved: AtomicBool,
+    pub(crate) waiting_for: Mutex<WaitingFor>,
     /// Why it was not received completely.
     pub(crate) error: Mutex<Option<RequestBodyError>>,
     /// Whether the response is over, so that the task must not wait for the client any more.
@@ -192,7 +192,7 @@ impl Body for RequestBody {
         }
         let frame = self.poll_source(cx);
         let Some(watch) = self.watch.clone() else { return frame };
-        watch.starved.store(frame.is_pending(), Ordering::Relaxed);
+        watch.waiting_for.lock().update(frame.is_pending());
         if frame.is_pending() {
             *watch.waker.lock() = Some(cx.waker().clone());
             if watch.is_abandoned.load(Ordering::SeqCst) {

@@ -65,7 +65,8 @@ pub(crate) struct CheckResult {
 /// How a request to a backend ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum RequestOutcome {
-    /// It has begun to respond after this time, with a server error or without.
+    /// It has begun to respond, with a server error or without. `took` leaves out waits for the
+    /// client.
     Responded { took: Duration, server_error: bool },
     /// The connection was lost during a request that had begun at this time.
     Lost { started: Instant },

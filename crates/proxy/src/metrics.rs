@@ -54,7 +54,10 @@ impl ProxyMetrics {
         let gauges = |name: &str, help: &str, labels: &[&str]| {
             register(registry, IntGaugeVec::new(Opts::new(name, help), labels)?)
         };
-        let latency = HistogramOpts::new("proxy_backend_latency_seconds", "Time until a response begins");
+        let latency = HistogramOpts::new(
+            "proxy_backend_latency_seconds",
+            "Time from the end of a request to its response",
+        );
         Ok(Self {
             clients: register(
                 registry,

@@ -14,7 +14,7 @@ use http::{Request, StatusCode, Uri, Version};
 
 use super::headers::remove_hop_by_hop;
 use super::response::ResponseSource;
-use crate::body::{RequestBody, RequestBodyError, UploadGuard};
+use crate::body::{RequestBody, UploadGuard};
 use crate::client::SharedClient;
 use crate::endpoint::{Permit, RequestOutcome};
 use crate::http1::{BadMessage, BodyLength, ResponseHead, write_request};
@@ -23,6 +23,7 @@ use crate::table::RouteEntry;
 use crate::upstream::{
     BackendConnection, Exchange, Http2Connection, OutgoingRequest, UpstreamFailure, is_stale, open_http2,
 };
+use crate::waiting_for::WaitingFor;
 use crate::worker::ProxyWorker;
 
 /// What all attempts for a request have in common.
@@ -36,6 +37,7 @@ pub(super) struct Attempt<'a> {
     pub(super) repeatable: bool,
     /// Whether the backend may have got it over an old connection, before a new one was tried.
     pub(super) was_sent: bool,
+    pub(super) waiting_for: WaitingFor,
     pub(super) early: Option<SharedClient>,
     /// When the request was received.
     pub(super) started: Instant,
@@ -59,19 +61,23 @@ impl Attempt<'_> {
         body: RequestBody,
     ) -> Result<BackendReply, Failed> {
         let started = Instant::now();
-        self.was_sent = false;
+        (self.was_sent, self.waiting_for) = (false, WaitingFor::Backend(started));
         let result = match permit.server.http2 && !self.upgrade {
             true => self.over_http2(permit, body).await,
             false => self.over_http1(permit, body).await,
         };
+        let result = result.map_err(|(failure, body)| (self.attribute(failure), body));
         match &result {
             Ok(BackendReply::Response(head, _) | BackendReply::Upgrade(head, ..)) => {
                 let server_error = head.parts.status.is_server_error();
-                permit.report(RequestOutcome::Responded { took: started.elapsed(), server_error });
+                let took = self.waiting_for.backend_time();
+                permit.report(RequestOutcome::Responded { took, server_error });
             }
             Err((failure, _)) if !failure.is_of_backend() => {}
             Err((UpstreamFailure::Closed(_) | UpstreamFailure::Http2(_), _)) => {
-                permit.report(RequestOutcome::Lost { started });
+                if !self.waiting_for.has_slow_client() {
+                    permit.report(RequestOutcome::Lost { started });
+                }
             }
             Err(_) => permit.report(RequestOutcome::Failed),
         }
@@ -143,16 +149,12 @@ impl Attempt<'_> {
             if let Poll::Ready(head) = head {
                 return Poll::Ready(head);
             }
+            self.waiting_for.update(exchange.waits_for_client());
             if exchange.progress != progress {
                 progress = exchange.progress;
                 self.extend_deadline();
             }
-            self.deadline.poll_passed(cx).map(|()| {
-                Err(match exchange.waits_for_client() {
-                    true => UpstreamFailure::Client(RequestBodyError::Timeout),
-                    false => UpstreamFailure::ResponseTimeout(limit),
-                })
-            })
+            self.deadline.poll_passed(cx).map(|()| Err(UpstreamFailure::ResponseTimeout(limit)))
         })
         .await
     }
@@ -227,15 +229,11 @@ impl Attempt<'_> {
             if std::mem::replace(&mut progress, now) != now {
                 self.extend_deadline();
             }
-            self.deadline.poll_passed(cx).map(|()| {
-                let failure = match watch.starved.load(Ordering::Relaxed) {
-                    true => UpstreamFailure::Client(RequestBodyError::Timeout),
-                    false => UpstreamFailure::ResponseTimeout(limit),
-                };
-                Err((failure, None))
-            })
+            self.deadline.poll_passed(cx).map(|()| Err((UpstreamFailure::ResponseTimeout(limit), None)))
         });
-        match result.await {
+        let result = result.await;
+        self.waiting_for = *watch.waiting_for.lock();
+        match result {
             Ok(response) => {
                 let (parts, body) = response.into_parts();
                 let length = length_of(&parts.headers, &body);

@@ -59,7 +59,9 @@ impl ProxyRefusal {
     pub(super) fn failed(failure: &UpstreamFailure) -> Self {
         match failure {
             UpstreamFailure::Client(error) => Self::new(error.status(), error.to_string()),
-            UpstreamFailure::Exhausted => Self::new(failure.status(), failure.to_string()),
+            UpstreamFailure::Exhausted | UpstreamFailure::RouteTimeout(_) => {
+                Self::new(failure.status(), failure.to_string())
+            }
             _ => Self::new(failure.status(), format!("the backend has failed: {failure}")),
         }
     }

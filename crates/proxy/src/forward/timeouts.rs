@@ -6,9 +6,11 @@ use std::time::Duration;
 use tokio::time::timeout;
 
 use super::attempt::Attempt;
+use crate::body::RequestBodyError;
 use crate::endpoint::BackendEndpoint;
 use crate::io::ProxyTransport;
 use crate::upstream::{Http2Connection, UpstreamFailure};
+use crate::waiting_for::WaitingFor;
 
 impl Attempt<'_> {
     pub(super) fn connect_timeout(&self) -> Duration {
@@ -45,6 +47,23 @@ impl Attempt<'_> {
         }
     }
 
+    /// Says whose fault a timeout is. That of the route counts against a backend only if it had
+    /// nine tenths of it: an upload, another backend or the handshake of a connection that later
+    /// requests will share may have used it up.
+    pub(super) fn attribute(&self, failure: UpstreamFailure) -> UpstreamFailure {
+        match (&failure, self.waiting_for) {
+            (UpstreamFailure::ResponseTimeout(_), WaitingFor::Client(_)) => {
+                UpstreamFailure::Client(RequestBodyError::Timeout)
+            }
+            (UpstreamFailure::ConnectTimeout(_) | UpstreamFailure::ResponseTimeout(_), wait)
+                if !self.has_time_left() && wait.backend_time() < self.route.timeout / 10 * 9 =>
+            {
+                UpstreamFailure::RouteTimeout(self.route.timeout)
+            }
+            _ => failure,
+        }
+    }
+
     /// Refuses an HTTP/1 connection that has come too late for this request.
     pub(super) fn in_time(&self, connection: ProxyTransport) -> Result<ProxyTransport, UpstreamFailure> {
         self.has_time_left().then_some(connection).ok_or(UpstreamFailure::ConnectTimeout(self.route.timeout))
@@ -68,6 +87,6 @@ impl Attempt<'_> {
                 endpoint.count_failure();
             }
         });
-        Err(UpstreamFailure::StillConnecting(self.route.timeout))
+        Err(UpstreamFailure::RouteTimeout(self.route.timeout))
     }
 }

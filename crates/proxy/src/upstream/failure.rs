@@ -16,9 +16,6 @@ pub(crate) enum UpstreamFailure {
     Connect(#[source] io::Error),
     #[error("it did not accept a connection within {0:?}")]
     ConnectTimeout(Duration),
-    /// Not the fault of the backend yet: the timeout of the route has passed first.
-    #[error("it did not accept a connection within {0:?}")]
-    StillConnecting(Duration),
     #[error("the TLS handshake with it failed")]
     Tls(#[source] io::Error),
     #[error("its TLS settings cannot be used: {0}")]
@@ -32,6 +29,10 @@ pub(crate) enum UpstreamFailure {
     Response(#[from] BadMessage),
     #[error("its HTTP/2 connection failed")]
     Http2(#[source] hyper::Error),
+    /// Not the fault of the backend: it had only a part of this time, or is still being connected
+    /// to.
+    #[error("the request has exceeded the timeout of its route ({0:?})")]
+    RouteTimeout(Duration),
     /// Not the fault of the backend: this process has no more file descriptors.
     #[error("there are too many connections")]
     Exhausted,
@@ -43,7 +44,7 @@ pub(crate) enum UpstreamFailure {
 impl UpstreamFailure {
     /// Whether it says something about the backend.
     pub(crate) fn is_of_backend(&self) -> bool {
-        !matches!(self, Self::Client(_) | Self::Exhausted | Self::StillConnecting(_))
+        !matches!(self, Self::Client(_) | Self::Exhausted | Self::RouteTimeout(_))
     }
 
     /// Whether nothing of the request has reached the backend, so that it can be sent again
@@ -54,7 +55,6 @@ impl UpstreamFailure {
             Self::Unresolved
                 | Self::Connect(_)
                 | Self::ConnectTimeout(_)
-                | Self::StillConnecting(_)
                 | Self::Tls(_)
                 | Self::TlsSettings(_)
         )
@@ -63,7 +63,7 @@ impl UpstreamFailure {
     /// The status that tells a client about it.
     pub(crate) fn status(&self) -> u16 {
         match self {
-            Self::ConnectTimeout(_) | Self::StillConnecting(_) | Self::ResponseTimeout(_) => 504,
+            Self::ConnectTimeout(_) | Self::ResponseTimeout(_) | Self::RouteTimeout(_) => 504,
             Self::Client(error) => error.status(),
             Self::Exhausted => 503,
             _ => 502,

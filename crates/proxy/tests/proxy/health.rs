@@ -106,6 +106,16 @@ fn no_backend_gets_a_request_after_the_timeout_of_its_route() {
 }
 
 #[test]
+fn a_retry_with_little_time_left_does_not_count_against_its_backend() {
+    let backends = ["one", "two"].map(Backend::start);
+    let (response_timeout, timeout) = (Some(DurationOption::millis(800)), DurationOption::secs(1));
+    let server =
+        start_with(&options(), &backends.each_ref(), Route { response_timeout, timeout, ..Route::default() });
+    assert_eq!(server.get("/slow/5000").status(), 504);
+    assert_eq!(server.backend("b0").failure_count + server.backend("b1").failure_count, 1);
+}
+
+#[test]
 fn a_request_that_kills_its_backends_reaches_two_of_them() {
     let backends = ["one", "two", "three"].map(Backend::start);
     let server =

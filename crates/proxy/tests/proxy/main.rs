@@ -17,6 +17,7 @@ mod http2;
 mod nginx;
 mod setup;
 mod slow_handshake;
+mod slow_upload;
 mod smuggling;
 mod streaming;
 mod upgrades;

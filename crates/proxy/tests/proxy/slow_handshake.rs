@@ -2,7 +2,9 @@
 
 use std::io::{self, Read};
 use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::path::Path;
 use std::thread;
+use std::time::Duration;
 
 use base::DurationOption;
 use proxy::{Backend as Record, ProxyConfig, ProxyOptions, Route, UpstreamTls};
@@ -27,6 +29,15 @@ fn waiting_for(listener: &TcpListener, tls: UpstreamTls, connect_timeout: Durati
     server
 }
 
+/// A proxy that offers a backend over HTTP/2 with TLS, and the settings that trust it.
+fn with_tls(directory: &Path, backend: &Backend) -> (Server, UpstreamTls) {
+    let certificate = certificate(directory, "inner.test");
+    let tls = UpstreamTls { ca: certificate.cert.clone(), name: "inner.test".into() };
+    let secure =
+        ProxyOptions { listen_tls: "127.0.0.1:0".into(), certificates: vec![certificate], ..options() };
+    (start_with(&secure, &[backend], Route::default()), tls)
+}
+
 /// Forwards the connections that wait at a listener, and no later ones.
 fn forward_waiting(listener: &TcpListener, to: SocketAddr) {
     listener.set_nonblocking(true).unwrap();
@@ -42,11 +53,7 @@ fn forward_waiting(listener: &TcpListener, to: SocketAddr) {
 #[test]
 fn a_late_connection_serves_the_next_request_and_is_no_failure() {
     let (directory, backend) = (tempfile::tempdir().unwrap(), Backend::start("one"));
-    let certificate = certificate(directory.path(), "inner.test");
-    let tls = UpstreamTls { ca: certificate.cert.clone(), name: "inner.test".into() };
-    let secure =
-        ProxyOptions { listen_tls: "127.0.0.1:0".into(), certificates: vec![certificate], ..options() };
-    let inner = start_with(&secure, &[&backend], Route::default());
+    let (inner, tls) = with_tls(directory.path(), &backend);
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let outer = waiting_for(&listener, tls, DurationOption::secs(600));
     assert_eq!(outer.get("/late").status(), 504);
@@ -54,6 +61,25 @@ fn a_late_connection_serves_the_next_request_and_is_no_failure() {
     forward_waiting(&listener, inner.proxy.addresses()[1]);
     eventually("a request is answered", || outer.get("/").status() == 200);
     assert!(backend.seen().iter().all(|request| !request.contains("/late")));
+}
+
+#[test]
+fn a_timeout_counts_against_a_backend_only_without_the_handshake() {
+    let (directory, backend) = (tempfile::tempdir().unwrap(), Backend::start("one"));
+    let (inner, tls) = with_tls(directory.path(), &backend);
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let outer = waiting_for(&listener, tls, DurationOption::secs(600));
+    thread::scope(|scope| {
+        scope.spawn(|| assert_eq!(outer.get("/slow/5000").status(), 504));
+        eventually("it is connecting", || outer.backend("slow").active_connections == 1);
+        // The length of the handshake.
+        thread::sleep(Duration::from_millis(200));
+        forward_waiting(&listener, inner.proxy.addresses()[1]);
+    });
+    assert_eq!(outer.backend("slow").failure_count, 0);
+    eventually("one counts", || {
+        outer.get("/slow/5000").status() == 504 && outer.backend("slow").failure_count == 1
+    });
 }
 
 #[test]

@@ -252,7 +252,8 @@ impl Universes {
     /// Deletes a universe and its descendants, up to 10,000 atomically. Returns their ids.
     ///
     /// # Errors
-    /// If the universe is unknown, or the write fails.
+    /// If the universe is unknown, or the write fails. Of more than 10,000, some descendants may be
+    /// deleted by then.
     pub async fn delete(&self, id: UniverseId) -> Result<Vec<UniverseId>, UniverseError> {
         self.delete_in_batches(id).await
     }

@@ -49,6 +49,11 @@ pub(super) fn snapshot_unreadable(metrics: &AtlasMetrics, path: &Path, reason: &
     error!(file = %path.display(), reason, "a snapshot cannot be read");
 }
 
+/// A snapshot that the manifest does not name was deleted.
+pub(super) fn orphan_deleted(path: &Path) {
+    warn!(file = %path.display(), "a snapshot that the manifest does not name was deleted");
+}
+
 /// A snapshot was written and verified.
 pub(super) fn snapshot_written(metrics: &AtlasMetrics, revision: u64, bytes: u64, took: Duration) {
     metrics.snapshot_duration.observe(took.as_secs_f64());

@@ -148,7 +148,7 @@ fn remove_orphaned_snapshots(
         // Otherwise a power failure could bring back a manifest that names one of them.
         disk.sync_dir(directory)?;
     }
-    orphans.iter().try_for_each(|path| disk.remove(path))
+    orphans.iter().try_for_each(|path| disk.remove(path).map(|()| events::orphan_deleted(path)))
 }
 
 impl Replica {

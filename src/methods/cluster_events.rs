@@ -86,6 +86,10 @@ async fn published_members(hub: &Hub, store: &Store) -> Option<Vec<PublishedMemb
     hub.preload(&[CLUSTER_EVENTS.to_owned()]).await;
     let history = hub.history(CLUSTER_EVENTS, None, usize::MAX).ok().and_then(|(_, history)| history.ok());
     for event in history.iter().flatten().filter_map(|entry| entry.data.read::<Json>().ok()) {
+        // Its name may have passed to a new node since.
+        if event["data"]["id"].as_u64().is_some_and(|id| members.iter().all(|member| member.id != id)) {
+            continue;
+        }
         let named = members.iter_mut().filter(|member| event["data"]["name"] == member.name);
         if let Some(change @ ("reachable" | "unreachable")) = event["data"]["change"].as_str() {
             named.for_each(|member| member.unreachable = change == "unreachable");
@@ -125,7 +129,8 @@ struct PublishedMember {
 
 impl PublishedMember {
     fn event(&self, change: &str) -> ClusterEvent {
-        ("peer_change", json!({ "change": change, "name": self.name, "address": self.address }))
+        let Self { id, name, address, .. } = self;
+        ("peer_change", json!({ "change": change, "id": id, "name": name, "address": address }))
     }
 }
 

@@ -41,7 +41,8 @@ async fn a_subscriber_learns_of_lost_nodes_and_of_the_fail_over_that_has_cut_it_
     let mut admin = MockStarling::connect(&format!("{}?token={token}", cluster.url(other))).await;
     admin.subscribe("cluster:events").await;
     let (name, address) = (cluster.members[lost].name.clone(), cluster.members[lost].address.clone());
-    let change = |change: &str| json!({ "change": change, "name": name, "address": address });
+    let id = cluster.admin(lost, &["status"]).unwrap()["node"]["id"].clone();
+    let change = |change: &str| json!({ "change": change, "id": id, "name": name, "address": address });
 
     cluster.kill(lost);
     while event(&mut admin, "peer_change").await != change("unreachable") {}
@@ -176,6 +177,31 @@ async fn a_node_that_is_lost_under_one_leader_and_returns_under_the_next_is_repo
     event(&mut admin, "state_change").await;
     cluster.run(lost);
     assert_eq!(next_change(&mut admin).await, "reachable");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_node_with_the_name_of_a_lost_one_is_not_reported_as_back() {
+    let mut cluster = Cluster::start("serve", LATE_ELECTIONS);
+    let leader = cluster.leader();
+    let (next, lost) = ((leader + 1) % 3, (leader + 2) % 3);
+    let mut admin =
+        MockStarling::connect(&format!("{}?token={}", cluster.url(next), cluster.login(next))).await;
+    admin.subscribe("cluster:events").await;
+    cluster.kill(lost);
+    while event(&mut admin, "peer_change").await["change"] != "unreachable" {}
+    cluster.admin(leader, &["remove", &cluster.members[lost].name]).unwrap();
+    while event(&mut admin, "peer_change").await["change"] != "removed" {}
+    std::fs::remove_dir_all(&cluster.members[lost].directory).unwrap();
+    cluster.run(lost);
+    while event(&mut admin, "peer_change").await["change"] != "promoted" {}
+    // By then, this leader has stored what it has published.
+    event(&mut admin, "status_update").await;
+    admin.cut();
+    transfer(&cluster, next);
+    assert!(admin.resume().await.recovered);
+    event(&mut admin, "state_change").await;
+    cluster.kill(leader);
+    assert_eq!(event(&mut admin, "peer_change").await["change"], "unreachable");
 }
 
 #[test]

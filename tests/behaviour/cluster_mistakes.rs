@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::process::Command;
 
+use helios::testing::TestProxy;
 use serde_json::json;
 
 use crate::backups::{run, start};
@@ -107,6 +108,28 @@ fn a_node_with_a_duplicate_name_does_not_replace_a_member_that_restarts() {
     cluster.run_with(original, &["--join", &join]);
     cluster.ask(leader, "SET a 1");
     catches_up(&cluster, original, leader);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_replacement_gives_up_if_the_old_node_returns_before_it_votes() {
+    let mut cluster = Cluster::start("atlas", LATE_ELECTIONS);
+    let leader = cluster.leader();
+    let (original, join) = ((leader + 1) % 3, cluster.members[leader].address.clone());
+    cluster.add_member();
+    cluster.members[3].name = cluster.members[original].name.clone();
+    // It gets no data, and so no vote, until the old node is back.
+    let cable = TestProxy::to("127.0.0.1:1").await;
+    cluster.members[3].advertised = cable.address().to_string();
+    cluster.stop(original);
+    cluster.run_with(3, &["--join", &join]);
+    let peers = || cluster.admin(leader, &["status"])?["peers"].as_array().map(Vec::len);
+    wait_for("it is a learner", || peers().filter(|count| *count == 4));
+    cluster.run_with(original, &["--join", &join]);
+    cluster.ask(leader, "SET a 1");
+    catches_up(&cluster, original, leader);
+    cable.forward_to(&cluster.members[3].address);
+    catches_up(&cluster, 3, leader);
+    wait_for("it gives up", || cluster.log(3).contains("gives up joining").then_some(()));
 }
 
 #[test]

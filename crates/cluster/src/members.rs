@@ -60,7 +60,7 @@ impl RaftNode {
                     }
                     (reported, since) = (reason, tokio::time::Instant::now());
                 }
-                Some(reason) if has_duplicate_name(&reason, since.elapsed()) && !self.is_member() => {
+                Some(reason) if has_duplicate_name(&reason, since.elapsed()) && !self.votes_by_its_log() => {
                     tracing::error!(
                         reason,
                         "this node gives up joining: rename it or stop the other, then restart it"
@@ -262,6 +262,10 @@ impl RaftNode {
     /// Whether the log of this node names it, as after a restart.
     fn is_member(&self) -> bool {
         self.server_metrics().membership_config.membership().get_node(&self.id()) == Some(&self.member)
+    }
+
+    fn votes_by_its_log(&self) -> bool {
+        self.is_member() && self.server_metrics().membership_config.voter_ids().any(|id| id == self.id())
     }
 
     pub(crate) fn is_voter(&self) -> bool {

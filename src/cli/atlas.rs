@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use clap::{Args, ValueEnum};
+use futures_util::FutureExt;
 use tokio_util::sync::CancellationToken;
 use toml::Value;
 
@@ -169,15 +170,18 @@ async fn node(
     );
     let stop = async {
         loop {
-            match signals.next().await {
-                Signaled::Stop(signal) => break tracing::info!(signal, "stopping"),
-                Signaled::Reload => drop(reload_telemetry(Some(sources.clone()))),
+            tokio::select! {
+                signaled = signals.next() => match signaled {
+                    Signaled::Stop(signal) => break tracing::info!(signal, "stopping"),
+                    Signaled::Reload => drop(reload_telemetry(Some(sources.clone()))),
+                },
+                () = store.ended() => break,
             }
         }
     };
-    tokio::select! {
-        served = port.serve(forwarded, stop) => served?,
-        () = store.ended() => bail!("the node has stopped: {}", node.failure().unwrap_or_default()),
+    port.serve(forwarded, stop).await?;
+    if store.ended().now_or_never().is_some() {
+        bail!("the node has stopped: {}", node.failure().unwrap_or_default());
     }
     node.close().await;
     Ok(ExitCode::SUCCESS)

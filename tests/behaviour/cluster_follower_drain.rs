@@ -83,6 +83,15 @@ async fn each_call_of_a_client_that_is_never_idle_is_answered_or_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_follower_that_is_removed_drains_its_clients() {
+    let (mut cluster, [leader, follower], mut provider) = start_with("").await;
+    let (socket, call) = (events_socket(&cluster, follower).await, r#"{"event":"shop:buy","ack":1}"#);
+    let remove = || drop(cluster.admin(leader, &["remove", &cluster.members[follower].name]).unwrap());
+    overlap_calls(socket, call, &mut provider, remove).await;
+    cluster.wait_for_failure(follower);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_provider_finishes_its_calls_and_later_ones_wait_for_its_return() {
     let (mut cluster, [leader, follower], mut caller) = start_with("jobs.everyone = true").await;
     let mut provider = events_socket(&cluster, follower).await;

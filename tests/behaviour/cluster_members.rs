@@ -5,7 +5,7 @@ use std::path::Path;
 use helios::store::{Store, StoreDeps, StoreOptions};
 use serde_json::Value;
 
-use crate::cluster_nodes::{Cluster, addresses, ask, wait_for};
+use crate::cluster_nodes::{Cluster, LATE_ELECTIONS, addresses, ask, wait_for};
 use crate::http::agent;
 
 /// Waits until a node has applied what the leader has committed now.
@@ -141,6 +141,19 @@ fn a_node_that_is_removed_while_it_runs_stops() {
     );
     cluster.admin(leader, &["remove", &cluster.members[removed].name]).unwrap();
     stops_as_removed(&mut cluster, removed);
+}
+
+#[test]
+fn a_learner_that_is_removed_before_it_has_data_stops() {
+    let mut cluster = Cluster::start("atlas", LATE_ELECTIONS);
+    let leader = cluster.leader();
+    let join = cluster.members[leader].address.clone();
+    cluster.add_member();
+    // The leader cannot reach it.
+    cluster.members[3].advertised = "127.0.0.1:1".to_owned();
+    cluster.run_with(3, &["--join", &join]);
+    wait_for("it is removed", || cluster.admin(leader, &["remove", &cluster.members[3].name]));
+    stops_as_removed(&mut cluster, 3);
 }
 
 /// The names of the complete backups in a directory, the oldest first.

@@ -144,7 +144,7 @@ impl Relay {
                 _ = leader_changed => {}
                 () = check => {}
             }
-            // The wait ends at once if the consensus has.
+            // The wait ends at once if the node has stopped.
             sleep(RETRY_MIN).await;
         }
     }
@@ -155,9 +155,11 @@ impl Relay {
         let mut silence = Duration::ZERO;
         while silence < LEADER_WAIT {
             sleep(LEADER_WAIT - silence).await;
-            // A node that has taken over hears no leader, and its clients may still be moving.
+            // A node that has taken over, was removed or has failed hears no leader, and its
+            // clients may still be moving.
+            let follows = !self.leads() && self.node.store().ended().now_or_never().is_none();
             let heard = *self.node.heard.lock();
-            silence = heard.filter(|_| !self.leads()).map_or(Duration::ZERO, |last| last.elapsed());
+            silence = heard.filter(|_| follows).map_or(Duration::ZERO, |last| last.elapsed());
         }
     }
 
@@ -174,7 +176,13 @@ impl Relay {
         let leadership = |now: &RaftServerMetrics<RaftTypes>| (now.current_leader, now.vote.leader_id.term);
         let before @ (_, term) = leadership(&changes.borrow_watched());
         async move {
-            while leadership(&changes.borrow_watched()) == before && changes.changed().await.is_ok() {}
+            while leadership(&changes.borrow_watched()) == before {
+                if changes.changed().await.is_err() {
+                    // The consensus has ended. If the disk has failed, clients are drained first.
+                    node.closing.cancelled().await;
+                    break;
+                }
+            }
             // A leader that has lost its power says nothing. One that stops closes them when its
             // clients have moved.
             if node.is_handing_over(term) { HANDOVER_MAX } else { Duration::ZERO }

@@ -25,6 +25,9 @@ const TOMBSTONES: &str = "removed";
 /// Time between the questions of a node that hears no leader.
 const INTERVAL: Duration = Duration::from_secs(2);
 
+/// The silence after which it asks first: well before it would give up its forwarded clients.
+const SILENCE: Duration = Duration::from_secs(1);
+
 /// Adds to the `next` members the ids that were removed before, or are removed by them.
 pub(crate) fn add_tombstones(previous: &Members, next: &mut Members) {
     let (before, after) = (membership(previous), membership(next));
@@ -80,10 +83,15 @@ impl RaftNode {
     /// A leader sends nothing to a node that it has removed, not even the removal, so it asks.
     async fn removal(&self) {
         while !self.was_removed(self.id()) {
-            tokio::time::sleep(INTERVAL).await;
-            if self.belongs() && !self.has_majority() && self.others_have_removed_it().await {
+            tokio::time::sleep(HOUSEKEEPING).await;
+            let heard = self.heard.lock().unwrap_or(self.started);
+            if heard.elapsed() < SILENCE || self.leads() {
+                continue;
+            }
+            if self.others_have_removed_it().await {
                 return;
             }
+            tokio::time::sleep(INTERVAL).await;
         }
     }
 

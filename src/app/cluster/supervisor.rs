@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ::cluster::{ClientPort, ClusterNode, Forwarded, TransferRequest};
+use futures_util::FutureExt;
 use listener::{DescriptorReserve, client_descriptors};
 use session::Leadership;
 use tokio::sync::{mpsc, watch};
@@ -44,7 +45,7 @@ enum Next {
     Follow,
     /// It serves all clients, beginning with this one.
     Lead(Option<Forwarded>),
-    /// It was asked to stop.
+    /// It was asked to stop, or is a follower that cannot go on.
     Stop(Serving),
 }
 
@@ -67,13 +68,14 @@ impl Supervisor {
         let (arriving, transfers) = (Arriving::new(others), self.node.transfer_requests());
         let mut state = BetweenRoles { arriving, transfers, reloads, former: None };
         let ended = self.serve(&mut state).await;
+        let failed = self.node.store().ended().now_or_never().map(|()| self.stopped());
         // Other nodes keep their clients until there is another leader. New ones are refused, so
         // that they and their balancers try the next node at once.
         drop((state.arriving, state.transfers, self.sockets));
         let ended = match ended {
             Ok(serving) => {
                 serving.drain(&self.node, self.config.own().gateway.clone()).await;
-                Ok(())
+                failed.map_or(Ok(()), Err)
             }
             Err(error) => Err(error),
         };
@@ -88,7 +90,7 @@ impl Supervisor {
         ended
     }
 
-    /// Follows and leads until this node is asked to stop.
+    /// Follows and leads until this node stops.
     async fn serve(&self, state: &mut BetweenRoles) -> Result<Serving, ClusterServerError> {
         let mut next = Next::Follow;
         loop {
@@ -120,7 +122,8 @@ impl Supervisor {
                     return Ok(Next::Lead(Some(client)));
                 },
                 Ok(()) = reloads.changed() => self.config.reload((self.make)().sources),
-                () = store.ended() => return Err(self.stopped()),
+                // It was removed, or its disk has failed. Neither keeps it from a drain.
+                () = store.ended() => break,
                 () = self.stop.cancelled() => break,
             }
         }

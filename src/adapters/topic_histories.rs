@@ -226,6 +226,9 @@ impl HistoryStore for StoreHistories {
                 Ok(CommitOutcome::Refused { refusal: CommandError::Quota { .. }, .. }) => {
                     Err(NotPersisted::Full)
                 }
+                Ok(CommitOutcome::Refused { refusal: CommandError::DiskNearlyFull, .. }) => {
+                    Err(NotPersisted::DiskFull)
+                }
                 Ok(CommitOutcome::Refused { refusal, .. }) => {
                     tracing::error!(%refusal, "the store rejected a publication");
                     Err(NotPersisted::Unavailable)

@@ -137,6 +137,7 @@ impl ChannelTopics for TopicChannels {
 fn error_code(error: &PublishError) -> &'static str {
     match error {
         PublishError::NotPersisted(NotPersisted::Full) => "OOM",
+        PublishError::NotPersisted(NotPersisted::DiskFull) => "MISCONF",
         PublishError::NotPersisted(NotPersisted::OutcomeUnknown) | PublishError::NotReplicated => "UNCERTAIN",
         PublishError::NotPersisted(NotPersisted::Unavailable) | PublishError::Stopped => "TRYAGAIN",
         _ => "ERR",

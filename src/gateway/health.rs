@@ -33,10 +33,10 @@ pub(super) fn store_health(store: &Store) -> Json {
     let (view, health, metrics) = (store.view(), store.health(), store.metrics());
     let (status, healthy, reason) = match &health {
         Health::Writable if store.is_disk_stalled() => ("degraded", "degraded", Some("the disk is stalled")),
-        Health::Writable if store.is_full() => {
-            ("degraded", "degraded", Some("the store is full (store.data_bytes_max)"))
-        }
-        Health::Writable => ("ok", "healthy", None),
+        Health::Writable => match store.lack_of_room() {
+            None => ("ok", "healthy", None),
+            reason => ("degraded", "degraded", reason),
+        },
         Health::Full(reason) | Health::Broken(reason) => ("degraded", "degraded", Some(&**reason)),
     };
     let writable = health == Health::Writable;

@@ -51,7 +51,7 @@ async fn status(_: Context, deps: OverviewDeps, _: Option<EmptyParams>) -> Resul
     let sockets = metrics.group::<ConnectionMetrics>();
     let count = |gauge: &IntGauge| gauge.get().max(0) as u64;
     let problem = match store.health() {
-        Health::Writable => store.is_full().then(|| "the store is full (store.data_bytes_max)".to_owned()),
+        Health::Writable => store.lack_of_room().map(str::to_owned),
         Health::Full(reason) | Health::Broken(reason) => Some(reason.to_string()),
     };
     Ok(ServerStatus {

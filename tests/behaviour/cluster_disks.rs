@@ -4,10 +4,12 @@ use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
 
+use crate::cluster_clients::connect;
+use crate::cluster_follower_drain::{events_socket, overlap_calls};
 use crate::cluster_members::catches_up;
-use crate::cluster_nodes::{Cluster, LATE_ELECTIONS, Member, wait_for};
+use crate::cluster_nodes::{Cluster, LATE_ELECTIONS, Member, ask, wait_for};
 
-/// Gives a node a disk of 16 MiB, which a file "ballast" fills up to `free_mib`. Returns whether
+/// Gives a node a disk of 48 MiB, which a file "ballast" fills up to `free_mib`. Returns whether
 /// this user may do that.
 fn use_small_disk(member: &mut Member, free_mib: u64) -> bool {
     if !Command::new("unshare").args(["-r", "-m", "true"]).status().is_ok_and(|it| it.success()) {
@@ -15,9 +17,9 @@ fn use_small_disk(member: &mut Member, free_mib: u64) -> bool {
         return false;
     }
     let script = format!(
-        "mkdir \"$0\" && echo $$ > \"$0.pid\" && mount -t tmpfs -o size=16m tmpfs \"$0\" && \
+        "mkdir \"$0\" && echo $$ > \"$0.pid\" && mount -t tmpfs -o size=48m tmpfs \"$0\" && \
          head -c {}M /dev/zero > \"$0/ballast\" && exec \"$@\"",
-        16 - free_mib
+        48 - free_mib
     );
     let launcher = ["unshare", "-r", "-m", "sh", "-c", &script, member.directory.to_str().unwrap()];
     member.launcher = launcher.map(str::to_owned).into();
@@ -71,6 +73,75 @@ fn a_snapshot_that_cannot_fit_is_not_begun() {
     wait_for("it says why", || cluster.log(2).contains("bytes free, and this needs").then_some(()));
     cluster.ask(leader, "SET after it");
     catches_up(&cluster, 2, leader);
+}
+
+/// Three nodes with small disks, if this user may make them.
+fn with_small_disks() -> Option<Cluster> {
+    let mut cluster = Cluster::planned("atlas", LATE_ELECTIONS);
+    cluster.members.iter_mut().all(|member| use_small_disk(member, 48)).then_some(())?;
+    (0..3).for_each(|node| cluster.run(node));
+    Some(cluster)
+}
+
+/// Writes half a megabyte. Returns `None` if that is refused because of the disk.
+fn set_large(cluster: &Cluster, key: &str) -> Option<()> {
+    let value = "x".repeat(500_000);
+    let command = format!("*3\r\n$3\r\nSET\r\n${}\r\n{key}\r\n${}\r\n{value}", key.len(), value.len());
+    let answer = ask(&cluster.members[0].clients, &command).unwrap();
+    assert!(answer == "+OK" || answer.starts_with("-MISCONF the disk of the cluster's leader"), "{answer}");
+    (answer == "+OK").then_some(())
+}
+
+#[test]
+fn a_log_that_would_fill_the_disks_is_compacted_early() {
+    let Some(cluster) = with_small_disks() else { return };
+    let leader = cluster.leader();
+    (0..120).for_each(|_| wait_for("there is room", || set_large(&cluster, "same")));
+    (0..3).for_each(|node| catches_up(&cluster, node, leader));
+}
+
+#[test]
+fn a_cluster_whose_disks_fill_up_refuses_writes_until_data_is_deleted() {
+    let Some(cluster) = with_small_disks() else { return };
+    let leader = cluster.leader();
+    let mut stored = (0..120).filter(|number| set_large(&cluster, &format!("key{number}")).is_some()).count();
+    // The log may still take some of the room.
+    wait_for("it is full for good", || {
+        stored += usize::from(set_large(&cluster, &format!("more{stored}")).is_some());
+        cluster.log(leader).contains("is nearly full").then_some(())
+    });
+    assert!((8..40).contains(&stored), "{stored}");
+    assert_eq!(cluster.ask(1, "DBSIZE"), format!(":{stored}"));
+    assert_eq!(cluster.ask(1, "FLUSHALL"), "+OK");
+    wait_for("there is room", || set_large(&cluster, "after"));
+    (0..3).for_each(|node| catches_up(&cluster, node, leader));
+}
+
+#[test]
+fn a_leader_whose_disk_is_nearly_full_hands_over() {
+    let mut cluster = Cluster::planned("atlas", LATE_ELECTIONS);
+    if !use_small_disk(&mut cluster.members[0], 8) {
+        return;
+    }
+    (0..3).for_each(|node| cluster.run(node));
+    wait_for("it hands over", || (cluster.leader() != 0).then_some(()));
+    assert_eq!(cluster.ask(0, "SET a 1"), "+OK");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_follower_whose_disk_is_full_says_so_and_drains_its_clients() {
+    let config = format!("{LATE_ELECTIONS}limits.enabled = false\nservices.everyone = true");
+    let mut cluster = Cluster::planned("serve", &config);
+    if !use_small_disk(&mut cluster.members[2], 1) {
+        return;
+    }
+    (0..3).for_each(|node| cluster.run(node));
+    let leader = cluster.leader();
+    let mut provider = connect(&cluster, leader, &cluster.login(2)).await;
+    let (socket, call) = (events_socket(&cluster, 2).await, r#"{"event":"shop:buy","ack":1}"#);
+    overlap_calls(socket, call, &mut provider, || write_megabytes(&cluster, leader, 2)).await;
+    cluster.wait_for_failure(2);
+    assert!(cluster.log(2).contains("is full: make room, then start the node again"));
 }
 
 #[test]

@@ -55,7 +55,7 @@ pub(crate) async fn overlap_calls(
     assert!(matches!(socket.receive().await, MockFrame::Close { .. }));
 }
 
-async fn events_socket(cluster: &Cluster, node: usize) -> MockWebSocket {
+pub(crate) async fn events_socket(cluster: &Cluster, node: usize) -> MockWebSocket {
     MockWebSocket::connect_with(&cluster.url(node), "helios-events.v1").await
 }
 

@@ -5,7 +5,7 @@ use std::net::{SocketAddr, TcpListener};
 use std::sync::Arc;
 
 use listener::ListenError;
-use store::{FlushMode, ReplicaStart, Store, StoreDeps, StoreOptions, Tenure, open_replica};
+use store::{FlushMode, Health, ReplicaStart, Store, StoreDeps, StoreOptions, Tenure, open_replica};
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinHandle;
@@ -138,7 +138,10 @@ impl ClusterNode {
     /// Returns why the node cannot go on, once its store has [ended](Store::ended): its disk has
     /// failed, or it was removed from the cluster.
     pub fn failure(&self) -> Option<String> {
-        self.node.removal_reason().or_else(|| Some(self.store().health().check().err()?.to_string()))
+        self.node.removal_reason().or_else(|| match self.store().health() {
+            Health::Writable => None,
+            Health::Full(reason) | Health::Broken(reason) => Some(reason),
+        })
     }
 
     /// Returns the address on which it listens for other nodes.

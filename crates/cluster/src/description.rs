@@ -1,6 +1,7 @@
 //! What a node tells others about itself: for discovery, health checks and the clock.
 
 use serde::{Deserialize, Serialize};
+use store::DiskSpace;
 
 use crate::node::RaftNode;
 use crate::raft_types::Member;
@@ -31,6 +32,9 @@ pub struct Description {
     /// Whether it has the data of a store without a cluster. Older versions do not say it.
     #[serde(default)]
     pub imported: Option<bool>,
+    /// Whether its disk has plenty of room. Older versions do not say it.
+    #[serde(default)]
+    pub has_disk_space: bool,
 }
 
 impl RaftNode {
@@ -45,6 +49,7 @@ impl RaftNode {
             clock_ms: Some(self.store().clock().unguarded_ms()),
             history: self.replica.history(),
             imported: Some(self.replica.imported()),
+            has_disk_space: self.store().disk_space() == DiskSpace::Enough,
             problem: self.problem().map(str::to_owned),
         }
     }

@@ -7,9 +7,9 @@
 //! Reading order: `options`, `raft_types`, `log_storage`, `state_machine` (what the consensus works
 //! on), `wire`, `append_stream`, `network`, `handler`, `validation`, `snapshot_transfer` (between
 //! nodes), `node`, `lease`, `proposer`, `members`, `admission`, `removal`, `admin`, `transfer`,
-//! `maintenance`, `clock_skew`, `disk_stall`, `replication_stall`, `reachability`, `drift`,
-//! `statistics`; `tcp`, `resolver`, `server`, `relay`, `uplink`, `multiplex`, `departure`, `rpc`,
-//! `leader_channel`, `read_index`, `cluster_node` (sockets and threads).
+//! `maintenance`, `clock_skew`, `disk_space`, `disk_stall`, `replication_stall`, `reachability`,
+//! `drift`, `statistics`; `tcp`, `resolver`, `server`, `relay`, `uplink`, `multiplex`, `departure`,
+//! `rpc`, `leader_channel`, `read_index`, `cluster_node` (sockets and threads).
 
 mod admin;
 mod admin_request;
@@ -22,6 +22,7 @@ mod clock_skew;
 mod cluster_node;
 mod departure;
 mod description;
+mod disk_space;
 mod disk_stall;
 mod drift;
 mod duplicate;

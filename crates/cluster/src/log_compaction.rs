@@ -4,7 +4,7 @@ use tokio::time::Instant;
 
 use crate::node::{HOUSEKEEPING, RaftNode};
 use crate::state_machine::SNAPSHOT_RETRY;
-use store::StoreError;
+use store::{DiskSpace, StoreError};
 
 /// The snapshot threshold is at least the size of the store divided by this, which bounds write
 /// amplification.
@@ -12,6 +12,11 @@ const STORE_PART: usize = 16;
 
 /// For followers that catch up, the log may grow to this multiple of the snapshot threshold.
 const CATCH_UP_FACTOR: usize = 4;
+
+/// On a disk that is short of space: the size of the log's files at which a snapshot replaces them,
+/// and that at which a segment ends.
+const SHORT_LOG_BYTES: u64 = 8 << 20;
+const SHORT_SEGMENT_BYTES: u64 = 1 << 20;
 
 impl RaftNode {
     /// The size of the log at which a snapshot replaces it.
@@ -24,8 +29,10 @@ impl RaftNode {
     pub(crate) async fn compact_log(&self, asked: &mut Option<Instant>) -> bool {
         let bytes_max = self.snapshot_threshold();
         let is_overlong = self.log.bytes() > bytes_max.saturating_mul(CATCH_UP_FACTOR);
+        let needs_room = self.prepare_early_compaction();
+        let keep_bytes = if needs_room { 0 } else { bytes_max / 4 };
         let snapshot = self.replica.snapshot_file().map(|file| file.meta.at);
-        let surplus = snapshot.and_then(|snapshot| self.log.surplus(snapshot, bytes_max / 4));
+        let surplus = snapshot.and_then(|snapshot| self.log.surplus(snapshot, keep_bytes));
         self.lagging.give_up_below(surplus.filter(|_| is_overlong));
         // Without the entries behind its snapshot, a follower would need the next one, and so on.
         if self.lagging.take_need_for_log() && !is_overlong {
@@ -40,11 +47,24 @@ impl RaftNode {
         }
         let waits =
             || self.replica.last_snapshot_failed() && asked.is_some_and(|at| at.elapsed() < SNAPSHOT_RETRY);
-        if self.log.bytes() <= bytes_max || waits() {
+        let is_due = self.log.bytes() > bytes_max || needs_room && self.replica.applied().0 > snapshot;
+        if !is_due || waits() {
             return true;
         }
         *asked = Some(Instant::now());
         self.raft.trigger().snapshot().await.is_ok()
+    }
+
+    /// Returns whether the log takes room that the disk is short of. Its last segment is ended
+    /// then, so that the next snapshot replaces it whole.
+    fn prepare_early_compaction(&self) -> bool {
+        let store = self.store();
+        let needs_room = store.disk_space() != DiskSpace::Enough && self.log.file_bytes() > SHORT_LOG_BYTES;
+        // A segment that cannot be created would end the node.
+        if needs_room && store.disk_free_bytes() > Some(SHORT_SEGMENT_BYTES) {
+            self.log.end_segment_above(SHORT_SEGMENT_BYTES);
+        }
+        needs_room
     }
 
     /// Takes a snapshot that includes everything applied so far.

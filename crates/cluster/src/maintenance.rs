@@ -21,6 +21,9 @@ impl RaftNode {
         let mut asked = None;
         loop {
             tokio::time::sleep(HOUSEKEEPING).await;
+            if self.log.failure().is_some() {
+                return self.consensus_ended();
+            }
             self.count_time();
             self.measure_lag();
             self.replica.give_up_after(self.options.commit_timeout.get());

@@ -167,6 +167,7 @@ impl RaftNode {
         node.spawn(Arc::clone(&node).keep_statistics());
         node.spawn(Arc::clone(&node).remove_abandoned_snapshots());
         node.spawn(Arc::clone(&node).watch_disk());
+        node.spawn(Arc::clone(&node).watch_disk_space());
         node.spawn(Arc::clone(&node).watch_replication(health));
         node.spawn(Arc::clone(&node).watch_reachability());
         node.spawn(Arc::clone(&node).watch_membership());
@@ -261,13 +262,14 @@ impl RaftNode {
     }
 
     /// Without the consensus, the node is of no use: the disk has failed, most likely.
-    fn consensus_ended(&self) {
-        if self.closing.is_cancelled() {
+    pub(crate) fn consensus_ended(&self) {
+        if self.closing.is_cancelled() || self.store().health().check().is_err() {
             return;
         }
-        let reason = match self.metrics().running_state {
-            Ok(()) => "the consensus has ended".to_owned(),
-            Err(fatal) => fatal.to_string(),
+        let reason = match (self.log.failure(), self.metrics().running_state) {
+            (Some(failure), _) => failure.to_owned(),
+            (None, Ok(())) => "the consensus has ended".to_owned(),
+            (None, Err(fatal)) => fatal.to_string(),
         };
         self.replica.set_leader(None, None);
         self.replica.fail(&reason);

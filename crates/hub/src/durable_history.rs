@@ -60,6 +60,9 @@ pub enum NotPersisted {
     /// The store has no room for it.
     #[error("the store is full (store.data_bytes_max)")]
     Full,
+    /// The disk has no room for it.
+    #[error("the disk is full")]
+    DiskFull,
     /// The disk has failed or the leader has changed during the write, which may have succeeded.
     #[error("it is unknown whether the publication was written")]
     OutcomeUnknown,
@@ -71,6 +74,7 @@ impl NotPersisted {
         match self {
             Self::Unavailable => ErrorCode::StoreUnavailable,
             Self::Full => ErrorCode::QuotaExceeded,
+            Self::DiskFull => ErrorCode::DiskFull,
             Self::OutcomeUnknown => ErrorCode::RequestInterrupted,
         }
     }

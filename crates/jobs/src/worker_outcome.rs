@@ -33,7 +33,9 @@ impl OutcomeReporter<'_> {
                 // or the store was full.
                 let permanent = !matches!(
                     error,
-                    QueueError::Refused(CommandError::Declined | CommandError::Quota { .. })
+                    QueueError::Refused(
+                        CommandError::Declined | CommandError::Quota { .. } | CommandError::DiskNearlyFull
+                    )
                 );
                 self.nack(JobFailure { permanent, ..error.into() }).await
             }

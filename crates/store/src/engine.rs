@@ -21,7 +21,7 @@ const EXPIRY_MAX: u64 = i64::MAX as u64 / 2;
 #[derive(Debug)]
 pub(super) struct CommandEngine {
     pub(super) state: StoreState,
-    limits: StoreLimits,
+    pub(super) limits: StoreLimits,
     /// Changes of the commit in progress.
     pending: Vec<Change>,
     /// Their approximate size in bytes.
@@ -161,7 +161,7 @@ impl CommandEngine {
     fn command(&mut self, command: Command, at: u64) -> Result<CommandOutcome, CommandError> {
         // Every command needs at most this one lookup.
         let existing = command.key().and_then(|key| self.state.raw(key)).cloned();
-        self.limits.check(&self.state, &command, existing.as_ref())?;
+        self.limits.check(&self.state, &command, existing.as_ref(), self.pending_bytes)?;
         let found = KeyLookup { alive: existing.as_ref().is_some_and(|entry| !entry.expired(at)), existing };
         match command {
             Command::Set { key, value, condition, expiry } => {

@@ -90,6 +90,7 @@ fn count_refusal(metrics: &AtlasMetrics, refusal: &CommandError) {
         CommandError::KeyLength { .. } => "key",
         CommandError::ValueLength { .. } => "value",
         CommandError::Quota { .. } => "quota",
+        CommandError::DiskNearlyFull => "disk",
         CommandError::CommitLength { .. } | CommandError::CommitBytes { .. } => "commit",
         CommandError::NotANumber | CommandError::Overflow | CommandError::Declined => return,
     };
@@ -108,6 +109,13 @@ pub(super) fn disk_broken(metrics: &AtlasMetrics, reason: &str) {
     metrics.writable.set(0);
     metrics.write_failures.with_label_values(&["broken"]).inc();
     error!(reason, "the disk failed; writes are refused until the server is restarted");
+}
+
+/// The log or the consensus of a cluster node has failed.
+pub(super) fn replica_failed(metrics: &AtlasMetrics, reason: &str) {
+    metrics.writable.set(0);
+    metrics.write_failures.with_label_values(&["broken"]).inc();
+    error!(reason, "this node cannot go on, and stops");
 }
 
 /// The disk has space again, and the log was verified.

@@ -2,9 +2,11 @@
 
 use super::Store;
 use super::command::Command;
+use super::disk_space::{DiskSpace, RESERVE, required_free};
 use super::headroom::Headroom;
 use super::options::StoreOptions;
 use super::outcome::CommandError;
+use super::snapshot;
 use super::state::{StoreState, View};
 use super::value::StoreEntry;
 
@@ -19,6 +21,8 @@ pub(super) struct StoreLimits {
     data_bytes: usize,
     /// What each key counts in addition to its bytes and those of its value.
     entry_bytes: usize,
+    /// On a cluster: the free bytes of the disk, less what was written since they were measured.
+    pub(super) disk_free: Option<u64>,
 }
 
 /// What a key takes in memory beside its bytes and those of its value, rounded up. It counts only
@@ -44,15 +48,17 @@ impl StoreLimits {
             bytes => (bytes, 0),
         };
         let (key_bytes, value_bytes) = (options.key_bytes_max.0, options.value_bytes_max.0);
-        Self { key_bytes, value_bytes, data_bytes, entry_bytes }
+        Self { key_bytes, value_bytes, data_bytes, entry_bytes, disk_free: None }
     }
 
-    /// Checks a command against the limits, given the current entry of its key.
+    /// Checks a command against the limits, given the current entry of its key and the bytes that
+    /// its commit has changed so far.
     pub(super) fn check(
         &self,
         state: &StoreState,
         command: &Command,
         existing: Option<&StoreEntry>,
+        pending_bytes: usize,
     ) -> Result<(), CommandError> {
         let (key, grows) = match command {
             // Changes nothing.
@@ -82,15 +88,28 @@ impl StoreLimits {
         if value > self.value_bytes {
             return Err(CommandError::ValueLength { bytes: value, limit: self.value_bytes });
         }
+        let written = pending_bytes + key.len() + grows;
         let before = state.bytes() + self.entry_bytes * state.entries().len();
         let grows = value + if existing.is_none() { key.len() + self.entry_bytes } else { 0 };
         let after = (before + grows).saturating_sub(existing.unwrap_or(0));
         let kept = !matches!(command, Command::Emit { .. });
+        if let Some(free) = self.disk_free.map(|free| free.saturating_sub(written as u64))
+            && let snapshot = snapshot::size_of(state)
+            && free < snapshot + RESERVE
+            && free < required_free(snapshot, Headroom::of(key, existing.is_some()), kept && after > before)
+        {
+            return Err(CommandError::DiskNearlyFull);
+        }
         // Writes that shrink the data are allowed even above the limit.
         if kept && after > self.data_bytes && after > before {
             return self.check_total(after, Headroom::of(key, existing.is_some()));
         }
         Ok(())
+    }
+
+    /// Counts bytes that go to the log against the free space of the disk.
+    pub(super) fn note_written(&mut self, bytes: usize) {
+        self.disk_free = self.disk_free.map(|free| free.saturating_sub(bytes as u64));
     }
 
     /// Checks that a store has room for so many more bytes, without any headroom.
@@ -121,6 +140,19 @@ impl Store {
     /// Whether 99 % of `data_bytes_max` are used: writes are refused before the last byte is taken.
     pub fn is_full(&self) -> bool {
         StoreLimits::of(self.options()).usage(&self.view()) >= 0.99
+    }
+
+    /// Says why the application cannot add data, if a limit of the store or its disk is reached.
+    pub fn lack_of_room(&self) -> Option<&'static str> {
+        match self.disk_space() {
+            DiskSpace::NearlyFull => Some("the disk is nearly full"),
+            _ => self.is_full().then_some("the store is full (store.data_bytes_max)"),
+        }
+    }
+
+    /// Returns how much room the disk of a cluster node has; always enough without a cluster.
+    pub fn disk_space(&self) -> DiskSpace {
+        *self.0.shared.disk_space.lock()
     }
 
     /// Returns the bytes that are left below `data_bytes_max`.

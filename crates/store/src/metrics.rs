@@ -52,7 +52,7 @@ pub struct AtlasMetrics {
     pub connections: IntGauge,
     /// Connections on the TCP port that were refused or closed by a limit, by reason.
     pub connections_refused: IntCounterVec,
-    /// Commands refused by a limit of the store, by limit: key, value, quota, commit.
+    /// Commands refused by a limit of the store, by limit: key, value, quota, disk, commit.
     pub refused: IntCounterVec,
     /// Writes that failed, by reason: full, broken.
     pub write_failures: IntCounterVec,

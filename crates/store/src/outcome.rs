@@ -91,6 +91,9 @@ pub enum CommandError {
         /// The largest total size.
         limit: usize,
     },
+    /// The leader of a cluster needs the rest of its disk for its log and its next snapshot.
+    #[error("the disk of the cluster's leader is nearly full: make room on it, or delete data")]
+    DiskNearlyFull,
     /// The commit has too many commands.
     #[error("a commit has at most {limit} commands, not {commands}")]
     CommitLength {

@@ -5,10 +5,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use arc_swap::ArcSwap;
+use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 
 use super::clock_correction::is_correction;
 use super::disk::Disk;
+use super::disk_space::DiskSpace;
 use super::health::SharedHealth;
 use super::limits::StoreLimits;
 use super::metrics::AtlasMetrics;
@@ -36,6 +38,8 @@ pub(super) struct StoreShared {
     pub(super) disk: Arc<dyn Disk>,
     /// On a cluster node: what reads wait for.
     pub(super) reads: Option<ReadGate>,
+    /// On a cluster node: the last measurement of its disk.
+    pub(super) disk_space: Mutex<DiskSpace>,
     /// Cancelled when the writer thread ends.
     pub(super) ended: CancellationToken,
     /// When the last snapshot was verified, in milliseconds since the Unix epoch, and its revision.
@@ -65,6 +69,7 @@ impl StoreShared {
             clock,
             disk,
             reads: None,
+            disk_space: Mutex::default(),
             ended: CancellationToken::new(),
         }
     }

@@ -4,7 +4,7 @@
 use std::mem;
 use std::ops::Range;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
 
@@ -25,6 +25,7 @@ pub struct ReplicatedLog(Arc<Shared>);
 struct Shared {
     memory: Mutex<LogMemory>,
     flush: Flusher,
+    failure: Arc<OnceLock<String>>,
 }
 
 #[derive(Debug)]
@@ -68,11 +69,14 @@ impl ReplicatedLog {
                 SegmentWriter::start(disk, directory, number, &lines)
             }
         };
-        let flush = Flusher::new(writer.map_err(io)?, mode, atlas)?;
+        let writer = writer.map_err(io)?;
+        let failure = Arc::clone(&writer.failure);
+        let flush = Flusher::new(writer, mode, atlas)?;
         let bytes = content.entries.iter().map(LogEntry::bytes).sum();
         Ok(Self(Arc::new(Shared {
             memory: Mutex::new(LogMemory { content, segment_bytes, commit_unwritten: false, bytes }),
             flush,
+            failure,
         })))
     }
 
@@ -95,6 +99,16 @@ impl ReplicatedLog {
     /// Returns the size of all entries in memory.
     pub fn bytes(&self) -> usize {
         self.0.memory.lock().bytes
+    }
+
+    /// Returns the size of its files, which may also have entries that were purged.
+    pub fn file_bytes(&self) -> u64 {
+        self.0.memory.lock().content.segments.iter().map(|segment| segment.bytes).sum()
+    }
+
+    /// Returns why nothing can be written any more. Not every write has somebody who waits for it.
+    pub fn failure(&self) -> Option<&str> {
+        self.0.failure.get().map(String::as_str)
     }
 
     /// Returns the entries whose indices are in the range, as far as they exist; once their size
@@ -187,6 +201,16 @@ impl ReplicatedLog {
             kept <= keep_bytes
         });
         surplus.next().map(|entry| entry.at.index)
+    }
+
+    /// Begins a new segment if the last one has more than `bytes`: only whole ones are deleted.
+    pub fn end_segment_above(&self, bytes: u64) {
+        let mut memory = self.0.memory.lock();
+        if memory.content.segments.back().is_some_and(|last| last.bytes > bytes) {
+            let (mut writes, purged) = (vec![memory.rotate()], memory.content.purged);
+            writes.extend(purged.into_iter().flat_map(|purged| memory.obsolete_segments(purged.index)));
+            self.0.flush.write(FlushJob { writes, flushed: None });
+        }
     }
 
     /// Removes the entries up to a position, which a snapshot contains.

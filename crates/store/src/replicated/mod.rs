@@ -6,10 +6,11 @@
 //! every node applies committed entries in order and publishes the result.
 //!
 //! Reading order: `entry`, `format`, `scan`, `segments`, `flusher`, `log` (the log), `manifest`,
-//! `open` (files), `proposals`, `apply` (the state machine), `snapshots`, `reads`. The consensus is
-//! a library behind this interface, in the crate `cluster`.
+//! `open` (files), `proposals`, `apply` (the state machine), `snapshots`, `disk_space`, `reads`.
+//! The consensus is a library behind this interface, in the crate `cluster`.
 
 mod apply;
+mod disk_space;
 mod entry;
 mod flusher;
 mod format;
@@ -26,6 +27,7 @@ mod snapshots;
 
 use std::fmt::Debug;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use parking_lot::Mutex;
 use tokio::time::Instant;
@@ -69,6 +71,8 @@ struct Inner {
     publisher: Publisher,
     /// When the gauges of the metrics were updated.
     measured: Mutex<Option<Instant>>,
+    /// Whether a snapshot is being written.
+    is_saving: AtomicBool,
     /// The lock of the data directory.
     _lock: Box<dyn Send + Sync + Debug>,
 }

@@ -176,6 +176,7 @@ impl Replica {
         Self(Arc::new(Inner {
             publisher: Publisher::start(Arc::clone(&shared)),
             measured: Mutex::default(),
+            is_saving: false.into(),
             shared,
             options: options.clone(),
             state: Mutex::new(state),
@@ -229,7 +230,7 @@ impl Replica {
 
     /// The log of this node cannot be written any more.
     pub fn fail(&self, reason: &str) {
-        events::disk_broken(&self.0.shared.atlas, reason);
+        events::replica_failed(&self.0.shared.atlas, reason);
         self.0.shared.health.set(crate::Health::Broken(reason.to_owned()));
     }
 }

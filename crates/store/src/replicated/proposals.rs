@@ -76,9 +76,12 @@ struct Batch {
 }
 
 impl Batch {
-    fn add(&mut self, commit: CommitRecord) {
+    /// Returns the length of its record.
+    fn add(&mut self, commit: CommitRecord) -> usize {
+        let before = self.records.len();
         log::encode(&commit, &mut self.records);
         self.commits.push(commit);
+        self.records.len() - before
     }
 }
 
@@ -268,7 +271,8 @@ impl ReplicaState {
             }
             let (done, commit) = self.engine.apply(work, at);
             events::refused(&shared.atlas, &done);
-            commit.into_iter().for_each(|commit| batch.add(commit));
+            let written = commit.map_or(0, |commit| batch.add(commit));
+            self.engine.limits.note_written(written);
             done
         };
         work.into_iter().map(&mut execute).collect()

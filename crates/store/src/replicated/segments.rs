@@ -2,7 +2,7 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use super::format;
 use crate::disk::{self, AppendFile, Disk};
@@ -35,7 +35,7 @@ pub(super) struct SegmentWriter {
     directory: PathBuf,
     file: Box<dyn AppendFile>,
     /// The first failure. What is on the disk after it is unknown, so nothing is retried.
-    broken: Option<String>,
+    pub(super) failure: Arc<OnceLock<String>>,
 }
 
 /// Returns the path of a segment.
@@ -56,7 +56,7 @@ impl SegmentWriter {
             file.truncate(last.bytes)?;
             file.sync()?;
         }
-        Ok(Self { disk, directory: directory.to_owned(), file, broken: None })
+        Ok(Self { disk, directory: directory.to_owned(), file, failure: Arc::default() })
     }
 
     /// Starts a segment.
@@ -67,17 +67,21 @@ impl SegmentWriter {
         lines: &[u8],
     ) -> io::Result<Self> {
         let file = new_segment(&*disk, directory, number, lines)?;
-        Ok(Self { disk, directory: directory.to_owned(), file, broken: None })
+        Ok(Self { disk, directory: directory.to_owned(), file, failure: Arc::default() })
     }
 
     /// Performs writes in order, then flushes them if `sync`.
     pub(super) fn write(&mut self, writes: &[LogWrite], sync: bool) -> io::Result<()> {
-        if let Some(reason) = &self.broken {
+        if let Some(reason) = self.failure.get() {
             return Err(io::Error::other(reason.clone()));
         }
-        let written = self.perform(writes, sync);
-        self.broken = written.as_ref().err().map(|error| format!("a write failed earlier: {error}"));
-        written
+        self.perform(writes, sync).inspect_err(|error| {
+            let directory = self.directory.display();
+            self.failure.get_or_init(|| match disk::is_full(error) {
+                true => format!("the disk of {directory} is full: make room, then start the node again"),
+                false => format!("the log in {directory} cannot be written: {error}"),
+            });
+        })
     }
 
     fn perform(&mut self, writes: &[LogWrite], sync: bool) -> io::Result<()> {

@@ -4,14 +4,16 @@
 use std::io::{self, BufReader, Read};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use serde::{Deserialize, Serialize};
 
 use super::Replica;
 use super::entry::{LogPosition, Members};
-use super::manifest::SnapshotRecord;
+use super::manifest::{ReplicaManifest, SnapshotRecord};
 use crate::disk::{self, AppendFile, Disk};
+use crate::disk_space::RESERVE;
 use crate::state::View;
 use crate::{events, recovery, snapshot};
 
@@ -129,12 +131,16 @@ impl SnapshotTask {
         let (shared, directory) = (&replica.0.shared, &replica.0.options.data_dir);
         let began = Instant::now();
         shared.saving();
-        let written = snapshot::write(&*shared.disk, directory, &view).and_then(|bytes| {
+        replica.0.is_saving.store(true, Ordering::SeqCst);
+        let size = snapshot::size_of(&view.clone().into_state());
+        let written = disk::check_room(&*shared.disk, directory, size + margin_for(size)).and_then(|()| {
+            let bytes = snapshot::write(&*shared.disk, directory, &view)?;
             let file = shared.disk.open(&snapshot::path(directory, record.revision))?;
             snapshot::read(BufReader::new(file), |_, _| {})?;
             replica.count_snapshot(record)?;
             Ok(bytes)
         });
+        replica.0.is_saving.store(false, Ordering::SeqCst);
         match &written {
             Ok(bytes) => events::snapshot_written(&shared.atlas, view.revision(), *bytes, began.elapsed()),
             Err(error) => {
@@ -185,7 +191,9 @@ impl Replica {
         }
         let file = disk.append(&path)?;
         let written = file.length()?;
-        if let Err(error) = disk::check_room(&*disk, directory, length.saturating_sub(written)) {
+        if let Err(error) =
+            disk::check_room(&*disk, directory, length.saturating_sub(written) + margin_for(length))
+        {
             drop(file);
             return disk.remove(&path).and(Err(error));
         }
@@ -237,6 +245,7 @@ impl Replica {
         let before = manifest.snapshot.replace(record);
         if let Err(error) = manifest.write(disk, directory) {
             manifest.snapshot = before;
+            remove_unless_named(disk, directory, revision);
             return Err(error);
         }
         if let Some(before) = before.filter(|before| before.revision != revision) {
@@ -246,6 +255,23 @@ impl Replica {
         self.0.shared.saved(revision);
         Ok(())
     }
+}
+
+/// Deletes a snapshot whose manifest could not be written: it takes the room of the next attempt.
+/// The write may have failed after its rename, so the file decides.
+fn remove_unless_named(disk: &dyn Disk, directory: &Path, revision: u64) {
+    if let Ok(Some(ReplicaManifest { snapshot, imported, .. })) = ReplicaManifest::read(disk, directory)
+        && ![snapshot.map(|record| record.revision), imported].contains(&Some(revision))
+    {
+        // A leftover is deleted by the next start.
+        let _ = disk.remove(&snapshot::path(directory, revision));
+    }
+}
+
+/// The bytes that a snapshot must leave free, for the log that grows meanwhile and the manifest. A
+/// small one is over soon, and may be the only way to make room.
+fn margin_for(snapshot_bytes: u64) -> u64 {
+    snapshot_bytes.clamp(64 << 10, RESERVE / 4)
 }
 
 fn is_part(path: &Path) -> bool {

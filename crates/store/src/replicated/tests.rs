@@ -12,7 +12,7 @@ use crate::testing::MemoryDisk;
 use crate::{Command, OpenError, StoreDeps, StoreEntry, StoreError, Value, snapshot};
 use base::Random;
 
-fn open(disk: &MemoryDisk) -> Result<ReplicaStart, OpenError> {
+pub(super) fn open(disk: &MemoryDisk) -> Result<ReplicaStart, OpenError> {
     let deps = StoreDeps { disk: Arc::new(disk.clone()), ..StoreDeps::default() };
     let options = StoreOptions { segment_bytes: base::ByteSize::kib(4), ..StoreOptions::default() };
     open_replica(&options, deps, FlushMode::Caller)

@@ -16,7 +16,7 @@ mod write;
 use std::path::{Path, PathBuf};
 
 pub(super) use read::read;
-pub(super) use write::write;
+pub(super) use write::{size_of, write};
 
 const MAGIC: &[u8; 8] = b"HELIOSDB";
 const VERSION: u32 = 1;

@@ -6,11 +6,16 @@ use std::path::Path;
 
 use super::{BLOCK_BYTES, MAGIC, VERSION};
 use crate::disk::{self, AppendFile, Disk};
-use crate::state::View;
+use crate::state::{StoreState, View};
 use crate::value::{StoreEntry, ValueKind};
 
 /// What an entry takes besides its key and its value.
 const ENTRY_BYTES: usize = 25;
+
+/// Estimates the bytes of a snapshot.
+pub(crate) fn size_of(state: &StoreState) -> u64 {
+    (state.bytes() + state.entries().len() * ENTRY_BYTES) as u64
+}
 
 /// Writes the snapshot of a version and returns its size. The file gets its name only when it is
 /// complete and flushed.
@@ -18,7 +23,7 @@ const ENTRY_BYTES: usize = 25;
 /// # Errors
 /// If the disk is full or fails. The incomplete file is deleted.
 pub(crate) fn write(disk: &dyn Disk, directory: &Path, view: &View) -> io::Result<u64> {
-    disk::check_room(disk, directory, (view.bytes() + view.count(b"") * ENTRY_BYTES) as u64)?;
+    disk::check_room(disk, directory, size_of(&view.clone().into_state()))?;
     let path = super::path(directory, view.revision());
     let temporary = path.with_extension("rdb.tmp");
     let written = write_temporary(disk, &temporary, view).and_then(|bytes| {

@@ -1,0 +1,61 @@
+//! A leader whose disk is nearly full refuses writes, so it hands over if another node has room.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use store::DiskSpace;
+use tokio::time::{Instant, sleep};
+
+use crate::node::{HOUSEKEEPING, RaftNode};
+use crate::state_machine::blocking;
+
+/// How long a leader waits for log compaction to make room, and between attempts to hand over.
+const PATIENCE: Duration = Duration::from_secs(5);
+
+impl RaftNode {
+    /// Measures the free space of the disk, and logs when it stays nearly full.
+    pub(crate) async fn watch_disk_space(self: Arc<Self>) {
+        let (mut since, mut is_reported) = (Instant::now(), false);
+        loop {
+            let space = self.measure_disk().await;
+            if space != DiskSpace::NearlyFull {
+                since = Instant::now();
+                if std::mem::take(&mut is_reported) {
+                    tracing::info!("the disk of this node has room again");
+                }
+            } else if since.elapsed() >= PATIENCE {
+                if !std::mem::replace(&mut is_reported, true) {
+                    tracing::warn!(
+                        "the disk of this node is nearly full: while it leads, writes are refused \
+                        until you make room or delete data"
+                    );
+                }
+                self.give_way_to_node_with_room().await;
+                since = Instant::now();
+            }
+            sleep(HOUSEKEEPING).await;
+        }
+    }
+
+    async fn measure_disk(&self) -> DiskSpace {
+        let (replica, log) = (self.replica.clone(), self.log.clone());
+        let measure = move || {
+            replica.measure_disk(&log);
+            Ok(())
+        };
+        // It fails only if the runtime ends.
+        let _ = blocking(self.mode, measure).await;
+        self.store().disk_space()
+    }
+
+    async fn give_way_to_node_with_room(&self) {
+        for peer in self.voters().into_iter().filter(|peer| !peer.leads) {
+            if self.can_be_replaced()
+                && self.description_of(&peer).await.is_ok_and(|node| node.has_disk_space)
+                && self.check_eligible(&peer).await.is_ok()
+            {
+                return self.give_way_to(peer).await;
+            }
+        }
+    }
+}

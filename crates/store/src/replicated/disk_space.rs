@@ -1,0 +1,34 @@
+//! Measures the free disk space of a node, for its [disk reserve](crate::DiskSpace).
+
+use std::sync::atomic::Ordering;
+
+use super::{Replica, ReplicatedLog};
+use crate::disk_space::DiskSpace;
+use crate::snapshot;
+
+impl Replica {
+    /// Measures the free space of the disk, by which a leader refuses writes. Call it several times
+    /// a second: in between, only its own writes are counted. Blocks the thread.
+    pub fn measure_disk(&self, log: &ReplicatedLog) {
+        let shared = &self.0.shared;
+        // The room for a snapshot is set aside already: its file must not count a second time.
+        let is_saving = || self.0.is_saving.load(Ordering::SeqCst);
+        if is_saving() {
+            return;
+        }
+        let Some(free) = shared.disk.free_bytes(&self.0.options.data_dir) else { return };
+        if !is_saving() {
+            let mut state = self.0.state.lock();
+            state.engine.limits.disk_free = Some(free);
+            let snapshot = snapshot::size_of(&state.committed);
+            drop(state);
+            let space = DiskSpace::of(free, snapshot, log.file_bytes());
+            *shared.disk_space.lock() = space;
+        }
+    }
+}
+
+#[cfg(test)]
+#[cfg(feature = "testing")]
+#[path = "disk_space_tests.rs"]
+mod tests;

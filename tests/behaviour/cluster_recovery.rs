@@ -18,6 +18,30 @@ fn helios(arguments: &[&str]) {
     assert!(done, "{arguments:?}: {said}");
 }
 
+#[test]
+fn the_backup_of_a_node_has_the_last_answered_write() {
+    let mut cluster = Cluster::start("atlas", "");
+    let leader = cluster.leader();
+    let data = cluster.members[leader].directory.to_str().unwrap().to_owned();
+    for (keys, name) in [(1, "running"), (2, "killed")] {
+        cluster.ask(leader, &format!("SET {name} yes"));
+        if name == "killed" {
+            cluster.kill(leader);
+        }
+        let (_, said) = run(&["backup", "create", "--data-dir", &data, &format!("{data}-{name}")], "");
+        assert!(said.contains(&format!(" {keys} key")), "{name}: {said}");
+    }
+}
+
+#[test]
+fn a_node_that_has_not_joined_makes_no_empty_backup() {
+    let mut cluster = Cluster::planned("atlas", "");
+    cluster.run(1);
+    let data = cluster.members[1].directory.to_str().unwrap();
+    let (done, said) = run(&["backup", "create", "--data-dir", data, &format!("{data}-backup")], "");
+    assert!(!done && said.contains("has not joined"), "{said}");
+}
+
 /// Stops node 0 once it has all writes so far.
 fn leave_behind(cluster: &mut Cluster) {
     catches_up(cluster, 0, cluster.leader());

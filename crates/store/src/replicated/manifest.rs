@@ -21,7 +21,7 @@ pub(crate) struct ReplicaManifest {
     /// The id of the node.
     pub(super) node: u64,
     /// The id of the history, the same on all nodes; 0 before the node belongs to a cluster.
-    pub(super) epoch: u64,
+    pub(crate) epoch: u64,
     /// The last snapshot.
     pub(crate) snapshot: Option<SnapshotRecord>,
     /// The revision of a store without a cluster that this one begins with.

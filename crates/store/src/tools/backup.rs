@@ -20,7 +20,7 @@ use super::super::recovery::RESTORING;
 use super::super::state::{StoreState, View};
 use super::super::{Store, archive, log, snapshot};
 use super::files::{claim_empty, clear, copy, copy_opened, files_of, hash, length, open};
-use super::node::copy_node;
+use super::node::{await_commit, copy_node};
 use super::objects::{copy_objects, hold};
 use super::{ToolError, check, name, recover, state};
 use base::Clock;
@@ -75,7 +75,7 @@ const PAUSE: Duration = Duration::from_millis(50);
 /// If the store is damaged, the directory is not empty, or a file cannot be read or written. Then
 /// the incomplete copy is deleted.
 pub fn create_backup(from: &Path, to: &Path, clock: &Clock) -> Result<Backup, ToolError> {
-    create(from, to, 0, clock)
+    create(from, to, await_commit(from), clock)
 }
 
 /// Copies a store that this process uses, with everything that [`Store::view`] has.

@@ -3,6 +3,8 @@
 
 use std::io;
 use std::path::Path;
+use std::thread;
+use std::time::{Duration, Instant};
 
 use super::super::disk::{self, RealDisk};
 use super::super::error::OpenError;
@@ -11,6 +13,30 @@ use super::super::replicated::{LogContent, LogPayload, ReplicaManifest};
 use super::super::{log, snapshot};
 use super::ToolError;
 use super::files::{copy_opened, open};
+
+/// In place of a revision: all entries count as committed.
+const WHOLE_LOG: u64 = u64::MAX;
+
+/// How long a running node may take to note in its log that an entry is committed.
+const COMMIT_WAIT: Duration = Duration::from_secs(1);
+
+/// Waits until the log of a node marks its present entries as committed, and returns the `known`
+/// for [`copy_node`]. If it never does, as after a crash, they may have been answered all the same.
+pub(super) fn await_commit(from: &Path) -> u64 {
+    let read = || {
+        LogContent::read(&RealDisk, from).ok().map(|log| (log.committed, log.entries.back().map(|it| it.at)))
+    };
+    let (mut seen, began) = (read(), Instant::now());
+    let last = seen.and_then(|(_, last)| last);
+    while seen.and_then(|(committed, _)| committed) < last {
+        if began.elapsed() > COMMIT_WAIT {
+            return WHOLE_LOG;
+        }
+        thread::park_timeout(COMMIT_WAIT / 10);
+        seen = read();
+    }
+    0
+}
 
 /// Copies the files of a node, which may be running. `known` is a revision up to which the log is
 /// committed: the files say so a moment later. Returns whether the directory is that of a node.
@@ -22,7 +48,10 @@ use super::files::{copy_opened, open};
 pub(super) fn copy_node(from: &Path, to: &Path, known: u64) -> Result<bool, ToolError> {
     let path = from.join(manifest::NAME);
     let read = ReplicaManifest::read(&RealDisk, from).map_err(ToolError::io(&path, "read"))?;
-    let Some(ReplicaManifest { snapshot, imported, .. }) = read else { return Ok(false) };
+    let Some(ReplicaManifest { snapshot, imported, epoch, .. }) = read else { return Ok(false) };
+    if epoch == 0 && imported.is_none() {
+        return Err(ToolError::invalid(from, "this node has no data yet: it has not joined its cluster"));
+    }
     let base = snapshot.as_ref().map(|record| record.revision).or(imported);
     let next = base.unwrap_or(0) + 1;
     let mut copied = StoreManifest::new(0);
@@ -65,5 +94,5 @@ fn records_after(from: &Path, index: u64, (next, known): (u64, u64)) -> Result<V
             revision = last.revision;
         }
     }
-    if revision < known { Err(again()) } else { Ok(segment) }
+    if revision < known && known != WHOLE_LOG { Err(again()) } else { Ok(segment) }
 }

@@ -4,12 +4,15 @@ use std::io;
 use std::io::ErrorKind::{ConnectionReset, UnexpectedEof};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use std::time::Duration;
 
 use anyhow::{Context, bail};
 use clap::{Args, Subcommand};
+use futures_util::future::join_all;
 use serde_json::Value;
+use tokio::time::timeout;
 
-use cluster::reports::{ClusterLeader, ClusterStatus, NodeRole};
+use cluster::reports::{ClusterPeer, ClusterStatus, NodeRole};
 use cluster::{AdminRequest, CA_KEY_FILE, ClusterTls, NodeRequest, NodeResponse};
 
 /// Shows and changes a cluster.
@@ -118,13 +121,8 @@ pub(super) fn run(args: ClusterArgs) -> anyhow::Result<ExitCode> {
     match args.command {
         ClusterCommand::Status if !args.json => {
             let here: ClusterStatus = serde_json::from_value(answer).context("an unexpected status")?;
-            // Only the leader knows how far the others are.
-            let leader = here.leader.as_ref().filter(|leader| !leader.is_leader);
-            let ask = |leader: &ClusterLeader| {
-                runtime.block_on(args.ask_at(&leader.address, AdminRequest::Status)).ok()
-            };
-            let at_leader = leader.and_then(ask).and_then(|answer| serde_json::from_value(answer).ok());
-            status(&here.node, at_leader.as_ref().unwrap_or(&here))?;
+            let (seen, silent) = runtime.block_on(args.survey(&here));
+            status(&here.node, &seen, &silent)?;
         }
         _ => out!("{answer:#}"),
     }
@@ -173,6 +171,33 @@ impl ClusterArgs {
         self.ask_at(&self.address, request).await
     }
 
+    /// Returns the status of the leader, which alone knows how far the others are, and the ids of
+    /// the nodes that are unreachable. Without a leader, each node is asked.
+    async fn survey(&self, here: &ClusterStatus) -> (ClusterStatus, Vec<u64>) {
+        let at_leader = match &here.leader {
+            Some(leader) if leader.is_leader => Some(here.clone()),
+            Some(leader) => self.status_of(leader.id, &leader.address).await,
+            None => None,
+        };
+        if let Some(seen) = at_leader.filter(is_by_leader) {
+            let is_silent =
+                |peer: &&ClusterPeer| !peer.leads && peer.contact_ms.is_none_or(|ms| ms > UNREACHABLE_MS);
+            let silent = seen.peers.iter().filter(is_silent).map(|peer| peer.id).collect();
+            return (seen, silent);
+        }
+        let others = here.peers.iter().filter(|peer| peer.id != here.node.id);
+        let probes = others
+            .map(async |peer| self.status_of(peer.id, &peer.address).await.is_none().then_some(peer.id));
+        (here.clone(), join_all(probes).await.into_iter().flatten().collect())
+    }
+
+    /// The status of a node, unless it is silent or another one has its address now.
+    async fn status_of(&self, id: u64, address: &str) -> Option<ClusterStatus> {
+        let asked =
+            timeout(Duration::from_millis(UNREACHABLE_MS), self.ask_at(address, AdminRequest::Status));
+        serde_json::from_value(asked.await.ok()?.ok()?).ok().filter(|it: &ClusterStatus| it.node.id == id)
+    }
+
     /// Asks a node, or the leader if only that one can answer.
     async fn ask_at(&self, address: &str, request: AdminRequest) -> anyhow::Result<Value> {
         let mut address = address.to_owned();
@@ -193,16 +218,19 @@ impl ClusterArgs {
     }
 }
 
-/// Prints the nodes as the leader sees them.
-fn status(node: &NodeRole, seen: &ClusterStatus) -> anyhow::Result<()> {
-    let by_leader = seen.leader.as_ref().is_some_and(|leader| leader.is_leader);
+fn is_by_leader(status: &ClusterStatus) -> bool {
+    status.leader.as_ref().is_some_and(|leader| leader.is_leader)
+}
+
+/// Prints the nodes, of which those with the ids in `silent` are unreachable.
+fn status(node: &NodeRole, seen: &ClusterStatus, silent: &[u64]) -> anyhow::Result<()> {
+    let by_leader = is_by_leader(seen);
     out!("{} is {} in term {}", node.name, node.state, node.term);
     out!("{:<16} {:<22} {:<22} {:<12} {}", "NODE", "ADDRESS", "CLIENTS", "ROLE", "ENTRIES");
     for peer in &seen.peers {
-        let silent = peer.contact_ms.is_none_or(|contact| contact > UNREACHABLE_MS);
-        let role = match (peer.leads, by_leader && silent) {
-            (true, _) => "leader",
-            (false, true) => "unreachable",
+        let role = match (peer.leads, silent.contains(&peer.id)) {
+            (_, true) => "unreachable",
+            (true, false) => "leader",
             (false, false) if peer.votes => "follower",
             (false, false) => "learner",
         };

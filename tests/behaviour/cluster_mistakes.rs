@@ -155,6 +155,33 @@ fn a_follower_that_returns_with_an_old_copy_of_its_directory_gets_the_log_again(
 }
 
 #[test]
+fn the_survivor_of_a_lost_majority_says_so_and_names_the_missing_nodes() {
+    let mut cluster = Cluster::start("atlas", "");
+    let leader = cluster.leader();
+    let survivor = (leader + 1) % 3;
+    catches_up(&cluster, survivor, leader);
+    [(leader + 2) % 3, leader].into_iter().for_each(|node| cluster.kill(node));
+    wait_for("it warns", || cluster.log(survivor).contains("reaches no leader").then_some(()));
+    let (_, said) = run(&["cluster", "status", "--address", &cluster.members[survivor].address], "");
+    assert_eq!(said.matches("unreachable").count(), 2, "{said}");
+    cluster.run(leader);
+    wait_for("it is over", || cluster.log(survivor).contains("has a majority again").then_some(()));
+}
+
+#[test]
+fn a_founder_says_that_it_waits_for_its_peers() {
+    let mut cluster = Cluster::planned("atlas", "");
+    let alone = format!("node-1:{}", cluster.members[0].address);
+    cluster.run_with(0, &["--raft-peers", &alone]);
+    wait_for("it leads", || cluster.admin(0, &["status"]).filter(|status| status["majority"] == true));
+    cluster.stop(0);
+    // As if its peers had gone right after the bootstrap.
+    cluster.run(0);
+    wait_for("it warns", || cluster.log(0).contains("until most of cluster.peers have joined").then_some(()));
+    assert_eq!(cluster.admin(0, &["status"]).unwrap()["majority"], false);
+}
+
+#[test]
 fn a_server_that_is_to_join_a_cluster_does_not_run_alone() {
     let output = helios(&["check-config"]).env("HELIOS__CLUSTER__JOIN", "127.0.0.1:7001").output().unwrap();
     assert!(String::from_utf8_lossy(&output.stderr).contains("cluster.join: only a node"), "{output:?}");

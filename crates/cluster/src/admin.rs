@@ -168,7 +168,7 @@ impl RaftNode {
                 address,
                 is_leader: id == self.id(),
             }),
-            majority: self.has_majority(),
+            majority: self.has_quorum(),
             catching_up: !self.catch_up.is_reached(&indices, now.state.is_leader()),
             indices,
             level: self.level(),

@@ -45,6 +45,7 @@ mod pipe;
 mod pipelined;
 mod predecessor;
 mod proposer;
+mod quorum_loss;
 mod raft_config;
 mod raft_types;
 mod reachability;

@@ -172,6 +172,7 @@ impl RaftNode {
         node.spawn(Arc::clone(&node).watch_reachability());
         node.spawn(Arc::clone(&node).watch_membership());
         node.spawn(Arc::clone(&node).watch_clock());
+        node.spawn(Arc::clone(&node).watch_quorum());
         Ok(node)
     }
 
@@ -228,9 +229,7 @@ impl RaftNode {
                 let member = now.current_leader.and_then(|leader| membership.get_node(&leader));
                 // Clients that are forwarded need no address.
                 let redirect_to = member.filter(|_| self.options.writes == FollowerWrites::Refuse);
-                // A new cluster takes no writes before most of its nodes would have them.
-                let complete = membership.voter_ids().count() > self.options.peers.len() / 2;
-                let serves = now.state.is_leader() && (complete || !self.replica.is_untouched());
+                let serves = now.state.is_leader() && !self.awaits_peers(&now);
                 let elected = serves.then_some(now.vote.leader_id.term);
                 (elected, redirect_to.map(|member| member.clients.clone()))
             };
@@ -241,23 +240,13 @@ impl RaftNode {
             let (now, name) = (self.leader(), |(_, member): &(u64, Member)| member.name.clone());
             if now.as_ref().map(name) != known {
                 known = now.as_ref().map(name);
-                match &known {
-                    Some(leader) => tracing::info!(leader, "the cluster has a leader"),
-                    None => self.spawn(Arc::clone(&self).warn_without_leader()),
+                if let Some(leader) = &known {
+                    tracing::info!(leader, "the cluster has a leader");
                 }
             }
             if changes.changed().await.is_err() {
                 return self.consensus_ended();
             }
-        }
-    }
-
-    /// A transfer of leadership passes through a moment without a leader, which is no reason for a
-    /// warning.
-    async fn warn_without_leader(self: Arc<Self>) {
-        tokio::time::sleep(HOUSEKEEPING).await;
-        if self.leader().is_none() {
-            tracing::warn!("the cluster has no leader: a majority of its nodes is needed");
         }
     }
 

@@ -5,6 +5,7 @@ use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
 
+use super::file_owner::warn_of_foreign_files;
 use super::progress::during;
 use store::tools::{self, CheckReport, FileReport, Repair};
 
@@ -58,6 +59,7 @@ pub(super) fn run(args: &AofArgs) -> anyhow::Result<ExitCode> {
         }
         Command::Repair { dir, write, json } => {
             let repair = during(dir, || tools::repair(dir, *write))?;
+            warn_of_foreign_files(dir);
             if *json {
                 out!("{}", serde_json::to_string_pretty(&repair)?);
             } else {

@@ -7,6 +7,7 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 
 use super::backup_staging::{staging_place, with_staging};
+use super::file_owner::warn_of_foreign_files;
 use super::progress::during;
 use super::server::ServerArgs;
 use crate::api::{self, BackupsVerifyParams};
@@ -160,6 +161,7 @@ pub(super) fn run(args: &BackupArgs) -> anyhow::Result<ExitCode> {
                     tools::restore_backup_until(Path::new(backup), data_dir, until)
                 })?,
             };
+            warn_of_foreign_files(data_dir);
             print("restored", &restored)?;
         }
     }

@@ -12,6 +12,7 @@ use futures_util::future::join_all;
 use serde_json::Value;
 use tokio::time::timeout;
 
+use super::file_owner::warn_of_foreign_files;
 use cluster::reports::{ClusterPeer, ClusterStatus, NodeRole};
 use cluster::{AdminRequest, CA_KEY_FILE, ClusterTls, NodeRequest, NodeResponse};
 
@@ -105,7 +106,7 @@ pub(super) fn run(args: ClusterArgs) -> anyhow::Result<ExitCode> {
             }
             return Ok(ExitCode::SUCCESS);
         }
-        ClusterCommand::Recover { data_dir, force } => return recover(data_dir, *force),
+        ClusterCommand::Recover { data_dir, force } => return recover(data_dir, *force, args.json),
         ClusterCommand::Status => AdminRequest::Status,
         ClusterCommand::Add { new } => AdminRequest::Add { node: None, address: new.clone() },
         ClusterCommand::Latency => AdminRequest::Latency,
@@ -129,23 +130,30 @@ pub(super) fn run(args: ClusterArgs) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-fn recover(data_dir: &Path, force: bool) -> anyhow::Result<ExitCode> {
+fn recover(data_dir: &Path, force: bool, json: bool) -> anyhow::Result<ExitCode> {
     let has = store::begin_again(data_dir, force)?;
+    warn_of_foreign_files(data_dir);
+    let advice = match force {
+        true => {
+            "Make sure that the other nodes never start with their old directories: they would be a second cluster.\n\
+            Then start this node with itself as the only peer, and let others join it with empty directories."
+        }
+        false => {
+            "Nothing was changed. Compare the other nodes that are left, and use --force on the one with the last entry."
+        }
+    };
+    if json {
+        out!("{}", serde_json::to_string_pretty(&has)?);
+        err!("{advice}");
+        return Ok(ExitCode::SUCCESS);
+    }
     let last =
         has.last.map_or_else(|| "none".to_owned(), |last| format!("{} of term {}", last.index, last.term));
     out!("{} keys at revision {}; the last entry is {last}.", has.keys, has.revision);
     if has.uncommitted > 0 {
-        out!("{} entries at its end may never have been answered; they count now.", has.uncommitted);
+        out!("Entries at its end that may never have been answered: {}. They count now.", has.uncommitted);
     }
-    match force {
-        true => out!(
-            "Make sure that the other nodes never start with their old directories: they would be a second cluster.\n\
-            Then start this node with itself as the only peer, and let others join it with empty directories."
-        ),
-        false => out!(
-            "Nothing was changed. Compare the other nodes that are left, and use --force on the one with the last entry."
-        ),
-    }
+    out!("{advice}");
     Ok(ExitCode::SUCCESS)
 }
 
@@ -184,6 +192,10 @@ impl ClusterArgs {
                 |peer: &&ClusterPeer| !peer.leads && peer.contact_ms.is_none_or(|ms| ms > UNREACHABLE_MS);
             let silent = seen.peers.iter().filter(is_silent).map(|peer| peer.id).collect();
             return (seen, silent);
+        }
+        if here.majority {
+            // It hears the leader, which only this command cannot reach.
+            return (here.clone(), Vec::new());
         }
         let others = here.peers.iter().filter(|peer| peer.id != here.node.id);
         let probes = others
@@ -224,7 +236,6 @@ fn is_by_leader(status: &ClusterStatus) -> bool {
 
 /// Prints the nodes, of which those with the ids in `silent` are unreachable.
 fn status(node: &NodeRole, seen: &ClusterStatus, silent: &[u64]) -> anyhow::Result<()> {
-    let by_leader = is_by_leader(seen);
     out!("{} is {} in term {}", node.name, node.state, node.term);
     out!("{:<16} {:<22} {:<22} {:<12} {}", "NODE", "ADDRESS", "CLIENTS", "ROLE", "ENTRIES");
     for peer in &seen.peers {
@@ -242,8 +253,12 @@ fn status(node: &NodeRole, seen: &ClusterStatus, silent: &[u64]) -> anyhow::Resu
             out!("The configuration of {} differs from {} in {}", peer.name, seen.node.name, keys.join(", "));
         }
     }
-    if !by_leader || !seen.majority {
+    if !seen.majority && is_by_leader(seen) && silent.is_empty() {
+        out!("Nothing can be written until most of cluster.peers have joined and answer.");
+    } else if !seen.majority {
         out!("Nothing can be written: a majority of the nodes must reach each other.");
+    } else if !is_by_leader(seen) {
+        out!("The leader did not answer this command: this is what {} knows.", node.name);
     }
     Ok(())
 }

@@ -36,6 +36,7 @@ mod debug;
 mod default_config;
 mod doctor;
 mod error_chain;
+mod file_owner;
 mod health;
 mod jobs;
 mod kv;

@@ -42,6 +42,25 @@ fn a_node_that_has_not_joined_makes_no_empty_backup() {
     assert!(!done && said.contains("has not joined"), "{said}");
 }
 
+#[test]
+fn recover_prints_json_and_warns_of_files_that_the_service_cannot_read() {
+    let mut cluster = Cluster::start("atlas", "");
+    let leader = cluster.leader();
+    cluster.ask(leader, "SET kept yes");
+    cluster.stop(leader);
+    let data = cluster.members[leader].directory.to_str().unwrap();
+    let (_, said) = run(&["cluster", "recover", "--data-dir", data, "--json"], "");
+    let (json, _) = said.split_once("Nothing was changed").unwrap();
+    assert_eq!(serde_json::from_str::<Value>(json).unwrap()["keys"], 1);
+    let (_, said) = run(&["cluster", "recover", "--data-dir", &format!("{data}-typo")], "");
+    assert!(said.contains("is not the data directory of a node"), "{said}");
+    if std::os::unix::fs::chown(data, Some(4_321), None).is_err() {
+        return println!("not run: only root may give a directory away");
+    }
+    let (_, said) = run(&["cluster", "recover", "--data-dir", data, "--force"], "");
+    assert!(said.contains(&format!("chown -R 4321 {data}")), "{said}");
+}
+
 /// Stops node 0 once it has all writes so far.
 fn leave_behind(cluster: &mut Cluster) {
     catches_up(cluster, 0, cluster.leader());

@@ -102,10 +102,14 @@ pub enum OpenError {
     },
     /// The directory belongs to a node of a cluster.
     #[error(
-        "{} belongs to a node of a cluster: start it with the options of the cluster (docs/cluster.md)",
+        "{} belongs to a node of a cluster: start it with the options of the cluster (docs/cluster.md), or \
+         copy its data to a standalone store with helios backup create and helios backup restore",
         .0.display()
     )]
     Cluster(PathBuf),
+    /// The directory does not belong to a node of a cluster, or does not exist.
+    #[error("{} is not the data directory of a node of a cluster", .0.display())]
+    NoCluster(PathBuf),
     /// The log of a cluster node is damaged before its end.
     #[error(
         "{} is damaged at byte {offset} (line {line}): {reason}; the other nodes have the data: start this \

@@ -4,6 +4,8 @@
 use std::io;
 use std::path::Path;
 
+use serde::Serialize;
+
 use super::entry::LogPosition;
 use super::flusher::FlushMode;
 use super::manifest::ReplicaManifest;
@@ -17,7 +19,7 @@ use crate::state::View;
 use crate::{manifest, snapshot};
 
 /// What a node had.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 pub struct Salvage {
     /// The number of keys.
     pub keys: usize,
@@ -40,8 +42,7 @@ pub fn begin_again(directory: &Path, write: bool) -> Result<Salvage, OpenError> 
     let disk = &*std::sync::Arc::clone(&deps.disk);
     let (path, io) = (directory.join(manifest::NAME), |what| OpenError::io(directory, what));
     if ReplicaManifest::read(disk, directory).map_err(OpenError::io(&path, "read"))?.is_none() {
-        let reason = "the directory does not belong to a node of a cluster".to_owned();
-        return Err(OpenError::Incomplete { dir: directory.to_owned(), file: path, reason });
+        return Err(OpenError::NoCluster(directory.to_owned()));
     }
     let start = open_replica(&options, deps, FlushMode::Caller)?;
     let (log, applied) = (start.log.state(), start.replica.applied().0);

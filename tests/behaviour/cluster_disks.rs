@@ -9,7 +9,7 @@ use crate::cluster_follower_drain::{events_socket, overlap_calls};
 use crate::cluster_members::catches_up;
 use crate::cluster_nodes::{Cluster, LATE_ELECTIONS, Member, ask, wait_for};
 
-/// Gives a node a disk of 48 MiB, which a file "ballast" fills up to `free_mib`. Returns whether
+/// Gives a node a disk of 64 MiB, which a file "ballast" fills up to `free_mib`. Returns whether
 /// this user may do that.
 fn use_small_disk(member: &mut Member, free_mib: u64) -> bool {
     if !Command::new("unshare").args(["-r", "-m", "true"]).status().is_ok_and(|it| it.success()) {
@@ -17,9 +17,9 @@ fn use_small_disk(member: &mut Member, free_mib: u64) -> bool {
         return false;
     }
     let script = format!(
-        "mkdir \"$0\" && echo $$ > \"$0.pid\" && mount -t tmpfs -o size=48m tmpfs \"$0\" && \
+        "mkdir \"$0\" && echo $$ > \"$0.pid\" && mount -t tmpfs -o size=64m tmpfs \"$0\" && \
          head -c {}M /dev/zero > \"$0/ballast\" && exec \"$@\"",
-        48 - free_mib
+        64 - free_mib
     );
     let launcher = ["unshare", "-r", "-m", "sh", "-c", &script, member.directory.to_str().unwrap()];
     member.launcher = launcher.map(str::to_owned).into();
@@ -76,9 +76,9 @@ fn a_snapshot_that_cannot_fit_is_not_begun() {
 }
 
 /// Three nodes with small disks, if this user may make them.
-fn with_small_disks() -> Option<Cluster> {
+fn with_small_disks(free_mib: u64) -> Option<Cluster> {
     let mut cluster = Cluster::planned("atlas", LATE_ELECTIONS);
-    cluster.members.iter_mut().all(|member| use_small_disk(member, 48)).then_some(())?;
+    cluster.members.iter_mut().all(|member| use_small_disk(member, free_mib)).then_some(())?;
     (0..3).for_each(|node| cluster.run(node));
     Some(cluster)
 }
@@ -94,7 +94,7 @@ fn set_large(cluster: &Cluster, key: &str) -> Option<()> {
 
 #[test]
 fn a_log_that_would_fill_the_disks_is_compacted_early() {
-    let Some(cluster) = with_small_disks() else { return };
+    let Some(cluster) = with_small_disks(48) else { return };
     let leader = cluster.leader();
     (0..120).for_each(|_| wait_for("there is room", || set_large(&cluster, "same")));
     (0..3).for_each(|node| catches_up(&cluster, node, leader));
@@ -102,7 +102,7 @@ fn a_log_that_would_fill_the_disks_is_compacted_early() {
 
 #[test]
 fn a_cluster_whose_disks_fill_up_refuses_writes_until_data_is_deleted() {
-    let Some(cluster) = with_small_disks() else { return };
+    let Some(cluster) = with_small_disks(48) else { return };
     let leader = cluster.leader();
     let mut stored = (0..120).filter(|number| set_large(&cluster, &format!("key{number}")).is_some()).count();
     // The log may still take some of the room.
@@ -115,6 +115,23 @@ fn a_cluster_whose_disks_fill_up_refuses_writes_until_data_is_deleted() {
     assert_eq!(cluster.ask(1, "FLUSHALL"), "+OK");
     wait_for("there is room", || set_large(&cluster, "after"));
     (0..3).for_each(|node| catches_up(&cluster, node, leader));
+}
+
+#[test]
+fn a_deletion_makes_room_although_the_log_is_short() {
+    let Some(cluster) = with_small_disks(64) else { return };
+    cluster.leader();
+    (0..24).for_each(|number| wait_for("there is room", || set_large(&cluster, &format!("key{number}"))));
+    for (node, member) in cluster.members.iter().enumerate() {
+        wait_for("it has a snapshot", || {
+            cluster.admin(node, &["snapshot"]).filter(|it| it["revision"] == 24)
+        });
+        fs::write(small_disk(member).join("other"), vec![0; 24 << 20]).unwrap();
+    }
+    let mut keys = (0..).map(|number| format!("SET small{number} 1"));
+    wait_for("it is full", || ask(&cluster.members[0].clients, &keys.next()?).ok().filter(|it| it != "+OK"));
+    assert_eq!(cluster.ask(0, "FLUSHALL"), "+OK");
+    wait_for("there is room", || set_large(&cluster, "after"));
 }
 
 #[test]

@@ -37,6 +37,13 @@ impl RaftNode {
         }
     }
 
+    /// Purges the log if the disk is short of space, before a leader can send the next entry.
+    pub(crate) async fn make_room_at_start(&self) {
+        if self.measure_disk().await != DiskSpace::Enough {
+            self.compact_log(&mut None).await;
+        }
+    }
+
     async fn measure_disk(&self) -> DiskSpace {
         let (replica, log) = (self.replica.clone(), self.log.clone());
         let measure = move || {

@@ -13,9 +13,9 @@ const STORE_PART: usize = 16;
 /// For followers that catch up, the log may grow to this multiple of the snapshot threshold.
 const CATCH_UP_FACTOR: usize = 4;
 
-/// On a disk that is short of space: the size of the log's files at which a snapshot replaces them,
-/// and that at which a segment ends.
-const SHORT_LOG_BYTES: u64 = 8 << 20;
+/// On a disk that is short of space: the bytes that make a snapshot worthwhile, and the size at
+/// which a segment ends.
+const RECLAIMABLE_MIN: u64 = 8 << 20;
 const SHORT_SEGMENT_BYTES: u64 = 1 << 20;
 
 impl RaftNode {
@@ -28,8 +28,9 @@ impl RaftNode {
     /// that was last. Returns whether the consensus still runs.
     pub(crate) async fn compact_log(&self, asked: &mut Option<Instant>) -> bool {
         let bytes_max = self.snapshot_threshold();
-        let is_overlong = self.log.bytes() > bytes_max.saturating_mul(CATCH_UP_FACTOR);
         let needs_room = self.prepare_early_compaction();
+        let is_overlong = self.log.bytes() > bytes_max.saturating_mul(CATCH_UP_FACTOR)
+            || needs_room && self.store().disk_space() == DiskSpace::NearlyFull;
         let keep_bytes = if needs_room { 0 } else { bytes_max / 4 };
         let snapshot = self.replica.snapshot_file().map(|file| file.meta.at);
         let surplus = snapshot.and_then(|snapshot| self.log.surplus(snapshot, keep_bytes));
@@ -55,11 +56,12 @@ impl RaftNode {
         self.raft.trigger().snapshot().await.is_ok()
     }
 
-    /// Returns whether the log takes room that the disk is short of. Its last segment is ended
-    /// then, so that the next snapshot replaces it whole.
+    /// Returns whether a snapshot would free room that the disk is short of. The last segment of
+    /// the log is ended then, so that the snapshot replaces it whole.
     fn prepare_early_compaction(&self) -> bool {
         let store = self.store();
-        let needs_room = store.disk_space() != DiskSpace::Enough && self.log.file_bytes() > SHORT_LOG_BYTES;
+        let needs_room = store.disk_space() != DiskSpace::Enough
+            && self.log.file_bytes() + self.replica.snapshot_excess() > RECLAIMABLE_MIN;
         // A segment that cannot be created would end the node.
         if needs_room && store.disk_free_bytes() > Some(SHORT_SEGMENT_BYTES) {
             self.log.end_segment_above(SHORT_SEGMENT_BYTES);

@@ -160,6 +160,7 @@ impl RaftNode {
             node.stop().await;
             return Err(error);
         }
+        node.make_room_at_start().await;
         node.spawn(Arc::clone(&node).follow_leader(members));
         node.spawn(Arc::clone(&node).propose());
         node.spawn(Arc::clone(&node).confirm_reads());

@@ -7,6 +7,9 @@ use super::headroom::Headroom;
 /// What the application must leave free beside the room for a snapshot, in bytes.
 pub(crate) const RESERVE: u64 = 32 << 20;
 
+/// The largest write that counts as small, in bytes: the record of a login, for example.
+const SMALL_BYTES: usize = 4 << 10;
+
 /// How much room the disk of a cluster node has.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum DiskSpace {
@@ -31,14 +34,28 @@ impl DiskSpace {
     }
 }
 
-/// The bytes that must stay free after a write. As in a full store, what clients can grow at will
-/// stops first, and what makes room stops last.
-pub(crate) fn required_free(snapshot: u64, headroom: Headroom, grows: bool) -> u64 {
-    match headroom {
-        Headroom::None if grows => snapshot + RESERVE,
-        Headroom::None | Headroom::Sessions => snapshot + RESERVE / 2,
-        Headroom::Requests | Headroom::Users | Headroom::Maintenance => RESERVE / 4,
-        // A leader cannot start its server without these.
-        Headroom::Administration | Headroom::Unlimited => 0,
+/// A write, as far as it matters for the disk.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct DiskWrite {
+    /// The length of its key and its value.
+    pub(crate) bytes: usize,
+    /// Whether the store is larger after it.
+    pub(crate) grows: bool,
+}
+
+impl DiskWrite {
+    /// The bytes that must stay free after it. As in a full store, what clients can grow at will
+    /// stops first, and what makes room stops last. Only small writes may take a snapshot's room.
+    pub(crate) fn required_free(self, snapshot: u64, headroom: Headroom) -> u64 {
+        let is_small = self.bytes <= SMALL_BYTES;
+        match headroom {
+            Headroom::None if self.grows => snapshot + RESERVE,
+            Headroom::None | Headroom::Sessions => snapshot + RESERVE / 2,
+            Headroom::Users | Headroom::Maintenance if is_small && !self.grows => RESERVE / 4,
+            Headroom::Requests if is_small => RESERVE / 8,
+            Headroom::Requests | Headroom::Users | Headroom::Maintenance => snapshot + RESERVE * 3 / 8,
+            // A leader cannot start its server without these.
+            Headroom::Administration | Headroom::Unlimited => 0,
+        }
     }
 }

@@ -274,3 +274,22 @@ fn a_full_store_still_takes_accounts_but_not_without_limit() {
     let mut write = |key: &str| run(&mut engine, set(key, &"x".repeat(60)), NOW).map(drop);
     assert_eq!([write("b"), write("auth:1"), write("auth:2")], [full.clone(), Ok(()), full]);
 }
+
+#[test]
+fn only_small_writes_of_the_server_take_the_room_of_a_snapshot() {
+    let (mut engine, large) = (engine(), "x".repeat(1 << 20));
+    for key in ["a", "job:1"] {
+        run(&mut engine, set(key, "1"), NOW).unwrap();
+    }
+    let mut fits = |command, free_mib: u64| {
+        engine.limits.disk_free = Some(free_mib << 20);
+        run(&mut engine, command, NOW).is_ok()
+    };
+    let expire = || Command::Expire { key: b"a"[..].into(), at: Some(2 * NOW) };
+    assert!(!fits(set("b", "1"), 31) && fits(set("a", "2"), 31) && fits(expire(), 31));
+    assert!(!fits(set("b", &large), 34), "its record may be longer");
+    assert!(!fits(set("a", "3"), 15) && !fits(expire(), 15) && fits(set("job:1", "result"), 15));
+    assert!(!fits(set("job:1", "a longer result"), 11) && fits(set("job:1", "done"), 11));
+    assert!(!fits(set("session:call:1", &large), 11) && fits(set("session:call:1", "1"), 5));
+    assert!(fits(set("auth:1", "1"), 0) && fits(Command::delete(&b"a"[..]), 0));
+}

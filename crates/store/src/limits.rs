@@ -2,7 +2,7 @@
 
 use super::Store;
 use super::command::Command;
-use super::disk_space::{DiskSpace, RESERVE, required_free};
+use super::disk_space::{DiskSpace, DiskWrite, RESERVE};
 use super::headroom::Headroom;
 use super::options::StoreOptions;
 use super::outcome::CommandError;
@@ -31,6 +31,9 @@ const ENTRY_BYTES: usize = 256;
 
 /// The limit where the system does not tell how much memory there is.
 const DATA_BYTES_UNKNOWN: usize = 4 << 30;
+
+/// How many times its size a value may take in the log, where text is escaped.
+const ENCODING_FACTOR: u64 = 3;
 
 /// Digits of the number at the end of an entry's key in a numbered list.
 const NUMBER_DIGITS: usize = 20;
@@ -69,11 +72,13 @@ impl StoreLimits {
             Command::Emit { channel, data } => (channel, data.len()),
             Command::Increment { key, .. } => (key, 0),
             Command::AppendToList { prefix, value, .. } => (prefix, value.len() + NUMBER_DIGITS),
-            Command::Delete { .. }
-            | Command::Expire { .. }
-            | Command::Clear { .. }
-            | Command::Read(_)
-            | Command::Transact(_) => return Ok(()),
+            Command::Expire { key, .. } => {
+                let write = DiskWrite { bytes: key.len(), grows: false };
+                return self.check_disk(state, (key, true), write, pending_bytes);
+            }
+            Command::Delete { .. } | Command::Clear { .. } | Command::Read(_) | Command::Transact(_) => {
+                return Ok(());
+            }
         };
         if key.len() > self.key_bytes {
             return Err(CommandError::KeyLength { bytes: key.len(), limit: self.key_bytes });
@@ -88,23 +93,33 @@ impl StoreLimits {
         if value > self.value_bytes {
             return Err(CommandError::ValueLength { bytes: value, limit: self.value_bytes });
         }
-        let written = pending_bytes + key.len() + grows;
         let before = state.bytes() + self.entry_bytes * state.entries().len();
         let grows = value + if existing.is_none() { key.len() + self.entry_bytes } else { 0 };
         let after = (before + grows).saturating_sub(existing.unwrap_or(0));
         let kept = !matches!(command, Command::Emit { .. });
-        if let Some(free) = self.disk_free.map(|free| free.saturating_sub(written as u64))
-            && let snapshot = snapshot::size_of(state)
-            && free < snapshot + RESERVE
-            && free < required_free(snapshot, Headroom::of(key, existing.is_some()), kept && after > before)
-        {
-            return Err(CommandError::DiskNearlyFull);
-        }
+        let write = DiskWrite { bytes: key.len() + value, grows: kept && after > before };
+        self.check_disk(state, (key, existing.is_some()), write, pending_bytes)?;
         // Writes that shrink the data are allowed even above the limit.
         if kept && after > self.data_bytes && after > before {
             return self.check_total(after, Headroom::of(key, existing.is_some()));
         }
         Ok(())
+    }
+
+    /// On a cluster: checks that a write leaves the disk reserve.
+    fn check_disk(
+        &self,
+        state: &StoreState,
+        (key, exists): (&[u8], bool),
+        write: DiskWrite,
+        pending_bytes: usize,
+    ) -> Result<(), CommandError> {
+        let Some(free) = self.disk_free else { return Ok(()) };
+        let left = free.saturating_sub(ENCODING_FACTOR * (pending_bytes + write.bytes) as u64);
+        let snapshot = snapshot::size_of(state);
+        let fits =
+            left >= snapshot + RESERVE || left >= write.required_free(snapshot, Headroom::of(key, exists));
+        if fits { Ok(()) } else { Err(CommandError::DiskNearlyFull) }
     }
 
     /// Counts bytes that go to the log against the free space of the disk.

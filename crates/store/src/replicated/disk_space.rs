@@ -7,6 +7,12 @@ use crate::disk_space::DiskSpace;
 use crate::snapshot;
 
 impl Replica {
+    /// Returns by how many bytes a new snapshot would be smaller than the last one.
+    pub fn snapshot_excess(&self) -> u64 {
+        let next = snapshot::size_of(&self.0.shared.published.load());
+        self.0.snapshot_bytes.load(Ordering::Relaxed).saturating_sub(next)
+    }
+
     /// Measures the free space of the disk, by which a leader refuses writes. Call it several times
     /// a second: in between, only its own writes are counted. Blocks the thread.
     pub fn measure_disk(&self, log: &ReplicatedLog) {

@@ -27,7 +27,7 @@ mod snapshots;
 
 use std::fmt::Debug;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, AtomicU64};
 
 use parking_lot::Mutex;
 use tokio::time::Instant;
@@ -73,6 +73,8 @@ struct Inner {
     measured: Mutex<Option<Instant>>,
     /// Whether a snapshot is being written.
     is_saving: AtomicBool,
+    /// The estimated size of the last one.
+    snapshot_bytes: AtomicU64,
     /// The lock of the data directory.
     _lock: Box<dyn Send + Sync + Debug>,
 }

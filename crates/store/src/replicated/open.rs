@@ -161,6 +161,7 @@ impl Replica {
     ) -> Self {
         let applied = snapshot.as_ref().map(|record| record.at);
         let members = snapshot.map_or((None, Members::Null), |record| (record.members_at, record.members));
+        let snapshot_bytes = snapshot::size_of(&committed).into();
         let engine = CommandEngine::new(committed.clone(), StoreLimits::of(options));
         let state = ReplicaState {
             committed,
@@ -177,6 +178,7 @@ impl Replica {
             publisher: Publisher::start(Arc::clone(&shared)),
             measured: Mutex::default(),
             is_saving: false.into(),
+            snapshot_bytes,
             shared,
             options: options.clone(),
             state: Mutex::new(state),

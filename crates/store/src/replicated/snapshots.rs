@@ -138,6 +138,7 @@ impl SnapshotTask {
             let file = shared.disk.open(&snapshot::path(directory, record.revision))?;
             snapshot::read(BufReader::new(file), |_, _| {})?;
             replica.count_snapshot(record)?;
+            replica.0.snapshot_bytes.store(size, Ordering::Relaxed);
             Ok(bytes)
         });
         replica.0.is_saving.store(false, Ordering::SeqCst);
@@ -226,6 +227,7 @@ impl Replica {
         let SnapshotMeta { epoch, revision, at, members_at, members } = file.meta;
         self.0.manifest.lock().epoch = epoch;
         self.count_snapshot(SnapshotRecord { revision, at, members_at, members: members.clone() })?;
+        self.0.snapshot_bytes.store(snapshot::size_of(&state), Ordering::Relaxed);
         self.replace_state(epoch, state, at, (members_at, members));
         Ok(())
     }

@@ -14,7 +14,7 @@ use thiserror::Error;
 
 use crate::client::{SharedClient, Streams};
 use crate::http1::BadMessage;
-use crate::waiting_for::WaitingFor;
+use crate::wait_times::WaitTimes;
 
 /// Why the body of a request was not received completely.
 #[derive(Debug, Error)]
@@ -70,7 +70,7 @@ enum Source {
 pub(crate) struct BodyWatch {
     /// The number of pieces so far.
     pub(crate) progress: AtomicU64,
-    pub(crate) waiting_for: Mutex<WaitingFor>,
+    pub(crate) waits: Mutex<WaitTimes>,
     /// Why it was not received completely.
     pub(crate) error: Mutex<Option<RequestBodyError>>,
     /// Whether the response is over, so that the task must not wait for the client any more.
@@ -192,7 +192,7 @@ impl Body for RequestBody {
         }
         let frame = self.poll_source(cx);
         let Some(watch) = self.watch.clone() else { return frame };
-        watch.waiting_for.lock().update(frame.is_pending());
+        watch.waits.lock().update(frame.is_pending());
         if frame.is_pending() {
             *watch.waker.lock() = Some(cx.waker().clone());
             if watch.is_abandoned.load(Ordering::SeqCst) {

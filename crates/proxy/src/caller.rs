@@ -190,7 +190,7 @@ impl Caller {
         };
         permit.report(match &answered {
             Ok((status, _)) => {
-                RequestOutcome::Responded { took: started.elapsed(), server_error: *status >= 500 }
+                RequestOutcome::Responded { took: Some(started.elapsed()), server_error: *status >= 500 }
             }
             Err(_) => RequestOutcome::Failed,
         });

@@ -66,8 +66,8 @@ pub(crate) struct CheckResult {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum RequestOutcome {
     /// It has begun to respond, with a server error or without. `took` leaves out waits for the
-    /// client.
-    Responded { took: Duration, server_error: bool },
+    /// client, and is absent if those are unknown.
+    Responded { took: Option<Duration>, server_error: bool },
     /// The connection was lost during a request that had begun at this time.
     Lost { started: Instant },
     /// There was no usable response.
@@ -218,8 +218,10 @@ impl Permit {
         let (endpoint, trial) = (&self.endpoint, std::mem::take(&mut self.trial));
         match outcome {
             RequestOutcome::Responded { took, server_error } => {
-                endpoint.latency.observe(took, server_error, endpoint.now_ms());
-                endpoint.metrics.latency.observe(took.as_secs_f64());
+                if let Some(took) = took {
+                    endpoint.latency.observe(took, server_error, endpoint.now_ms());
+                    endpoint.metrics.latency.observe(took.as_secs_f64());
+                }
                 if self.desperate {
                     endpoint.apply(HealthEvent::Revived);
                 } else if trial || endpoint.careful.load(Ordering::Acquire) {

@@ -45,7 +45,7 @@ mod shared;
 mod status;
 mod table;
 mod upstream;
-mod waiting_for;
+mod wait_times;
 mod worker;
 
 pub use caller::{HttpCallError, HttpCaller};

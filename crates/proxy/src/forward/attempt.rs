@@ -23,7 +23,7 @@ use crate::table::RouteEntry;
 use crate::upstream::{
     BackendConnection, Exchange, Http2Connection, OutgoingRequest, UpstreamFailure, is_stale, open_http2,
 };
-use crate::waiting_for::WaitingFor;
+use crate::wait_times::WaitTimes;
 use crate::worker::ProxyWorker;
 
 /// What all attempts for a request have in common.
@@ -37,7 +37,9 @@ pub(super) struct Attempt<'a> {
     pub(super) repeatable: bool,
     /// Whether the backend may have got it over an old connection, before a new one was tried.
     pub(super) was_sent: bool,
-    pub(super) waiting_for: WaitingFor,
+    pub(super) waits: WaitTimes,
+    /// Whether it has opened an HTTP/2 connection, which spares later requests the handshake.
+    pub(super) has_new_http2: bool,
     pub(super) early: Option<SharedClient>,
     /// When the request was received.
     pub(super) started: Instant,
@@ -61,7 +63,8 @@ impl Attempt<'_> {
         body: RequestBody,
     ) -> Result<BackendReply, Failed> {
         let started = Instant::now();
-        (self.was_sent, self.waiting_for) = (false, WaitingFor::Backend(started));
+        (self.was_sent, self.has_new_http2) = (false, false);
+        self.waits = WaitTimes::begin(started, self.parts.headers.contains_key(EXPECT));
         let result = match permit.server.http2 && !self.upgrade {
             true => self.over_http2(permit, body).await,
             false => self.over_http1(permit, body).await,
@@ -70,12 +73,14 @@ impl Attempt<'_> {
         match &result {
             Ok(BackendReply::Response(head, _) | BackendReply::Upgrade(head, ..)) => {
                 let server_error = head.parts.status.is_server_error();
-                let took = self.waiting_for.backend_time();
+                // During an upload, a client error such as 408 may have waited for the client.
+                let is_own_time = !head.parts.status.is_client_error();
+                let took = self.waits.for_backend().or_else(|| is_own_time.then(|| started.elapsed()));
                 permit.report(RequestOutcome::Responded { took, server_error });
             }
             Err((failure, _)) if !failure.is_of_backend() => {}
             Err((UpstreamFailure::Closed(_) | UpstreamFailure::Http2(_), _)) => {
-                if !self.waiting_for.has_slow_client() {
+                if !self.waits.has_slow_client() {
                     permit.report(RequestOutcome::Lost { started });
                 }
             }
@@ -146,10 +151,13 @@ impl Attempt<'_> {
             if let Some(client) = &early {
                 hints.iter().for_each(|(status, headers)| client.lock().early(*status, headers, cx));
             }
+            if hints.iter().any(|(status, _)| *status == StatusCode::CONTINUE) {
+                self.waits.continued();
+            }
             if let Poll::Ready(head) = head {
                 return Poll::Ready(head);
             }
-            self.waiting_for.update(exchange.waits_for_client());
+            self.waits.update(exchange.waits_for_client());
             if exchange.progress != progress {
                 progress = exchange.progress;
                 self.extend_deadline();
@@ -164,6 +172,7 @@ impl Attempt<'_> {
         loop {
             let kept = permit.idle.http2(worker);
             let reused = kept.is_some();
+            self.has_new_http2 = !reused;
             let connection = match kept {
                 Some(connection) => connection,
                 None => match self.open_http2(permit).await {
@@ -232,7 +241,7 @@ impl Attempt<'_> {
             self.deadline.poll_passed(cx).map(|()| Err((UpstreamFailure::ResponseTimeout(limit), None)))
         });
         let result = result.await;
-        self.waiting_for = *watch.waiting_for.lock();
+        self.waits = *watch.waits.lock();
         match result {
             Ok(response) => {
                 let (parts, body) = response.into_parts();

@@ -29,7 +29,7 @@ use crate::config::HashKey;
 use crate::http1::{BodyLength, ResponseHead};
 use crate::io::{Deadline, ProxyTransport};
 use crate::table::RouteEntry;
-use crate::waiting_for::WaitingFor;
+use crate::wait_times::WaitTimes;
 use crate::worker::ProxyWorker;
 
 /// The further backends that a request is tried on. At most two in all receive it.
@@ -108,7 +108,8 @@ pub(crate) async fn forward(
         upgrade,
         repeatable,
         was_sent: false,
-        waiting_for: WaitingFor::Backend(record.started),
+        waits: WaitTimes::begin(record.started, false),
+        has_new_http2: false,
         early,
         started: record.started,
         deadline,

@@ -10,7 +10,6 @@ use crate::body::RequestBodyError;
 use crate::endpoint::BackendEndpoint;
 use crate::io::ProxyTransport;
 use crate::upstream::{Http2Connection, UpstreamFailure};
-use crate::waiting_for::WaitingFor;
 
 impl Attempt<'_> {
     pub(super) fn connect_timeout(&self) -> Duration {
@@ -48,15 +47,14 @@ impl Attempt<'_> {
     }
 
     /// Says whose fault a timeout is. That of the route counts against a backend only if it had
-    /// nine tenths of it: an upload, another backend or the handshake of a connection that later
-    /// requests will share may have used it up.
+    /// half of it: an upload or another backend may have used it up.
     pub(super) fn attribute(&self, failure: UpstreamFailure) -> UpstreamFailure {
-        match (&failure, self.waiting_for) {
-            (UpstreamFailure::ResponseTimeout(_), WaitingFor::Client(_)) => {
-                UpstreamFailure::Client(RequestBodyError::Timeout)
-            }
-            (UpstreamFailure::ConnectTimeout(_) | UpstreamFailure::ResponseTimeout(_), wait)
-                if !self.has_time_left() && wait.backend_time() < self.route.timeout / 10 * 9 =>
+        // Each trial of an open circuit needs a handshake, so a slow one would keep it open.
+        let fair = if self.has_new_http2 { self.route.timeout / 10 * 9 } else { self.route.timeout / 2 };
+        match (&failure, self.waits.for_backend()) {
+            (UpstreamFailure::ResponseTimeout(_), None) => UpstreamFailure::Client(RequestBodyError::Timeout),
+            (UpstreamFailure::ConnectTimeout(_) | UpstreamFailure::ResponseTimeout(_), had)
+                if !self.has_time_left() && had < Some(fair) =>
             {
                 UpstreamFailure::RouteTimeout(self.route.timeout)
             }

@@ -9,7 +9,7 @@ use base::DurationOption;
 use proxy::Route;
 
 use super::backend::Backend;
-use super::setup::{Answer, Server, config, eventually, start};
+use super::setup::{Answer, Server, config, eventually, options, start, start_with};
 
 /// Runs a test with a backend that is spoken to in HTTP/1.1, and again in HTTP/2.
 fn with_both_versions(route: &Route, test: impl Fn(&Server)) {
@@ -39,12 +39,22 @@ fn stalled_upload(server: &Server, path: &str, delay: Duration) -> TcpStream {
 #[test]
 fn an_upload_that_leaves_little_of_the_timeout_is_no_failure() {
     with_both_versions(&Route { timeout: DurationOption::secs(2), ..Route::default() }, |server| {
-        let mut client = stalled_upload(server, "/slow/5000", Duration::from_millis(500));
+        let mut client = stalled_upload(server, "/slow/5000", Duration::from_millis(1_100));
         client.write_all(b"2").unwrap();
         let answer = Answer::read(&mut client);
         assert!(answer.body().contains("has exceeded the timeout of its route (2s)"), "{answer:?}");
         assert_eq!((answer.status(), server.backend("b0").failure_count), (504, 0));
     });
+}
+
+#[test]
+fn a_backend_that_hangs_after_a_short_upload_has_failed() {
+    let backend = Backend::start("one");
+    let route = Route { timeout: DurationOption::secs(3), ..Route::default() };
+    let server = start_with(&options(), &[&backend], route);
+    let mut client = stalled_upload(&server, "/slow/5000", Duration::from_millis(400));
+    client.write_all(b"2").unwrap();
+    assert_eq!((Answer::read(&mut client).status(), server.backend("b0").failure_count), (504, 1));
 }
 
 #[test]

@@ -8,6 +8,14 @@ use serde_json::{Value, json};
 use crate::cluster_nodes::{Cluster, LATE_ELECTIONS, wait_for};
 use crate::cluster_roles::transfer;
 
+/// An administrator who has subscribed to the events through a node.
+async fn subscriber(cluster: &Cluster, node: usize) -> MockStarling {
+    let url = format!("{}?token={}", cluster.url(node), cluster.login(node));
+    let mut admin = MockStarling::connect(&url).await;
+    admin.subscribe("cluster:events").await;
+    admin
+}
+
 /// The data of the next event of a type.
 async fn event(starling: &mut MockStarling, kind: &str) -> Value {
     loop {
@@ -138,9 +146,7 @@ async fn a_removal_right_after_a_transfer_is_published() {
     let cluster = Cluster::start("serve", LATE_ELECTIONS);
     let leader = cluster.leader();
     let (next, removed) = ((leader + 1) % 3, &cluster.members[leader].name);
-    let mut admin =
-        MockStarling::connect(&format!("{}?token={}", cluster.url(next), cluster.login(next))).await;
-    admin.subscribe("cluster:events").await;
+    let mut admin = subscriber(&cluster, next).await;
     // By then, this leader has published its members.
     event(&mut admin, "status_update").await;
     admin.cut();
@@ -157,9 +163,7 @@ async fn a_node_that_is_lost_under_one_leader_and_returns_under_the_next_is_repo
     let mut cluster = Cluster::start("serve", LATE_ELECTIONS);
     let leader = cluster.leader();
     let (next, lost) = ((leader + 1) % 3, (leader + 2) % 3);
-    let mut admin =
-        MockStarling::connect(&format!("{}?token={}", cluster.url(next), cluster.login(next))).await;
-    admin.subscribe("cluster:events").await;
+    let mut admin = subscriber(&cluster, next).await;
     let name = cluster.members[lost].name.clone();
     let next_change = async |admin: &mut MockStarling| loop {
         let change = event(admin, "peer_change").await;
@@ -184,9 +188,7 @@ async fn a_new_node_with_the_name_of_a_lost_one_is_not_reported_as_back() {
     let mut cluster = Cluster::start("serve", LATE_ELECTIONS);
     let leader = cluster.leader();
     let (next, lost) = ((leader + 1) % 3, (leader + 2) % 3);
-    let mut admin =
-        MockStarling::connect(&format!("{}?token={}", cluster.url(next), cluster.login(next))).await;
-    admin.subscribe("cluster:events").await;
+    let mut admin = subscriber(&cluster, next).await;
     cluster.kill(lost);
     while event(&mut admin, "peer_change").await["change"] != "unreachable" {}
     cluster.admin(leader, &["remove", &cluster.members[lost].name]).unwrap();

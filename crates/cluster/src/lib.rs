@@ -8,8 +8,9 @@
 //! on), `wire`, `append_stream`, `network`, `handler`, `validation`, `snapshot_transfer` (between
 //! nodes), `node`, `lease`, `proposer`, `members`, `admission`, `removal`, `admin`, `transfer`,
 //! `maintenance`, `clock_skew`, `disk_space`, `disk_stall`, `replication_stall`, `reachability`,
-//! `drift`, `statistics`; `tcp`, `resolver`, `server`, `relay`, `uplink`, `multiplex`, `departure`,
-//! `rpc`, `leader_channel`, `read_index`, `cluster_node` (sockets and threads).
+//! `quorum_loss`, `drift`, `statistics`; `tcp`, `resolver`, `server`, `relay`, `uplink`,
+//! `multiplex`, `departure`, `rpc`, `leader_channel`, `read_index`, `cluster_node` (sockets and
+//! threads).
 
 mod admin;
 mod admin_request;

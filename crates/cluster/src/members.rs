@@ -264,6 +264,7 @@ impl RaftNode {
         self.server_metrics().membership_config.membership().get_node(&self.id()) == Some(&self.member)
     }
 
+    /// Whether the newest members in the log, committed or not, have this node as a voter.
     fn votes_by_its_log(&self) -> bool {
         self.is_member() && self.server_metrics().membership_config.voter_ids().any(|id| id == self.id())
     }

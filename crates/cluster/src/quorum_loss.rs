@@ -13,7 +13,7 @@ use crate::raft_types::RaftTypes;
 impl RaftNode {
     /// Warns when there has been no leader with a majority for longer than an election takes.
     pub(crate) async fn watch_quorum(self: Arc<Self>) {
-        // Not a difference of times: after a pause of the process, the leader is heard in a moment.
+        // Counts checks, so that a pause of this process does not look like a lost quorum.
         let (mut without, mut is_reported) = (Duration::ZERO, false);
         loop {
             sleep(HOUSEKEEPING).await;

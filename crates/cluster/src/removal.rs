@@ -25,7 +25,8 @@ const TOMBSTONES: &str = "removed";
 /// Time between the questions of a node that hears no leader.
 const INTERVAL: Duration = Duration::from_secs(2);
 
-/// The silence after which it asks first: well before it would give up its forwarded clients.
+/// How long the leader may be silent before a node asks whether it was removed: well before the
+/// relay would disconnect its clients.
 const SILENCE: Duration = Duration::from_secs(1);
 
 /// Adds to the `next` members the ids that were removed before, or are removed by them.

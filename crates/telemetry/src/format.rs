@@ -2,7 +2,6 @@
 
 use std::error::Error;
 use std::fmt::{self, Write as _};
-use std::iter::successors;
 
 use jiff::Timestamp;
 use schemars::JsonSchema;
@@ -197,8 +196,7 @@ impl Visit for Fields {
     }
 
     fn record_error(&mut self, field: &Field, value: &(dyn Error + 'static)) {
-        let chain = successors(Some(value), |error| (*error).source());
-        self.add(field, Vec::from_iter(chain.map(ToString::to_string)).join(": ").into());
+        self.add(field, crate::with_causes(value).into());
     }
 
     fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {

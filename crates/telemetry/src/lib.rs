@@ -7,6 +7,7 @@
 mod call_metrics;
 mod custom_metric;
 mod custom_metrics;
+mod error_chain;
 mod format;
 mod log_file;
 mod logging;
@@ -28,6 +29,7 @@ mod writer;
 pub use call_metrics::CallMetrics;
 pub use custom_metric::{CustomMetric, CustomMetricError, CustomMetricKind};
 pub use custom_metrics::CustomMetrics;
+pub use error_chain::with_causes;
 pub use format::LogFormat;
 pub use logging::{LoggingError, TelemetryGuard, init, reconfigure};
 pub use memory::available_memory;

@@ -122,7 +122,7 @@ impl Supervisor {
                     return Ok(Next::Lead(Some(client)));
                 },
                 Ok(()) = reloads.changed() => self.config.reload((self.make)().sources),
-                // It was removed, or its disk has failed. Neither keeps it from a drain.
+                // This node was removed, or its disk has failed. It can still drain its clients.
                 () = store.ended() => break,
                 () = self.stop.cancelled() => break,
             }

@@ -69,7 +69,7 @@ impl Attempt<'_> {
             true => self.over_http2(permit, body).await,
             false => self.over_http1(permit, body).await,
         };
-        let result = result.map_err(|(failure, body)| (self.attribute(failure), body));
+        let result = result.map_err(|(failure, body)| (self.attribute_timeout(failure), body));
         match &result {
             Ok(BackendReply::Response(head, _) | BackendReply::Upgrade(head, ..)) => {
                 let server_error = head.parts.status.is_server_error();

@@ -46,9 +46,9 @@ impl Attempt<'_> {
         }
     }
 
-    /// Says whose fault a timeout is. That of the route counts against a backend only if it had
-    /// half of it: an upload or another backend may have used it up.
-    pub(super) fn attribute(&self, failure: UpstreamFailure) -> UpstreamFailure {
+    /// Attributes a timeout to the client, the backend or neither. A route's timeout is a failure
+    /// of the backend only if the backend had half of it: an upload or a retry may use it up.
+    pub(super) fn attribute_timeout(&self, failure: UpstreamFailure) -> UpstreamFailure {
         // Each trial of an open circuit needs a handshake, so a slow one would keep it open.
         let fair = if self.has_new_http2 { self.route.timeout / 10 * 9 } else { self.route.timeout / 2 };
         match (&failure, self.waits.for_backend()) {

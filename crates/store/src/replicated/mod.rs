@@ -73,7 +73,7 @@ struct Inner {
     measured: Mutex<Option<Instant>>,
     /// Whether a snapshot is being written.
     is_saving: AtomicBool,
-    /// The estimated size of the last one.
+    /// The estimated size of the last snapshot, in bytes.
     snapshot_bytes: AtomicU64,
     /// The lock of the data directory.
     _lock: Box<dyn Send + Sync + Debug>,

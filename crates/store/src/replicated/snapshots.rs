@@ -260,7 +260,7 @@ impl Replica {
 }
 
 /// Deletes a snapshot whose manifest could not be written: it takes the room of the next attempt.
-/// The write may have failed after its rename, so the file decides.
+/// The write may have failed after its rename, so the manifest on the disk is read again.
 fn remove_unless_named(disk: &dyn Disk, directory: &Path, revision: u64) {
     if let Ok(Some(ReplicaManifest { snapshot, imported, .. })) = ReplicaManifest::read(disk, directory)
         && ![snapshot.map(|record| record.revision), imported].contains(&Some(revision))

@@ -20,8 +20,9 @@ const WHOLE_LOG: u64 = u64::MAX;
 /// How long a running node may take to note in its log that an entry is committed.
 const COMMIT_WAIT: Duration = Duration::from_secs(1);
 
-/// Waits until the log of a node marks its present entries as committed, and returns the `known`
-/// for [`copy_node`]. If it never does, as after a crash, they may have been answered all the same.
+/// Waits until the log of a node marks its present entries as committed. Returns the `known` for
+/// [`copy_node`]: 0, or [`WHOLE_LOG`] if no mark comes, as after a crash. The entries after the
+/// last mark may have been answered.
 pub(super) fn await_commit(from: &Path) -> u64 {
     let read = || {
         LogContent::read(&RealDisk, from).ok().map(|log| (log.committed, log.entries.back().map(|it| it.at)))

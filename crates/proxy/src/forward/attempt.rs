@@ -173,14 +173,14 @@ impl Attempt<'_> {
             let kept = permit.idle.http2(worker);
             let reused = kept.is_some();
             self.has_new_http2 = !reused;
-            let connection = match kept {
+            let mut connection = match kept {
                 Some(connection) => connection,
                 None => match self.open_http2(permit).await {
                     Ok(connection) => connection,
                     Err(failure) => return Err((failure, Some(body))),
                 },
             };
-            match self.http2_stream(connection.clone(), permit, body).await {
+            match self.http2_stream(&mut connection, permit, body).await {
                 // Backends end their connections now and then, which says nothing about them.
                 Err((UpstreamFailure::Http2(error), rest)) if reused && is_stale(&error, self.repeatable) => {
                     permit.idle.retire_http2(worker, &connection);
@@ -199,7 +199,7 @@ impl Attempt<'_> {
     #[expect(clippy::result_large_err, reason = "what was not sent comes back")]
     async fn http2_stream(
         &mut self,
-        mut connection: Http2Connection,
+        connection: &mut Http2Connection,
         permit: &Permit,
         mut body: RequestBody,
     ) -> Result<BackendReply, Failed> {
@@ -247,8 +247,11 @@ impl Attempt<'_> {
                 let (parts, body) = response.into_parts();
                 let length = length_of(&parts.headers, &body);
                 let head = ResponseHead { parts, length, keep_alive: true };
-                let source =
-                    ResponseSource::Http2 { body, _place: connection.stream, _upload: UploadGuard(watch) };
+                let source = ResponseSource::Http2 {
+                    body,
+                    _place: Arc::clone(&connection.stream),
+                    _upload: UploadGuard(watch),
+                };
                 Ok(BackendReply::Response(head, source))
             }
             Err((failure, unsent)) => {

@@ -1,11 +1,14 @@
 //! Requests to backends that speak HTTP/2.
 
 use std::error::Error;
-use std::sync::Arc;
+use std::future::poll_fn;
+use std::pin::Pin;
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
-use hyper::client::conn::http2::{Builder, SendRequest};
+use hyper::client::conn::http2::{Builder, Connection, SendRequest};
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
+use parking_lot::Mutex;
 
 use super::UpstreamFailure;
 use crate::body::RequestBody;
@@ -19,18 +22,25 @@ pub(crate) struct Http2Connection {
     pub(crate) stream: Arc<()>,
     /// When the pool last knew of a request on it.
     pub(super) last_used: Instant,
+    /// Owned by its task. Only it knows how many streams the backend allows, and it is not woken
+    /// when that changes.
+    pub(super) driver: Weak<Mutex<Driver>>,
 }
 
-/// Requests that a connection carries at the same time. Common servers allow 100 or 128.
+type Driver = Connection<TokioIo<ProxyTransport>, RequestBody, TokioExecutor>;
+
+/// Requests that a connection carries at the same time, unless the backend allows fewer.
 const STREAMS_MAX: usize = 100;
 
 /// The bytes of a response that a backend may send ahead of its client.
 const STREAM_WINDOW: u32 = 512 * 1024;
 
 impl Http2Connection {
+    /// Whether one more request would be sent at once (`SETTINGS_MAX_CONCURRENT_STREAMS`).
     pub(super) fn has_room(&self) -> bool {
+        let allowed = self.driver.upgrade().map_or(STREAMS_MAX, |it| it.lock().current_max_send_streams());
         // One clone is that of the idle connections.
-        Arc::strong_count(&self.stream) <= STREAMS_MAX
+        Arc::strong_count(&self.stream) <= allowed.min(STREAMS_MAX)
     }
 
     pub(super) fn is_in_use(&self) -> bool {
@@ -61,12 +71,16 @@ pub(crate) async fn open_http2(transport: ProxyTransport) -> Result<Http2Connect
     builder.initial_connection_window_size(STREAM_WINDOW * (STREAMS_MAX as u32 + 1));
     // A connection that a firewall has forgotten is closed before a request waits for it.
     builder.keep_alive_while_idle(true);
+    // Until the backend has named its limit: it would refuse more, and their bodies would be lost.
+    builder.initial_max_send_streams(1);
     let (sender, connection) =
         builder.handshake(TokioIo::new(transport)).await.map_err(UpstreamFailure::Http2)?;
+    let connection = Arc::new(Mutex::new(connection));
+    let driver = Arc::downgrade(&connection);
     tokio::spawn(async move {
-        if let Err(error) = connection.await {
+        if let Err(error) = poll_fn(|cx| Pin::new(&mut *connection.lock()).poll(cx)).await {
             tracing::debug!(%error, "an HTTP/2 connection to a backend has ended");
         }
     });
-    Ok(Http2Connection { sender, stream: Arc::default(), last_used: Instant::now() })
+    Ok(Http2Connection { sender, stream: Arc::default(), last_used: Instant::now(), driver })
 }

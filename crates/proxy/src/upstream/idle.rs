@@ -144,17 +144,24 @@ impl IdleConnections {
 
 #[cfg(test)]
 mod tests {
-    use hyper::client::conn::http2::handshake;
+    use std::sync::Weak;
+
+    use hyper::client::conn::http2::{SendRequest, handshake};
     use hyper_util::rt::{TokioExecutor, TokioIo};
 
     use super::*;
+    use crate::body::RequestBody;
+
+    fn shared(sender: SendRequest<RequestBody>, last_used: Instant) -> Http2Connection {
+        Http2Connection { sender, stream: Arc::default(), last_used, driver: Weak::new() }
+    }
 
     #[tokio::test]
     async fn an_http2_connection_is_closed_once_it_has_carried_nothing_for_the_limit() {
         let (ours, _backend) = tokio::io::duplex(4_096);
         let (sender, _task) = handshake(TokioExecutor::new(), TokioIo::new(ours)).await.unwrap();
         let (pool, start) = (IdleConnections::new(1), Instant::now());
-        pool.put_http2(0, start, Http2Connection { sender, stream: Arc::default(), last_used: start });
+        pool.put_http2(0, start, shared(sender, start));
         let kept_after = |time| {
             pool.close_old_at(start + time);
             pool.workers[0].http2.lock().len()
@@ -172,7 +179,7 @@ mod tests {
         let (ours, _backend) = tokio::io::duplex(4_096);
         let (sender, _task) = handshake(TokioExecutor::new(), TokioIo::new(ours)).await.unwrap();
         pool.close();
-        pool.put_http2(0, opened, Http2Connection { sender, stream: Arc::default(), last_used: opened });
+        pool.put_http2(0, opened, shared(sender, opened));
         assert!(pool.http2(0).is_none());
     }
 }

@@ -1,7 +1,8 @@
 //! HTTP/2 to clients and to backends, with and without TLS.
 
+use std::collections::BTreeSet;
 use std::io::{Read, Write};
-use std::net::TcpListener;
+use std::net::{SocketAddr, TcpListener};
 use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -9,10 +10,11 @@ use std::thread;
 
 use base::DurationOption;
 use listener::TlsOptions;
+use parking_lot::Mutex;
 use proxy::{Backend as Record, ProxyConfig, ProxyOptions, Route, UpstreamTls};
 
 use super::backend::Backend;
-use super::setup::{Answer, eventually, options, start, start_with};
+use super::setup::{Answer, Server, eventually, options, start, start_with};
 
 fn curl(arguments: &[&str]) -> String {
     let output =
@@ -199,27 +201,83 @@ fn a_client_that_does_not_read_stalls_no_other_on_a_shared_connection() {
     }
 }
 
-#[test]
-fn an_upload_that_stalls_ends_with_its_response() {
+/// A proxy with one thread, and the HTTP/2 backend `own` whose connections `serve` handles.
+fn in_front_of<F>(serve: impl Fn(tokio::net::TcpStream) -> F + Send + 'static) -> Server
+where
+    F: Future<Output = ()> + Send + 'static,
+{
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let record = Record { http2: true, ..Record::new(listener.local_addr().unwrap().to_string()) };
-    let is_reset = Arc::new(AtomicBool::new(false));
-    let of_backend = Arc::clone(&is_reset);
     thread::spawn(move || {
         listener.set_nonblocking(true).unwrap();
         tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
             let listener = tokio::net::TcpListener::from_std(listener).unwrap();
             while let Ok((socket, _)) = listener.accept().await {
-                tokio::spawn(answer_before_reading(socket, Arc::clone(&of_backend)));
+                tokio::spawn(serve(socket));
             }
         });
     });
-    let outer = start(&[]);
-    let route = Route { backend_pool: vec!["early".into()], ..Route::default() };
+    let outer = start_with(&ProxyOptions { workers: 1, ..options() }, &[], Route::default());
+    let route = Route { backend_pool: vec!["own".into()], ..Route::default() };
     outer.apply(ProxyConfig {
-        backends: [("early".to_owned(), record)].into(),
+        backends: [("own".to_owned(), record)].into(),
         routes: [("all".to_owned(), route)].into(),
     });
+    outer
+}
+
+#[test]
+fn stalled_uploads_that_take_all_streams_of_a_connection_delay_nobody() {
+    for streams_max in [1, 3] {
+        let seen = Arc::new(Mutex::new(Vec::new()));
+        let of_backend = Arc::clone(&seen);
+        let outer =
+            in_front_of(move |socket| answer_after_reading(socket, streams_max, Arc::clone(&of_backend)));
+        assert_eq!(outer.get("/").status(), 200);
+        let uploads = Vec::from_iter((1..=6).map(|number| {
+            let mut upload = outer.connect();
+            upload
+                .write_all(b"POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\nConnection: close\r\n\r\n1")
+                .unwrap();
+            eventually("the backend has the upload", || seen.lock().len() == number);
+            assert_eq!(outer.get("/").status(), 200);
+            upload
+        }));
+        let connections = BTreeSet::from_iter(seen.lock().iter()).len();
+        assert_eq!(connections, 6 / streams_max as usize);
+        for mut upload in uploads {
+            upload.write_all(b"2").unwrap();
+            assert_eq!(Answer::read(&mut upload).status(), 200);
+        }
+    }
+}
+
+/// Answers each request once it has its body. `uploads` gets the connection of each upload.
+async fn answer_after_reading(
+    socket: tokio::net::TcpStream,
+    streams_max: u32,
+    uploads: Arc<Mutex<Vec<SocketAddr>>>,
+) {
+    let Ok(peer) = socket.peer_addr() else { return };
+    let handshake =
+        h2::server::Builder::new().max_concurrent_streams(streams_max).handshake::<_, &[u8]>(socket);
+    let Ok(mut connection) = handshake.await else { return };
+    while let Some(Ok((mut request, mut respond))) = connection.accept().await {
+        if request.method() == http::Method::POST {
+            uploads.lock().push(peer);
+        }
+        tokio::spawn(async move {
+            while request.body_mut().data().await.is_some() {}
+            respond.send_response(http::Response::new(()), true).unwrap();
+        });
+    }
+}
+
+#[test]
+fn an_upload_that_stalls_ends_with_its_response() {
+    let is_reset = Arc::new(AtomicBool::new(false));
+    let of_backend = Arc::clone(&is_reset);
+    let outer = in_front_of(move |socket| answer_before_reading(socket, Arc::clone(&of_backend)));
     let (mut stalled, mut status) = (outer.connect(), [0; 12]);
     stalled.write_all(b"POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 8\r\n\r\nhalf").unwrap();
     stalled.read_exact(&mut status).unwrap();

@@ -154,6 +154,21 @@ fn old_nodes_that_return_are_reported_and_a_new_node_joins_the_cluster_that_it_n
 }
 
 #[test]
+fn a_recovered_node_waits_until_the_old_ones_are_stopped_and_says_so() {
+    let mut cluster = Cluster::start("atlas", "");
+    leave_behind(&mut cluster);
+    helios(&["cluster", "recover", "--data-dir", cluster.members[0].directory.to_str().unwrap(), "--force"]);
+    let alone = ["--raft-peers", &format!("node-1:{}", cluster.members[0].address)];
+    cluster.run_with(0, &alone);
+    wait_for("it says what to do", || {
+        cluster.log(0).contains("stop all nodes of that cluster").then_some(())
+    });
+    (0..3).for_each(|node| cluster.kill(node));
+    cluster.run_with(0, &alone);
+    assert_eq!(cluster.ask(0, "SET cluster new"), "+OK");
+}
+
+#[test]
 fn an_old_node_without_a_majority_keeps_nobody_from_joining() {
     let mut cluster = Cluster::start("atlas", "");
     leave_behind(&mut cluster);

@@ -175,19 +175,6 @@ impl RaftNode {
         known
     }
 
-    /// Why this node may be the replacement of a member of a running cluster. If it knows no others
-    /// to ask, it gives them the time of an election to call.
-    fn risk_of_split_brain(&self, knows_nobody: bool) -> Option<&'static str> {
-        if self.predecessor.lock().is_called {
-            return Some(
-                "a cluster calls the node that had this address before: start this one with --join ADDRESS, \
-                or start it again when that cluster has stopped",
-            );
-        }
-        let is_early = self.started.elapsed() < 5 * self.options.election_timeout.get();
-        (knows_nobody && is_early).then_some("it begins one in a moment, unless a running cluster calls it")
-    }
-
     pub(crate) async fn ask(&self, address: &str, request: NodeRequest) -> io::Result<NodeResponse> {
         (self.ask)(address.to_owned(), request).await
     }

@@ -12,11 +12,30 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(60);
 
 #[derive(Default)]
 pub(crate) struct Predecessor {
-    pub(crate) is_called: bool,
+    is_called: bool,
     reported: Option<Instant>,
 }
 
 impl RaftNode {
+    /// Why this node must not begin a cluster yet. If it knows no others to ask, it gives them the
+    /// time of an election to call.
+    pub(crate) fn risk_of_split_brain(&self, knows_nobody: bool) -> Option<&'static str> {
+        let is_early = self.started.elapsed() < 5 * self.options.election_timeout.get();
+        match self.predecessor.lock().is_called {
+            // It has data of its own, so it cannot join.
+            true if self.replica.imported() => Some(
+                "a cluster calls the node that had this address before: to begin a new one with the store in \
+                this directory, stop all nodes of that cluster, then start this one again",
+            ),
+            true => Some(
+                "a cluster calls the node that had this address before: start this one with --join ADDRESS, \
+                or start it again when that cluster has stopped",
+            ),
+            false => (knows_nobody && is_early)
+                .then_some("it begins one in a moment, unless a running cluster calls it"),
+        }
+    }
+
     /// A caller has expected `node` at this address.
     pub(crate) fn note_call_for(&self, node: u64) {
         let is_foreign = self.is_voter() && !self.is_or_was_member(node);

@@ -134,7 +134,11 @@ impl<D: Dial> RaftPeer<D> {
     }
 
     fn count(&self, kind: RequestKind, began: Instant, answered: bool) {
-        self.network.statistics.called(&self.member.name, kind, answered.then(|| began.elapsed()));
+        self.network.statistics.called(
+            (self.target, &self.member.name),
+            kind,
+            answered.then(|| began.elapsed()),
+        );
     }
 
     async fn ask_vote(

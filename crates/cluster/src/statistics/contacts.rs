@@ -14,6 +14,9 @@ const FAILURES_MAX: u64 = 3;
 /// A node that fails and whose last answer is older has no healthy connection.
 const SILENCE_MAX_MS: u64 = 30_000;
 
+/// For so long after an answer, the failures of other nodes with the same name are left out.
+const NAME_HELD_MS: u64 = 2_000;
+
 /// A kind of request.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum RequestKind {
@@ -43,6 +46,8 @@ struct Contact {
     samples: BTreeMap<RequestKind, Samples>,
     /// When it has last answered.
     answered_ms: Option<u64>,
+    /// The id of the node that has. During a replacement, several have one name.
+    answered_by: u64,
     failures_in_a_row: u64,
 }
 
@@ -55,16 +60,25 @@ struct Samples {
 }
 
 impl Contacts {
-    pub(super) fn add(&mut self, peer: &str, kind: RequestKind, took: Option<Duration>, now_ms: u64) {
-        if !self.0.contains_key(peer) {
-            self.0.insert(peer.to_owned(), Contact::default());
+    /// Counts a request to the node with this id and name. Returns whether it counts: a failure
+    /// does not while another node answers under that name.
+    pub(super) fn add(
+        &mut self,
+        (id, name): (u64, &str),
+        kind: RequestKind,
+        took: Option<Duration>,
+        now_ms: u64,
+    ) -> bool {
+        if !self.0.contains_key(name) {
+            self.0.insert(name.to_owned(), Contact::default());
         }
-        let Some(contact) = self.0.get_mut(peer) else { return };
+        let is_own = |contact: &&mut Contact| took.is_some() || !contact.is_of_other_than(id, now_ms);
+        let Some(contact) = self.0.get_mut(name).filter(is_own) else { return false };
         let samples = contact.samples.entry(kind).or_default();
         samples.total += 1;
         match took {
             Some(took) => {
-                (contact.answered_ms, contact.failures_in_a_row) = (Some(now_ms), 0);
+                (contact.answered_ms, contact.answered_by, contact.failures_in_a_row) = (Some(now_ms), id, 0);
                 if samples.latest.len() == SAMPLES_MAX {
                     samples.latest.pop_front();
                 }
@@ -75,6 +89,7 @@ impl Contacts {
                 samples.failures += 1;
             }
         }
+        true
     }
 
     /// Forgets all other nodes. Returns their names.
@@ -102,6 +117,10 @@ impl Contacts {
 }
 
 impl Contact {
+    fn is_of_other_than(&self, id: u64, now_ms: u64) -> bool {
+        self.answered_by != id && self.answered_ms.is_some_and(|at| now_ms.abs_diff(at) < NAME_HELD_MS)
+    }
+
     fn is_reachable(&self) -> bool {
         self.failures_in_a_row < FAILURES_MAX
     }
@@ -164,18 +183,34 @@ impl Samples {
 fn a_node_is_unreachable_after_three_failures_and_healthy_after_an_answer() {
     let mut contacts = Contacts::default();
     for ms in 1..=150 {
-        contacts.add("node-2", RequestKind::AppendEntries, Some(Duration::from_millis(ms)), 1_000);
+        contacts.add((2, "node-2"), RequestKind::AppendEntries, Some(Duration::from_millis(ms)), 1_000);
     }
-    (0..3).for_each(|_| contacts.add("node-2", RequestKind::RequestVote, None, 2_000));
+    for _ in 0..3 {
+        contacts.add((2, "node-2"), RequestKind::RequestVote, None, 2_000);
+    }
     let node = &contacts.report(2_000).peers["node-2"];
     assert_eq!([node.all.min, node.all.max, node.all.p50], [51.0, 150.0, 101.0].map(Some));
     assert_eq!((node.all.sample_count, node.all.error_count), (153, 3));
     assert_eq!((node.reachable, node.last_contact_unix), (false, Some(1)));
-    contacts.add("node-2", RequestKind::AppendEntries, Some(Duration::from_millis(1)), 3_000);
+    contacts.add((2, "node-2"), RequestKind::AppendEntries, Some(Duration::from_millis(1)), 3_000);
     assert_eq!(contacts.report(3_000).health_summary, PeerHealthSummary { healthy: 1, unhealthy: 0 });
     // Nobody has asked it since.
     assert_eq!(contacts.report(40_000).health_summary, PeerHealthSummary { healthy: 1, unhealthy: 0 });
-    contacts.add("node-2", RequestKind::AppendEntries, None, 40_000);
+    contacts.add((2, "node-2"), RequestKind::AppendEntries, None, 40_000);
     assert_eq!(contacts.report(40_000).health_summary, PeerHealthSummary { healthy: 0, unhealthy: 1 });
     assert_eq!(contacts.keep(&["node-1".to_owned()]), ["node-2"]);
+}
+
+#[test]
+fn the_failures_of_a_dead_node_do_not_count_against_a_live_one_of_its_name() {
+    let (mut contacts, kind) = (Contacts::default(), RequestKind::AppendEntries);
+    let (live, dead) = ((2, "node-2"), (9, "node-2"));
+    contacts.add(live, kind, Some(Duration::from_millis(1)), 1_000);
+    for _ in 0..FAILURES_MAX {
+        assert!(!contacts.add(dead, kind, None, 1_100));
+    }
+    let node = &contacts.report(1_100).peers["node-2"];
+    assert_eq!((node.reachable, node.all.error_count), (true, 0));
+    assert!(contacts.add(live, kind, None, 1_200));
+    assert!(contacts.add(dead, kind, None, 1_000 + NAME_HELD_MS));
 }

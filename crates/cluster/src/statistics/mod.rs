@@ -64,10 +64,11 @@ impl Statistics {
         })
     }
 
-    /// Counts a request to another node. `None` if there was no answer.
-    pub(crate) fn called(&self, peer: &str, kind: RequestKind, took: Option<Duration>) {
-        self.contacts.lock().add(peer, kind, took, self.clock.now_ms());
-        self.metrics.called(peer, kind.name(), took);
+    /// Counts a request to the node with this id and name. `None` if there was no answer.
+    pub(crate) fn called(&self, peer @ (_, name): (u64, &str), kind: RequestKind, took: Option<Duration>) {
+        if self.contacts.lock().add(peer, kind, took, self.clock.now_ms()) {
+            self.metrics.called(name, kind.name(), took);
+        }
     }
 
     /// Counts a snapshot, or a failed attempt.

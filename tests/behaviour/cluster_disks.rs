@@ -88,7 +88,7 @@ fn set_large(cluster: &Cluster, key: &str) -> Option<()> {
     let value = "x".repeat(500_000);
     let command = format!("*3\r\n$3\r\nSET\r\n${}\r\n{key}\r\n${}\r\n{value}", key.len(), value.len());
     let answer = ask(&cluster.members[0].clients, &command).unwrap();
-    assert!(answer == "+OK" || answer.starts_with("-MISCONF the disk of the cluster's leader"), "{answer}");
+    assert!(answer == "+OK" || answer.starts_with("-MISCONF the cluster is nearly out of disk"), "{answer}");
     (answer == "+OK").then_some(())
 }
 
@@ -143,6 +143,21 @@ fn a_leader_whose_disk_is_nearly_full_hands_over() {
     (0..3).for_each(|node| cluster.run(node));
     wait_for("it hands over", || (cluster.leader() != 0).then_some(()));
     assert_eq!(cluster.ask(0, "SET a 1"), "+OK");
+}
+
+#[test]
+fn a_leader_with_room_does_not_fill_the_disks_of_its_followers() {
+    let mut cluster = Cluster::planned("atlas", LATE_ELECTIONS);
+    if !cluster.members[1..].iter_mut().all(|member| use_small_disk(member, 60)) {
+        return;
+    }
+    (0..3).for_each(|node| cluster.run(node));
+    assert_eq!(cluster.leader(), 0);
+    let stored = (0..160).filter(|number| set_large(&cluster, &format!("key{number}")).is_some()).count();
+    assert!((8..60).contains(&stored), "{stored}");
+    assert_eq!(cluster.ask(1, "FLUSHALL"), "+OK");
+    wait_for("there is room", || set_large(&cluster, "after"));
+    (1..3).for_each(|node| catches_up(&cluster, node, 0));
 }
 
 #[tokio::test(flavor = "multi_thread")]

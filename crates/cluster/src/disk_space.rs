@@ -26,8 +26,8 @@ impl RaftNode {
             } else if since.elapsed() >= PATIENCE {
                 if !std::mem::replace(&mut is_reported, true) {
                     tracing::warn!(
-                        "the disk of this node is nearly full: while it leads, writes are refused \
-                        until you make room or delete data"
+                        "the disk of this node is nearly full: while it leads or a majority needs it, \
+                        writes are refused until you make room or delete data"
                     );
                 }
                 self.give_way_to_node_with_room().await;
@@ -46,12 +46,12 @@ impl RaftNode {
 
     async fn measure_disk(&self) -> DiskSpace {
         let (replica, log) = (self.replica.clone(), self.log.clone());
-        let measure = move || {
-            replica.measure_disk(&log);
-            Ok(())
-        };
+        let voters = Vec::from_iter(self.server_metrics().membership_config.voter_ids());
+        let of_quorum = self.free_space.of_quorum(&voters, 2 * self.options.election_timeout.get());
         // It fails only if the runtime ends.
-        let _ = blocking(self.mode, measure).await;
+        if let Ok(Some(free)) = blocking(self.mode, move || Ok(replica.measure_disk(&log, of_quorum))).await {
+            self.free_space.set_own(free);
+        }
         self.store().disk_space()
     }
 

@@ -23,6 +23,7 @@ use store::{FlushMode, SnapshotFile, encode_entries};
 use tokio::time::Instant;
 
 use crate::append_stream::join_commits;
+use crate::free_space::FreeSpace;
 use crate::lagging::LaggingFollowers;
 use crate::log_reversion::ConfirmedEntries;
 use crate::raft_types::{Member, RaftTypes, entry, log_id, position, raft_vote, vote};
@@ -68,6 +69,7 @@ pub(crate) struct Network<D> {
     pub(crate) dial: Arc<D>,
     pub(crate) members: CurrentMembers,
     pub(crate) lagging: Arc<LaggingFollowers>,
+    pub(crate) free_space: Arc<FreeSpace>,
     pub(crate) health: Arc<ReplicationHealth>,
     pub(crate) confirmed: ConfirmedEntries,
     pub(crate) mode: FlushMode,
@@ -127,6 +129,10 @@ impl<D: Dial> RaftPeer<D> {
         };
         self.count(kind, began, matches!(answered, Ok(Ok(_))));
         match answered {
+            Ok(Ok((response @ NodeResponse::Appended(_), report))) => {
+                self.network.free_space.note_report(self.target, &report);
+                Ok(response)
+            }
             Ok(Ok((response, _))) => Ok(response),
             Ok(Err(error)) => Err(unreachable(&error)),
             Err(_) => Err(Timeout { action, id: self.network.node, target: self.target, timeout }.into()),

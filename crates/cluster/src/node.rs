@@ -19,6 +19,7 @@ use tokio_util::sync::CancellationToken;
 use crate::catch_up::CatchUpTarget;
 use crate::drift::ConfigDrift;
 use crate::error::ClusterError;
+use crate::free_space::FreeSpace;
 use crate::lagging::LaggingFollowers;
 use crate::log_reversion::ConfirmedEntries;
 use crate::log_storage::LogStorage;
@@ -50,6 +51,7 @@ pub(crate) struct RaftNode {
     pub(crate) arriving: ArrivingSnapshot,
     pub(crate) catch_up: CatchUpTarget,
     pub(crate) lagging: Arc<LaggingFollowers>,
+    pub(crate) free_space: Arc<FreeSpace>,
     /// One change of the members at a time.
     pub(crate) changing: tokio::sync::Mutex<()>,
     /// When a leader with a majority was last heard.
@@ -103,12 +105,13 @@ impl RaftNode {
         let (registry, clock) = (store.metrics().registry(), store.clock().clone());
         let statistics = Statistics::new(&member.name, registry, clock, replica.read_note(STATISTICS));
         let statistics = Arc::new(statistics.map_err(|error| ClusterError::Raft(error.to_string()))?);
-        let (members, lagging, health) = Default::default();
+        let (members, lagging, free_space, health) = Default::default();
         let network = Arc::new(Network {
             node: id,
             dial: Arc::clone(&dial),
             members: Arc::clone(&members),
             lagging: Arc::clone(&lagging),
+            free_space: Arc::clone(&free_space),
             health: Arc::clone(&health),
             confirmed: ConfirmedEntries::default(),
             mode,
@@ -133,6 +136,7 @@ impl RaftNode {
             arriving,
             catch_up: CatchUpTarget::default(),
             lagging,
+            free_space,
             changing,
             heard: Mutex::default(),
             predecessor: Mutex::default(),

@@ -84,6 +84,10 @@ impl RaftNode {
         let program = match request {
             NodeRequest::Call => &self.program,
             NodeRequest::CallLeader => &self.leader_program,
+            NodeRequest::Append { .. } => {
+                let report = self.free_space.report_after(bytes.len());
+                return (self.handle(request, bytes).await, report);
+            }
             request => return (self.handle(request, bytes).await, Vec::new()),
         };
         match program.call(bytes).await {

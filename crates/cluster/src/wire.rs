@@ -189,7 +189,7 @@ pub enum NodeResponse {
         /// The version that both speak.
         version: u32,
     },
-    /// What became of the entries.
+    /// What became of the entries. The bytes that follow report the free space of its disk.
     Appended(Appended),
     /// A vote.
     Vote {

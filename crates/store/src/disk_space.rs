@@ -1,6 +1,6 @@
 //! The disk reserve of a cluster. A node cannot go on without room for its log (ENOSPC), and equal
-//! disks fill up together. So the leader refuses writes while a snapshot still fits: only a
-//! snapshot lets a node delete its log.
+//! disks fill up together. So the leader refuses writes while a snapshot still fits on a
+//! majority: only a snapshot lets a node delete its log.
 
 use super::headroom::Headroom;
 
@@ -32,6 +32,14 @@ impl DiskSpace {
             _ => Self::Enough,
         }
     }
+}
+
+/// The disks that matter for the writes of a leader.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct ClusterDiskSpace {
+    pub(crate) own: DiskSpace,
+    /// That of the fullest follower which it needs for a majority.
+    pub(crate) quorum: DiskSpace,
 }
 
 /// A write, as far as it matters for the disk.

@@ -21,7 +21,8 @@ pub(super) struct StoreLimits {
     data_bytes: usize,
     /// What each key counts in addition to its bytes and those of its value.
     entry_bytes: usize,
-    /// On a cluster: the free bytes of the disk, less what was written since they were measured.
+    /// On a cluster: the free bytes of the fullest disk that a commit needs, less what was written
+    /// since they were measured.
     pub(super) disk_free: Option<u64>,
 }
 
@@ -159,15 +160,17 @@ impl Store {
 
     /// Says why the application cannot add data, if a limit of the store or its disk is reached.
     pub fn lack_of_room(&self) -> Option<&'static str> {
-        match self.disk_space() {
-            DiskSpace::NearlyFull => Some("the disk is nearly full"),
+        let disks = *self.0.shared.disk_space.lock();
+        match (disks.own, disks.quorum) {
+            (DiskSpace::NearlyFull, _) => Some("the disk is nearly full"),
+            (_, DiskSpace::NearlyFull) => Some("the disks of the followers are nearly full"),
             _ => self.is_full().then_some("the store is full (store.data_bytes_max)"),
         }
     }
 
     /// Returns how much room the disk of a cluster node has; always enough without a cluster.
     pub fn disk_space(&self) -> DiskSpace {
-        *self.0.shared.disk_space.lock()
+        self.0.shared.disk_space.lock().own
     }
 
     /// Returns the bytes that are left below `data_bytes_max`.

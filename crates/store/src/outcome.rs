@@ -91,8 +91,11 @@ pub enum CommandError {
         /// The largest total size.
         limit: usize,
     },
-    /// The leader of a cluster needs the rest of its disk for its log and its next snapshot.
-    #[error("the disk of the cluster's leader is nearly full: make room on it, or delete data")]
+    /// The leader of a cluster, or a follower without which it has no majority, needs the rest of
+    /// its disk for its log and its next snapshot.
+    #[error(
+        "the cluster is nearly out of disk space, on its leader or its followers: make room, or delete data"
+    )]
     DiskNearlyFull,
     /// The commit has too many commands.
     #[error("a commit has at most {limit} commands, not {commands}")]

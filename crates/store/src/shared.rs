@@ -10,7 +10,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::clock_correction::is_correction;
 use super::disk::Disk;
-use super::disk_space::DiskSpace;
+use super::disk_space::ClusterDiskSpace;
 use super::health::SharedHealth;
 use super::limits::StoreLimits;
 use super::metrics::AtlasMetrics;
@@ -39,7 +39,7 @@ pub(super) struct StoreShared {
     /// On a cluster node: what reads wait for.
     pub(super) reads: Option<ReadGate>,
     /// On a cluster node: the last measurement of its disk.
-    pub(super) disk_space: Mutex<DiskSpace>,
+    pub(super) disk_space: Mutex<ClusterDiskSpace>,
     /// Cancelled when the writer thread ends.
     pub(super) ended: CancellationToken,
     /// When the last snapshot was verified, in milliseconds since the Unix epoch, and its revision.

@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use super::{Replica, ReplicatedLog};
-use crate::disk_space::DiskSpace;
+use crate::disk_space::{ClusterDiskSpace, DiskSpace};
 use crate::snapshot;
 
 impl Replica {
@@ -13,24 +13,25 @@ impl Replica {
         self.0.snapshot_bytes.load(Ordering::Relaxed).saturating_sub(next)
     }
 
-    /// Measures the free space of the disk, by which a leader refuses writes. Call it several times
-    /// a second: in between, only its own writes are counted. Blocks the thread.
-    pub fn measure_disk(&self, log: &ReplicatedLog) {
+    /// Measures and returns the free bytes of the disk. A leader refuses writes by them, and by
+    /// those `of_quorum`: what the followers that it needs have free. Call it several times a
+    /// second: in between, only its own writes are counted. Blocks the thread.
+    pub fn measure_disk(&self, log: &ReplicatedLog, of_quorum: Option<u64>) -> Option<u64> {
         let shared = &self.0.shared;
         // The room for a snapshot is set aside already: its file must not count a second time.
         let is_saving = || self.0.is_saving.load(Ordering::SeqCst);
         if is_saving() {
-            return;
+            return None;
         }
-        let Some(free) = shared.disk.free_bytes(&self.0.options.data_dir) else { return };
-        if !is_saving() {
-            let mut state = self.0.state.lock();
-            state.engine.limits.disk_free = Some(free);
-            let snapshot = snapshot::size_of(&state.committed);
-            drop(state);
-            let space = DiskSpace::of(free, snapshot, log.file_bytes());
-            *shared.disk_space.lock() = space;
-        }
+        let free = shared.disk.free_bytes(&self.0.options.data_dir).filter(|_| !is_saving())?;
+        let of_quorum = of_quorum.unwrap_or(u64::MAX);
+        let mut state = self.0.state.lock();
+        state.engine.limits.disk_free = Some(free.min(of_quorum));
+        let snapshot = snapshot::size_of(&state.committed);
+        drop(state);
+        let [own, quorum] = [free, of_quorum].map(|free| DiskSpace::of(free, snapshot, log.file_bytes()));
+        *shared.disk_space.lock() = ClusterDiskSpace { own, quorum };
+        Some(free)
     }
 }
 

@@ -11,6 +11,7 @@
 //! is on disk, and the hub sends it to the subscribers.
 
 use std::collections::HashMap;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
@@ -243,7 +244,7 @@ impl HistoryStore for StoreHistories {
         })
     }
 
-    fn load(&self, topic: &str, after: u64) -> StoredHistory {
+    fn load(&self, topic: &str, offsets: RangeInclusive<u64>) -> StoredHistory {
         let view = self.store.view();
         let offset = view.get(&offset_key(topic)).and_then(|entry| {
             std::str::from_utf8(entry.value.as_bytes()).ok().and_then(|text| text.parse().ok())
@@ -253,9 +254,8 @@ impl HistoryStore for StoreHistories {
             let number = std::str::from_utf8(&key[prefix.len()..]).ok()?.parse().ok()?;
             Some((number, entry.value.as_bytes().to_vec()))
         };
-        let start = format!("{prefix}{:020}", after.saturating_add(1));
-        let kept =
-            view.range_from(start.as_bytes()).take_while(|(key, _)| key.starts_with(prefix.as_bytes()));
+        let [first, last] = [offsets.start(), offsets.end()].map(|offset| format!("{prefix}{offset:020}"));
+        let kept = view.range_from(first.as_bytes()).take_while(|(key, _)| *key <= last.as_bytes());
         let entries = kept.filter_map(entry).collect();
         StoredHistory { offset: offset.unwrap_or(0), entries }
     }

@@ -143,6 +143,7 @@ mod topics;
 mod topics_carried;
 mod topics_durable;
 mod topics_presence;
+mod topics_read_through;
 mod topics_senders;
 mod traces;
 mod typescript;

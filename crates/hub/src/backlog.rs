@@ -7,6 +7,8 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
 
+use tokio::sync::OwnedSemaphorePermit;
+
 use super::listener::Listener;
 use super::options::{NamespaceOptions, SlowPolicy};
 use super::publication::Publication;
@@ -43,6 +45,8 @@ pub(super) struct SubscriberBacklog {
     /// The number of replayed publications at the front of the queue. The history bounds them, not
     /// the policy.
     replays: usize,
+    /// Their memory, if they were read from the store.
+    pub(super) replay_memory: Option<OwnedSemaphorePermit>,
     /// The memory of the queued publications that are not replays.
     own_bytes: usize,
     listener: Arc<dyn Listener>,
@@ -55,7 +59,16 @@ impl SubscriberBacklog {
         }
         let (listener, queue) = (Arc::clone(listener), VecDeque::from(replays));
         let replays = queue.len();
-        Box::new(Self { held: false, listed: false, missed: 0, replays, own_bytes: 0, queue, listener })
+        Box::new(Self {
+            held: false,
+            listed: false,
+            missed: 0,
+            replays,
+            replay_memory: None,
+            own_bytes: 0,
+            queue,
+            listener,
+        })
     }
 
     pub(super) fn front(&self) -> Option<&Arc<Publication>> {
@@ -75,6 +88,9 @@ impl SubscriberBacklog {
         match is_replay {
             true => self.replays -= 1,
             false => self.own_bytes -= publication.weight(),
+        }
+        if self.replays == 0 {
+            self.replay_memory = None;
         }
         if let Some(bytes) = self.listener.backlog_bytes() {
             if is_replay { &bytes.replayed } else { &bytes.live }.fetch_sub(publication.weight(), Relaxed);

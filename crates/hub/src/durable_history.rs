@@ -3,6 +3,7 @@
 
 use std::fmt::Debug;
 use std::future::Future;
+use std::ops::RangeInclusive;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -35,8 +36,8 @@ pub trait HistoryStore: Send + Sync + Debug + 'static {
     /// Appends a publication to the history of a topic, which keeps the last `keep` publications,
     /// each for `age_ms` milliseconds. Returns its offset once it is on disk.
     fn append(&self, topic: &str, entry: Vec<u8>, keep: u64, age_ms: u64) -> AppendFuture;
-    /// Loads the stored publications of a topic after an offset.
-    fn load(&self, topic: &str, after: u64) -> StoredHistory;
+    /// Loads the stored publications of a topic that have these offsets.
+    fn load(&self, topic: &str, offsets: RangeInclusive<u64>) -> StoredHistory;
 }
 
 /// Resolves to the offset of the publication once it is on disk.
@@ -230,7 +231,7 @@ impl Hub {
         let Some(histories) = &self.0.deps.histories else { return };
         for topic in self.0.table.select(|topic| topic.namespace.options().durable) {
             let last = topic.state.lock().history.offset();
-            let stored = histories.load(&topic.name, last);
+            let stored = histories.load(&topic.name, last + 1..=u64::MAX);
             for (offset, line) in stored.entries {
                 let Some(entry) = PublicationRecord::read(&line) else { continue };
                 let fanout = self.fanout_for_publisher(entry.id, None);

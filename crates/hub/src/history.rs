@@ -18,6 +18,8 @@ pub(super) struct HistoryBuffer {
     offset: u64,
     /// Publications up to this offset are no longer available.
     lost: u64,
+    /// Whether the last of those was within the limits of its namespace, but memory was short.
+    is_crowded_out: bool,
 }
 
 impl HistoryBuffer {
@@ -56,6 +58,11 @@ impl HistoryBuffer {
         newest_first.scan(bytes, |room, it| room.checked_sub(it.weight()).map(|rest| *room = rest)).count()
     }
 
+    /// Whether publications after an offset are missing only because memory was short.
+    pub(super) fn is_crowded_out_after(&self, offset: u64) -> bool {
+        self.is_crowded_out && offset < self.lost
+    }
+
     /// Advances to `offset` without storing anything: no earlier position can be recovered.
     pub(super) fn skip_to(&mut self, offset: u64) {
         self.offset = offset;
@@ -77,10 +84,12 @@ impl HistoryBuffer {
         self.offset = publication.position.offset;
         self.bytes += publication.weight();
         self.entries.push_back(publication);
-        let bytes_max = bytes_max.min(limits.history_bytes.0);
-        while self.entries.len() > limits.history_size || (self.bytes > bytes_max && !self.entries.is_empty())
-        {
+        while self.entries.len() > limits.history_size || self.bytes > limits.history_bytes.0 {
             self.drop_first();
+        }
+        while self.bytes > bytes_max {
+            self.drop_first();
+            self.is_crowded_out = true;
         }
     }
 
@@ -95,7 +104,7 @@ impl HistoryBuffer {
     fn drop_first(&mut self) {
         let Some(first) = self.entries.pop_front() else { return };
         self.bytes -= first.weight();
-        self.lost = self.lost.max(first.position.offset);
+        (self.lost, self.is_crowded_out) = (self.lost.max(first.position.offset), false);
         if self.entries.is_empty() {
             self.entries = VecDeque::new();
         }

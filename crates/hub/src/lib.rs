@@ -4,9 +4,10 @@
 //! and `round` do the fan-out to many subscribers, `multicast` leaves it to other nodes, and
 //! `subscriber` tracks each of them. `subscribe` and `publish` hold the public operations,
 //! `presence` knows which sessions are in a topic, `maintenance` runs the timers, `durable_history`
-//! handles histories that outlive the process, `replication` those with a copy on a standby,
-//! `outlet` publications between servers, and `mirror` topics that another server owns. A topic's
-//! lock orders its publications, so that every subscriber gets them in that order.
+//! handles histories that outlive the process (`loading` and `read_through` read them),
+//! `replication` those with a copy on a standby, `outlet` publications between servers, and
+//! `mirror` topics that another server owns. A topic's lock orders its publications, so that every
+//! subscriber gets them in that order.
 //!
 //! Not here on purpose: sockets and sessions (a subscriber is anything that implements
 //! [`Listener`]), keys and values, and authorization, which callers check first.
@@ -41,6 +42,7 @@ mod publish;
 mod publish_error;
 mod publish_request;
 mod queries;
+mod read_through;
 mod replication;
 mod round;
 mod shard;
@@ -81,6 +83,7 @@ use tokio::sync::{Notify, Semaphore, oneshot};
 
 use self::maintenance::Tasks;
 use self::namespace::Namespaces;
+use self::read_through::ReplayMemory;
 use self::replication::ChangeQueue;
 use self::shard::Shard;
 use self::topic_table::TopicTable;
@@ -129,6 +132,7 @@ struct Inner {
     sequence: AtomicU64,
     /// Total bytes of all histories.
     history_bytes: AtomicU64,
+    replay_memory: ReplayMemory,
     /// Publishers waiting for their publication to come back from the [`HistoryStore`], by
     /// publication id.
     pending_publishes: Mutex<HashMap<u64, oneshot::Sender<usize>>>,
@@ -152,6 +156,7 @@ impl Hub {
             epoch,
             sequence: AtomicU64::new(0),
             history_bytes: AtomicU64::new(0),
+            replay_memory: ReplayMemory::new(options.history_bytes_max.0),
             pending_publishes: Mutex::default(),
             last_publish_id: AtomicU64::new(0),
             changes: Default::default(),

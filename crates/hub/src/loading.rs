@@ -2,6 +2,7 @@
 //! milliseconds to read, so [`Hub::preload`] does it on the blocking thread pool: no connection
 //! waits for the history of another session's topic.
 
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use super::Hub;
@@ -12,14 +13,14 @@ use super::publication::Publication;
 use super::subscribe::SubscribeError;
 use super::topic::{Topic, TopicState};
 
-/// The part of a history after some offset.
-struct LoadedHistory {
+/// A part of a stored history.
+pub(super) struct LoadedHistory {
     /// The epoch of the history: a cleared store starts a new one.
     epoch: u32,
     /// The offset of the last publication.
     offset: u64,
     /// Publications, oldest first.
-    publications: Vec<Arc<Publication>>,
+    pub(super) publications: Vec<Arc<Publication>>,
 }
 
 impl Hub {
@@ -64,7 +65,7 @@ impl Hub {
     /// Reads without the topic's lock, then takes the lock to add what was published meanwhile.
     fn load_detached(&self, name: &str) {
         let Ok(topic) = self.topic(name) else { return };
-        let loaded = self.read_stored(&topic, 0);
+        let loaded = self.read_stored(&topic, 1..=u64::MAX);
         let mut state = topic.state.lock();
         if !state.gone {
             self.install(&topic, &mut state, loaded);
@@ -86,9 +87,13 @@ impl Hub {
         }
     }
 
-    fn read_stored(&self, topic: &Arc<Topic>, after: u64) -> Option<LoadedHistory> {
+    pub(super) fn read_stored(
+        &self,
+        topic: &Arc<Topic>,
+        offsets: RangeInclusive<u64>,
+    ) -> Option<LoadedHistory> {
         let epoch = topic.namespace.epoch();
-        let kept = self.0.deps.histories.as_ref()?.load(&topic.name, after);
+        let kept = self.0.deps.histories.as_ref()?.load(&topic.name, offsets);
         let publication = |(offset, line): (u64, Vec<u8>)| {
             Some(PublicationRecord::read(&line)?.into_publication(topic, offset))
         };
@@ -103,7 +108,7 @@ impl Hub {
         }
         let before = before.filter(|before| before.epoch == topic.namespace.epoch());
         let read_to = before.as_ref().map_or(0, |before| before.offset);
-        let Some(rest) = self.read_stored(topic, read_to) else { return };
+        let Some(rest) = self.read_stored(topic, read_to + 1..=u64::MAX) else { return };
         let mut publications = before.map_or_else(Vec::new, |before| before.publications);
         publications.extend(rest.publications);
         self.fill_history(topic, state, publications, rest.offset);

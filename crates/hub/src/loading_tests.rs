@@ -9,8 +9,10 @@ use tokio::sync::Notify;
 use super::super::options::{NamespaceOptions, TopicOptions};
 use super::super::{AppendFuture, HistoryStore, HubDeps, NotPersisted, StoredHistory};
 use super::*;
-use crate::{DeliveryError, Frame, Listener, SubscribeRequest, Subscription};
-use base::Clock;
+use crate::{
+    DeliveryError, Frame, Listener, PositionLost, StartedSubscription, SubscribeRequest, Subscription,
+};
+use base::{ByteSize, Clock};
 use protocol::Dialect;
 use telemetry::Metrics;
 
@@ -30,18 +32,21 @@ impl HistoryStore for GrowingHistory {
         Box::pin(async { Err(NotPersisted::Unavailable) })
     }
 
-    fn load(&self, _: &str, after: u64) -> StoredHistory {
-        let mut reads = self.reads.lock();
+    fn load(&self, _: &str, offsets: RangeInclusive<u64>) -> StoredHistory {
+        let (mut reads, after) = (self.reads.lock(), offsets.start() - 1);
         reads.push((thread::current().id(), after));
         let offset = 2 + reads.len() as u64;
         let line = |offset| (offset, format!(r#"{{"data":{offset},"at":1}}"#).into_bytes());
-        let kept = (after + 1..=offset).filter(|_| !*self.expired.lock());
+        let kept = (after + 1..=offset.min(*offsets.end())).filter(|_| !*self.expired.lock());
         StoredHistory { offset, entries: kept.map(line).collect() }
     }
 }
 
 fn hub(histories: &Arc<GrowingHistory>) -> Hub {
-    let mut options = TopicOptions { in_flight_max: 4, ..TopicOptions::default() };
+    hub_with(histories, TopicOptions { in_flight_max: 4, ..TopicOptions::default() })
+}
+
+fn hub_with(histories: &Arc<GrowingHistory>, mut options: TopicOptions) -> Hub {
     let durable = NamespaceOptions { durable: true, ..NamespaceOptions::open() };
     options.namespaces.insert("log".to_owned(), durable);
     let deps = HubDeps {
@@ -86,14 +91,36 @@ impl Listener for Subscriber {
     fn close_slow(&self) {}
 }
 
-fn subscribe(hub: &Hub, listener: Arc<Subscriber>) -> Subscription {
-    let (session, user, since, filter, about) = Default::default();
+fn start(hub: &Hub, listener: Arc<Subscriber>, since: Option<Position>) -> StartedSubscription {
+    let (session, user, filter, about) = Default::default();
     let (topic, dialect, presence) = ("log:a", Dialect { extensions: true, ..Dialect::LEGACY }, false);
     let request =
         SubscribeRequest { topic, session, user, dialect, listener, since, filter, presence, about };
-    let subscription = hub.subscribe(request).unwrap().subscription;
+    hub.subscribe(request).unwrap()
+}
+
+fn subscribe(hub: &Hub, listener: Arc<Subscriber>) -> Subscription {
+    let subscription = start(hub, listener, None).subscription;
     subscription.release();
     subscription
+}
+
+#[test]
+fn the_unread_replays_from_the_store_of_all_listeners_take_no_more_than_all_histories() {
+    actix_rt::System::new().block_on(async {
+        let options = TopicOptions { history_bytes_max: ByteSize::kib(4), ..TopicOptions::default() };
+        let hub = hub_with(&Arc::default(), options);
+        // As if other topics had taken the memory.
+        hub.history_changed(0, 4 << 10);
+        let resume = || start(&hub, Arc::default(), Some(Position { epoch: 7, offset: 2 }));
+        let unread = [resume(), resume(), resume(), resume()];
+        assert!(unread.iter().all(|it| it.replay == Some(Ok(1))));
+        assert_eq!(resume().replay, Some(Err(PositionLost::Expired)));
+        unread[0].subscription.release();
+        while resume().replay != Some(Ok(1)) {
+            tokio::task::yield_now().await;
+        }
+    });
 }
 
 #[test]

@@ -26,7 +26,7 @@ pub struct TopicOptions {
     /// Distinct patterns with subscribers, per namespace.
     pub patterns_max: usize,
     /// Bytes of all histories in memory. Beyond it, a publication evicts the oldest ones of its
-    /// topic.
+    /// topic. Durable ones are then read from the store, and their replays may take as much again.
     pub history_bytes_max: ByteSize,
     /// How long a topic without subscribers and history stays in memory, so that positions in it
     /// remain valid. A mirror evicts topics with a history too.

@@ -103,8 +103,11 @@ impl Hub {
             return Ok((position, past.map(|_| Vec::new())));
         };
         let state = self.lock_for_query(&topic);
-        let history = &state.history;
-        let position = topic.position(history.offset());
+        let position = topic.position(state.history.offset());
+        let after = since.map_or(position.offset.saturating_sub(limit as u64), |since| since.offset);
+        let is_known = since.is_none_or(|since| topic.has_reached(&state, since));
+        let stored = is_known.then(|| self.read_through(&topic, &state, after, limit.max(1))).flatten();
+        let history = stored.as_ref().unwrap_or(&state.history);
         let chosen = match since {
             Some(since) => history.since(topic.position(since.offset).epoch, since).map(|mut all| {
                 all.truncate(limit);

@@ -6,12 +6,12 @@ use std::sync::atomic::Ordering;
 use thiserror::Error;
 
 use super::Hub;
-use super::backlog::BacklogBytes;
 use super::filter::Filter;
 use super::listener::Listener;
 use super::member_description::MemberDescription;
 use super::position::Position;
 use super::presence::Presence;
+use super::read_through::Replay;
 use super::shard::Shard;
 use super::subscriber::{Membership, Subscriber};
 use super::subscription::Subscription;
@@ -144,17 +144,8 @@ impl Hub {
     ) -> StartedSubscription {
         // The subscriber gets a position, also if nothing is ever published.
         self.mark_observed(topic, state);
-        let replayed = request.listener.backlog_bytes().map_or(0, BacklogBytes::replayed);
-        let replay = request.since.map(|since| match topic.pattern {
-            Some(_) => Err(PositionLost::Pattern),
-            None => match state.history.since(topic.position(since.offset).epoch, since)? {
-                // Replays that are not read would keep histories in memory, one after the other.
-                missed if !missed.is_empty() && replayed > self.0.options.history_bytes_max.0 => {
-                    Err(PositionLost::Expired)
-                }
-                missed => Ok(missed),
-            },
-        });
+        let replay =
+            request.since.map(|since| self.replay(topic, state, since, request.listener.backlog_bytes()));
         let now = topic.position(state.history.offset());
         let position = request.since.filter(|_| matches!(replay, Some(Ok(_)))).unwrap_or(now);
         let mut sub = Subscriber {
@@ -170,7 +161,7 @@ impl Hub {
         };
         let replay = replay.map(|replay| replay.map(|missed| sub.hold(missed)));
         if !matches!(replay, Some(Ok(_))) {
-            sub.hold(Vec::new());
+            sub.hold(Replay::default());
         }
         match &replay {
             Some(replay) => self.count_replay(replay),

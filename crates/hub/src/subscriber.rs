@@ -11,6 +11,7 @@ use super::filter::Filter;
 use super::listener::{DeliveryError, Listener};
 use super::options::{NamespaceOptions, SlowPolicy};
 use super::publication::{About, Publication, PublicationKind};
+use super::read_through::Replay;
 use base::StarlingId;
 use protocol::{Dialect, Payload};
 
@@ -55,11 +56,11 @@ pub(super) enum OfferOutcome {
 impl Subscriber {
     /// Holds all publications back until the subscription is confirmed; `replays` go out first.
     /// Returns how many of them match the filter.
-    pub(super) fn hold(&mut self, replays: Vec<Arc<Publication>>) -> usize {
-        let wanted: Vec<_> = replays.into_iter().filter(|it| self.wants(it)).collect();
-        let count = wanted.len();
-        self.backlog = Some(SubscriberBacklog::new(&self.listener, wanted));
-        self.ensure_backlog().held = true;
+    pub(super) fn hold(&mut self, mut replay: Replay) -> usize {
+        replay.retain(|it| self.wants(it));
+        let count = replay.publications.len();
+        let backlog = self.backlog.insert(SubscriberBacklog::new(&self.listener, replay.publications));
+        (backlog.held, backlog.replay_memory) = (true, replay.memory);
         count
     }
 

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::Hub;
 use crate::durable_history::PublicationRecord;
+use crate::history::HistoryBuffer;
 use crate::outlet::PublicationStamp;
 use crate::position::Position;
 use crate::publication::Publication;
@@ -68,18 +69,25 @@ impl Hub {
             self.load(&topic, &mut state);
             self.postpone_eviction(&topic, &mut state);
             self.mark_observed(&topic, &mut state);
-            return Ok(tail(&topic, &state, query.since, bytes));
+            let after = if topic.has_reached(&state, query.since) { query.since.offset } else { 0 };
+            let stored = self.read_through(&topic, &state, after, usize::MAX);
+            return Ok(tail(&topic, (&state, stored.as_ref().unwrap_or(&state.history)), query.since, bytes));
         }
     }
 }
 
-fn tail(topic: &Topic, state: &TopicState, since: Position, bytes: usize) -> HistoryTail {
+fn tail(
+    topic: &Topic,
+    (state, history): (&TopicState, &HistoryBuffer),
+    since: Position,
+    bytes: usize,
+) -> HistoryTail {
     let sequenced = |it: &Arc<Publication>| {
         let after = topic.position(it.position.offset - 1);
         let stamp = PublicationStamp { after, position: it.position, at_ms: it.at_ms };
         SequencedPublication { request: PublicationRecord::of(it).into_request(&topic.name), stamp }
     };
-    let (history, diverged) = (&state.history, !topic.has_reached(state, since));
+    let diverged = !topic.has_reached(state, since);
     let newest_first = history.entries().rev().take(history.recoverable_within(bytes));
     let lacking = newest_first.take_while(|it| diverged || it.position.offset > since.offset);
     let mut publications: Vec<_> = lacking.map(sequenced).collect();

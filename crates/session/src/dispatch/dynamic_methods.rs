@@ -5,9 +5,8 @@ use std::collections::{HashMap, HashSet};
 use std::future::Future;
 use std::sync::Arc;
 
-use arc_swap::ArcSwap;
 use foldhash::fast::RandomState;
-use parking_lot::Mutex;
+use parking_lot::{Mutex, RwLock};
 use serde::de::DeserializeOwned;
 
 use super::context::Context;
@@ -30,8 +29,8 @@ pub struct DynamicMethods(Arc<Shared>);
 
 #[derive(Debug)]
 struct Shared {
-    /// Read without a lock, and replaced as a whole.
-    methods: ArcSwap<Table>,
+    /// Locked for writing only to insert or remove: calls do not wait while a schema is compiled.
+    methods: RwLock<Table>,
     /// Held while methods are changed.
     names: Mutex<Names>,
     defaults: MethodDefaults,
@@ -55,7 +54,7 @@ const MEASURED_MAX: usize = 1_000;
 
 impl DynamicMethods {
     pub(super) fn new(defaults: MethodDefaults, limits: RateLimiter, metrics: Arc<Metrics>) -> Self {
-        let (methods, names) = (ArcSwap::default(), Mutex::default());
+        let (methods, names) = (RwLock::default(), Mutex::default());
         Self(Arc::new(Shared { methods, names, defaults, limits, metrics }))
     }
 
@@ -118,10 +117,9 @@ impl DynamicMethods {
     /// existed.
     pub fn remove(&self, name: &str) -> bool {
         let _changing = self.0.names.lock();
-        let mut methods = Table::clone(&self.0.methods.load());
-        let existed = methods.remove(name).is_some();
-        self.0.methods.store(Arc::new(methods));
-        existed
+        // Its handler is dropped without the lock of the table.
+        let removed = self.0.methods.write().remove(name);
+        removed.is_some()
     }
 
     /// Lets a method that is added later replace this one, until [`DynamicMethods::confirm`].
@@ -136,14 +134,14 @@ impl DynamicMethods {
 
     /// Describes the public ones, sorted by name.
     pub fn describe(&self) -> Vec<MethodDescription> {
-        let mut methods: Vec<Arc<Method>> = self.0.methods.load().values().cloned().collect();
+        let mut methods: Vec<Arc<Method>> = self.0.methods.read().values().cloned().collect();
         methods.retain(|method| !method.options().private);
         methods.sort_by(|one, other| one.name().cmp(other.name()));
         methods.iter().map(|method| method.describe()).collect()
     }
 
     pub(crate) fn get(&self, name: &str) -> Option<Arc<Method>> {
-        self.0.methods.load().get(name).cloned()
+        self.0.methods.read().get(name).cloned()
     }
 
     /// Keeps the name of a method that is there from the start.
@@ -161,9 +159,10 @@ impl DynamicMethods {
         let name = MethodName::new(name)?;
         let shared = &self.0;
         let mut names = shared.names.lock();
-        let mut methods = Table::clone(&shared.methods.load());
         let replace = replace || names.provisional.contains(name.as_str());
-        if names.fixed.contains(name.as_str()) || methods.contains_key(name.as_str()) && !replace {
+        if names.fixed.contains(name.as_str())
+            || !replace && shared.methods.read().contains_key(name.as_str())
+        {
             return Err(RegistryError::Twice(name));
         }
         let measured = names.measured.contains(name.as_str()) || names.measured.len() < MEASURED_MAX;
@@ -177,8 +176,7 @@ impl DynamicMethods {
         method.compile_untrusted()?;
         method.limits = shared.limits.rules(name.as_str());
         names.provisional.remove(name.as_str());
-        methods.insert(name.as_str().into(), Arc::new(method));
-        shared.methods.store(Arc::new(methods));
+        let _replaced = shared.methods.write().insert(name.as_str().into(), Arc::new(method));
         Ok(())
     }
 }

@@ -246,6 +246,23 @@ async fn calls_wait_for_their_provider_to_return_but_not_for_ever() {
 }
 
 #[tokio::test]
+async fn thousands_of_provided_methods_are_known_after_a_restart() {
+    let machine = Machine::start(|config| config.services.everyone = true);
+    let mut providers = Vec::new();
+    for provider in 0..20 {
+        let methods =
+            Vec::from_iter((0..100).map(|it| json!({ "name": format!("device{provider}:do{it}") })));
+        let mut client = MockStarling::connect(machine.server.ws_url()).await;
+        client.request("services:provide", json!({ "methods": methods })).await.unwrap();
+        providers.push(client);
+    }
+    until("they are stored", || machine.server.store().view().count(b"session:service:") == 2_000).await;
+    let machine = machine.crash(0);
+    let methods = machine.server.starlings().filter(|_| true)[0].server().registry.dynamic().describe();
+    assert_eq!(methods.iter().filter(|method| method.name.starts_with("device")).count(), 2_000);
+}
+
+#[tokio::test]
 async fn a_call_that_may_have_run_is_not_told_that_its_method_is_unknown() {
     let machine = Machine::start(|config| config.services.everyone = true);
     let mut provider = MockStarling::connect(machine.server.ws_url()).await;

@@ -12,9 +12,9 @@ use store::{Command, Condition, Expiry, Store, StoreWork, Value, WorkResult};
 
 const PREFIX: &str = "session:service:";
 
-/// More methods, and longer descriptions, are not stored: they would delay each start.
-const METHODS_MAX: usize = 1_000;
+/// The bytes of one description, and of all. More are not stored: they would delay each start.
 const BYTES_MAX: usize = 16 * 1024;
+const TOTAL_BYTES_MAX: usize = 16 << 20;
 
 /// The pause after a failed write.
 const RETRY: Duration = Duration::from_secs(1);
@@ -29,6 +29,10 @@ struct Catalog {
     store: Option<Store>,
     /// What the store is to have.
     descriptions: BTreeMap<String, Value>,
+    /// Their length.
+    bytes: usize,
+    /// Whether the log has said that one was not stored.
+    has_warned: bool,
     /// The methods of which it may have something else.
     unsaved: BTreeSet<String>,
     is_saving: bool,
@@ -39,6 +43,7 @@ impl ServiceCatalog {
         let mut catalog = Catalog { store: store.cloned(), ..Catalog::default() };
         for (key, entry) in store.map(Store::view).iter().flat_map(|view| view.prefix(PREFIX.as_bytes())) {
             let name = String::from_utf8_lossy(&key[PREFIX.len()..]).into_owned();
+            catalog.bytes += entry.value.len();
             catalog.descriptions.insert(name, entry.value.clone());
         }
         Self(Arc::new(Mutex::new(catalog)))
@@ -54,11 +59,9 @@ impl ServiceCatalog {
         let json = method.and_then(|method| serde_json::to_vec(method).ok());
         let mut catalog = self.0.lock();
         let Some(store) = catalog.store.clone() else { return };
-        let was_stored = catalog.descriptions.remove(name).is_some();
-        match json.filter(|json| json.len() <= BYTES_MAX && catalog.descriptions.len() < METHODS_MAX) {
-            Some(json) => drop(catalog.descriptions.insert(name.to_owned(), Value::json(json))),
-            None if was_stored => {}
-            None => return,
+        let was_stored = catalog.remove(name);
+        if !json.is_some_and(|json| catalog.insert(name, json)) && !was_stored {
+            return;
         }
         catalog.unsaved.insert(name.to_owned());
         if !std::mem::replace(&mut catalog.is_saving, true) {
@@ -88,6 +91,28 @@ impl ServiceCatalog {
         let work = names.iter().map(|name| write(name, catalog.descriptions.get(name).cloned())).collect();
         catalog.is_saving = !names.is_empty();
         catalog.is_saving.then_some((names, work))
+    }
+}
+
+impl Catalog {
+    fn remove(&mut self, name: &str) -> bool {
+        self.descriptions.remove(name).inspect(|description| self.bytes -= description.len()).is_some()
+    }
+
+    /// Adds a description, if there is room for it.
+    fn insert(&mut self, name: &str, json: Vec<u8>) -> bool {
+        let fits = json.len() <= BYTES_MAX && self.bytes + json.len() <= TOTAL_BYTES_MAX;
+        if fits {
+            self.bytes += json.len();
+            self.descriptions.insert(name.to_owned(), Value::json(json));
+        } else if !std::mem::replace(&mut self.has_warned, true) {
+            tracing::warn!(
+                method = name,
+                "the description of a provided method is over 16 KiB, or all are over 16 MiB: after a \
+                restart, such methods are unknown until a provider is back"
+            );
+        }
+        fits
     }
 }
 

@@ -38,6 +38,8 @@ pub(super) struct PresentSession {
     pub(super) since_ms: u64,
     /// The number of the current absence, while the session is disconnected.
     pub(super) away: Option<u32>,
+    /// Its place in the sessions of its user: thousands of devices may share an account.
+    index: usize,
 }
 
 #[derive(Debug, Default)]
@@ -100,8 +102,9 @@ impl Presence {
             Some((known, _)) => Arc::clone(known),
             None => user.into(),
         });
+        let index = user.as_ref().and_then(|user| self.users.get(user)).map_or(0, |it| it.sessions.len());
         let entry =
-            PresentSession { user: user.clone(), about: about.cloned(), since_ms: now_ms, away: None };
+            PresentSession { user: user.clone(), about: about.cloned(), since_ms: now_ms, away: None, index };
         self.sessions.insert(session, entry);
         match user {
             Some(user) => {
@@ -180,7 +183,7 @@ impl Presence {
 
     /// Removes a session immediately.
     pub(super) fn leave(&mut self, session: StarlingId) -> PresenceChanged {
-        let Some(PresentSession { user, about, .. }) = self.sessions.remove(&session) else {
+        let Some(PresentSession { user, about, index, .. }) = self.sessions.remove(&session) else {
             return PresenceChanged::No;
         };
         let Some(user) = user else {
@@ -188,7 +191,10 @@ impl Presence {
             return self.record_leave(MemberIdentity::Session(session), about.is_some());
         };
         let Some(entry) = self.users.get_mut(&user) else { return PresenceChanged::No };
-        entry.sessions.retain(|other| *other != session);
+        entry.sessions.swap_remove(index);
+        if let Some(moved) = entry.sessions.get(index).and_then(|moved| self.sessions.get_mut(moved)) {
+            moved.index = index;
+        }
         if !entry.sessions.is_empty() {
             let was_shown = about.is_some() && entry.about == about;
             return if was_shown { self.describe_user(user, None) } else { PresenceChanged::No };

@@ -226,6 +226,30 @@ async fn a_standby_that_is_far_away_is_replaced_by_a_nearer_node() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_leader_hands_over_only_when_its_new_standby_has_the_copy() {
+    let config = format!("{LATE_ELECTIONS}cluster.heartbeat = \"500ms\"\nlimits.enabled = false{TOPICS}");
+    let mut cluster = Cluster::planned("serve", &config);
+    let cables = cluster.add_cables().await;
+    (0..3).for_each(|node| cluster.run(node));
+    let leader = cluster.leader();
+    let [standby, slow] = [(leader + 1) % 3, (leader + 2) % 3];
+    cluster.kill(slow);
+    for topic in 0..24 {
+        publish(&cluster, leader, &format!("chat:big{topic}"), vec![json!("x".repeat(50_000)); 4]).await;
+    }
+    cluster.wait_for_standby(leader);
+    cluster.run(slow);
+    cluster.serves(slow);
+    let mut ann = absent_subscriber(&cluster, leader, &["chat:a"]).await;
+    // The copy takes six seconds then.
+    cables[slow].delay(Duration::from_millis(20));
+    cluster.kill(standby);
+    publish(&cluster, leader, "chat:a", [json!(1)]).await;
+    wait_for("another node leads", || cluster.admin(leader, &["transfer"]));
+    assert_eq!(resume_on(&cluster, slow, &mut ann).await["chat:a"]["replayed"], 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn what_a_redis_client_has_published_survives_the_leader() {
     let (mut cluster, [leader, _, other]) = with_known_standby().await;
     let mut ann = absent_subscriber(&cluster, other, &["channels:a"]).await;

@@ -52,6 +52,16 @@ impl TopicReplicator {
         join_all(self.slots.iter().map(ReplicationSlot::run)).await;
     }
 
+    /// While clients are still served before a handover: waits until there is an in-sync copy, if
+    /// there can be one. In a rolling restart, the standby has just lost its own.
+    pub(crate) async fn wait_for_standby(&self) {
+        while !self.candidates.is_empty()
+            && !join_all(self.slots.iter().map(ReplicationSlot::probe)).await.contains(&true)
+        {
+            sleep(RETRY).await;
+        }
+    }
+
     /// Before a handover: waits until there is an in-sync copy, if there can be one, and each has
     /// everything. The next leader may choose any.
     pub(crate) async fn flush(&self) {

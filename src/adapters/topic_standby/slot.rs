@@ -39,7 +39,9 @@ pub(super) struct ReplicationSlot {
     /// Whether its standby is among the in-sync copies, or is being added.
     is_in_sync: watch::Sender<bool>,
     flush_requested: Notify,
-    /// The standby is in sync, and has acknowledged everything.
+    /// The standby is in sync, and has just answered.
+    answered: Notify,
+    /// It has also acknowledged everything.
     flushed: Notify,
 }
 
@@ -61,8 +63,8 @@ impl ReplicationSlot {
         in_sync: &Arc<InSyncCopies>,
     ) -> Self {
         let (candidates, in_sync) = (Arc::clone(candidates), Arc::clone(in_sync));
-        let (is_in_sync, flush_requested, flushed) = Default::default();
-        Self { number, source, candidates, in_sync, is_in_sync, flush_requested, flushed }
+        let (is_in_sync, flush_requested, answered, flushed) = Default::default();
+        Self { number, source, candidates, in_sync, is_in_sync, flush_requested, answered, flushed }
     }
 
     /// Keeps the fastest follower current that no other slot has, and the next one if that fails.
@@ -92,10 +94,19 @@ impl ReplicationSlot {
 
     /// Waits until the standby has everything. Returns `false` if none is in sync.
     pub(super) async fn flush(&self) -> bool {
-        let (flushed, mut is_in_sync) = (self.flushed.notified(), self.is_in_sync.subscribe());
+        self.send_until(&self.flushed).await
+    }
+
+    /// Checks that a standby is in sync and still answers.
+    pub(super) async fn probe(&self) -> bool {
+        self.send_until(&self.answered).await
+    }
+
+    async fn send_until(&self, signal: &Notify) -> bool {
+        let (signal, mut is_in_sync) = (signal.notified(), self.is_in_sync.subscribe());
         self.flush_requested.notify_one();
         tokio::select! {
-            () = flushed => true,
+            () = signal => true,
             _ = is_in_sync.wait_for(|is_in_sync| !is_in_sync) => false,
         }
     }
@@ -147,6 +158,7 @@ impl ReplicationSlot {
         let mut surplus = pin!(self.surplus(copy));
         while self.in_sync.is_stored() {
             self.send_pending(standby, copy.copy).await?;
+            self.answered.notify_waiters();
             if self.source.pending() == 0 {
                 self.flushed.notify_waiters();
             }

@@ -91,24 +91,28 @@ impl RunningServer {
     }
 
     /// The lame duck period before a handover: waits for the requests and the own jobs that run
-    /// now, while all clients are still served. Later, the whole cluster would wait with them.
-    /// Then it ends the keep-alive connections of HTTP, which would go on leading to this server.
+    /// now, and for a standby, while all clients are still served. Later, the whole cluster would
+    /// wait with them. Then it ends the keep-alive connections of HTTP, which would go on leading
+    /// to this server.
     pub(in crate::app) fn finish_earlier_work(&mut self) -> impl Future + use<> {
         let in_flight = &self.gateway.shared.connection_metrics.in_flight;
         info!(requests = in_flight.get(), "preparing to hand over");
         let earlier = Arc::clone(self.earlier_requests.insert(Arc::new(in_flight.mark())));
-        let queue = self.domain.queue.clone();
-        let requests = async move {
+        let (queue, replicator) = (self.domain.queue.clone(), self.domain.topic_replicator.clone());
+        let work = async move {
             let mut retry = LONG_POLL_RETRY;
             while earlier.are_running() {
                 queue.iter().for_each(jobs::JobQueue::end_long_polls);
                 wait_until(retry, || !earlier.are_running()).await;
                 retry *= 2;
             }
+            if let Some(replicator) = replicator {
+                replicator.wait_for_standby().await;
+            }
         };
         let limit = self.gateway.options.get().drain_timeout.get();
         let http = self.gateway.http.clone();
-        join(tokio::time::timeout(limit, requests), self.workers.stop())
+        join(tokio::time::timeout(limit, work), self.workers.stop())
             .then(async move |_| http.end_keep_alive().await)
     }
 

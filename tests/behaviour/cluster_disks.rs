@@ -4,6 +4,8 @@ use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
 
+use serde_json::json;
+
 use crate::cluster_clients::connect;
 use crate::cluster_follower_drain::{events_socket, overlap_calls};
 use crate::cluster_members::catches_up;
@@ -158,6 +160,22 @@ fn a_leader_with_room_does_not_fill_the_disks_of_its_followers() {
     assert_eq!(cluster.ask(1, "FLUSHALL"), "+OK");
     wait_for("there is room", || set_large(&cluster, "after"));
     (1..3).for_each(|node| catches_up(&cluster, node, 0));
+}
+
+#[test]
+fn only_administrators_write_audit_records_into_the_rest_of_the_reserve() {
+    let mut cluster = Cluster::planned("serve", LATE_ELECTIONS);
+    if !cluster.members.iter_mut().all(|member| use_small_disk(member, 10)) {
+        return;
+    }
+    (0..3).for_each(|node| cluster.run(node));
+    cluster.login(0);
+    let account = json!({ "username": "mallory", "password": "a long password" });
+    let register = || cluster.http(0, "POST /api/v1/rpc/auth:register", "", &account).unwrap();
+    let (status, answer) = register();
+    assert!(status == 507 && answer.to_string().contains("nearly out of disk space"), "{answer}");
+    cluster.members.iter().for_each(|member| fs::remove_file(small_disk(member).join("ballast")).unwrap());
+    wait_for("there is room", || (register().0 == 200).then_some(()));
 }
 
 #[tokio::test(flavor = "multi_thread")]

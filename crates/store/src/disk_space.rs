@@ -40,6 +40,8 @@ pub(crate) struct ClusterDiskSpace {
     pub(crate) own: DiskSpace,
     /// That of the fullest follower which it needs for a majority.
     pub(crate) quorum: DiskSpace,
+    /// The free bytes of the fuller one, less the leader's writes since; `None` without a cluster.
+    pub(crate) free: Option<u64>,
 }
 
 /// A write, as far as it matters for the disk.
@@ -53,15 +55,17 @@ pub(crate) struct DiskWrite {
 
 impl DiskWrite {
     /// The bytes that must stay free after it. As in a full store, what clients can grow at will
-    /// stops first, and what makes room stops last. Only small writes may take a snapshot's room.
+    /// stops first, and what makes room stops last. Nothing that a user can grow may take a
+    /// snapshot's room.
     pub(crate) fn required_free(self, snapshot: u64, headroom: Headroom) -> u64 {
-        let is_small = self.bytes <= SMALL_BYTES;
         match headroom {
             Headroom::None if self.grows => snapshot + RESERVE,
             Headroom::None | Headroom::Sessions => snapshot + RESERVE / 2,
-            Headroom::Users | Headroom::Maintenance if is_small && !self.grows => RESERVE / 4,
-            Headroom::Requests if is_small => RESERVE / 8,
-            Headroom::Requests | Headroom::Users | Headroom::Maintenance => snapshot + RESERVE * 3 / 8,
+            Headroom::Requests => snapshot + RESERVE * 7 / 16,
+            Headroom::Users | Headroom::Maintenance if self.bytes <= SMALL_BYTES && !self.grows => {
+                RESERVE / 4
+            }
+            Headroom::Users | Headroom::Maintenance => snapshot + RESERVE * 3 / 8,
             // A leader cannot start its server without these.
             Headroom::Administration | Headroom::Unlimited => 0,
         }

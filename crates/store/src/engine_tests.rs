@@ -290,6 +290,6 @@ fn only_small_writes_of_the_server_take_the_room_of_a_snapshot() {
     assert!(!fits(set("b", &large), 34), "its record may be longer");
     assert!(!fits(set("a", "3"), 15) && !fits(expire(), 15) && fits(set("job:1", "result"), 15));
     assert!(!fits(set("job:1", "a longer result"), 11) && fits(set("job:1", "done"), 11));
-    assert!(!fits(set("session:call:1", &large), 11) && fits(set("session:call:1", "1"), 5));
+    assert!(!fits(set("session:call:1", "1"), 13) && fits(set("session:call:1", "1"), 15));
     assert!(fits(set("auth:1", "1"), 0) && fits(Command::delete(&b"a"[..]), 0));
 }

@@ -123,9 +123,10 @@ impl StoreLimits {
         if fits { Ok(()) } else { Err(CommandError::DiskNearlyFull) }
     }
 
-    /// Counts bytes that go to the log against the free space of the disk.
-    pub(super) fn note_written(&mut self, bytes: usize) {
+    /// Counts bytes that go to the log against the free space of the disk. Returns what is left.
+    pub(super) fn note_written(&mut self, bytes: usize) -> Option<u64> {
         self.disk_free = self.disk_free.map(|free| free.saturating_sub(bytes as u64));
+        self.disk_free
     }
 
     /// Checks that a store has room for so many more bytes, without any headroom.
@@ -184,13 +185,25 @@ impl Store {
         self.0.shared.disk.free_bytes(&self.0.options.data_dir)
     }
 
-    /// Checks that the store exceeds its limit by no more than `headroom`.
+    /// Checks that keys with this `headroom` may still grow.
     ///
     /// # Errors
-    /// [`CommandError::Quota`] if it does.
+    /// [`CommandError::Quota`] if the store exceeds its limit by more, and on a cluster
+    /// [`CommandError::DiskNearlyFull`] if their part of the disk reserve is used up.
     pub fn check_headroom(&self, headroom: Headroom) -> Result<(), CommandError> {
         let limits = StoreLimits::of(self.options());
-        limits.check_total(limits.counted(&self.view()), headroom)
+        limits.check_total(limits.counted(&self.view()), headroom)?;
+        self.check_disk_reserve(0, headroom)
+    }
+
+    /// On a cluster: checks that so many more bytes leave the disk reserve, for keys that the
+    /// engine lets pass.
+    pub(super) fn check_disk_reserve(&self, bytes: usize, headroom: Headroom) -> Result<(), CommandError> {
+        let Some(free) = self.0.shared.disk_space.lock().free else { return Ok(()) };
+        let snapshot = snapshot::size_of(&self.view().into_state());
+        let required = DiskWrite { bytes, grows: true }.required_free(snapshot, headroom);
+        let fits = free >= required + ENCODING_FACTOR * bytes as u64;
+        if fits { Ok(()) } else { Err(CommandError::DiskNearlyFull) }
     }
 }
 

@@ -81,7 +81,9 @@ impl UniverseEvents {
     /// Keys, jobs and topics do not need it.
     pub(super) fn unavailable(directory: &Path, error: &ObjectStoreError) -> ObjectStore {
         let remedy = match error {
-            ObjectStoreError::Refused(_) => "raise store.data_bytes_max, so that the history fits",
+            ObjectStoreError::Refused(_) => {
+                "raise store.data_bytes_max or make room on the disks, so that the history fits"
+            }
             ObjectStoreError::Store(_) => "the next start tries again",
             _ if error.is_os_error() => "fix the cause, such as a full disk, and restart the server",
             _ => "restore objects.redb from a backup, or remove it to start without history",

@@ -18,7 +18,9 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use super::pack::{pack, unpack_verified};
 use super::{Contents, ObjectStoreError, ObjectStoreStats, ObjectTotals, ObjectVisitor};
 use crate::limits::StoreLimits;
-use crate::{AtomicCommit, Command, CommitOutcome, Store, StoreError, StoreWork, Value, View, WorkResult};
+use crate::{
+    AtomicCommit, Command, CommitOutcome, Headroom, Store, StoreError, StoreWork, Value, View, WorkResult,
+};
 use trie::ContentId;
 
 /// The prefix of the keys of objects.
@@ -131,7 +133,8 @@ impl ObjectKeys {
         let Source::Store(store) = &self.source else { return Ok(()) };
         let limits = StoreLimits::of(store.options());
         let bytes = new.bytes as usize + new.objects as usize * limits.overhead(OBJECT_KEY_BYTES);
-        Ok(limits.check_room(&store.view(), bytes)?)
+        limits.check_room(&store.view(), bytes)?;
+        Ok(store.check_disk_reserve(bytes, Headroom::None)?)
     }
 
     pub(super) fn check_room_for(

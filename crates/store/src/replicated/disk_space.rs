@@ -25,12 +25,12 @@ impl Replica {
         }
         let free = shared.disk.free_bytes(&self.0.options.data_dir).filter(|_| !is_saving())?;
         let of_quorum = of_quorum.unwrap_or(u64::MAX);
-        let mut state = self.0.state.lock();
-        state.engine.limits.disk_free = Some(free.min(of_quorum));
+        let (mut state, usable) = (self.0.state.lock(), Some(free.min(of_quorum)));
+        state.engine.limits.disk_free = usable;
         let snapshot = snapshot::size_of(&state.committed);
         drop(state);
         let [own, quorum] = [free, of_quorum].map(|free| DiskSpace::of(free, snapshot, log.file_bytes()));
-        *shared.disk_space.lock() = ClusterDiskSpace { own, quorum };
+        *shared.disk_space.lock() = ClusterDiskSpace { own, quorum, free: usable };
         Some(free)
     }
 }

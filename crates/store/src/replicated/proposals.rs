@@ -272,7 +272,7 @@ impl ReplicaState {
             let (done, commit) = self.engine.apply(work, at);
             events::refused(&shared.atlas, &done);
             let written = commit.map_or(0, |commit| batch.add(commit));
-            self.engine.limits.note_written(written);
+            shared.disk_space.lock().free = self.engine.limits.note_written(written);
             done
         };
         work.into_iter().map(&mut execute).collect()

@@ -6,6 +6,7 @@ use std::process::Command;
 
 use serde_json::json;
 
+use crate::backups::run;
 use crate::cluster_clients::connect;
 use crate::cluster_follower_drain::{events_socket, overlap_calls};
 use crate::cluster_members::catches_up;
@@ -100,6 +101,39 @@ fn a_log_that_would_fill_the_disks_is_compacted_early() {
     let leader = cluster.leader();
     (0..120).for_each(|_| wait_for("there is room", || set_large(&cluster, "same")));
     (0..3).for_each(|node| catches_up(&cluster, node, leader));
+}
+
+#[test]
+fn a_store_without_a_cluster_compacts_its_log_early_too() {
+    let mut alone = Cluster::planned("atlas", "");
+    if !use_small_disk(&mut alone.members[0], 48) {
+        return;
+    }
+    alone.launch(0, &[]);
+    for number in 0..240 {
+        alone.ask(0, &format!("SET last {number}"));
+        set_large(&alone, "same").unwrap();
+    }
+    // As the next start would find it.
+    let (disk, copy) = (small_disk(&alone.members[0]), alone.members[0].directory.with_extension("copy"));
+    let (done, said) =
+        run(&["backup", "create", "--data-dir", disk.to_str().unwrap(), copy.to_str().unwrap()], "");
+    assert!(done && said.contains("revision 480"), "{said}");
+}
+
+#[test]
+fn a_store_without_a_cluster_gives_up_its_previous_snapshot_for_the_next() {
+    let mut alone = Cluster::planned("atlas", "");
+    if !use_small_disk(&mut alone.members[0], 40) {
+        return;
+    }
+    alone.launch(0, &[]);
+    // Two snapshots fit, three do not.
+    (0..30).for_each(|number| wait_for("there is room", || set_large(&alone, &format!("key{number}"))));
+    for number in 0..4 {
+        alone.ask(0, &format!("SET last {number}"));
+        assert_eq!(alone.ask(0, "SAVE"), "+OK");
+    }
 }
 
 #[test]

@@ -132,6 +132,15 @@ impl Cluster {
     }
 
     pub(crate) fn run_with(&mut self, number: usize, more: &[&str]) {
+        let [name, address] = [&self.members[number].name, &self.members[number].address].map(String::clone);
+        self.launch(
+            number,
+            &[&["--raft=true", "--raft-node-id", &name, "--raft-addr", &address], more].concat(),
+        );
+    }
+
+    /// Starts the program with these flags only: without those of Raft, it is no node.
+    pub(crate) fn launch(&mut self, number: usize, flags: &[&str]) {
         let member = &mut self.members[number];
         let limit = self.descriptors_max.map_or_else(|| "$(ulimit -n)".to_owned(), |limit| limit.to_string());
         let mut command = Command::new("env");
@@ -139,19 +148,12 @@ impl Cluster {
             .args(&member.launcher)
             .args(["sh", "-c", &format!("ulimit -n {limit} && exec \"$0\" \"$@\"")])
             .arg(env!("CARGO_BIN_EXE_helios"))
-            .args([
-                self.program,
-                "--raft=true",
-                "--raft-node-id",
-                &member.name,
-                "--raft-addr",
-                &member.address,
-            ])
+            .arg(self.program)
             .arg("--data-dir")
             .arg(&member.directory)
             .arg("--config")
             .arg(self.directory.path().join("helios.toml"))
-            .args(more)
+            .args(flags)
             .env("HELIOS__ATLAS__LISTEN", &member.clients)
             .env("HELIOS__GATEWAY__LISTEN", &member.web)
             .env("HELIOS__TELEMETRY__LISTEN", &member.metrics)

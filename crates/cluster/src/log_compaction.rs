@@ -4,7 +4,7 @@ use tokio::time::Instant;
 
 use crate::node::{HOUSEKEEPING, RaftNode};
 use crate::state_machine::SNAPSHOT_RETRY;
-use store::{DiskSpace, StoreError};
+use store::{DiskSpace, RECLAIMABLE_MIN, StoreError};
 
 /// The snapshot threshold is at least the size of the store divided by this, which bounds write
 /// amplification.
@@ -13,9 +13,7 @@ const STORE_PART: usize = 16;
 /// For followers that catch up, the log may grow to this multiple of the snapshot threshold.
 const CATCH_UP_FACTOR: usize = 4;
 
-/// On a disk that is short of space: the bytes that make a snapshot worthwhile, and the size at
-/// which a segment ends.
-const RECLAIMABLE_MIN: u64 = 8 << 20;
+/// The size at which a segment ends on a disk that is short of space.
 const SHORT_SEGMENT_BYTES: u64 = 1 << 20;
 
 impl RaftNode {

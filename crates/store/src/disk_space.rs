@@ -7,6 +7,9 @@ use super::headroom::Headroom;
 /// What the application must leave free beside the room for a snapshot, in bytes.
 pub(crate) const RESERVE: u64 = 32 << 20;
 
+/// On a disk that is short of space: the bytes of the log that make a snapshot worthwhile.
+pub const RECLAIMABLE_MIN: u64 = 8 << 20;
+
 /// The largest write that counts as small, in bytes: the record of a login, for example.
 const SMALL_BYTES: usize = 4 << 10;
 

@@ -7,9 +7,9 @@
 //!
 //! Reading order: `value`, `change`, `command`, `transaction`, `deadlines`, `state`, `engine`
 //! (pure); `disk`, `data_directory`, `log`, `snapshot`, `manifest`, `recovery`, `log_writer`
-//! (files); `queue`, `writer`, `writer_thread`, `combining`, `snapshot_scheduler` (the writer);
-//! `watch`, `watch_registry` (watches); `objects`, `tools`; `replicated` (one node of a cluster, in
-//! place of the writer thread).
+//! (files); `queue`, `writer`, `writer_thread`, `combining`, `snapshot_scheduler`,
+//! `early_compaction` (the writer); `watch`, `watch_registry` (watches); `objects`, `tools`;
+//! `replicated` (one node of a cluster, in place of the writer thread).
 
 mod archive;
 mod capped_list;
@@ -24,6 +24,7 @@ pub mod disk;
 mod disk_space;
 mod disk_stall;
 mod dry_run;
+mod early_compaction;
 mod edits;
 mod engine;
 mod error;
@@ -79,7 +80,7 @@ pub use change::{Change, ChangeList, CommitRecord};
 pub use command::{AtomicCommit, Check, Command, Condition, Expiry, StoreWork, WEIGHT_BYTES};
 pub use data_directory::{MANUAL_STAGING, SCHEDULED_STAGING};
 pub use deps::StoreDeps;
-pub use disk_space::DiskSpace;
+pub use disk_space::{DiskSpace, RECLAIMABLE_MIN};
 pub use error::{OpenError, StoreError};
 pub use headroom::Headroom;
 pub use health::Health;
@@ -158,7 +159,7 @@ impl Store {
         let shared = Arc::new(StoreShared::new(queue, state.clone(), watches, (disk, clock, metrics)));
         shared.began_with(directory, log_writer.last_snapshot());
         let engine = CommandEngine::new(state, StoreLimits::of(options));
-        let writer = StoreWriter::new(Arc::clone(&shared), engine, log_writer, options.clone());
+        let mut writer = StoreWriter::new(Arc::clone(&shared), engine, log_writer, options.clone());
         writer.measure();
         let writer = Arc::new(Mutex::new(Some(Box::new(writer))));
         let thread = Some(writer_thread::start(Arc::clone(&writer), Arc::clone(&shared), lock)?);

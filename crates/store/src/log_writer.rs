@@ -219,9 +219,26 @@ impl LogWriter {
         // A second snapshot of the same revision replaces the first.
         self.manifest.snapshots.retain(|known| *known != revision);
         self.manifest.snapshots.insert(0, revision);
-        self.manifest.snapshots.truncate(2);
-        // With a single snapshot the whole log is kept, in case that snapshot is damaged.
-        let base = if self.manifest.snapshots.len() == 2 { self.manifest.snapshots[1] } else { 0 };
+        self.compact(2, before)
+    }
+
+    /// Deletes all that recovery needs only if the newest snapshot is damaged, and the snapshots up
+    /// to `revision` that the manifest does not name. None may be running.
+    pub(super) fn drop_fallback(&mut self, revision: u64) -> io::Result<()> {
+        self.remove_unknown(revision + 1);
+        let StoreManifest { snapshots, segments, .. } = &self.manifest;
+        let is_old = |newest: &u64| segments.get(1).is_some_and(|second| *second <= newest + 1);
+        if snapshots.len() > 1 || snapshots.first().is_some_and(is_old) {
+            self.compact(1, self.manifest.clone())?;
+        }
+        Ok(())
+    }
+
+    /// Keeps so many snapshots and their log. After an error, the manifest is that from `before`.
+    fn compact(&mut self, kept: usize, before: StoreManifest) -> io::Result<()> {
+        self.manifest.snapshots.truncate(kept);
+        // With fewer snapshots the whole log is kept, in case they are damaged.
+        let base = self.manifest.snapshots.get(kept - 1).copied().unwrap_or(0);
         // Keep the segment that has the first record after `base`, and all later ones.
         let needed = self.manifest.segments.iter().rposition(|first| *first <= base + 1).unwrap_or(0);
         self.manifest.segments.drain(..needed);
@@ -279,12 +296,15 @@ impl LogWriter {
 
     /// Deletes obsolete files. Errors are ignored: such files do no harm.
     fn remove_leftovers(&self) {
+        self.remove_unknown(self.last_snapshot().unwrap_or(0));
+    }
+
+    fn remove_unknown(&self, snapshots_below: u64) {
         let known = self.manifest.files(&self.directory);
         let oldest = self.manifest.segments.first().copied().unwrap_or(1);
-        let newest = self.manifest.snapshots.first().copied().unwrap_or(0);
         for path in self.disk.list(&self.directory).unwrap_or_default() {
             let superfluous = log::segment_first(&path).is_some_and(|first| first < oldest)
-                || snapshot::revision_of(&path).is_some_and(|revision| revision < newest);
+                || snapshot::revision_of(&path).is_some_and(|revision| revision < snapshots_below);
             if superfluous && !known.contains(&path) {
                 let _ = self.disk.remove(&path);
             }

@@ -36,6 +36,7 @@ impl StoreWriter {
         if rarely {
             self.last_maintenance = Instant::now();
             self.measure();
+            self.make_room();
             if matches!(health, Health::Full(_)) {
                 self.heal();
             }
@@ -46,8 +47,12 @@ impl StoreWriter {
     /// Whether the last segment of the log is full.
     pub(super) fn rotation_is_due(&self) -> bool {
         let long = self.log_writer.segment_bytes() >= self.options.segment_bytes.0 as u64;
-        long && !self.options.in_memory
-            && self.rotation_failed.is_none_or(|at| at.elapsed() >= MAINTENANCE_INTERVAL)
+        long && !self.options.in_memory && self.may_rotate()
+    }
+
+    /// Whether no rotation has failed just now.
+    pub(super) fn may_rotate(&self) -> bool {
+        self.rotation_failed.is_none_or(|at| at.elapsed() >= MAINTENANCE_INTERVAL)
     }
 
     fn rotate(&mut self) {
@@ -61,11 +66,13 @@ impl StoreWriter {
         }
     }
 
-    /// Updates the gauges of the metrics.
-    pub(super) fn measure(&self) {
-        self.shared.measure(&self.options);
+    /// Measures the disk, and updates the gauges of the metrics.
+    pub(super) fn measure(&mut self) {
+        let free = self.shared.measure(&self.options);
         if !self.options.in_memory {
-            self.shared.atlas.aof_size_bytes.set(self.log_writer.log_bytes() as i64);
+            let log = self.log_writer.log_bytes();
+            self.shared.atlas.aof_size_bytes.set(log as i64);
+            self.snapshots.log_room = free.map(|free| free.saturating_add(log));
         }
     }
 

@@ -28,7 +28,7 @@ pub struct StoreOptions {
     /// Growth of the log between snapshots; 0B switches it off.
     pub snapshot_log_bytes: ByteSize,
     /// The shortest time between two automatic snapshots. It is always at least ten times as long
-    /// as writing the last one took.
+    /// as writing the last one took. A disk that is short of space overrides both.
     pub snapshot_pause: DurationOption,
     /// The size at which the log starts a new segment file.
     pub segment_bytes: ByteSize,

@@ -92,16 +92,14 @@ impl StoreShared {
         View::new((**self.published.load()).clone(), self.clock.now_ms())
     }
 
-    /// Updates the gauges of the metrics.
-    pub(super) fn measure(&self, options: &StoreOptions) {
+    /// Updates the gauges of the metrics. Returns the free bytes of the disk.
+    pub(super) fn measure(&self, options: &StoreOptions) -> Option<u64> {
         let (atlas, view) = (&self.atlas, self.view());
         atlas.store_keys.set(view.len() as i64);
         atlas.store_bytes.set(view.bytes() as i64);
         atlas.store_usage.set(StoreLimits::of(options).usage(&view));
         atlas.watches.set(self.watches.len() as i64);
-        if let Some(bytes) = self.disk.free_bytes(&options.data_dir) {
-            atlas.disk_free_bytes.set(bytes as i64);
-        }
+        self.disk.free_bytes(&options.data_dir).inspect(|bytes| atlas.disk_free_bytes.set(*bytes as i64))
     }
 
     pub(super) fn saved(&self, revision: u64) {

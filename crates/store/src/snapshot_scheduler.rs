@@ -39,6 +39,8 @@ pub(super) struct SnapshotScheduler {
     took: Duration,
     /// Commits since the last snapshot started.
     commits: u64,
+    /// The bytes of the log and of the free space together, when the disk was last measured.
+    pub(super) log_room: Option<u64>,
 }
 
 impl SnapshotScheduler {
@@ -53,11 +55,21 @@ impl SnapshotScheduler {
             began: Instant::now(),
             took: Duration::ZERO,
             commits: revision.saturating_sub(last.unwrap_or(0)),
+            log_room: None,
         }
     }
 
     pub(super) fn add_request(&mut self, answer: oneshot::Sender<Result<u64, StoreError>>) {
         self.requested.push(answer);
+    }
+
+    pub(super) fn is_running(&self) -> bool {
+        self.running.is_some()
+    }
+
+    /// Whether snapshots have taken at most their share of the time.
+    pub(super) fn has_paused(&self) -> bool {
+        self.began.elapsed() >= self.took * PAUSE_FACTOR
     }
 
     pub(super) fn count(&mut self, commits: usize) {
@@ -113,6 +125,9 @@ impl StoreWriter {
         if snapshots.running.is_some() || options.in_memory {
             return false;
         }
+        if self.compaction_is_due() {
+            return true;
+        }
         let since = snapshots.began.elapsed();
         if snapshots.commits == 0 || since < options.snapshot_pause.get().max(snapshots.took * PAUSE_FACTOR) {
             return false;
@@ -141,6 +156,7 @@ impl StoreWriter {
         match self.rotate_log() {
             Ok(()) => {}
             Err(LogWriteError::Full(error)) => {
+                self.rotation_failed = Some(Instant::now());
                 self.shared.snapshot_failed();
                 events::snapshot_failed(&self.shared.atlas, &error.to_string());
                 return refuse(answers, &error.to_string());
@@ -202,6 +218,7 @@ impl StoreWriter {
             let _ = answer.send(result);
         }
         self.measure();
+        self.make_room();
     }
 }
 

@@ -1,0 +1,52 @@
+//! Early compaction of a store without a cluster, on a disk that is short of space. Once a snapshot
+//! no longer fits, the log only grows, until not even a deletion can be written.
+
+use super::disk_space::{DiskSpace, RECLAIMABLE_MIN};
+use super::health::Health;
+use super::snapshot;
+use super::writer::StoreWriter;
+
+/// A disk that is short of space.
+struct Shortage {
+    /// The bytes that the next snapshot leaves free; `None` if it does not fit.
+    spare: Option<u64>,
+    is_nearly_full: bool,
+}
+
+impl StoreWriter {
+    /// Whether a snapshot is due because of the disk.
+    pub(super) fn compaction_is_due(&self) -> bool {
+        let grown = self.log_writer.bytes_since_snapshot();
+        if grown <= RECLAIMABLE_MIN {
+            return false;
+        }
+        let Some(Shortage { spare: Some(spare), is_nearly_full }) = self.shortage() else { return false };
+        (is_nearly_full || spare < grown || self.snapshots.has_paused()) && self.may_rotate()
+    }
+
+    /// On such a disk, gives up the previous snapshot and its log. Measure the disk first.
+    pub(super) fn make_room(&mut self) {
+        let is_broken = matches!(self.shared.health.get(), Health::Broken(_));
+        if is_broken || self.snapshots.is_running() || self.shortage().is_none() {
+            return;
+        }
+        let revision = self.engine.state.revision;
+        if let Err(error) = self.shared.atlas.pending_write.track(|| self.log_writer.drop_fallback(revision))
+        {
+            tracing::debug!(%error, "the previous snapshot could not be given up");
+        }
+        self.measure();
+    }
+
+    /// `None` also if there is little to gain, or the size of the log is to start no snapshots.
+    fn shortage(&self) -> Option<Shortage> {
+        let (log, snapshot) = (self.log_writer.log_bytes(), snapshot::size_of(&self.engine.state));
+        let free = self.snapshots.log_room?.saturating_sub(log);
+        let space = DiskSpace::of(free, snapshot, log);
+        let applies = self.options.snapshot_log_bytes.0 > 0 && log + snapshot > RECLAIMABLE_MIN;
+        (applies && space != DiskSpace::Enough).then(|| Shortage {
+            spare: free.checked_sub(snapshot),
+            is_nearly_full: space == DiskSpace::NearlyFull,
+        })
+    }
+}

@@ -86,6 +86,14 @@ fn with_small_disks(free_mib: u64) -> Option<Cluster> {
     Some(cluster)
 }
 
+/// The same for one store without a cluster, as member 0.
+fn single_store_with_small_disk(free_mib: u64) -> Option<Cluster> {
+    let mut alone = Cluster::planned("atlas", "");
+    use_small_disk(&mut alone.members[0], free_mib).then_some(())?;
+    alone.launch(0, &[]);
+    Some(alone)
+}
+
 /// Writes half a megabyte. Returns `None` if that is refused because of the disk.
 fn set_large(cluster: &Cluster, key: &str) -> Option<()> {
     let value = "x".repeat(500_000);
@@ -105,11 +113,7 @@ fn a_log_that_would_fill_the_disks_is_compacted_early() {
 
 #[test]
 fn a_store_without_a_cluster_compacts_its_log_early_too() {
-    let mut alone = Cluster::planned("atlas", "");
-    if !use_small_disk(&mut alone.members[0], 48) {
-        return;
-    }
-    alone.launch(0, &[]);
+    let Some(alone) = single_store_with_small_disk(48) else { return };
     for number in 0..240 {
         alone.ask(0, &format!("SET last {number}"));
         set_large(&alone, "same").unwrap();
@@ -123,11 +127,7 @@ fn a_store_without_a_cluster_compacts_its_log_early_too() {
 
 #[test]
 fn a_store_without_a_cluster_gives_up_its_previous_snapshot_for_the_next() {
-    let mut alone = Cluster::planned("atlas", "");
-    if !use_small_disk(&mut alone.members[0], 40) {
-        return;
-    }
-    alone.launch(0, &[]);
+    let Some(alone) = single_store_with_small_disk(40) else { return };
     // Two snapshots fit, three do not.
     (0..30).for_each(|number| wait_for("there is room", || set_large(&alone, &format!("key{number}"))));
     for number in 0..4 {

@@ -45,7 +45,7 @@ pub(super) struct SubscriberBacklog {
     /// The number of replayed publications at the front of the queue. The history bounds them, not
     /// the policy.
     replays: usize,
-    /// Their memory, if they were read from the store.
+    /// The memory of those replays, if they were read from the store.
     pub(super) replay_memory: Option<OwnedSemaphorePermit>,
     /// The memory of the queued publications that are not replays.
     own_bytes: usize,

@@ -231,7 +231,7 @@ impl Hub {
         let Some(histories) = &self.0.deps.histories else { return };
         for topic in self.0.table.select(|topic| topic.namespace.options().durable) {
             let last = topic.state.lock().history.offset();
-            let stored = histories.load(&topic.name, last + 1..=u64::MAX);
+            let stored = histories.load(&topic.name, last.saturating_add(1)..=u64::MAX);
             for (offset, line) in stored.entries {
                 let Some(entry) = PublicationRecord::read(&line) else { continue };
                 let fanout = self.fanout_for_publisher(entry.id, None);

@@ -18,7 +18,7 @@ pub(super) struct HistoryBuffer {
     offset: u64,
     /// Publications up to this offset are no longer available.
     lost: u64,
-    /// Whether the last of those was within the limits of its namespace, but memory was short.
+    /// Whether the publication at `lost` was evicted only because of `history_bytes_max`.
     is_crowded_out: bool,
 }
 

@@ -1,6 +1,6 @@
 //! Loads the histories of durable topics from the store on first use. A long history takes
 //! milliseconds to read, so [`Hub::preload`] does it on the blocking thread pool: no connection
-//! waits for the history of another session's topic.
+//! waits for the history of another session's topic, unless memory is short (`read_through`).
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -108,7 +108,7 @@ impl Hub {
         }
         let before = before.filter(|before| before.epoch == topic.namespace.epoch());
         let read_to = before.as_ref().map_or(0, |before| before.offset);
-        let Some(rest) = self.read_stored(topic, read_to + 1..=u64::MAX) else { return };
+        let Some(rest) = self.read_stored(topic, read_to.saturating_add(1)..=u64::MAX) else { return };
         let mut publications = before.map_or_else(Vec::new, |before| before.publications);
         publications.extend(rest.publications);
         self.fill_history(topic, state, publications, rest.offset);

@@ -9,6 +9,7 @@ use tokio::sync::Notify;
 use super::super::options::{NamespaceOptions, TopicOptions};
 use super::super::{AppendFuture, HistoryStore, HubDeps, NotPersisted, StoredHistory};
 use super::*;
+use crate::backlog::BacklogBytes;
 use crate::{
     DeliveryError, Frame, Listener, PositionLost, StartedSubscription, SubscribeRequest, Subscription,
 };
@@ -76,6 +77,7 @@ async fn a_history_is_read_beside_the_thread_that_needs_it_and_is_whole() {
 #[derive(Default)]
 struct Subscriber {
     delivered: Notify,
+    backlog: BacklogBytes,
 }
 
 impl Listener for Subscriber {
@@ -89,6 +91,10 @@ impl Listener for Subscriber {
     }
 
     fn close_slow(&self) {}
+
+    fn backlog_bytes(&self) -> Option<&BacklogBytes> {
+        Some(&self.backlog)
+    }
 }
 
 fn start(hub: &Hub, listener: Arc<Subscriber>, since: Option<Position>) -> StartedSubscription {
@@ -105,22 +111,53 @@ fn subscribe(hub: &Hub, listener: Arc<Subscriber>) -> Subscription {
     subscription
 }
 
+/// The position before the last publication of [`GrowingHistory`] at its first read.
+const BEHIND: Position = Position { epoch: 7, offset: 2 };
+
+/// A hub whose 4 KiB for histories are taken by other topics.
+fn crowded_hub() -> Hub {
+    let options = TopicOptions { history_bytes_max: ByteSize::kib(4), ..TopicOptions::default() };
+    let hub = hub_with(&Arc::default(), options);
+    hub.history_changed(0, 4 << 10);
+    hub
+}
+
 #[test]
 fn the_unread_replays_from_the_store_of_all_listeners_take_no_more_than_all_histories() {
     actix_rt::System::new().block_on(async {
-        let options = TopicOptions { history_bytes_max: ByteSize::kib(4), ..TopicOptions::default() };
-        let hub = hub_with(&Arc::default(), options);
-        // As if other topics had taken the memory.
-        hub.history_changed(0, 4 << 10);
-        let resume = || start(&hub, Arc::default(), Some(Position { epoch: 7, offset: 2 }));
+        let hub = crowded_hub();
+        let resume = || start(&hub, Arc::default(), Some(BEHIND));
         let unread = [resume(), resume(), resume(), resume()];
         assert!(unread.iter().all(|it| it.replay == Some(Ok(1))));
         assert_eq!(resume().replay, Some(Err(PositionLost::Expired)));
         unread[0].subscription.release();
-        while resume().replay != Some(Ok(1)) {
-            tokio::task::yield_now().await;
-        }
+        let has_room = async {
+            while resume().replay != Some(Ok(1)) {
+                tokio::task::yield_now().await;
+            }
+        };
+        tokio::time::timeout(Duration::from_secs(10), has_room)
+            .await
+            .expect("a sent replay frees its memory");
     });
+}
+
+#[test]
+fn a_listener_that_does_not_read_leaves_replays_from_the_store_to_others() {
+    actix_rt::System::new().block_on(async {
+        let (hub, slow) = (crowded_hub(), Arc::default());
+        let unread = [(); 4].map(|()| start(&hub, Arc::clone(&slow), Some(BEHIND)));
+        assert_eq!((unread[0].replay, unread[3].replay), (Some(Ok(1)), Some(Err(PositionLost::Expired))));
+        assert_eq!(start(&hub, Arc::default(), Some(BEHIND)).replay, Some(Ok(1)));
+    });
+}
+
+#[tokio::test]
+async fn a_mirror_gets_what_only_the_store_has() {
+    let query = crate::HistoryQuery { topic: "log:a".to_owned(), since: BEHIND };
+    let tail = crowded_hub().history_tail(&query, usize::MAX).await.unwrap();
+    let offsets = Vec::from_iter(tail.publications.iter().map(|it| it.stamp.position.offset));
+    assert_eq!((offsets, tail.end.offset, tail.diverged), (vec![3, 4], 4, false));
 }
 
 #[test]

@@ -38,7 +38,7 @@ pub(super) struct PresentSession {
     pub(super) since_ms: u64,
     /// The number of the current absence, while the session is disconnected.
     pub(super) away: Option<u32>,
-    /// Its place in the sessions of its user: thousands of devices may share an account.
+    /// The index in [`PresentUser::sessions`], for removal in constant time.
     index: usize,
 }
 

@@ -17,7 +17,8 @@ use super::topic::{Topic, TopicState};
 /// The bytes of a permit of [`ReplayMemory`].
 const UNIT: usize = 1_024;
 
-/// A listener gets no further replay from the store while it has this part of their memory.
+/// A listener gets no replay from the store while its unread replays exceed `history_bytes_max`
+/// divided by this.
 const LISTENER_PART: usize = 16;
 
 /// The publications that a subscriber has missed.

@@ -41,9 +41,10 @@ impl DiskSpace {
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct ClusterDiskSpace {
     pub(crate) own: DiskSpace,
-    /// That of the fullest follower which it needs for a majority.
+    /// The disk of the fullest follower that the leader needs for a majority.
     pub(crate) quorum: DiskSpace,
-    /// The free bytes of the fuller one, less the leader's writes since; `None` without a cluster.
+    /// The free bytes of the fuller disk, less the leader's writes since they were measured;
+    /// `None` without a cluster.
     pub(crate) free: Option<u64>,
 }
 

@@ -24,7 +24,7 @@ impl StoreWriter {
         (is_nearly_full || spare < grown || self.snapshots.has_paused()) && self.may_rotate()
     }
 
-    /// On such a disk, gives up the previous snapshot and its log. Measure the disk first.
+    /// Deletes the previous snapshot and its log if the last measurement shows a shortage.
     pub(super) fn make_room(&mut self) {
         let is_broken = matches!(self.shared.health.get(), Health::Broken(_));
         if is_broken || self.snapshots.is_running() || self.shortage().is_none() {
@@ -38,7 +38,8 @@ impl StoreWriter {
         self.measure();
     }
 
-    /// `None` also if there is little to gain, or the size of the log is to start no snapshots.
+    /// Compares the free space with the next snapshot. `None` if there is enough, if there is
+    /// little to reclaim, or if `snapshot_log_bytes` is 0.
     fn shortage(&self) -> Option<Shortage> {
         let (log, snapshot) = (self.log_writer.log_bytes(), snapshot::size_of(&self.engine.state));
         let free = self.snapshots.log_room?.saturating_sub(log);

@@ -41,7 +41,7 @@ pub(super) struct ReplicationSlot {
     flush_requested: Notify,
     /// The standby is in sync, and has just answered.
     answered: Notify,
-    /// It has also acknowledged everything.
+    /// The standby is in sync, and has acknowledged everything.
     flushed: Notify,
 }
 

@@ -29,9 +29,9 @@ struct Catalog {
     store: Option<Store>,
     /// What the store is to have.
     descriptions: BTreeMap<String, Value>,
-    /// Their length.
+    /// The length of all descriptions.
     bytes: usize,
-    /// Whether the log has said that one was not stored.
+    /// Whether the log has said that a description was not stored.
     has_warned: bool,
     /// The methods of which it may have something else.
     unsaved: BTreeSet<String>,

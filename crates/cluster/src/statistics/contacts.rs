@@ -46,7 +46,7 @@ struct Contact {
     samples: BTreeMap<RequestKind, Samples>,
     /// When it has last answered.
     answered_ms: Option<u64>,
-    /// The id of the node that has. During a replacement, several have one name.
+    /// The id of the node that has answered last. During a replacement, several have one name.
     answered_by: u64,
     failures_in_a_row: u64,
 }

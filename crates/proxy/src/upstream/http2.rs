@@ -22,8 +22,8 @@ pub(crate) struct Http2Connection {
     pub(crate) stream: Arc<()>,
     /// When the pool last knew of a request on it.
     pub(super) last_used: Instant,
-    /// Owned by its task. Only it knows how many streams the backend allows, and it is not woken
-    /// when that changes.
+    /// The future that drives the connection, for the backend's stream limit. Its task cannot
+    /// publish that limit, because new settings do not wake it.
     pub(super) driver: Weak<Mutex<Driver>>,
 }
 

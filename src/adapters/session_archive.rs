@@ -184,7 +184,9 @@ impl SessionStorage for SessionArchive {
                 contents.messages.push((number, entry.value.as_bytes().to_vec()));
             }
         }
-        for (tail, entry) in entries_of(&view, PARTS[1], id) {
+        let mut calls = entries_of(&view, PARTS[1], id);
+        calls.sort_by_key(|(_, entry)| entry.version);
+        for (tail, entry) in calls {
             if let Some(request) = RequestId::parse(&tail) {
                 let (sum, answer) = read_call(entry.value.as_bytes());
                 contents.calls.push((request, sum, answer));

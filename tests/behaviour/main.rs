@@ -134,6 +134,7 @@ mod server_events;
 mod sessions;
 mod signals;
 mod slow_handlers;
+mod stored_requests;
 mod subscription_rechecks;
 mod time_slices;
 mod tls;

@@ -196,7 +196,7 @@ pub struct MessageCounts {
 pub struct StoredContents {
     /// Messages with their numbers, the lowest first.
     pub messages: Vec<(u64, Vec<u8>)>,
-    /// Requests with their checksums and responses.
+    /// Requests with their checksums and responses, in the order in which they were last written.
     pub calls: Vec<(RequestId, Option<u32>, Option<Vec<u8>>)>,
     /// Values by name.
     pub data: Vec<(String, Value)>,

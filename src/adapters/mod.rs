@@ -6,6 +6,7 @@ mod history_trimming;
 mod leader_tenure;
 mod rate_limit_checkpoints;
 mod session_archive;
+mod session_keys;
 mod shared_rate_limits;
 mod stale_sessions;
 mod topic_histories;

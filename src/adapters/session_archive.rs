@@ -1,31 +1,17 @@
 //! Persists sessions in the store, so that clients can resume them after a restart of the server.
-//!
-//! | key | value |
-//! |---|---|
-//! | `session:id:<session>` | the record, JSON |
-//! | `session:out:<session>:<number>` | a message without acknowledgement, as sent (replay buffer) |
-//! | `session:call:<session>:<request>` | the byte 1, the CRC-32C of the call, its answer; expires |
-//! | `session:data:<session>:<name>` | a value stored in the session, JSON |
-//! | `session:topic:<session>:<topic>` | a subscription: position and options, JSON |
-//! | `session:revoked:<session>` | a revocation, empty; expires with the last token |
-//! | `session:uptime` | milliseconds, JSON; only while sessions are disconnected |
-//!
-//! Numbers are written with 20 digits, so that keys are in numeric order. `session:call` is for
-//! deduplication: a repeated call gets the stored answer. Its checksum covers method and payload.
 
 use std::sync::Arc;
 
 use serde_json::Value as Json;
 
+use super::session_keys::{IndexedWrite, PARTS, RECORDS, UPTIME, delete, read_call, revoked, set, writes_of};
 use base::StarlingId;
 use protocol::RequestId;
 use session::dispatch::BoxFuture;
-use session::{
-    JournalEntry, SessionChange, SessionRecord, SessionStorage, SessionStorageError, StoredContents,
-};
+use session::{JournalEntry, SessionRecord, SessionStorage, SessionStorageError, StoredContents};
 use store::{
-    AtomicCommit, Command, CommitOutcome, Condition, Expiry, Headroom, Key, Store, StoreEntry, StoreError,
-    StoreWork, Value, View, WorkResult,
+    AtomicCommit, CommitOutcome, Expiry, Headroom, Store, StoreEntry, StoreError, StoreWork, Value, View,
+    WorkResult,
 };
 
 /// A session archive in the key-value store.
@@ -39,13 +25,6 @@ pub(crate) struct SessionArchive {
 /// Commands and bytes in one commit. Only the changes of its last session may exceed them.
 const COMMANDS_MAX: usize = 4_000;
 const BYTES_MAX: usize = 8 << 20;
-
-pub(super) const RECORDS: &str = "session:id:";
-pub(super) const REVOKED: &str = "session:revoked:";
-const UPTIME: &[u8] = b"session:uptime";
-
-/// The prefixes of everything that belongs to a session, apart from its record.
-const PARTS: [&str; 4] = ["session:out:", "session:call:", "session:data:", "session:topic:"];
 
 impl SessionArchive {
     /// Creates an archive in `store`.
@@ -103,22 +82,6 @@ impl SessionArchive {
     }
 }
 
-/// A key, and its new value or its deletion. Unlike a command, it can be executed again.
-struct KeyWrite(Key, Option<(Value, Expiry)>);
-
-/// A write, with the index of the journal entry that it belongs to.
-type IndexedWrite = (usize, KeyWrite);
-
-impl KeyWrite {
-    fn command(&self) -> Command {
-        let key = Arc::clone(&self.0);
-        match self.1.clone() {
-            Some((value, expiry)) => Command::Set { key, value, condition: Condition::Always, expiry },
-            None => Command::delete(key),
-        }
-    }
-}
-
 fn commit_of(writes: &[IndexedWrite]) -> AtomicCommit {
     AtomicCommit {
         commands: writes.iter().map(|(_, write)| write.command()).collect(),
@@ -130,12 +93,7 @@ impl SessionStorage for SessionArchive {
     fn write(&self, entries: Arc<[JournalEntry]>) -> BoxFuture<Result<Vec<usize>, SessionStorageError>> {
         let archive = self.clone();
         Box::pin(async move {
-            let (view, mut writes, mut of_entry) = (archive.store.view(), Vec::new(), Vec::new());
-            for (index, entry) in entries.iter().enumerate() {
-                add_writes(&view, entry, &mut of_entry);
-                writes.extend(of_entry.drain(..).map(|write| (index, write)));
-            }
-            drop(view);
+            let writes = writes_of(&archive.store.view(), &entries);
             archive.commit(writes, &entries).await.map_err(|error| {
                 tracing::error!(%error, "cannot save the changes of sessions");
                 SessionStorageError::Unavailable
@@ -227,93 +185,9 @@ impl SessionStorage for SessionArchive {
     }
 }
 
-/// The first byte of a call that is stored with its checksum. No message begins with it.
-const CHECKSUMMED: u8 = 1;
-
-/// Splits a stored call into its checksum and answer. Earlier versions stored only the answer.
-fn read_call(value: &[u8]) -> (Option<u32>, Option<Vec<u8>>) {
-    let (sum, answer) = match value {
-        [CHECKSUMMED, a, b, c, d, answer @ ..] => (Some(u32::from_le_bytes([*a, *b, *c, *d])), answer),
-        answer => (None, answer),
-    };
-    (sum, Some(answer.to_vec()).filter(|answer| !answer.is_empty()))
-}
-
 /// Lists the entries of one kind that belong to a session. Keys are returned without the prefix.
 fn entries_of(view: &View, part: &str, id: StarlingId) -> Vec<(String, StoreEntry)> {
     let prefix = format!("{part}{id}:");
     let tail = |key: &[u8]| String::from_utf8_lossy(&key[prefix.len()..]).into_owned();
     view.prefix(prefix.as_bytes()).map(|(key, entry)| (tail(key), entry.clone())).collect()
-}
-
-fn record(id: StarlingId) -> Key {
-    format!("{RECORDS}{id}").into_bytes().into()
-}
-
-fn revoked(id: StarlingId) -> Key {
-    format!("{REVOKED}{id}").into_bytes().into()
-}
-
-fn message(id: StarlingId, number: u64) -> Key {
-    format!("{}{id}:{number:020}", PARTS[0]).into_bytes().into()
-}
-
-fn call(id: StarlingId, request: RequestId) -> Key {
-    format!("{}{id}:{request}", PARTS[1]).into_bytes().into()
-}
-
-fn set(key: Key, value: Value, expiry: Expiry) -> KeyWrite {
-    KeyWrite(key, Some((value, expiry)))
-}
-
-fn delete(key: Key) -> KeyWrite {
-    KeyWrite(key, None)
-}
-
-/// Sets the value of a name, or deletes it.
-fn set_or_delete(part: &str, id: StarlingId, name: &str, json: Option<String>) -> KeyWrite {
-    let key: Key = format!("{part}{id}:{name}").into_bytes().into();
-    match json {
-        Some(text) => set(key, Value::json(text.into_bytes()), Expiry::Never),
-        None => delete(key),
-    }
-}
-
-/// Appends the writes that store a change of a session.
-fn add_writes(view: &View, note: &JournalEntry, to: &mut Vec<KeyWrite>) {
-    let id = note.session;
-    match &note.change {
-        SessionChange::Session(session) => match serde_json::to_vec(session) {
-            Ok(text) => to.push(set(record(id), Value::json(text), Expiry::Never)),
-            Err(error) => tracing::error!(%error, "cannot write the record of a session"),
-        },
-        SessionChange::Message { number, payload } => {
-            to.push(set(message(id, *number), Value::bytes(Arc::clone(payload)), Expiry::Never));
-        }
-        SessionChange::Delivered { number } => to.push(delete(message(id, *number))),
-        SessionChange::Call { id: request, sum, answer, until_ms } => {
-            let (sum, answer) = (sum.to_le_bytes(), answer.as_deref().unwrap_or_default());
-            let value = [&[CHECKSUMMED][..], &sum, answer].concat();
-            to.push(set(call(id, *request), Value::bytes(value), Expiry::At(*until_ms)));
-        }
-        SessionChange::CallForgotten { id: request } => to.push(delete(call(id, *request))),
-        SessionChange::Data { name, value } => {
-            to.push(set_or_delete(PARTS[2], id, name, value.as_deref().map(str::to_owned)))
-        }
-        SessionChange::Subscription { topic, options } => {
-            to.push(set_or_delete(PARTS[3], id, topic, options.as_ref().map(Json::to_string)))
-        }
-        SessionChange::Ended { revoked_until_ms } => {
-            for part in PARTS {
-                let prefix = format!("{part}{id}:");
-                to.extend(view.prefix(prefix.as_bytes()).map(|(key, _)| delete(key.into())));
-            }
-            if let Some(until_ms) = revoked_until_ms {
-                to.push(set(revoked(id), Value::bytes([]), Expiry::At(*until_ms)));
-            }
-            // The record is deleted last: if it still exists after a crash, the next start
-            // completes the deletion.
-            to.push(delete(record(id)));
-        }
-    }
 }

@@ -1,7 +1,7 @@
 //! Cleanup of the sessions that an earlier server has stored, when `sessions.durable` is off.
 
 use super::bulk_deletion::delete_unchanged;
-use super::session_archive::{RECORDS, REVOKED};
+use super::session_keys::{RECORDS, REVOKED};
 use store::{Store, StoreError};
 
 /// Deletes all stored sessions. They have ended for their clients, and would come back if the

@@ -1,10 +1,11 @@
 //! The request log of a session in the store.
 
 use helios::client::ClientError;
-use helios::testing::MockStarling;
+use helios::testing::{MockStarling, TestServer};
 use serde_json::{Value, json};
 
 use crate::restarts::Server;
+use crate::wait::until;
 
 /// Sends a request whose id sorts by `number`, and returns its result.
 async fn request(
@@ -39,4 +40,29 @@ async fn after_a_kill_the_oldest_requests_are_forgotten_first() {
     assert!(ann.resume().await.recovered);
     request(&mut ann, 5, "kv:increment", count()).await.unwrap();
     assert_eq!(request(&mut ann, 1, "kv:increment", count()).await.unwrap()["value"], 4);
+}
+
+fn stored_bytes(server: &TestServer) -> usize {
+    server.store().view().prefix(b"session:call:").map(|(_, entry)| entry.value.len()).sum()
+}
+
+#[tokio::test]
+async fn long_responses_leave_the_store_when_they_leave_the_log() {
+    let server = TestServer::start();
+    let mut ann = MockStarling::connect(server.ws_url()).await;
+    let failure = || json!({ "code": "LONG", "message": "long", "details": "x".repeat(20_000) });
+    for number in 0..50 {
+        request(&mut ann, number, "demo:fail", failure()).await.unwrap_err();
+    }
+    until("only the newest are stored", || (200_000..270_000).contains(&stored_bytes(&server))).await;
+    assert_eq!(server.store().view().count(b"session:call:"), 50, "all are still known to have run");
+}
+
+#[tokio::test]
+async fn the_requests_of_a_revoked_session_are_not_stored() {
+    let server = TestServer::start();
+    let mut ann = MockStarling::connect(server.ws_url()).await;
+    ann.request("starling:end", Value::Null).await.unwrap();
+    ann.request("demo:topic", json!({ "topic": "news" })).await.unwrap();
+    assert_eq!(stored_bytes(&server), 0);
 }

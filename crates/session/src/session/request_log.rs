@@ -8,6 +8,9 @@ use foldhash::fast::RandomState;
 
 use protocol::RequestId;
 
+/// A shorter response is not worth a write to remove it: it stays stored as long as its request.
+const LONG_BYTES: usize = 1_024;
+
 /// The limits of the request log.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct RequestLogLimits {
@@ -46,6 +49,8 @@ pub(crate) struct RequestLog {
     bytes: usize,
     /// Requests that were removed since the last [`RequestLog::take_dropped`].
     dropped: Vec<RequestId>,
+    /// Requests that have lost a long response since the last [`RequestLog::take_shortened`].
+    shortened: Vec<(RequestId, u32)>,
     /// When the session was last resumed. The retention of earlier responses restarts then.
     back_ms: u64,
 }
@@ -137,8 +142,10 @@ impl RequestLog {
         }
         while self.bytes > window.bytes {
             let Some(id) = self.answered.get(self.bare) else { break };
-            if let Some((_, Call::Answered { answer, .. })) = self.known.get_mut(id) {
-                self.bytes -= answer.take().map_or(0, |answer| answer.len());
+            if let Some((sum, Call::Answered { answer, .. })) = self.known.get_mut(id) {
+                let bytes = answer.take().map_or(0, |answer| answer.len());
+                self.bytes -= bytes;
+                self.shortened.extend(sum.filter(|_| bytes >= LONG_BYTES).map(|sum| (*id, sum)));
             }
             self.bare += 1;
         }
@@ -170,6 +177,11 @@ impl RequestLog {
     /// Takes the requests that were removed since the last call.
     pub(crate) fn take_dropped(&mut self) -> Vec<RequestId> {
         std::mem::take(&mut self.dropped)
+    }
+
+    /// Takes the requests whose long responses were dropped since the last call.
+    pub(crate) fn take_shortened(&mut self) -> Vec<(RequestId, u32)> {
+        std::mem::take(&mut self.shortened)
     }
 }
 

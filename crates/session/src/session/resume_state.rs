@@ -266,13 +266,16 @@ impl Session {
             // A peer that resumes the session may repeat all of them.
             window.span_ms = u64::MAX;
         }
-        if let Some(resume) = &mut state.resume {
-            resume.request_log.answered(id, Some(answer), now_ms);
-            resume.request_log.prune(now_ms, window);
-            if !self.is_journaled() {
-                // Otherwise only the journal takes the ids of pruned requests.
-                resume.request_log.take_dropped();
-            }
+        let Some(resume) = &mut state.resume else { return };
+        resume.request_log.answered(id, Some(answer), now_ms);
+        resume.request_log.prune(now_ms, window);
+        let shortened = resume.request_log.take_shortened();
+        if !self.is_journaled() {
+            // Otherwise only the journal takes the ids of pruned requests.
+            resume.request_log.take_dropped();
+        } else if !shortened.is_empty() {
+            drop(state);
+            self.persist_forgotten(shortened);
         }
     }
 

@@ -7,6 +7,8 @@ mod leader_tenure;
 mod rate_limit_checkpoints;
 mod session_archive;
 mod session_keys;
+mod session_quota;
+mod session_usage;
 mod shared_rate_limits;
 mod stale_sessions;
 mod topic_histories;

@@ -5,14 +5,19 @@ use std::sync::Arc;
 use serde_json::Value as Json;
 
 use super::session_keys::{IndexedWrite, PARTS, RECORDS, UPTIME, delete, read_call, revoked, set, writes_of};
+use super::session_quota::{QuotaDecision, SessionQuota};
 use base::StarlingId;
+use identity::Principal;
 use protocol::RequestId;
 use session::dispatch::BoxFuture;
-use session::{JournalEntry, SessionRecord, SessionStorage, SessionStorageError, StoredContents};
+use session::{
+    JournalEntry, SessionOptions, SessionRecord, SessionStorage, SessionStorageError, StoredContents,
+};
 use store::{
     AtomicCommit, CommitOutcome, Expiry, Headroom, Store, StoreEntry, StoreError, StoreWork, Value, View,
     WorkResult,
 };
+use telemetry::Metrics;
 
 /// A session archive in the key-value store.
 #[derive(Clone, Debug)]
@@ -20,6 +25,7 @@ pub(crate) struct SessionArchive {
     store: Store,
     /// Read once: [`Store::history`] takes a lock that each commit needs.
     history: u64,
+    quota: Option<Arc<SessionQuota>>,
 }
 
 /// Commands and bytes in one commit. Only the changes of its last session may exceed them.
@@ -28,8 +34,22 @@ const BYTES_MAX: usize = 8 << 20;
 
 impl SessionArchive {
     /// Creates an archive in `store`.
-    pub(crate) fn new(store: &Store) -> Self {
-        Self { store: store.clone(), history: store.history() }
+    pub(crate) fn new(store: &Store, options: &SessionOptions, metrics: &Metrics) -> Self {
+        let quota = options.quota.then(|| Arc::new(SessionQuota::new(store, metrics.group())));
+        Self { store: store.clone(), history: store.history(), quota }
+    }
+
+    /// Stores those of `entries` that are within the quota. Returns the refused entries.
+    async fn store(&self, entries: &[JournalEntry]) -> Result<Vec<usize>, StoreError> {
+        let writes = writes_of(&self.store.view(), entries);
+        let Some(quota) = &self.quota else { return self.commit(writes, entries).await };
+        let QuotaDecision { admitted, refused: over_quota, mut inexact } =
+            quota.decide(writes, entries).await;
+        let mut refused = self.commit(admitted, entries).await.inspect_err(|_| quota.reset())?;
+        inexact.extend(refused.iter().map(|index| entries[*index].session));
+        quota.recount(inexact);
+        refused.extend(over_quota);
+        Ok(refused)
     }
 
     /// Stores `entries` in commits of limited size. Returns the refused entries.
@@ -93,8 +113,7 @@ impl SessionStorage for SessionArchive {
     fn write(&self, entries: Arc<[JournalEntry]>) -> BoxFuture<Result<Vec<usize>, SessionStorageError>> {
         let archive = self.clone();
         Box::pin(async move {
-            let writes = writes_of(&archive.store.view(), &entries);
-            archive.commit(writes, &entries).await.map_err(|error| {
+            archive.store(&entries).await.map_err(|error| {
                 tracing::error!(%error, "cannot save the changes of sessions");
                 SessionStorageError::Unavailable
             })
@@ -103,6 +122,10 @@ impl SessionStorage for SessionArchive {
 
     fn has_room(&self) -> bool {
         self.store.check_headroom(Headroom::Sessions).is_ok()
+    }
+
+    fn is_within_quota(&self, id: StarlingId, owner: &Principal, data_bytes: usize) -> bool {
+        self.quota.as_ref().is_none_or(|quota| quota.allows(id, owner, data_bytes))
     }
 
     fn history(&self) -> u64 {

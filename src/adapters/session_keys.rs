@@ -31,6 +31,7 @@ pub(super) const UPTIME: &[u8] = b"session:uptime";
 pub(super) const PARTS: [&str; 4] = ["session:out:", "session:call:", "session:data:", "session:topic:"];
 
 /// A key, and its new value or its deletion. Unlike a command, it can be executed again.
+#[derive(Clone)]
 pub(super) struct KeyWrite(pub(super) Key, pub(super) Option<(Value, Expiry)>);
 
 /// A write, with the index of the journal entry that it belongs to.
@@ -75,7 +76,7 @@ pub(super) fn read_call(value: &[u8]) -> (Option<u32>, Option<Vec<u8>>) {
     (sum, Some(answer.to_vec()).filter(|answer| !answer.is_empty()))
 }
 
-fn record(id: StarlingId) -> Key {
+pub(super) fn record(id: StarlingId) -> Key {
     format!("{RECORDS}{id}").into_bytes().into()
 }
 

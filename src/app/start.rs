@@ -230,7 +230,10 @@ fn server_state(
     (registry, hooks, providers): (Registry, Hooks, Vec<StateProvider>),
     leadership: Option<Arc<dyn Leadership>>,
 ) -> ServerState {
-    let sessions = config.sessions.durable.then(|| SessionArchive::new(&storage.store));
+    let sessions = config
+        .sessions
+        .durable
+        .then(|| SessionArchive::new(&storage.store, &config.sessions, &storage.metrics));
     ServerState::new(SessionDeps {
         registry,
         hooks,

@@ -81,6 +81,7 @@ fn data_error(error: &DataError) -> MethodError {
     match error {
         DataError::TooLarge { bytes, limit } => MethodError::of(ErrorCode::QuotaExceeded, error.to_string())
             .with_details(&json!({ "bytes": bytes, "limit": limit })),
+        DataError::Quota => MethodError::of(ErrorCode::QuotaExceeded, error.to_string()),
         DataError::Name(_) | DataError::ReservedName => MethodError::invalid([format!("/name: {error}")]),
         DataError::Json(_) => MethodError::invalid([format!("/value: {error}")]),
     }

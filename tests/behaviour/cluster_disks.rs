@@ -11,6 +11,7 @@ use crate::cluster_clients::connect;
 use crate::cluster_follower_drain::{events_socket, overlap_calls};
 use crate::cluster_members::catches_up;
 use crate::cluster_nodes::{Cluster, LATE_ELECTIONS, Member, ask, wait_for};
+use crate::session_quota::fill;
 
 /// Gives a node a disk of 64 MiB, which a file "ballast" fills up to `free_mib`. Returns whether
 /// this user may do that.
@@ -210,6 +211,18 @@ fn only_administrators_write_audit_records_into_the_rest_of_the_reserve() {
     assert!(status == 507 && answer.to_string().contains("nearly out of disk space"), "{answer}");
     cluster.members.iter().for_each(|member| fs::remove_file(small_disk(member).join("ballast")).unwrap());
     wait_for("there is room", || (register().0 == 200).then_some(()));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn anonymous_sessions_leave_room_on_the_disks_of_a_cluster() {
+    let mut cluster = Cluster::planned("serve", LATE_ELECTIONS);
+    if !cluster.members.iter_mut().all(|member| use_small_disk(member, 64)) {
+        return;
+    }
+    (0..3).for_each(|node| cluster.run(node));
+    let mut admin = connect(&cluster, 1, &cluster.login(1)).await;
+    assert!(fill(&cluster.url(2), None, 60_000).await.len() > 50);
+    admin.request("kv:set", &json!({ "key": "a", "value": "x".repeat(500_000) })).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -131,6 +131,7 @@ mod reverse_proxy;
 mod second_user;
 mod secrets;
 mod server_events;
+mod session_quota;
 mod sessions;
 mod signals;
 mod slow_handlers;

@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use super::inbound::InboundMessages;
+use super::recovery::SessionStorageError;
 use super::responses::InFlightRequest;
 use super::session::RequestStatus;
 use crate::dispatch::{Call, Context, MethodError, MethodOptions, MethodResult, Peer};
@@ -98,17 +99,27 @@ impl InboundMessages {
                 Ok(()) => call.run_delayed(payload.as_ref().map(|it| it.as_raw()), move |answer, context| {
                     actix_rt::spawn(persist_and_respond(in_flight, idempotent, answer, context.clone()));
                 }),
-                Err(_) => {
+                Err(error) => {
                     in_flight.session.undo_call(&id);
                     if in_flight.session.has_unsaved_effects() {
                         in_flight.session.close_if_tenure_over();
                     }
-                    let error = MethodError::from(ErrorCode::StoreUnavailable);
-                    in_flight.session.reject_request(&id, error);
+                    in_flight.session.reject_request(&id, not_persisted(error));
                 }
             });
             sequencer.mark_ready(slot, start, &link).await;
         });
+    }
+}
+
+/// The error of a request that has not run because it could not be persisted.
+fn not_persisted(error: SessionStorageError) -> MethodError {
+    match error {
+        SessionStorageError::Unavailable => ErrorCode::StoreUnavailable.into(),
+        SessionStorageError::Refused => MethodError::of(
+            ErrorCode::StoreUnavailable,
+            "The request cannot be stored: the store is full, or sessions have reached their quota",
+        ),
     }
 }
 

@@ -29,6 +29,8 @@ pub struct SessionMetrics {
     pub repeats: IntCounterVec,
     /// State tokens issued.
     pub tokens: IntCounter,
+    /// Tokens, requests and changes of sessions that were refused because of `sessions.quota`.
+    pub quota_refusals: IntCounter,
     /// Users who have called a method lately.
     pub active_users: ActiveUsers,
 }
@@ -55,6 +57,11 @@ impl MetricGroup for SessionMetrics {
             turned_away: counter(of, "helios_session_turned_away_total", gone),
             repeats: counters(of, "helios_session_repeats_total", "Repeated requests", &["outcome"]),
             tokens: counter(of, "helios_session_tokens_total", "State tokens issued"),
+            quota_refusals: counter(
+                of,
+                "helios_session_quota_refusals_total",
+                "Refusals by the storage quota of sessions",
+            ),
             active_users: registered(of, ActiveUsers::new()),
         }
     }

@@ -52,6 +52,7 @@ mod recovery;
 mod replicated;
 mod reply_batching;
 mod reserved;
+mod room;
 mod shared;
 mod snapshot;
 mod snapshot_scheduler;

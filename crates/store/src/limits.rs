@@ -134,6 +134,11 @@ impl StoreLimits {
         self.check_total(self.counted(view) + bytes, Headroom::None)
     }
 
+    /// The bytes that are left below the limit with this `headroom`.
+    pub(super) fn room(&self, view: &View, headroom: Headroom) -> usize {
+        self.data_bytes.saturating_add(headroom.bytes(self.data_bytes)).saturating_sub(self.counted(view))
+    }
+
     /// What a key of this length counts beside its value.
     pub(super) fn overhead(&self, key_bytes: usize) -> usize {
         key_bytes + self.entry_bytes
@@ -176,8 +181,7 @@ impl Store {
 
     /// Returns the bytes that are left below `data_bytes_max`.
     pub fn room_bytes(&self) -> usize {
-        let limits = StoreLimits::of(self.options());
-        limits.data_bytes.saturating_sub(limits.counted(&self.view()))
+        StoreLimits::of(self.options()).room(&self.view(), Headroom::None)
     }
 
     /// Returns the bytes that are free on the disk of the data directory, if the system knows.

@@ -40,6 +40,8 @@ pub(super) struct StoreShared {
     pub(super) reads: Option<ReadGate>,
     /// On a cluster node: the last measurement of its disk.
     pub(super) disk_space: Mutex<ClusterDiskSpace>,
+    /// The free bytes of the disk when the gauges were last updated; `u64::MAX` if unknown.
+    pub(super) disk_free: AtomicU64,
     /// Cancelled when the writer thread ends.
     pub(super) ended: CancellationToken,
     /// When the last snapshot was verified, in milliseconds since the Unix epoch, and its revision.
@@ -70,6 +72,7 @@ impl StoreShared {
             disk,
             reads: None,
             disk_space: Mutex::default(),
+            disk_free: AtomicU64::new(u64::MAX),
             ended: CancellationToken::new(),
         }
     }
@@ -99,7 +102,9 @@ impl StoreShared {
         atlas.store_bytes.set(view.bytes() as i64);
         atlas.store_usage.set(StoreLimits::of(options).usage(&view));
         atlas.watches.set(self.watches.len() as i64);
-        self.disk.free_bytes(&options.data_dir).inspect(|bytes| atlas.disk_free_bytes.set(*bytes as i64))
+        let free = self.disk.free_bytes(&options.data_dir);
+        self.disk_free.store(free.filter(|_| !options.in_memory).unwrap_or(u64::MAX), Ordering::Relaxed);
+        free.inspect(|bytes| atlas.disk_free_bytes.set(*bytes as i64))
     }
 
     pub(super) fn saved(&self, revision: u64) {

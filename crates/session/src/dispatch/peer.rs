@@ -157,6 +157,8 @@ pub trait SessionPeer: Send + Sync {
     fn is_persisted(&self) -> bool;
     /// Returns whether the journal takes its changes: it is persisted, and has no revoked tokens.
     fn is_journaled(&self) -> bool;
+    /// Returns whether the storage quota lets the session have values of so many bytes.
+    fn is_within_quota(&self, data_bytes: usize) -> bool;
     /// Waits until all state so far is on disk. Returns `false` if it cannot be written, or the
     /// session is not persisted.
     fn saved(&self) -> BoxFuture<bool>;

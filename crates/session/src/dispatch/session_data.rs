@@ -25,6 +25,9 @@ pub enum DataError {
         /// The limit.
         limit: usize,
     },
+    /// The stored sessions of its user take too much of the store (`sessions.quota`).
+    #[error("the sessions of this user, or of anonymous clients, have reached their storage quota")]
+    Quota,
     /// The value cannot be written as JSON, or has more than 127 levels, so that it could not be
     /// read again.
     #[error("the value cannot be stored as JSON: {0}")]
@@ -66,12 +69,27 @@ impl SessionData {
         values.values.keys().filter_map(|name| Some((name.clone(), values.get(name)?))).collect()
     }
 
+    /// Returns the size of all names and values.
+    pub(crate) fn bytes(&self) -> usize {
+        self.values.lock().as_ref().map_or(0, |values| values.bytes)
+    }
+
     /// Sets the value of a name.
     ///
     /// # Errors
     /// If the name is invalid, the limit is exceeded, or the value could not be read again after a
     /// restart.
     pub fn set(&self, name: &str, value: Value) -> Result<(), DataError> {
+        self.set_within(name, value, |_| true)
+    }
+
+    /// The same, but if the values grow, `allows` decides on their total size.
+    pub(crate) fn set_within(
+        &self,
+        name: &str,
+        value: Value,
+        allows: impl FnOnce(usize) -> bool,
+    ) -> Result<(), DataError> {
         let characters = name.chars().count();
         if characters == 0 || characters > NAME_MAX {
             return Err(DataError::Name(characters));
@@ -85,6 +103,9 @@ impl SessionData {
         let bytes = values.bytes - before + weight(name, &text);
         if bytes > self.bytes_max {
             return Err(DataError::TooLarge { bytes, limit: self.bytes_max });
+        }
+        if bytes > values.bytes && !allows(bytes) {
+            return Err(DataError::Quota);
         }
         // Reads it back, as the next process will.
         protocol::parse_json::<Value>(&text).map_err(DataError::Json)?;

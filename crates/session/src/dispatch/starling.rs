@@ -176,9 +176,10 @@ impl Starling {
     /// token, restarts of the server; [`Starling::saved`] waits until it is on disk.
     ///
     /// # Errors
-    /// If the name is invalid, the value cannot be stored as JSON, or the limit is exceeded.
+    /// If the name is invalid, the value cannot be stored as JSON, or a limit is exceeded.
     pub fn set<T: Serialize + ?Sized>(&self, name: &str, value: &T) -> Result<(), DataError> {
-        self.0.data().set(name, serde_json::to_value(value).map_err(DataError::Json)?)?;
+        let allows = |bytes| self.0.session().is_none_or(|session| session.is_within_quota(bytes));
+        self.0.data().set_within(name, serde_json::to_value(value).map_err(DataError::Json)?, allows)?;
         self.data_changed();
         Ok(())
     }

@@ -17,11 +17,14 @@ use protocol::{Codec, Dialect, RequestId};
 /// written records being there for the next process.
 pub trait SessionStorage: Send + Sync + Debug + 'static {
     /// Writes records in their order. Completes once they are as durable as the store promises,
-    /// with the indices of those that it has refused because they are too long or it is full.
+    /// with the indices of those that it has refused: too long, beyond a quota, or it is full.
     /// Neighbours that are [`JournalEntry::is_atomic_with`] each other are refused together.
     fn write(&self, entries: Arc<[JournalEntry]>) -> BoxFuture<Result<Vec<usize>, SessionStorageError>>;
     /// Whether it has room for another session, and for its first requests.
     fn has_room(&self) -> bool;
+    /// Whether the quota of its `owner` lets a session have values of so many bytes. For a session
+    /// that is not stored yet, also whether the quota has room for another one.
+    fn is_within_quota(&self, id: StarlingId, owner: &Principal, data_bytes: usize) -> bool;
     /// An id that changes whenever written records may have been lost, as by a restore.
     fn history(&self) -> u64;
     /// All stored sessions that have not ended.
@@ -46,7 +49,7 @@ pub enum SessionStorageError {
     /// The storage takes no writes now. A later retry may succeed.
     #[error("the session storage is unavailable")]
     Unavailable,
-    /// A record is too long, or the storage is full.
+    /// A record is too long or beyond a quota, or the storage is full.
     #[error("the session storage has refused a record")]
     Refused,
 }

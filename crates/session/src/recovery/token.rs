@@ -5,7 +5,7 @@ use std::sync::Arc;
 use serde_json::{Map, Value, json};
 
 use super::{Awaited, providers};
-use crate::dispatch::{MethodError, Peer, TokenRequest};
+use crate::dispatch::{DataError, MethodError, Peer, TokenRequest};
 use crate::session::{ConnectionEpoch, Session};
 use identity::{IssuedToken, Principal, Proof, StateClaims, StateToken, TokenIssueError};
 use protocol::ErrorCode;
@@ -38,10 +38,7 @@ pub(crate) async fn issue(
     let timestamp_min = session.used_token_ms();
     let token = StateToken { starling: session.id(), principal, states, claims, lifetime_s, timestamp_min };
     let issued = shared.tokens.issue(&token).map_err(|error| not_issued(&error))?;
-    // A session with a token must store its requests, also those that would make room.
-    if !session.is_resumable() && shared.journal.storage().is_some_and(|storage| !storage.has_room()) {
-        return Err(ErrorCode::StoreUnavailable.into());
-    }
+    check_room(session)?;
     session.make_resumable();
     if let Some(client) = client {
         session.name_client(asker, &client);
@@ -52,6 +49,23 @@ pub(crate) async fn issue(
     }
     shared.session_metrics.tokens.inc();
     Ok(issued)
+}
+
+/// Checks that the storage can take a session that is not stored yet. With a token, it must store
+/// its requests, also those that would make room.
+fn check_room(session: &Session) -> Result<(), MethodError> {
+    match session.shared.journal.storage().filter(|_| !session.is_resumable()) {
+        Some(storage) if !storage.has_room() => Err(ErrorCode::StoreUnavailable.into()),
+        Some(storage)
+            if !storage.is_within_quota(session.id(), &session.principal(), session.data().bytes()) =>
+        {
+            Err(MethodError::of(
+                ErrorCode::StoreUnavailable,
+                format!("No token is issued: {}", DataError::Quota),
+            ))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Whether `claimant` is `owner` by a login, or by the same API key. Another key may have narrower

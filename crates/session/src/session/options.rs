@@ -35,6 +35,10 @@ pub struct SessionOptions {
     /// Sessions survive a restart of the server: they are written to the store. A call of a method
     /// that is not idempotent is on the disk before it runs, and its response before it is sent.
     pub durable: bool,
+    /// The stored sessions of one user may take at most half of the room that other data leaves in
+    /// the store and on its disk, and those of all users three quarters. Anonymous clients count as
+    /// one user.
+    pub quota: bool,
     /// How long a message may wait for its acknowledgement before it is written to the store.
     pub write_delay: DurationOption,
     /// Time that a state provider has to save or restore its state.
@@ -59,6 +63,7 @@ impl Default for SessionOptions {
             calls_bytes_max: ByteSize::kib(256),
             calls_window: DurationOption::secs(300),
             durable: true,
+            quota: true,
             write_delay: DurationOption::millis(250),
             provider_timeout: DurationOption::secs(5),
             provider_concurrency: 4,

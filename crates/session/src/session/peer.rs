@@ -185,6 +185,13 @@ impl SessionPeer for Session {
         Session::is_journaled(self)
     }
 
+    // Values that the storage refuses stay in memory, so they are refused before they are set.
+    // Those of a session without a token end with its connection.
+    fn is_within_quota(&self, data_bytes: usize) -> bool {
+        let storage = self.shared.journal.storage().filter(|_| Session::is_journaled(self));
+        storage.is_none_or(|storage| storage.is_within_quota(self.id(), &self.principal(), data_bytes))
+    }
+
     fn saved(&self) -> BoxFuture<bool> {
         let me = self.me().filter(|me| me.is_persisted());
         Box::pin(async move {

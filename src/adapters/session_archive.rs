@@ -64,7 +64,10 @@ impl SessionArchive {
             let (mut bytes, mut part) = (0, Vec::<IndexedWrite>::new());
             while let Some((index, write)) = rest.next_if(|next| {
                 let has_room = part.len() < COMMANDS_MAX && bytes < BYTES_MAX;
-                has_room || part.last().is_some_and(|last| entries[last.0].is_atomic_with(&entries[next.0]))
+                // A crash must not leave a part of a change, or of an ended session.
+                let continues =
+                    |last: usize| last == next.0 || entries[last].is_atomic_with(&entries[next.0]);
+                has_room || part.last().is_some_and(|last| continues(last.0))
             }) {
                 bytes += write.1.as_ref().map_or(0, |(value, _)| value.len());
                 part.push((index, write));

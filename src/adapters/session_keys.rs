@@ -141,8 +141,7 @@ fn add_writes(view: &View, note: &JournalEntry, to: &mut Vec<KeyWrite>) {
             if let Some(until_ms) = revoked_until_ms {
                 to.push(set(revoked(id), Value::bytes([]), Expiry::At(*until_ms)));
             }
-            // The record is deleted last: if it still exists after a crash, the next start
-            // completes the deletion.
+            // The record is deleted last: without it, nothing would ever delete the other keys.
             to.push(delete(record(id)));
         }
     }

@@ -66,3 +66,15 @@ async fn the_requests_of_a_revoked_session_are_not_stored() {
     ann.request("demo:topic", json!({ "topic": "news" })).await.unwrap();
     assert_eq!(stored_bytes(&server), 0);
 }
+
+#[tokio::test]
+async fn a_session_with_many_keys_is_deleted_in_one_commit() {
+    let server = TestServer::start();
+    let mut ann = MockStarling::connect(server.ws_url()).await;
+    let starling = server.starlings().filter(|_| true).pop().unwrap();
+    (0..5_000).for_each(|name| starling.set(&name.to_string(), &1).unwrap());
+    assert!(starling.saved().await);
+    let mut watch = server.store().watch(b"session:data:", None).unwrap();
+    ann.request("starling:end", Value::Null).await.unwrap();
+    assert_eq!(watch.next().await.unwrap().changes.len(), 5_000);
+}

@@ -70,7 +70,7 @@ impl JournalEntry {
     }
 
     /// Whether both are part of one change of a session's state. A request stands alone, and so
-    /// does each deletion at the end of a session.
+    /// does the end of a session.
     pub fn is_atomic_with(&self, other: &Self) -> bool {
         self.session == other.session && self.is_state() && other.is_state()
     }

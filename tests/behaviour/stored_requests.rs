@@ -1,9 +1,11 @@
-//! The request log of a session in the store.
+//! What the store keeps of a session, above all of its request log.
 
+use helios::base::ByteSize;
 use helios::client::ClientError;
 use helios::testing::{MockStarling, TestServer};
 use serde_json::{Value, json};
 
+use crate::accounts::{logged_in, server_with};
 use crate::restarts::Server;
 use crate::wait::until;
 
@@ -77,4 +79,22 @@ async fn a_session_with_many_keys_is_deleted_in_one_commit() {
     let mut watch = server.store().watch(b"session:data:", None).unwrap();
     ann.request("starling:end", Value::Null).await.unwrap();
     assert_eq!(watch.next().await.unwrap().changes.len(), 5_000);
+}
+
+#[tokio::test]
+async fn a_logout_erases_the_responses_that_only_the_store_has() {
+    let server = server_with(|config| config.sessions.calls_bytes_max = ByteSize::kib(1));
+    let token = logged_in(&server, "ann").await["accessToken"].clone();
+    let mut ann = MockStarling::connect(server.ws_url()).await;
+    ann.request("auth:authenticate", json!({ "accessToken": token })).await.unwrap();
+    for _ in 0..20 {
+        ann.request("kv:increment", json!({ "key": "n", "by": 1_000_000_000 })).await.unwrap();
+    }
+    let has_responses = || {
+        let has_value = |bytes: &[u8]| String::from_utf8_lossy(bytes).contains("\"value\"");
+        server.store().view().prefix(b"session:call:").any(|(_, entry)| has_value(entry.value.as_bytes()))
+    };
+    assert!(has_responses());
+    ann.request("auth:logout", Value::Null).await.unwrap();
+    assert!(!has_responses());
 }

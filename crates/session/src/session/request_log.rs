@@ -58,11 +58,11 @@ pub(crate) struct RequestLog {
 #[derive(Debug)]
 enum Call {
     /// `orphaned`: the caller has logged out since, so that the response must not be stored.
-    Running {
-        orphaned: bool,
-    },
+    Running { orphaned: bool },
     Answered {
         answer: Option<Arc<[u8]>>,
+        /// Whether the storage may have the response, also if it was dropped here.
+        is_stored: bool,
         at_ms: u64,
     },
 }
@@ -104,7 +104,7 @@ impl RequestLog {
 
     /// Adds an answered request, with its checksum, as it was persisted.
     pub(crate) fn restore(&mut self, id: &RequestId, sum: Option<u32>, answer: Option<&[u8]>, at_ms: u64) {
-        let call = Call::Answered { answer: answer.map(Arc::from), at_ms };
+        let call = Call::Answered { answer: answer.map(Arc::from), is_stored: answer.is_some(), at_ms };
         if let Some((_, Call::Answered { .. })) = self.known.insert(*id, (sum, call)) {
             // Only a running request is answered, and only once.
             return;
@@ -142,10 +142,13 @@ impl RequestLog {
         }
         while self.bytes > window.bytes {
             let Some(id) = self.answered.get(self.bare) else { break };
-            if let Some((sum, Call::Answered { answer, .. })) = self.known.get_mut(id) {
+            if let Some((sum, Call::Answered { answer, is_stored, .. })) = self.known.get_mut(id) {
                 let bytes = answer.take().map_or(0, |answer| answer.len());
                 self.bytes -= bytes;
-                self.shortened.extend(sum.filter(|_| bytes >= LONG_BYTES).map(|sum| (*id, sum)));
+                if bytes >= LONG_BYTES {
+                    *is_stored = false;
+                    self.shortened.extend(sum.map(|sum| (*id, sum)));
+                }
             }
             self.bare += 1;
         }
@@ -159,14 +162,16 @@ impl RequestLog {
         self.back_ms = now_ms;
     }
 
-    /// Drops all responses, but still knows that the requests have run. Returns these requests.
+    /// Drops all responses, but still knows that the requests have run. Returns those whose
+    /// responses may be stored.
     pub(crate) fn forget_answers(&mut self) -> Vec<(RequestId, u32)> {
         let mut gone = Vec::new();
         for (id, (sum, call)) in &mut self.known {
             match call {
                 Call::Running { orphaned } => *orphaned = true,
-                Call::Answered { answer, .. } => {
-                    gone.extend(answer.take().and(*sum).map(|sum| (*id, sum)));
+                Call::Answered { answer, is_stored, .. } => {
+                    *answer = None;
+                    gone.extend(sum.filter(|_| std::mem::take(is_stored)).map(|sum| (*id, sum)));
                 }
             }
         }

@@ -69,6 +69,7 @@ mod config_changes;
 mod conformance;
 mod connections;
 mod console;
+mod disconnected_sessions;
 mod drain;
 mod drain_waiting;
 mod embedding;

@@ -55,6 +55,7 @@ mod session;
 mod session_caller;
 mod shared;
 mod unread;
+mod user_shares;
 mod virtual_connection;
 pub mod websocket;
 
@@ -86,8 +87,8 @@ pub use recovery::{
 pub use requests_in_flight::{CountedRequest, EarlierRequests, RequestsInFlight};
 pub use session::write_message_frame;
 pub use session::{
-    ClientHistory, CompoundRequest, CompoundRequests, ConnectionDrain, Session, SessionLoad, SessionOptions,
-    SessionSubscribeError, SubscribeOptions, SubscribeResult, SubscriptionAuthorization,
+    ClientHistory, CompoundRequest, CompoundRequests, ConnectionDrain, RetainedBytes, Session, SessionLoad,
+    SessionOptions, SessionSubscribeError, SubscribeOptions, SubscribeResult, SubscriptionAuthorization,
 };
 pub use session_caller::{SessionCaller, SessionEnd};
 pub use shared::{DrainPhase, Leadership, ServerState, SessionDeps};

@@ -23,7 +23,7 @@ use super::options::ConnectionOptions;
 use super::proxy_table::ProxyTable;
 use super::recovery::{SessionJournal, SessionStorage, StateProvider};
 use super::resume_timeouts::ResumeTimeouts;
-use super::session::{Session, SessionOptions, publish};
+use super::session::{DisconnectedUsage, Session, SessionOptions, publish};
 use crate::dispatch::{BoxFuture, MethodError, PublishResult, Registry};
 use base::{Clock, Live, Random, StarlingId};
 use hub::{Access, Hub};
@@ -49,6 +49,7 @@ pub struct ServerState {
     pub(super) journal: SessionJournal,
     pub(super) table: RwLock<SessionTable>,
     pub(super) resume_timeouts: ResumeTimeouts,
+    pub(super) disconnected: DisconnectedUsage,
     pub(super) missed_messages: MessagePool,
     pub(super) proxied: ProxyTable,
     pub(super) message_counters: MessageCounters,
@@ -125,6 +126,7 @@ impl ServerState {
             connection_metrics: deps.metrics.group(),
             session_metrics: deps.metrics.group(),
             account_sessions: AccountSessions::default(),
+            disconnected: DisconnectedUsage::new(&deps.session_options),
             missed_messages: MessagePool::default(),
             proxied: ProxyTable::default(),
             message_counters: MessageCounters::of(&deps.metrics.group()),

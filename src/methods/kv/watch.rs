@@ -20,6 +20,7 @@ use crate::api::{Ended, KvUnwatchParams, KvWatch, KvWatchParams};
 use base::{Random, TimeSlice};
 use identity::Principal;
 use protocol::ErrorCode;
+use session::RetainedBytes;
 use session::dispatch::{Context, MethodError, SendError, Starling};
 use store::{Change, Key, StorePosition, Watch, WatchError, WatchEvent};
 
@@ -32,6 +33,10 @@ const CATCH_UP_MAX: Duration = Duration::from_secs(10);
 
 /// The size of its waiting commits from which a watch takes turns with others.
 const LARGE_BYTES: usize = 64 * 1024;
+
+/// About the memory of a watch, and how often its key is kept beside that.
+const WATCH_BYTES: usize = 3 << 10;
+const KEY_COPIES: usize = 3;
 
 thread_local! {
     /// The time slice that such watches of a thread share.
@@ -116,7 +121,8 @@ pub(super) async fn watch(
         let (entries, cursor) = fitting(page, view.now_ms(), true);
         (answer.entries, answer.cursor) = (Some(entries), Some(cursor));
     }
-    actix_rt::spawn(run_watch(ctx, deps, watch, number, ended, only));
+    let bytes = WATCH_BYTES + KEY_COPIES * prefix.len();
+    actix_rt::spawn(run_watch(ctx, deps, watch, (number, bytes), ended, only));
     Ok(answer)
 }
 
@@ -154,11 +160,12 @@ async fn run_watch(
     ctx: Context,
     deps: KvDeps,
     mut watch: Watch,
-    number: u64,
+    (number, bytes): (u64, usize),
     ended: CancellationToken,
     only: Option<Key>,
 ) {
     let (starling, admitted) = (ctx.starling().clone(), ctx.principal());
+    starling.extensions().with(|RetainedBytes(retained)| *retained += bytes);
     let send = async {
         ctx.answer_sent().await;
         drop(ctx);
@@ -178,6 +185,7 @@ async fn run_watch(
         () = ended.cancelled() => {}
         () = send => {}
     }
+    starling.extensions().with(|RetainedBytes(retained)| *retained = retained.saturating_sub(bytes));
     unregister_watch(&starling, number);
 }
 

@@ -76,7 +76,7 @@ pub enum SessionEndReason {
     TimedOut,
     /// It was ended by the application, its peer, an administrator, or a rollback of the store.
     Closed,
-    /// Too many disconnected sessions wait for a resume.
+    /// Too many disconnected sessions wait for a resume, or they take too much memory.
     Crowded,
     /// The server stops, and the session is not persisted.
     Stopped,

@@ -199,6 +199,7 @@ impl Session {
     /// Detaches a closed connection. The session waits for a resume if its peer has a token, or
     /// ends.
     pub(crate) fn detach(self: &Arc<Self>, link: &Arc<Link>, code: u16) {
+        let retained_bytes = self.retained_bytes();
         let mut state = self.state.lock();
         if !state.lifecycle.link().is_some_and(|mine| Arc::ptr_eq(mine, link)) {
             // Another connection has the session.
@@ -207,7 +208,8 @@ impl Session {
         state.drop_written(self.dialect);
         state.last_address = link.address().or(state.last_address);
         let is_restart = self.shared.drain_phase() != DrainPhase::Running || link.has_lost_forwarder();
-        let full = self.too_many_wait(is_restart);
+        let full =
+            !(self.may_wait(&mut state, retained_bytes) || (is_restart && self.may_wait_for_restart()));
         let closed = LifecycleEvent::Closed { tokens: self.tokens.get(), full };
         let effects = self.step(&mut state, closed);
         state.events.push(SessionEvent::Disconnected { code, reason: link.close_reason() });
@@ -234,17 +236,9 @@ impl Session {
     /// Starts to wait for a resume, for `sessions.disconnection_ttl`, unless there was a connection
     /// in this process. The session ends if too many wait.
     pub(crate) fn wait_for_resume(self: &Arc<Self>) {
-        let wait = LifecycleEvent::Wait { full: self.too_many_wait(true) };
+        let wait = LifecycleEvent::Wait { full: !self.may_wait_for_restart() };
         let effects = self.step(&mut self.state.lock(), wait);
         self.complete(effects);
-    }
-
-    /// In a restart or a fail-over, all sessions that were connected wait too.
-    fn too_many_wait(&self, is_restart: bool) -> bool {
-        let shared = &self.shared;
-        let connected_max = if is_restart { shared.options.get().max } else { 0 };
-        let max = shared.session_options.disconnected_max.saturating_add(connected_max);
-        usize::try_from(shared.session_metrics.disconnected.get()).is_ok_and(|waiting| waiting >= max)
     }
 
     /// Ends the session if it was not resumed since the disconnect with this number.
@@ -261,7 +255,6 @@ impl Session {
         event: LifecycleEvent<Arc<Link>>,
     ) -> Vec<Effect<Arc<Link>>> {
         let effects = state.lifecycle.step(event);
-        let waiting = &self.shared.session_metrics.disconnected;
         for effect in &effects {
             match effect {
                 Effect::ReportPresence(here) => {
@@ -270,11 +263,11 @@ impl Session {
                     }
                 }
                 Effect::StartWaiting { disconnect } => {
-                    waiting.inc();
+                    self.begin_waiting(&mut state.share);
                     let since_ms = state.disconnect_time().map(|time| time.uptime_ms);
                     self.shared.resume_timeouts.begin(self.id, *disconnect, since_ms);
                 }
-                Effect::StopWaiting => waiting.dec(),
+                Effect::StopWaiting => self.end_waiting(&mut state.share),
                 Effect::Release(_) => (state.replay_buffer, state.resume) = (None, None),
                 Effect::CloseReplaced(_) | Effect::CloseLast(..) => {}
             }

@@ -9,6 +9,7 @@ mod compound_requests;
 mod connection_drain;
 #[cfg(any(debug_assertions, feature = "testing"))]
 mod consistency;
+mod disconnected;
 mod draining;
 mod ending;
 mod event_queue;
@@ -47,6 +48,8 @@ use tokio_util::sync::CancellationToken;
 pub use client_history::ClientHistory;
 pub use compound_requests::{CompoundRequest, CompoundRequests};
 pub use connection_drain::ConnectionDrain;
+pub(crate) use disconnected::DisconnectedUsage;
+pub use disconnected::RetainedBytes;
 pub(super) use inbound_counter::ConnectionEpoch;
 pub use options::SessionOptions;
 pub use outbound::write_message_frame;
@@ -207,7 +210,7 @@ impl Session {
     pub fn load(&self) -> SessionLoad {
         let state = self.state.lock();
         let unread = state.lifecycle.link().map_or(0, |link| link.waiting_bytes());
-        let waiting_bytes = (unread + state.waiting_bytes) as u64;
+        let waiting_bytes = (unread + state.share.message_bytes) as u64;
         SessionLoad { requests: self.requests.count(), waiting_bytes }
     }
 

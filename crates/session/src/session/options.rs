@@ -15,6 +15,10 @@ pub struct SessionOptions {
     /// Maximum number of disconnected sessions. Further ones end when their connection is lost,
     /// unless that is because the server restarts or a node of the cluster is lost.
     pub disconnected_max: usize,
+    /// Maximum memory of disconnected sessions, for what each keeps beyond 16 KiB: messages,
+    /// responses, values, subscriptions and watches. Further sessions of that size end in the same
+    /// way. 0B is a quarter of the memory of the machine or its container.
+    pub disconnected_bytes_max: ByteSize,
     /// Replay buffer: maximum number of sent messages that a session keeps for a resume.
     pub buffer_messages_max: usize,
     /// Replay buffer: maximum size of these messages.
@@ -55,6 +59,7 @@ impl Default for SessionOptions {
         Self {
             disconnection_ttl: DurationOption::secs(300),
             disconnected_max: 100_000,
+            disconnected_bytes_max: ByteSize(0),
             buffer_messages_max: 1_000,
             buffer_bytes_max: ByteSize::mib(1),
             waiting_bytes_max: ByteSize::mib(128),

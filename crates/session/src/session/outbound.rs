@@ -51,15 +51,6 @@ impl MessageScope {
 }
 
 impl SessionState {
-    /// Updates the metric of the bytes that wait for disconnected peers. Call it after a change of
-    /// the link or of the replay buffer.
-    pub(super) fn count_waiting(&mut self, shared: &ServerState) {
-        let replay_buffer = self.replay_buffer.as_ref().filter(|_| self.lifecycle.link().is_none());
-        let now = replay_buffer.map_or(0, |replay_buffer| replay_buffer.buffered_bytes());
-        let before = std::mem::replace(&mut self.waiting_bytes, now);
-        shared.session_metrics.waiting_bytes.add(now as i64 - before as i64);
-    }
-
     /// Sends or buffers a message. Returns whether there is a change to persist.
     pub(super) fn send(
         &mut self,
@@ -120,7 +111,7 @@ impl SessionState {
         if self.dormant.is_some() && self.replay_buffer.is_none() {
             self.replay_buffer = Some(Box::new(ReplayBuffer::after(0)));
         }
-        let Self { lifecycle, replay_buffer, .. } = self;
+        let Self { lifecycle, replay_buffer, share, .. } = self;
         let sent = lifecycle.link().map_or(Err(DeliveryError::Closed), |link| send(link));
         let Some(replay_buffer) = replay_buffer else {
             self.sent += u64::from(sent.is_ok());
@@ -131,8 +122,7 @@ impl SessionState {
             replay_buffer.push(payload, kind, limits);
             return Ok(kind == Durability::Durable);
         }
-        let waiting = shared.session_metrics.waiting_bytes.get() + payload.len() as i64;
-        if waiting > shared.session_options.waiting_bytes_max.0 as i64 {
+        if !share.admits_message(payload.len(), shared) {
             limits.messages_max = 0;
         }
         if replay_buffer.try_push(payload, kind, limits, &shared.missed_messages).is_err() {

@@ -157,6 +157,11 @@ impl RequestLog {
         }
     }
 
+    /// About the memory of the log, in bytes.
+    pub(crate) fn memory_bytes(&self) -> usize {
+        self.bytes + self.known.capacity() * size_of::<(RequestId, Option<u32>, Call)>()
+    }
+
     /// Records that the peer has resumed the session.
     pub(crate) fn mark_resumed(&mut self, now_ms: u64) {
         self.back_ms = now_ms;

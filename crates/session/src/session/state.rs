@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use tokio_util::sync::CancellationToken;
 
+use super::disconnected::DisconnectedShare;
 use super::event_queue::EventQueue;
 use super::inbound_counter::InboundCounter;
 use super::replay_buffer::ReplayBuffer;
@@ -40,8 +41,8 @@ pub(super) struct SessionState {
     pub(super) replay_buffer: Option<Box<ReplayBuffer>>,
     /// The number before the first message that this link counts as written.
     pub(super) marked_from: u64,
-    /// The bytes of this session in the metric of all waiting bytes.
-    pub(super) waiting_bytes: usize,
+    /// What the session counts for the limits of disconnected ones.
+    pub(super) share: DisconnectedShare,
 
     /// The request log and the client that may resume. Only a session with a token has them.
     pub(super) resume: Option<Box<ResumeState>>,

@@ -38,7 +38,7 @@ pub(super) enum SessionPhase<L> {
 pub(super) enum LifecycleEvent<L> {
     /// A connection takes the session.
     Attach(L),
-    /// The connection is closed. `full`: as many sessions wait for a resume as the options allow.
+    /// The connection is closed. `full`: a limit of disconnected sessions is reached.
     Closed { tokens: ResumeTokens, full: bool },
     /// A session of the previous process begins to wait for a resume.
     Wait { full: bool },

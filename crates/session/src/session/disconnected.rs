@@ -1,0 +1,134 @@
+//! The limits of disconnected sessions: their number, their memory, and the messages that wait for
+//! them. No limit of connections covers these.
+
+use std::hash::{BuildHasher, RandomState};
+
+use super::state::SessionState;
+use super::{Session, SessionOptions};
+use crate::dispatch::Peer;
+use crate::shared::ServerState;
+use crate::user_shares::{UserKey, UserShares};
+
+/// What a session may keep without counting for `disconnected_bytes_max`.
+const UNCOUNTED_BYTES: usize = 16 << 10;
+
+/// About the memory of a subscription without options.
+const SUBSCRIPTION_BYTES: usize = 256;
+
+/// `disconnected_bytes_max` where the system does not tell how much memory there is.
+const MEMORY_UNKNOWN: usize = 2 << 30;
+
+/// What the disconnected sessions of a server take of each limit.
+#[derive(Debug)]
+pub(crate) struct DisconnectedUsage {
+    hasher: RandomState,
+    sessions: UserShares,
+    memory: UserShares,
+    messages: UserShares,
+}
+
+/// What one session counts in [`DisconnectedUsage`].
+#[derive(Debug, Default)]
+pub(super) struct DisconnectedShare {
+    /// Its user at the time of the last disconnect.
+    user: UserKey,
+    /// Its memory at that time, in bytes.
+    memory: usize,
+    /// The bytes of its replay buffer, while it has no connection.
+    pub(super) message_bytes: usize,
+}
+
+/// The memory that methods keep for a session, in bytes, as an extension of it. It counts for
+/// `sessions.disconnected_bytes_max`.
+#[derive(Debug, Default)]
+pub struct RetainedBytes(pub usize);
+
+impl DisconnectedUsage {
+    pub(crate) fn new(options: &SessionOptions) -> Self {
+        let quarter = |bytes: u64| usize::try_from(bytes / 4).unwrap_or(usize::MAX);
+        let memory = match options.disconnected_bytes_max.0 {
+            0 => telemetry::available_memory().map_or(MEMORY_UNKNOWN, quarter),
+            bytes => bytes,
+        };
+        Self {
+            hasher: RandomState::new(),
+            sessions: UserShares::new(options.disconnected_max),
+            memory: UserShares::new(memory),
+            messages: UserShares::new(options.waiting_bytes_max.0),
+        }
+    }
+}
+
+impl SessionState {
+    /// Counts the bytes that wait for a disconnected peer. Call it after a change of the link or of
+    /// the replay buffer.
+    pub(super) fn count_waiting(&mut self, shared: &ServerState) {
+        let replay_buffer = self.replay_buffer.as_ref().filter(|_| self.lifecycle.link().is_none());
+        let now = replay_buffer.map_or(0, |replay_buffer| replay_buffer.buffered_bytes());
+        let before = std::mem::replace(&mut self.share.message_bytes, now);
+        shared.disconnected.messages.change(self.share.user, before, now);
+        shared.session_metrics.waiting_bytes.add(now as i64 - before as i64);
+    }
+}
+
+impl DisconnectedShare {
+    /// Whether another message of so many bytes may wait for the peer.
+    pub(super) fn admits_message(&self, bytes: usize, shared: &ServerState) -> bool {
+        shared.disconnected.messages.admits(self.user, bytes)
+    }
+}
+
+impl Session {
+    /// About the memory of the session outside of its state. Call it without the lock.
+    pub(super) fn retained_bytes(&self) -> usize {
+        if !self.is_resumable() {
+            return 0;
+        }
+        let mut of_methods = 0;
+        self.extensions().if_present(|RetainedBytes(bytes)| of_methods = *bytes);
+        let subscriptions =
+            self.subscriptions.0.lock().as_ref().map_or(0, |inner| inner.all.len()) * SUBSCRIPTION_BYTES;
+        of_methods + subscriptions + self.subscription_option_bytes(|_| false) + self.data.bytes()
+    }
+
+    /// Whether the limits let the session wait for a resume, now that it loses its connection.
+    pub(super) fn may_wait(&self, state: &mut SessionState, retained_bytes: usize) -> bool {
+        let messages = state.replay_buffer.as_ref().map_or(0, |buffer| buffer.buffered_bytes());
+        let requests = state.resume.as_ref().map_or(0, |resume| resume.request_log.memory_bytes());
+        let memory = (retained_bytes + messages + requests).saturating_sub(UNCOUNTED_BYTES);
+        state.share.memory = memory;
+        let (usage, user) = (&self.shared.disconnected, self.user_key());
+        usage.sessions.admits(user, 1) && (memory == 0 || usage.memory.admits(user, memory))
+    }
+
+    /// The same in a restart or a fail-over, where all sessions that were connected wait too.
+    pub(super) fn may_wait_for_restart(&self) -> bool {
+        let shared = &self.shared;
+        let max = shared.session_options.disconnected_max.saturating_add(shared.options.get().max);
+        shared.disconnected.sessions.total() < max || shared.disconnected.sessions.admits(self.user_key(), 1)
+    }
+
+    /// Counts the session as disconnected.
+    pub(super) fn begin_waiting(&self, share: &mut DisconnectedShare) {
+        let (usage, user) = (&self.shared.disconnected, self.user_key());
+        usage.messages.change(share.user, share.message_bytes, 0);
+        share.user = user;
+        usage.messages.change(user, 0, share.message_bytes);
+        usage.sessions.change(user, 0, 1);
+        usage.memory.change(user, 0, share.memory);
+        self.shared.session_metrics.disconnected.inc();
+    }
+
+    /// Counts it no longer.
+    pub(super) fn end_waiting(&self, share: &mut DisconnectedShare) {
+        let usage = &self.shared.disconnected;
+        usage.sessions.change(share.user, 1, 0);
+        usage.memory.change(share.user, std::mem::take(&mut share.memory), 0);
+        self.shared.session_metrics.disconnected.dec();
+    }
+
+    fn user_key(&self) -> UserKey {
+        let owner = self.principal.load();
+        UserKey(self.shared.disconnected.hasher.hash_one((owner.user(), owner.name())))
+    }
+}

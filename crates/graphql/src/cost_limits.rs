@@ -3,7 +3,7 @@
 //! in introspection, which calls no method and so needs no permission.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use async_graphql::async_trait::async_trait;
 use async_graphql::extensions::{
@@ -18,8 +18,10 @@ use futures_util::stream::{self, BoxStream, StreamExt};
 use tokio::sync::Notify;
 
 use super::expansion::{check_expansion, memory_of, variable_definitions};
+use super::response_memory::{MemoryShare, ResponseMemory};
 
 const TOO_LARGE: &str = "RESPONSE_TOO_LARGE";
+const BUSY: &str = "METHOD_BUSY";
 
 /// The memory that a response, or one event of a subscription, may take.
 const RESPONSE_BYTES_MAX: usize = 128 << 20;
@@ -39,6 +41,7 @@ const ERROR_BYTES_MAX: usize = 1_000;
 pub(crate) struct CostLimits {
     /// The most fields, fragments, directives and arguments of an expanded query.
     pub(crate) selections_max: usize,
+    pub(crate) memory: ResponseMemory,
 }
 
 /// The memory of the responses of a batch so far. They share the limit of one.
@@ -49,14 +52,23 @@ struct RequestCost {
     selections_max: usize,
     /// What an object counts for its selections that call no resolver.
     object_bytes: AtomicUsize,
-    response_bytes: AtomicUsize,
-    exceeded: Arc<Notify>,
+    response: Arc<ResponseCost>,
+}
+
+/// The cost of the response that is being built.
+struct ResponseCost {
+    bytes: AtomicUsize,
+    share: MemoryShare,
+    /// Only a query is given up for lack of memory: it can be repeated.
+    is_query: AtomicBool,
+    exceeded: Notify,
 }
 
 impl ExtensionFactory for CostLimits {
     fn create(&self) -> Arc<dyn Extension> {
-        let (object_bytes, response_bytes, exceeded) = Default::default();
-        Arc::new(RequestCost { selections_max: self.selections_max, object_bytes, response_bytes, exceeded })
+        let (object_bytes, bytes, is_query, exceeded) = Default::default();
+        let response = Arc::new(ResponseCost { bytes, share: self.memory.share(), is_query, exceeded });
+        Arc::new(RequestCost { selections_max: self.selections_max, object_bytes, response })
     }
 }
 
@@ -74,13 +86,16 @@ impl Extension for RequestCost {
         let size = size.map_err(|text| ServerError::new(text, None))?;
         self.object_bytes.store(size.unresolved_max * FIELD_BYTES, Ordering::Relaxed);
         variable_definitions(document).try_for_each(|it| check_known(&it.var_type.node, context))?;
-        let subscribes = document.operations.iter().any(|(name, operation)| {
-            let is_chosen = chosen.is_none() || chosen.as_deref() == name.map(Name::as_str);
-            is_chosen && operation.node.ty == OperationType::Subscription
-        });
+        let is = |wanted| {
+            document.operations.iter().any(|(name, operation)| {
+                let is_chosen = chosen.is_none() || chosen.as_deref() == name.map(Name::as_str);
+                is_chosen && operation.node.ty == wanted
+            })
+        };
+        self.response.is_query.store(is(OperationType::Query), Ordering::Relaxed);
         let variable_bytes =
             || variables.iter().map(|(name, value)| name.len() + memory_of(value)).sum::<usize>();
-        if subscribes && variable_bytes() + size.literal_bytes > SUBSCRIPTION_BYTES_MAX {
+        if is(OperationType::Subscription) && variable_bytes() + size.literal_bytes > SUBSCRIPTION_BYTES_MAX {
             return Err(ServerError::new(
                 "the variables and literals are too large for a subscription",
                 None,
@@ -108,15 +123,13 @@ impl Extension for RequestCost {
         responses: BoxStream<'s, Response>,
         next: NextSubscribe<'_>,
     ) -> BoxStream<'s, Response> {
-        let state = Some((next.run(context, responses), Arc::clone(&self.exceeded)));
+        let state = Some((next.run(context, responses), Arc::clone(&self.response)));
         let limited = stream::unfold(state, |state| async {
-            let (mut responses, exceeded) = state?;
-            let response = tokio::select! {
-                biased;
-                () = exceeded.notified() => return Some((too_large(), None)),
-                response = responses.next() => response?,
-            };
-            Some((response, Some((responses, exceeded))))
+            let (mut responses, cost) = state?;
+            match cost.limit(responses.next()).await {
+                Ok(response) => Some((response?, Some((responses, cost)))),
+                Err(error) => Some((Response::from_errors(vec![error]), None)),
+            }
         });
         limited.boxed()
     }
@@ -129,16 +142,12 @@ impl Extension for RequestCost {
     ) -> Response {
         let batch = context.data_opt::<BatchBytes>().map(|bytes| &bytes.0);
         let before = batch.map_or(0, |bytes| bytes.load(Ordering::Relaxed));
-        self.response_bytes.store(before, Ordering::Relaxed);
-        let response = tokio::select! {
-            biased;
-            () = self.exceeded.notified() => too_large(),
-            response = next.run(context, name) => response,
-        };
+        self.response.bytes.store(before, Ordering::Relaxed);
+        let response = self.response.limit(next.run(context, name)).await;
         if let Some(batch) = batch {
-            batch.store(self.response_bytes.load(Ordering::Relaxed), Ordering::Relaxed);
+            batch.store(self.response.bytes.load(Ordering::Relaxed), Ordering::Relaxed);
         }
-        response
+        response.unwrap_or_else(|error| Response::from_errors(vec![error]))
     }
 
     async fn resolve(
@@ -148,26 +157,50 @@ impl Extension for RequestCost {
         next: NextResolve<'_>,
     ) -> ServerResult<Option<Value>> {
         let is_leaf = info.field.selection_set.node.items.is_empty();
-        self.count(FIELD_BYTES + if is_leaf { 0 } else { self.object_bytes.load(Ordering::Relaxed) }).await;
+        let object_bytes = if is_leaf { 0 } else { self.object_bytes.load(Ordering::Relaxed) };
+        self.response.count(FIELD_BYTES + object_bytes).await;
         let resolved = next.run(context, info).await;
         let bytes = match &resolved {
             Ok(value) => value.as_ref().filter(|_| is_leaf).map_or(0, memory_of),
             // An error may quote an argument.
             Err(error) => error.message.len() + FIELD_BYTES * error.path.len(),
         };
-        self.count(bytes).await;
+        self.response.count(bytes).await;
         resolved
     }
 }
 
-impl RequestCost {
-    /// Beyond the limit it never returns, and `execute` drops all fields. After an error, the
-    /// library would go on with the next one.
+impl ResponseCost {
+    /// Builds a response, unless it exceeds a limit.
+    async fn limit<T>(&self, building: impl Future<Output = T>) -> ServerResult<T> {
+        let built = tokio::select! {
+            biased;
+            () = self.exceeded.notified() => Err(self.error()),
+            response = building => Ok(response),
+        };
+        self.share.release();
+        built
+    }
+
+    /// Beyond a limit it never returns, and `limit` drops all fields. After an error, the library
+    /// would go on with the next one.
     async fn count(&self, bytes: usize) {
-        if self.response_bytes.fetch_add(bytes, Ordering::Relaxed) + bytes > RESPONSE_BYTES_MAX {
+        let total = self.bytes.fetch_add(bytes, Ordering::Relaxed) + bytes;
+        let is_busy = !self.share.grow_to(total) && self.is_query.load(Ordering::Relaxed);
+        if total > RESPONSE_BYTES_MAX || is_busy {
             self.exceeded.notify_waiters();
             std::future::pending().await
         }
+    }
+
+    fn error(&self) -> ServerError {
+        let (code, text) = match self.bytes.load(Ordering::Relaxed) > RESPONSE_BYTES_MAX {
+            true => (TOO_LARGE, "the response is too large: ask for fewer fields or items"),
+            false => (BUSY, "the server is building too many large responses: try again"),
+        };
+        let mut extensions = ErrorExtensionValues::default();
+        extensions.set("code", code);
+        ServerError { extensions: Some(extensions), ..ServerError::new(text, None) }
     }
 }
 
@@ -180,19 +213,48 @@ fn check_known(of: &Type, context: &ExtensionContext<'_>) -> ServerResult<()> {
     }
 }
 
-fn too_large() -> Response {
-    let mut extensions = ErrorExtensionValues::default();
-    extensions.set("code", TOO_LARGE);
-    let error = ServerError::new("the response is too large: ask for fewer fields or items", None);
-    Response::from_errors(vec![ServerError { extensions: Some(extensions), ..error }])
-}
-
 /// Whether a request was executed, at least in part. Otherwise its response has no data, not even
 /// null.
 pub fn is_executed(response: &Response) -> bool {
     let is_of_execution = |error: &ServerError| {
         let code = error.extensions.as_ref().and_then(|extensions| extensions.get("code"));
-        !error.path.is_empty() || code == Some(&TOO_LARGE.into())
+        !error.path.is_empty() || [TOO_LARGE, BUSY].into_iter().any(|it| code == Some(&it.into()))
     };
     response.errors.is_empty() || response.data != Value::Null || response.errors.iter().any(is_of_execution)
+}
+
+#[cfg(test)]
+mod tests {
+    use async_graphql::dynamic::{Field, FieldFuture, Object, Schema, TypeRef};
+
+    use super::*;
+
+    /// Queries and mutations with a field `long` of a megabyte, and a field `short`.
+    fn schema(memory: &ResponseMemory) -> Schema {
+        let field = |name, bytes| {
+            Field::new(name, TypeRef::named(TypeRef::STRING), move |_| {
+                FieldFuture::from_value(Some("x".repeat(bytes).into()))
+            })
+        };
+        let object = |name| Object::new(name).field(field("long", 1 << 20)).field(field("short", 1));
+        let limits = CostLimits { selections_max: 100, memory: memory.clone() };
+        let schema = Schema::build("Query", Some("Mutation"), None).extension(limits);
+        schema.register(object("Query")).register(object("Mutation")).finish().unwrap()
+    }
+
+    #[tokio::test]
+    async fn only_large_queries_fail_while_others_have_all_the_memory() {
+        let memory = ResponseMemory::default();
+        let (schema, others) = (schema(&memory), memory.share());
+        let code = async |query: &str| {
+            let error = schema.execute(query).await.errors.pop()?;
+            error.extensions?.get("code").cloned()
+        };
+        assert!(others.grow_to(512 << 20));
+        assert_eq!(code("{ long }").await, Some(BUSY.into()));
+        assert_eq!((code("{ short }").await, code("mutation { long }").await), (None, None));
+        drop(others);
+        assert_eq!(code("{ long }").await, None);
+        assert!(memory.share().grow_to(512 << 20), "all of it was given back");
+    }
 }

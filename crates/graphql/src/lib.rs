@@ -5,8 +5,8 @@
 //! (`subscriptions`). Each field calls its method through a [`Caller`](session::Caller), so that
 //! permissions, limits and metrics are the same as everywhere. Who answers it is up to the
 //! transport: an HTTP request, or a session for WebSockets (`socket`) and event streams.
-//! `request`, `query_shape`, `expansion` and `cost_limits` bound what happens before any permission
-//! is checked.
+//! `request`, `query_shape`, `expansion`, `cost_limits` and `response_memory` bound what happens
+//! before any permission is checked.
 
 mod cost_limits;
 mod expansion;
@@ -15,6 +15,7 @@ mod options;
 mod persisted;
 mod query_shape;
 mod request;
+mod response_memory;
 mod schema;
 mod socket;
 mod subscriptions;

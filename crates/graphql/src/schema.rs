@@ -58,7 +58,10 @@ pub fn build(registry: &Registry, options: &GraphQlOptions) -> Result<Schema, Sc
         .limit_complexity(options.complexity_max)
         .extension(PersistedQueries::new(options.persisted_max))
         // After the persisted queries, so that a query found by its hash is checked too.
-        .extension(CostLimits { selections_max: options.complexity_max.saturating_mul(10) });
+        .extension(CostLimits {
+            selections_max: options.complexity_max.saturating_mul(10),
+            memory: Default::default(),
+        });
     match options.introspection {
         true => builder.finish(),
         false => builder.disable_introspection().finish(),

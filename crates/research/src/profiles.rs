@@ -105,6 +105,12 @@ const TEXT_MAX: usize = 2_000;
 /// How long notifications are kept.
 const KEPT_MS: u64 = 90 * 86_400_000;
 
+/// How many notifications a user keeps. Any other user can cause them.
+const KEPT_MAX: usize = 1_000;
+
+/// The most old notifications that one commit deletes.
+const PRUNED_MAX: usize = 50_000;
+
 pub(crate) fn profile_key(user: &str) -> String {
     format!("{}{}", records::all::<Profile>(), records::name(user))
 }
@@ -124,7 +130,8 @@ pub(crate) fn organization(records: &RecordStore, view: &View, user: Option<&str
     user.and_then(|user| profile(records, view, user)).map(|it| it.organization).unwrap_or_default()
 }
 
-/// The commands that notify users. Each gets a record of its own, which ends after 90 days.
+/// The commands that notify users. Each gets a record of its own, which ends after 90 days, or
+/// when it is the oldest of too many.
 pub(crate) fn notify(
     records: &RecordStore,
     users: impl IntoIterator<Item = String>,
@@ -132,15 +139,21 @@ pub(crate) fn notify(
     text: &str,
     (about, project): (&str, Option<RecordId<Project>>),
 ) -> Vec<Command> {
-    let now = Time(records.store.now_ms());
-    let one = |user: String| {
+    let (now, view, users) = (Time(records.store.now_ms()), records.view(), Vec::from_iter(users));
+    let surplus = |user: &String| {
+        let prefix = notifications_of(user);
+        let count =
+            (view.count(prefix.as_bytes()) + 1).saturating_sub(KEPT_MAX).min(PRUNED_MAX / users.len());
+        Vec::from_iter(view.prefix(prefix.as_bytes()).take(count).map(|(key, _)| Command::delete(key)))
+    };
+    let one = |user: &String| {
         let id = RecordId::generate();
         let (text, about) = (text.to_owned(), about.to_owned());
         let notification = UserNotification { id, kind, text, about, project, at: now };
-        let key = format!("{}{}", notifications_of(&user), id.digits());
+        let key = format!("{}{}", notifications_of(user), id.digits());
         records.put_until(key, &notification, now.0 + KEPT_MS)
     };
-    users.into_iter().map(one).collect()
+    users.iter().flat_map(surplus).chain(users.iter().map(one)).collect()
 }
 
 impl Profile {

@@ -56,3 +56,14 @@ async fn a_webhook_goes_with_all_its_deliveries() {
     research.webhooks.delete(&ann, id).await.unwrap();
     assert_eq!(keys(&research).len(), 0);
 }
+
+#[tokio::test]
+async fn a_user_keeps_the_newest_thousand_notifications() {
+    let (_dir, research) = open();
+    let records = &research.hypotheses.records;
+    let to_ann = |text| notify(records, ["ann".to_owned()], NotificationKind::Project, text, ("", None));
+    write_all(&research, (0..1_200).flat_map(|_| to_ann("old")).collect()).await;
+    write_all(&research, to_ann("new")).await;
+    let (newest, total) = research.profiles.notifications(&user("ann"), (0, 1)).unwrap();
+    assert_eq!((&*newest[0].text, total), ("new", 1_000));
+}

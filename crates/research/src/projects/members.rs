@@ -36,6 +36,7 @@ impl Projects {
                         "the owner keeps its role until another member owns it".to_owned(),
                     ));
                 }
+                Some(known) if known.role == role => return Ok(Announcement::default()),
                 Some(known) => known.role = role,
                 None => project.add_member(Collaborator { user_id: user_id.clone(), name, role })?,
             }

@@ -215,6 +215,10 @@ async fn a_filter_counts_once_for_each_topic_of_a_session() {
     subscribe(0..140).await.unwrap();
     let error = subscribe(140..150).await.unwrap_err();
     assert!(format!("{error:?}").contains("in all subscriptions of a session"), "{error:?}");
+    // These are six times as long in the store.
+    let topics = Vec::from_iter((0..30).map(|number| format!("room:r{number}")));
+    let escaped = json!({ "topics": topics, "filter": { "tag": vec!["\u{1}".repeat(256); 100] } });
+    server.peer().await.request("topic:subscribe", &escaped).await.unwrap_err();
 }
 
 #[tokio::test]

@@ -38,10 +38,16 @@ impl Filter {
         self.0.is_empty()
     }
 
-    /// About how many bytes of memory the filter takes.
+    /// About how many bytes the filter takes in memory or as JSON, with its escapes.
     pub fn bytes(&self) -> usize {
         let texts = self.0.keys().chain(self.0.values().flatten());
-        texts.map(|text| text.len() + 2 * size_of::<Box<str>>()).sum()
+        let escape = |byte| match byte {
+            ..b' ' => 5,
+            b'"' | b'\\' => 1,
+            _ => 0,
+        };
+        let escapes = |text: &str| text.bytes().map(escape).sum::<usize>();
+        texts.map(|text| text.len() + escapes(text) + 2 * size_of::<Box<str>>()).sum()
     }
 }
 

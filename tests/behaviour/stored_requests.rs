@@ -2,6 +2,7 @@
 
 use helios::base::ByteSize;
 use helios::client::ClientError;
+use helios::protocol::RequestId;
 use helios::testing::{MockStarling, TestServer};
 use serde_json::{Value, json};
 
@@ -9,39 +10,69 @@ use crate::accounts::{logged_in, server_with};
 use crate::restarts::Server;
 use crate::wait::until;
 
-/// Sends a request whose id sorts by `number`, and returns its result.
-async fn request(
-    ann: &mut MockStarling,
-    number: u32,
-    method: &str,
-    payload: Value,
-) -> Result<Value, ClientError> {
+/// Sends a request whose id sorts by `number`.
+async fn send(ann: &mut MockStarling, number: u32, method: &str, payload: Value) -> RequestId {
     let id = format!("{number:08}-2222-4333-8444-555555555555");
     let request = json!({
         "protocol": "helios-starling", "version": "1.0.0", "timestamp": 1, "type": "request",
         "requestId": id, "method": method, "payload": payload,
     });
     ann.peer().send_text(request.to_string()).await.unwrap();
-    ann.peer().answer(&helios::protocol::RequestId::parse(&id).unwrap()).await
+    RequestId::parse(&id).unwrap()
 }
 
-#[tokio::test]
-async fn after_a_kill_the_oldest_requests_are_forgotten_first() {
-    let directory = tempfile::tempdir().unwrap();
-    let start = || Server::start_with(directory.path(), &[("HELIOS__SESSIONS__CALLS_MAX", "4")]);
-    let server = start();
-    let mut ann = MockStarling::connect(&server.url).await;
-    let count = || json!({ "key": "n" });
-    for number in [4, 3, 2, 1] {
-        request(&mut ann, number, "kv:increment", count()).await.unwrap();
-    }
+async fn request(
+    ann: &mut MockStarling,
+    number: u32,
+    method: &str,
+    payload: Value,
+) -> Result<Value, ClientError> {
+    let id = send(ann, number, method, payload).await;
+    ann.peer().answer(&id).await
+}
+
+/// Kills a server, and resumes the session on the next one.
+async fn restart(server: Server, start: impl Fn() -> Server, ann: &mut MockStarling) -> Server {
     ann.cut();
     server.kill();
     let server = start();
     ann.set_url(&server.url);
-    assert!(ann.resume().await.recovered);
-    request(&mut ann, 5, "kv:increment", count()).await.unwrap();
-    assert_eq!(request(&mut ann, 1, "kv:increment", count()).await.unwrap()["value"], 4);
+    assert!(ann.resume().await.same_session);
+    server
+}
+
+#[tokio::test]
+async fn after_a_kill_the_oldest_responses_are_dropped_first() {
+    let directory = tempfile::tempdir().unwrap();
+    let start = || Server::start_with(directory.path(), &[("HELIOS__SESSIONS__CALLS_BYTES_MAX", "1KiB")]);
+    let server = start();
+    let mut ann = MockStarling::connect(&server.url).await;
+    let count = || json!({ "key": "n" });
+    for number in (1..=20).rev() {
+        request(&mut ann, number, "kv:increment", count()).await.unwrap();
+    }
+    let _server = restart(server, start, &mut ann).await;
+    assert_eq!(request(&mut ann, 1, "kv:increment", count()).await.unwrap()["value"], 20);
+}
+
+#[tokio::test]
+async fn a_request_that_has_run_longer_than_a_full_log_does_not_run_again_after_a_kill() {
+    let directory = tempfile::tempdir().unwrap();
+    let start = || Server::start_with(directory.path(), &[("HELIOS__SESSIONS__CALLS_MAX", "4")]);
+    let server = start();
+    let mut ann = MockStarling::connect(&server.url).await;
+    let long = || json!({ "steps": 100, "stepMs": 1_000 });
+    send(&mut ann, 0, "demo:progress", long()).await;
+    for number in 1..=6 {
+        request(&mut ann, number, "kv:increment", json!({ "key": "n" })).await.unwrap();
+    }
+    let _server = restart(server, start, &mut ann).await;
+    request(&mut ann, 7, "kv:increment", json!({ "key": "n" })).await.unwrap();
+    let repeated = request(&mut ann, 0, "demo:progress", long()).await;
+    assert!(
+        matches!(&repeated, Err(ClientError::Failed(it)) if it.code == "REQUEST_INTERRUPTED"),
+        "{repeated:?}"
+    );
 }
 
 fn stored_bytes(server: &TestServer) -> usize {

@@ -44,6 +44,9 @@ pub(crate) struct RequestLog {
     known: HashMap<RequestId, (Option<u32>, Call), RandomState>,
     /// The answered requests, the oldest first.
     answered: VecDeque<RequestId>,
+    /// How many of them, from the front, are of the previous process. Any of these may have been
+    /// running until it ended, so they do not count for the limit until as many new ones are known.
+    restored: usize,
     /// How many of them, from the front, have no stored response any more.
     bare: usize,
     bytes: usize,
@@ -94,7 +97,7 @@ impl RequestLog {
     pub(crate) fn answered(&mut self, id: &RequestId, answer: Option<&[u8]>, now_ms: u64) {
         let sum = self.known.get(id).and_then(|(sum, _)| *sum);
         let answer = answer.filter(|_| !self.is_orphaned(id));
-        self.restore(id, sum, answer, now_ms);
+        self.insert(id, sum, answer, now_ms);
     }
 
     /// Whether the request is running for a caller that has logged out since.
@@ -104,6 +107,11 @@ impl RequestLog {
 
     /// Adds an answered request, with its checksum, as it was persisted.
     pub(crate) fn restore(&mut self, id: &RequestId, sum: Option<u32>, answer: Option<&[u8]>, at_ms: u64) {
+        self.insert(id, sum, answer, at_ms);
+        self.restored = self.answered.len();
+    }
+
+    fn insert(&mut self, id: &RequestId, sum: Option<u32>, answer: Option<&[u8]>, at_ms: u64) {
         let call = Call::Answered { answer: answer.map(Arc::from), is_stored: answer.is_some(), at_ms };
         if let Some((_, Call::Answered { .. })) = self.known.insert(*id, (sum, call)) {
             // Only a running request is answered, and only once.
@@ -130,11 +138,11 @@ impl RequestLog {
                 }
                 _ => true,
             };
-            if !over && self.answered.len() <= window.count {
+            if !over && self.answered.len() - self.restored <= window.count {
                 break;
             }
             let Some(first) = self.answered.pop_front() else { break };
-            self.bare = self.bare.saturating_sub(1);
+            (self.bare, self.restored) = (self.bare.saturating_sub(1), self.restored.saturating_sub(1));
             if let Some((_, Call::Answered { answer: Some(answer), .. })) = self.known.remove(&first) {
                 self.bytes -= answer.len();
             }

@@ -18,7 +18,7 @@ use identity::Principal;
 use session::{JournalEntry, SessionChange, SessionMetrics};
 use store::{Headroom, Store, View};
 
-/// The sessions of a user may always have so many bytes.
+/// The sessions of a user may have so many bytes, whatever the share of that user is.
 const GUARANTEED_BYTES: usize = 1 << 20;
 
 /// The largest small session: a record, and a dozen requests or subscriptions.
@@ -60,17 +60,18 @@ impl SessionQuota {
         let usage = self.usage.lock();
         let Some(usage) = usage.as_ref() else { return true };
         if let Some((owner, used)) = usage.of_session(id) {
+            // Its size includes the values that it has now.
+            let used = UsedBytes { session: used.session.saturating_sub(bytes), ..used };
             return fits(used, bytes, self.room()) || self.refuse(owner);
         }
-        let owner = owner.subject();
+        let (owner, room) = (owner.subject(), self.room());
         let mut used = usage.of_owner(&owner);
         // Each session can leave a revocation behind, and nobody knows whose it was.
         let revocations = self.store.view().count(REVOKED.as_bytes()) * REVOCATION_BYTES;
         used.total += revocations;
         used.owner += if owner.is_none() { revocations } else { 0 };
-        let is_guaranteed = used.owner + revocations + bytes <= GUARANTEED_BYTES;
         let eighths = if bytes > SMALL_BYTES { LARGE } else { NEW };
-        is_guaranteed || is_within(used, bytes, self.room(), eighths) || self.refuse(&owner)
+        is_within(used, bytes, room, eighths) || self.refuse(&owner)
     }
 
     /// Splits a batch into the writes that fit, which count from now on, and the others. Batches
@@ -86,20 +87,24 @@ impl SessionQuota {
         for group in writes.chunk_by(|(a, _), (b, _)| entries[*a].is_atomic_with(&entries[*b])) {
             let id = entries[group[0].0].session;
             // The record may always be written: it says that other changes were refused.
-            let (mut of_record, mut of_contents) = (0, 0);
+            let (mut of_record, mut of_contents, mut is_final) = (0, 0, false);
             for (index, write) in group {
                 match (&entries[*index].change, sizes.write(write)) {
                     (SessionChange::Ended { .. }, _) => drop(usage.remove(id)),
                     (SessionChange::Session(record), growth) => {
-                        usage.set_owner(id, &record.principal);
-                        of_record += growth;
+                        // Otherwise a login would move bytes past the quota of the user.
+                        usage
+                            .set_owner(id, record.principal.subject(), |used, bytes| fits(used, bytes, room));
+                        (of_record, is_final) = (of_record + growth, record.rest.is_some());
                     }
                     (SessionChange::CallForgotten { .. }, 0) => drop(decision.inexact.insert(id)),
                     (_, growth) => of_contents += growth,
                 }
             }
+            // A graceful shutdown stores what the replay buffers have.
+            let admits = if is_final { is_below_ceiling } else { fits };
             if let Some((owner, used)) = usage.of_session(id).filter(|_| of_contents > 0)
-                && !(fits(used, of_contents.cast_unsigned(), room) || self.refuse(owner))
+                && !(admits(used, of_contents.cast_unsigned(), room) || self.refuse(owner))
             {
                 group.iter().for_each(|(_, write)| sizes.undo(write));
                 decision.refused.extend(group.iter().map(|(index, _)| *index));
@@ -161,17 +166,24 @@ const SMALL: u128 = 8;
 
 /// Whether a stored session may grow by so many bytes, with `room` bytes free.
 fn fits(used: UsedBytes, bytes: usize, room: usize) -> bool {
-    let eighths = if used.session + bytes > SMALL_BYTES { LARGE } else { SMALL };
-    used.owner + bytes <= GUARANTEED_BYTES || is_within(used, bytes, room, eighths)
+    is_within(used, bytes, room, if used.session + bytes > SMALL_BYTES { LARGE } else { SMALL })
 }
 
 /// One user may take half of what is free or theirs, and all users together three quarters.
 fn is_within(used: UsedBytes, bytes: usize, room: usize, eighths: u128) -> bool {
-    let has_share = |used: usize, quarters: u128| {
-        let (used, bytes, room) = (used as u128, bytes as u128, room as u128);
-        (used + bytes) * 4 * 8 <= (used + room) * quarters * eighths
-    };
-    has_share(used.owner, 2) && has_share(used.total, 3)
+    let is_guaranteed = used.owner + bytes <= GUARANTEED_BYTES && is_below_ceiling(used, bytes, room);
+    let has_quarters = |used, quarters| has_share(used, bytes, room, quarters * eighths);
+    is_guaranteed || (has_quarters(used.owner, 2) && has_quarters(used.total, 3))
+}
+
+/// The limit of all sessions that holds even for guarantees, because accounts can be many.
+fn is_below_ceiling(used: UsedBytes, bytes: usize, room: usize) -> bool {
+    used.total + bytes <= GUARANTEED_BYTES || has_share(used.total, bytes, room, 30)
+}
+
+/// Whether `used` stays within so many 32nds of itself and the room, if it grows by `bytes`.
+fn has_share(used: usize, bytes: usize, room: usize, share: u128) -> bool {
+    (used as u128 + bytes as u128) * 32 <= (used as u128 + room as u128) * share
 }
 
 fn size_of(KeyWrite(key, value): &KeyWrite) -> usize {

@@ -3,7 +3,6 @@
 use std::collections::HashMap;
 
 use base::StarlingId;
-use identity::Principal;
 use session::SessionRecord;
 use store::View;
 
@@ -42,24 +41,28 @@ impl SessionUsage {
         usage
     }
 
-    /// Counts one session anew.
+    /// Counts one session anew. One that is known stays with its user.
     pub(super) fn recount(&mut self, view: &View, id: StarlingId) {
-        self.remove(id);
+        let known = self.remove(id).map(|(owner, _)| owner);
         let key = record(id);
         let Some(stored) = view.value(&key) else { return };
-        let record = serde_json::from_slice::<SessionRecord>(stored.as_bytes()).ok();
+        let of_record =
+            || serde_json::from_slice::<SessionRecord>(stored.as_bytes()).ok()?.principal.subject();
         let of_part = |part: &&str| -> usize {
             let prefix = format!("{part}{id}:");
             view.prefix(prefix.as_bytes()).map(|(key, entry)| weight(key, entry.value.len())).sum()
         };
         let bytes = weight(&key, stored.len()) + PARTS.iter().map(of_part).sum::<usize>();
-        self.insert(id, record.and_then(|record| record.principal.subject()), bytes);
+        self.insert(id, known.unwrap_or_else(of_record), bytes);
     }
 
-    /// Gives a session to the user in its new record, with all its bytes.
-    pub(super) fn set_owner(&mut self, id: StarlingId, owner: &Principal) {
-        let bytes = self.remove(id);
-        self.insert(id, owner.subject(), bytes);
+    /// Gives a session to the user in its record, if its bytes `fit` into the usage of that user.
+    pub(super) fn set_owner(&mut self, id: StarlingId, owner: Owner, fit: impl Fn(UsedBytes, usize) -> bool) {
+        let moves = |(before, bytes): &(Owner, usize)| *before != owner && fit(self.of_owner(&owner), *bytes);
+        if self.sessions.get(&id).is_none_or(moves) {
+            let bytes = self.remove(id).map_or(0, |(_, bytes)| bytes);
+            self.insert(id, owner, bytes);
+        }
     }
 
     /// Changes the size of a session that has a record.
@@ -74,15 +77,15 @@ impl SessionUsage {
         }
     }
 
-    /// Forgets a session. Returns its bytes.
-    pub(super) fn remove(&mut self, id: StarlingId) -> usize {
-        let Some((owner, bytes)) = self.sessions.remove(&id) else { return 0 };
+    /// Forgets a session. Returns its user and its bytes.
+    pub(super) fn remove(&mut self, id: StarlingId) -> Option<(Owner, usize)> {
+        let (owner, bytes) = self.sessions.remove(&id)?;
         self.total -= bytes;
         match self.owners.get_mut(&owner) {
             Some(owned) if *owned > bytes => *owned -= bytes,
             _ => drop(self.owners.remove(&owner)),
         }
-        bytes
+        Some((owner, bytes))
     }
 
     /// The usage of a session and its user; `None` if it has no record.

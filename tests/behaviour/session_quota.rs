@@ -105,6 +105,33 @@ async fn many_accounts_leave_room_for_the_application_too() {
 }
 
 #[tokio::test]
+async fn a_login_does_not_move_values_past_the_quota() {
+    let server = server();
+    let login = json!({ "accessToken": logged_in(&server, "ann").await["accessToken"] });
+    for _ in 0..4 {
+        for mut peer in fill(server.ws_url(), None, 60_000).await {
+            succeeds(peer.request("auth:authenticate", &login).await, "STORE_UNAVAILABLE");
+        }
+    }
+    assert!(stored_bytes(&server) < 5 * MIB, "{}", stored_bytes(&server));
+}
+
+#[tokio::test]
+async fn a_graceful_restart_stores_the_messages_of_sessions_at_the_quota() {
+    let directory = tempfile::tempdir().unwrap();
+    let start = || Server::start_with(directory.path(), &[("HELIOS__STORE__DATA_BYTES_MAX", "4MiB")]);
+    let server = start();
+    let mut ann = MockStarling::connect(&server.url).await;
+    fill(&server.url, None, 60_000).await;
+    ann.request("demo:echo", json!("x".repeat(100_000))).await.unwrap();
+    ann.cut();
+    server.stop().await;
+    let server = start();
+    ann.set_url(&server.url);
+    assert!(ann.resume().await.received.is_some());
+}
+
+#[tokio::test]
 async fn values_that_were_set_before_the_token_count() {
     let server = server();
     fill(server.ws_url(), None, 60_000).await;

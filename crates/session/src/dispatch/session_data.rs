@@ -36,6 +36,9 @@ pub enum DataError {
 
 const NAME_MAX: usize = 128;
 
+/// About what a name takes beside its bytes and those of its value, here and again in the store.
+const NAME_OVERHEAD: usize = 256;
+
 /// Values by name. Takes three words when empty.
 pub struct SessionData {
     bytes_max: usize,
@@ -69,9 +72,9 @@ impl SessionData {
         values.values.keys().filter_map(|name| Some((name.clone(), values.get(name)?))).collect()
     }
 
-    /// Returns the size of all names and values.
-    pub(crate) fn bytes(&self) -> usize {
-        self.values.lock().as_ref().map_or(0, |values| values.bytes)
+    /// Returns about the memory of all names and values.
+    pub(crate) fn memory_bytes(&self) -> usize {
+        self.values.lock().as_ref().map_or(0, |values| values.bytes + values.values.len() * NAME_OVERHEAD)
     }
 
     /// Sets the value of a name.
@@ -83,7 +86,7 @@ impl SessionData {
         self.set_within(name, value, |_| true)
     }
 
-    /// The same, but if the values grow, `allows` decides on their total size.
+    /// The same, but if the values grow, `allows` decides on their total memory.
     pub(crate) fn set_within(
         &self,
         name: &str,
@@ -104,7 +107,8 @@ impl SessionData {
         if bytes > self.bytes_max {
             return Err(DataError::TooLarge { bytes, limit: self.bytes_max });
         }
-        if bytes > values.bytes && !allows(bytes) {
+        let names = values.values.len() + usize::from(before == 0);
+        if bytes > values.bytes && !allows(bytes + names * NAME_OVERHEAD) {
             return Err(DataError::Quota);
         }
         // Reads it back, as the next process will.

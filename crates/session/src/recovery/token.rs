@@ -54,18 +54,15 @@ pub(crate) async fn issue(
 /// Checks that the storage can take a session that is not stored yet. With a token, it must store
 /// its requests, also those that would make room.
 fn check_room(session: &Session) -> Result<(), MethodError> {
-    match session.shared.journal.storage().filter(|_| !session.is_resumable()) {
-        Some(storage) if !storage.has_room() => Err(ErrorCode::StoreUnavailable.into()),
-        Some(storage)
-            if !storage.is_within_quota(session.id(), &session.principal(), session.data().bytes()) =>
-        {
-            Err(MethodError::of(
-                ErrorCode::StoreUnavailable,
-                format!("No token is issued: {}", DataError::Quota),
-            ))
-        }
-        _ => Ok(()),
+    let Some(storage) = session.shared.journal.storage().filter(|_| !session.is_resumable()) else {
+        return Ok(());
+    };
+    if !storage.has_room() {
+        return Err(ErrorCode::StoreUnavailable.into());
     }
+    let fits = storage.is_within_quota(session.id(), &session.principal(), session.data().memory_bytes());
+    let refusal = || format!("No token is issued: {}", DataError::Quota);
+    if fits { Ok(()) } else { Err(MethodError::of(ErrorCode::StoreUnavailable, refusal())) }
 }
 
 /// Whether `claimant` is `owner` by a login, or by the same API key. Another key may have narrower

@@ -88,7 +88,7 @@ impl Session {
         self.extensions().if_present(|RetainedBytes(bytes)| of_methods = *bytes);
         let subscriptions =
             self.subscriptions.0.lock().as_ref().map_or(0, |inner| inner.all.len()) * SUBSCRIPTION_BYTES;
-        of_methods + subscriptions + self.subscription_option_bytes(|_| false) + self.data.bytes()
+        of_methods + subscriptions + self.subscription_option_bytes(|_| false) + self.data.memory_bytes()
     }
 
     /// Whether the limits let the session wait for a resume, now that it loses its connection.

@@ -1,6 +1,8 @@
 //! What the store keeps of a session, above all of its request log.
 
-use helios::base::ByteSize;
+use std::time::Duration;
+
+use helios::base::{ByteSize, DurationOption};
 use helios::client::ClientError;
 use helios::protocol::RequestId;
 use helios::testing::{MockStarling, TestServer};
@@ -128,4 +130,24 @@ async fn a_logout_erases_the_responses_that_only_the_store_has() {
     assert!(has_responses());
     ann.request("auth:logout", Value::Null).await.unwrap();
     assert!(!has_responses());
+}
+
+#[tokio::test]
+async fn the_requests_of_an_idle_client_expire_unless_its_connection_may_be_dead() {
+    let server = server_with(|config| config.sessions.calls_window = DurationOption::millis(100));
+    let mut silent = MockStarling::connect(server.ws_url()).await;
+    let mut alive = MockStarling::connect(server.ws_url()).await;
+    for peer in [&mut silent, &mut alive] {
+        peer.request("demo:topic", json!({ "topic": "news" })).await.unwrap();
+    }
+    let stored = |peer: &MockStarling| {
+        server.store().view().count(format!("session:call:{}", peer.session()).as_bytes())
+    };
+    let expires = async {
+        while stored(&alive) > 0 {
+            alive.request("demo:echo", Value::Null).await.unwrap();
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(20), expires).await.unwrap();
+    assert_eq!(stored(&silent), 1);
 }

@@ -8,8 +8,9 @@
 //! running twice, and `output_commit` a confirmed notification from being lost. `session` is the
 //! state that outlives a socket, `recovery` the session resumption, `manager` the session table
 //! with admission control, `account_sessions` the index by account, `message_pool` the interning of
-//! missed messages. Not here: the implementation of any method, the storage of sessions, and HTTP
-//! beyond the raw socket that an upgrade leaves behind.
+//! missed messages, `user_shares` the fairness of limits, `maintenance` the periodic work. Not
+//! here: the implementation of any method, the storage of sessions, and HTTP beyond the raw socket
+//! that an upgrade leaves behind.
 
 mod account_sessions;
 mod active_users;
@@ -32,6 +33,7 @@ mod inbound;
 mod link;
 mod listeners;
 mod mailbox;
+mod maintenance;
 mod manager;
 mod message_counters;
 mod message_pool;

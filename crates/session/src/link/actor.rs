@@ -109,14 +109,19 @@ impl Link {
         self.heard_count.fetch_add(1, Ordering::Relaxed);
     }
 
+    /// How often something was received; it wraps around.
+    pub(crate) fn heard_count(&self) -> u32 {
+        self.heard_count.load(Ordering::Relaxed)
+    }
+
     /// Pings the peer and returns whether anything is received from it within `limit`.
     pub(crate) async fn answers_within(&self, limit: Duration) -> bool {
-        let before = self.heard_count.load(Ordering::Relaxed);
+        let before = self.heard_count();
         let asked = self.send(Opcode::Ping, b"").is_ok();
         let end = tokio::time::Instant::now() + limit;
         while asked && self.is_open() && tokio::time::Instant::now() < end {
             tokio::time::sleep(PROBE_STEP).await;
-            if self.heard_count.load(Ordering::Relaxed) != before {
+            if self.heard_count() != before {
                 return self.is_open();
             }
         }

@@ -22,10 +22,10 @@ pub(super) use table::SessionTable;
 
 use self::messages::Admit;
 use self::slots::ConnectionSlots;
-use super::account_sessions;
 use super::recovery::{LastEvent, SessionEndReason, SessionEvent, emit, write_checkpoints};
 use super::session::Session;
 use super::shared::{DrainPhase, ServerState};
+use super::{account_sessions, maintenance};
 use crate::dispatch::{Peer, SendError, Starling};
 use base::{Random, StarlingId};
 use identity::{AccountError, Principal};
@@ -73,6 +73,7 @@ impl Starlings {
         starlings.load_stored_sessions();
         actix_rt::spawn(write_checkpoints(Arc::downgrade(shared)));
         account_sessions::start_maintenance(shared);
+        maintenance::start_maintenance(shared);
         #[cfg(debug_assertions)]
         actix_rt::spawn(super::consistency::watch(Arc::downgrade(shared)));
         starlings

@@ -24,6 +24,7 @@ mod owner;
 mod peer;
 mod publication_listener;
 mod replay_buffer;
+mod request_expiry;
 mod request_log;
 mod reservation;
 mod restore;

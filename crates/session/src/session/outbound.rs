@@ -205,7 +205,7 @@ impl Session {
     }
 
     /// The current connection.
-    pub(super) fn link(&self) -> Option<Arc<Link>> {
+    pub(crate) fn link(&self) -> Option<Arc<Link>> {
         self.state.lock().lifecycle.link().cloned()
     }
 

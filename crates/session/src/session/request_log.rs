@@ -192,8 +192,20 @@ impl RequestLog {
         gone
     }
 
+    pub(crate) fn has_answered(&self) -> bool {
+        !self.answered.is_empty()
+    }
+
+    pub(crate) fn has_dropped(&self) -> bool {
+        !self.dropped.is_empty()
+    }
+
     /// Takes the requests that were removed since the last call.
     pub(crate) fn take_dropped(&mut self) -> Vec<RequestId> {
+        if self.known.is_empty() {
+            // An idle session gives back the memory of its tables.
+            (self.known, self.answered) = Default::default();
+        }
         std::mem::take(&mut self.dropped)
     }
 

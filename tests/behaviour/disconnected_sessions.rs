@@ -1,6 +1,8 @@
 //! The limits of disconnected sessions, and the share that each user has of them.
 
 use helios::base::ByteSize;
+use helios::config::Config;
+use helios::dispatch::{Context, MethodError};
 use helios::session::SessionMetrics;
 use helios::testing::{MockStarling, TestServer};
 use serde_json::{Value, json};
@@ -78,4 +80,27 @@ async fn the_memory_of_disconnected_sessions_is_limited() {
         leave(&server, Some(&token), &requests).await;
         assert_eq!(disconnected(&server), 3, "a resume makes room");
     }
+}
+
+#[tokio::test]
+async fn what_requests_add_after_the_disconnect_counts_too() {
+    let limit = |config: &mut Config| config.sessions.disconnected_bytes_max = ByteSize::kib(32);
+    let (gate, opened) = tokio::sync::watch::channel(false);
+    let keep = move |context: Context, _: Value| {
+        let mut opened = opened.clone();
+        async move {
+            opened.wait_for(|is_open| *is_open).await.unwrap();
+            // Few bytes, but many names.
+            (0..500).for_each(|name| context.starling().set(&name.to_string(), &1).unwrap());
+            Ok::<_, MethodError>(())
+        }
+    };
+    let server = TestServer::start_with(limit, |builder| builder.method("app:keep", keep));
+    let mut peer = MockStarling::connect(server.ws_url()).await;
+    peer.peer().send_request("app:keep", Some(&json!({}))).await.unwrap();
+    peer.request("demo:echo", Value::Null).await.unwrap();
+    peer.cut();
+    until("it waits", || disconnected(&server) == 1).await;
+    gate.send_replace(true);
+    until("it has ended", || disconnected(&server) == 0).await;
 }

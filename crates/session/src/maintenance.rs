@@ -9,11 +9,24 @@ use super::link::Link;
 use super::session::Session;
 use super::shared::ServerState;
 
+/// Time between two measurements of a disconnected session whose requests still run.
+const RECOUNT_INTERVAL: Duration = Duration::from_millis(250);
+
 /// Starts the maintenance on this thread. It ends with the server.
 pub(crate) fn start_maintenance(shared: &Arc<ServerState>) {
     let interval = shared.session_options.calls_window.get() / 4;
     let interval = interval.clamp(Duration::from_secs(1), Duration::from_secs(60));
     actix_rt::spawn(prune_request_logs(Arc::downgrade(shared), interval));
+    actix_rt::spawn(recount_disconnected(Arc::downgrade(shared)));
+}
+
+async fn recount_disconnected(shared: Weak<ServerState>) {
+    while let Some(shared) = shared.upgrade() {
+        let sessions = shared.disconnected.take_unsettled().into_iter().filter_map(|id| shared.session(id));
+        sessions.for_each(|session| session.recount_memory());
+        drop(shared);
+        sleep(RECOUNT_INTERVAL).await;
+    }
 }
 
 /// Prunes the request logs of idle clients, which would stay in memory and in the store. A client

@@ -122,6 +122,7 @@ pub(super) async fn watch(
         (answer.entries, answer.cursor) = (Some(entries), Some(cursor));
     }
     let bytes = WATCH_BYTES + KEY_COPIES * prefix.len();
+    ctx.starling().extensions().with(|RetainedBytes(retained)| *retained += bytes);
     actix_rt::spawn(run_watch(ctx, deps, watch, (number, bytes), ended, only));
     Ok(answer)
 }
@@ -165,7 +166,6 @@ async fn run_watch(
     only: Option<Key>,
 ) {
     let (starling, admitted) = (ctx.starling().clone(), ctx.principal());
-    starling.extensions().with(|RetainedBytes(retained)| *retained += bytes);
     let send = async {
         ctx.answer_sent().await;
         drop(ctx);

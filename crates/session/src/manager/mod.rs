@@ -111,6 +111,7 @@ impl Starlings {
                 session.restore_subscription(&topic, written);
             }
         }
+        sessions.iter().for_each(Session::recount_memory);
         // Last, because a change of the principal checks the subscriptions again.
         sessions.iter().for_each(Session::recheck_restored_principal);
     }

@@ -1,13 +1,20 @@
 //! The limits of disconnected sessions: their number, their memory, and the messages that wait for
 //! them. No limit of connections covers these.
 
+use std::collections::HashSet;
 use std::hash::{BuildHasher, RandomState};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
 
 use super::state::SessionState;
+use super::state_machine::LifecycleEvent;
 use super::{Session, SessionOptions};
 use crate::dispatch::Peer;
+use crate::recovery::SessionEndReason;
 use crate::shared::ServerState;
 use crate::user_shares::{UserKey, UserShares};
+use base::StarlingId;
 
 /// What a session may keep without counting for `disconnected_bytes_max`.
 const UNCOUNTED_BYTES: usize = 16 << 10;
@@ -25,6 +32,8 @@ pub(crate) struct DisconnectedUsage {
     sessions: UserShares,
     memory: UserShares,
     messages: UserShares,
+    /// Sessions whose memory is to be measured again.
+    unsettled: Mutex<HashSet<StarlingId>>,
 }
 
 /// What one session counts in [`DisconnectedUsage`].
@@ -32,8 +41,11 @@ pub(crate) struct DisconnectedUsage {
 pub(super) struct DisconnectedShare {
     /// Its user at the time of the last disconnect.
     user: UserKey,
-    /// Its memory at that time, in bytes.
+    /// Its memory when it was last measured, in bytes.
     memory: usize,
+    is_waiting: bool,
+    /// Whether it ends if its memory exceeds the limit. That of a restart does not.
+    is_limited: bool,
     /// The bytes of its replay buffer, while it has no connection.
     pub(super) message_bytes: usize,
 }
@@ -55,11 +67,24 @@ impl DisconnectedUsage {
             sessions: UserShares::new(options.disconnected_max),
             memory: UserShares::new(memory),
             messages: UserShares::new(options.waiting_bytes_max.0),
+            unsettled: Mutex::default(),
         }
+    }
+
+    /// Takes the sessions for [`Session::recount_memory`].
+    pub(crate) fn take_unsettled(&self) -> HashSet<StarlingId> {
+        std::mem::take(&mut self.unsettled.lock())
     }
 }
 
 impl SessionState {
+    /// The memory that counts for the limit, given what the session keeps outside of its state.
+    fn counted_memory(&self, retained_bytes: usize) -> usize {
+        let messages = self.replay_buffer.as_ref().map_or(0, |buffer| buffer.memory_bytes());
+        let requests = self.resume.as_ref().map_or(0, |resume| resume.request_log.memory_bytes());
+        (retained_bytes + messages + requests).saturating_sub(UNCOUNTED_BYTES)
+    }
+
     /// Counts the bytes that wait for a disconnected peer. Call it after a change of the link or of
     /// the replay buffer.
     pub(super) fn count_waiting(&mut self, shared: &ServerState) {
@@ -92,16 +117,40 @@ impl Session {
     }
 
     /// Whether the limits let the session wait for a resume, now that it loses its connection.
-    pub(super) fn may_wait(&self, state: &mut SessionState, retained_bytes: usize) -> bool {
-        let messages = state.replay_buffer.as_ref().map_or(0, |buffer| buffer.buffered_bytes());
-        let requests = state.resume.as_ref().map_or(0, |resume| resume.request_log.memory_bytes());
-        let memory = (retained_bytes + messages + requests).saturating_sub(UNCOUNTED_BYTES);
-        state.share.memory = memory;
+    pub(super) fn may_wait(&self, state: &mut SessionState, retained_bytes: usize, is_restart: bool) -> bool {
+        state.replay_buffer.iter_mut().for_each(|buffer| buffer.shrink_to_fit());
+        let memory = state.counted_memory(retained_bytes);
+        (state.share.memory, state.share.is_limited) = (memory, !is_restart);
         let (usage, user) = (&self.shared.disconnected, self.user_key());
-        usage.sessions.admits(user, 1) && (memory == 0 || usage.memory.admits(user, memory))
+        // Its last requests may have added something since it was measured, or still do.
+        if self.is_resumable() {
+            usage.unsettled.lock().insert(self.id);
+        }
+        (usage.sessions.admits(user, 1) && (memory == 0 || usage.memory.admits(user, memory)))
+            || (is_restart && self.may_wait_for_restart())
     }
 
-    /// The same in a restart or a fail-over, where all sessions that were connected wait too.
+    /// Measures a waiting session again. It ends if it has grown beyond the limit.
+    pub(crate) fn recount_memory(self: &Arc<Self>) {
+        let usage = &self.shared.disconnected;
+        let is_idle = self.is_idle(&self.state.lock());
+        let retained_bytes = self.retained_bytes();
+        let mut state = self.state.lock();
+        let (before, now) = (state.share.memory, state.counted_memory(retained_bytes));
+        let DisconnectedShare { user, is_waiting: true, is_limited, .. } = state.share else { return };
+        if is_limited && now > before && !usage.memory.admits(user, now - before) {
+            let effects = self.step(&mut state, LifecycleEvent::End(SessionEndReason::Crowded));
+            drop(state);
+            return self.complete(effects);
+        }
+        state.share.memory = now;
+        usage.memory.change(user, before, now);
+        if !is_idle {
+            usage.unsettled.lock().insert(self.id);
+        }
+    }
+
+    /// Whether the session may wait in a restart or a fail-over, where all that were connected do.
     pub(super) fn may_wait_for_restart(&self) -> bool {
         let shared = &self.shared;
         let max = shared.session_options.disconnected_max.saturating_add(shared.options.get().max);
@@ -112,7 +161,7 @@ impl Session {
     pub(super) fn begin_waiting(&self, share: &mut DisconnectedShare) {
         let (usage, user) = (&self.shared.disconnected, self.user_key());
         usage.messages.change(share.user, share.message_bytes, 0);
-        share.user = user;
+        (share.user, share.is_waiting) = (user, true);
         usage.messages.change(user, 0, share.message_bytes);
         usage.sessions.change(user, 0, 1);
         usage.memory.change(user, 0, share.memory);
@@ -122,6 +171,7 @@ impl Session {
     /// Counts it no longer.
     pub(super) fn end_waiting(&self, share: &mut DisconnectedShare) {
         let usage = &self.shared.disconnected;
+        share.is_waiting = false;
         usage.sessions.change(share.user, 1, 0);
         usage.memory.change(share.user, std::mem::take(&mut share.memory), 0);
         self.shared.session_metrics.disconnected.dec();

@@ -50,6 +50,13 @@ impl Session {
         });
     }
 
+    /// Whether the follower of this connection has announced its stop.
+    pub(super) fn is_forwarder_stopping(&self, link: &Link) -> bool {
+        let mut is_stopping = false;
+        self.extensions.if_present(|Announced(last)| is_stopping = *last == Some(link.id()));
+        is_stopping
+    }
+
     /// Whether the follower of one of its connections has announced its stop.
     pub(super) fn was_told_to_move(&self) -> bool {
         self.extensions.with(|Announced(last)| last.is_some())

@@ -199,7 +199,7 @@ impl Session {
     /// Detaches a closed connection. The session waits for a resume if its peer has a token, or
     /// ends.
     pub(crate) fn detach(self: &Arc<Self>, link: &Arc<Link>, code: u16) {
-        let retained_bytes = self.retained_bytes();
+        let (retained_bytes, is_moving) = (self.retained_bytes(), self.is_forwarder_stopping(link));
         let mut state = self.state.lock();
         if !state.lifecycle.link().is_some_and(|mine| Arc::ptr_eq(mine, link)) {
             // Another connection has the session.
@@ -208,8 +208,7 @@ impl Session {
         state.drop_written(self.dialect);
         state.last_address = link.address().or(state.last_address);
         let is_restart = self.shared.drain_phase() != DrainPhase::Running || link.has_lost_forwarder();
-        let full =
-            !(self.may_wait(&mut state, retained_bytes) || (is_restart && self.may_wait_for_restart()));
+        let full = !self.may_wait(&mut state, retained_bytes, is_restart || is_moving);
         let closed = LifecycleEvent::Closed { tokens: self.tokens.get(), full };
         let effects = self.step(&mut state, closed);
         state.events.push(SessionEvent::Disconnected { code, reason: link.close_reason() });

@@ -6,6 +6,7 @@
 //! acknowledges what its application has handled; of others it is only known what their socket has
 //! taken.
 
+mod memory;
 mod writes;
 
 use std::collections::VecDeque;

@@ -8,6 +8,7 @@ mod rate_limit_checkpoints;
 mod session_archive;
 mod session_keys;
 mod session_quota;
+mod session_thresholds;
 mod session_usage;
 mod shared_rate_limits;
 mod stale_sessions;

@@ -7,6 +7,7 @@ use session::SessionRecord;
 use store::View;
 
 use super::session_keys::{PARTS, RECORDS, record};
+use super::session_thresholds::UsedBytes;
 
 /// What a key counts beside its bytes and those of its value: its memory in the store.
 pub(super) const KEY_OVERHEAD: usize = 256;
@@ -20,14 +21,6 @@ pub(super) struct SessionUsage {
     sessions: HashMap<StarlingId, (Owner, usize)>,
     owners: HashMap<Owner, usize>,
     total: usize,
-}
-
-/// The bytes of a session, of all sessions of its user, and of all sessions.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub(super) struct UsedBytes {
-    pub(super) session: usize,
-    pub(super) owner: usize,
-    pub(super) total: usize,
 }
 
 impl SessionUsage {
@@ -56,9 +49,12 @@ impl SessionUsage {
         self.insert(id, known.unwrap_or_else(of_record), bytes);
     }
 
-    /// Gives a session to the user in its record, if its bytes `fit` into the usage of that user.
-    pub(super) fn set_owner(&mut self, id: StarlingId, owner: Owner, fit: impl Fn(UsedBytes, usize) -> bool) {
-        let moves = |(before, bytes): &(Owner, usize)| *before != owner && fit(self.of_owner(&owner), *bytes);
+    /// Gives a session to the user in its record. It stays with the former one if it does not fit:
+    /// otherwise a login would move bytes past the quota.
+    pub(super) fn set_owner(&mut self, id: StarlingId, owner: Owner, room: usize) {
+        let moves = |(before, bytes): &(Owner, usize)| {
+            *before != owner && self.of_owner(&owner).may_grow(*bytes, room)
+        };
         if self.sessions.get(&id).is_none_or(moves) {
             let bytes = self.remove(id).map_or(0, |(_, bytes)| bytes);
             self.insert(id, owner, bytes);

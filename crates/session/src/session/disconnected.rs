@@ -116,7 +116,7 @@ impl Session {
         of_methods + subscriptions + self.subscription_option_bytes(|_| false) + self.data.memory_bytes()
     }
 
-    /// Whether the limits let the session wait for a resume, now that it loses its connection.
+    /// Measures a session that loses its connection. Returns whether it may wait for a resume.
     pub(super) fn may_wait(&self, state: &mut SessionState, retained_bytes: usize, is_restart: bool) -> bool {
         state.replay_buffer.iter_mut().for_each(|buffer| buffer.shrink_to_fit());
         let memory = state.counted_memory(retained_bytes);

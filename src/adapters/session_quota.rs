@@ -1,5 +1,6 @@
 //! The storage quota of sessions: those of one user cannot fill the store or its disk, and all
 //! anonymous clients count as one user.
+//!
 //! `session_usage` counts their bytes, and `session_thresholds` has the rules.
 
 use std::collections::{HashMap, HashSet};
@@ -53,7 +54,7 @@ impl SessionQuota {
         let Some(usage) = usage.as_ref() else { return true };
         let (owner, is_allowed) = match usage.of_session(id) {
             Some((owner, used)) => {
-                // Its size includes the values that it has now.
+                // The size of the session includes its current values, and so does `bytes`.
                 let used = UsedBytes { session: used.session.saturating_sub(bytes), ..used };
                 (owner.clone(), used.may_grow(bytes, self.room()))
             }

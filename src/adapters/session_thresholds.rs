@@ -18,7 +18,8 @@ const LARGE: u128 = 6;
 const NEW: u128 = 7;
 const SMALL: u128 = 8;
 
-/// The limit of all sessions, in 32nds. It holds even for guarantees, because accounts can be many.
+/// The hard limit of all sessions, in 32nds. Without it, many accounts could fill the store with
+/// [`GUARANTEED_BYTES`] each.
 const CEILING: u128 = 30;
 
 /// The bytes of a session, of all sessions of its user, and of all sessions.
@@ -40,7 +41,7 @@ impl UsedBytes {
         self.is_within(bytes, room, if bytes > SMALL_BYTES { LARGE } else { NEW })
     }
 
-    /// Whether all sessions stay below the limit without exceptions, with so many more bytes.
+    /// Whether all sessions stay below the hard limit with so many more bytes.
     pub(super) fn is_below_ceiling(self, bytes: usize, room: usize) -> bool {
         self.total + bytes <= GUARANTEED_BYTES || has_share(self.total, bytes, room, CEILING)
     }

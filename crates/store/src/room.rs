@@ -21,7 +21,7 @@ impl Store {
                 let write = DiskWrite { bytes: 0, grows: true };
                 free.saturating_sub(write.required_free(snapshot::size_of(&view.into_state()), headroom)) / 2
             }
-            // Without a reserve, a third share is left for the snapshot of the other data.
+            // The same without a cluster, which has no reserve: a third is left for other data.
             None => shared.disk_free.load(Ordering::Relaxed) / 3,
         };
         below_limit.min(usize::try_from(on_disk).unwrap_or(usize::MAX))

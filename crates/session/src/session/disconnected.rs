@@ -39,12 +39,12 @@ pub(crate) struct DisconnectedUsage {
 /// What one session counts in [`DisconnectedUsage`].
 #[derive(Debug, Default)]
 pub(super) struct DisconnectedShare {
-    /// Its user at the time of the last disconnect.
+    /// The user of the session at the time of the last disconnect.
     user: UserKey,
     /// Its memory when it was last measured, in bytes.
     memory: usize,
     is_waiting: bool,
-    /// Whether it ends if its memory exceeds the limit. That of a restart does not.
+    /// Whether `disconnected_bytes_max` can end the session. Not if a restart has disconnected it.
     is_limited: bool,
     /// The bytes of its replay buffer, while it has no connection.
     pub(super) message_bytes: usize,
@@ -168,7 +168,7 @@ impl Session {
         self.shared.session_metrics.disconnected.inc();
     }
 
-    /// Counts it no longer.
+    /// Stops counting the session as disconnected.
     pub(super) fn end_waiting(&self, share: &mut DisconnectedShare) {
         let usage = &self.shared.disconnected;
         share.is_waiting = false;

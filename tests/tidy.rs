@@ -28,12 +28,8 @@ const ROOMS: &[(&str, &[&str])] = &[
 const SOURCES: &[&str] = &["src", "crates"];
 
 /// Files over 300 lines and how long they may be. The numbers only ever go down.
-const LONG_FILES: &[(&str, usize)] = &[
-    ("crates/protocol/src/json/decode.rs", 346),
-    ("crates/protocol/src/json/scan.rs", 394),
-    ("crates/session/src/connection.rs", 378),
-    ("crates/session/src/websocket/decoder.rs", 339),
-];
+const LONG_FILES: &[(&str, usize)] =
+    &[("crates/protocol/src/json/decode.rs", 346), ("crates/protocol/src/json/scan.rs", 394)];
 
 /// The longest that any other file may be.
 const LINES_MAX: usize = 320;

@@ -7,7 +7,7 @@ use thiserror::Error;
 
 use super::head::{FrameHead, HEAD_MAX, check_start};
 use super::mask::unmask;
-use super::text::TextCheck;
+use super::message::Message;
 use protocol::CloseCode;
 
 /// The size limits of messages.
@@ -96,18 +96,6 @@ const KEEP_BYTES: usize = 0;
 
 /// The most memory that is allocated for an announced message before any of it has arrived.
 const TRUST_BYTES: usize = 64 * 1024;
-
-/// A message that is being collected.
-#[derive(Debug)]
-struct Message {
-    text: bool,
-    bytes: Vec<u8>,
-    check: TextCheck,
-    /// The total length so far, including bytes that were not kept.
-    len: u64,
-    /// The last fragment had no FIN bit, so the next data frame continues the message.
-    fragmented: bool,
-}
 
 impl Decoder {
     /// Creates the decoder of a new connection.
@@ -284,37 +272,6 @@ impl Decoder {
                 self.message = None;
             }
         }
-    }
-}
-
-impl Message {
-    fn new(text: bool, expected: usize) -> Self {
-        let bytes = Vec::with_capacity(expected);
-        Self { text, bytes, check: TextCheck::default(), len: 0, fragmented: false }
-    }
-
-    /// Keeps at most `keep` bytes, counts all of them, and validates the text that is kept.
-    fn add(&mut self, piece: &[u8], keep: usize) -> Result<(), Violation> {
-        self.len += piece.len() as u64;
-        let room = keep.saturating_sub(self.bytes.len());
-        self.bytes.extend_from_slice(&piece[..piece.len().min(room)]);
-        if self.text && !self.check.more(&self.bytes) {
-            return Err(Violation::Utf8);
-        }
-        Ok(())
-    }
-
-    fn event(&self, keep: usize) -> Result<Event<'_>, Violation> {
-        if self.len > keep as u64 {
-            return Ok(Event::TooLong { bytes: self.len, prefix: &self.bytes });
-        }
-        if !self.text {
-            return Ok(Event::Binary(&self.bytes));
-        }
-        if !self.check.complete(&self.bytes) {
-            return Err(Violation::Utf8);
-        }
-        std::str::from_utf8(&self.bytes).map(Event::Text).map_err(|_| Violation::Utf8)
     }
 }
 

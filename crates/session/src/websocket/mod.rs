@@ -8,6 +8,7 @@ mod decoder;
 mod encoder;
 mod head;
 mod mask;
+mod message;
 mod text;
 
 pub use decoder::{Decoder, Event, FrameLimits, Step, Violation};

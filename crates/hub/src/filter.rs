@@ -1,6 +1,7 @@
 //! Subscription filters: they select publications by tags, on the server.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -8,10 +9,12 @@ use serde_json::Value;
 /// Tags of a publication: names with text values.
 pub type Tags = BTreeMap<String, String>;
 
-/// Tags that a publication must have: for each name, one of several values.
+/// Tags that a publication must have: for each name, one of several values. Clones share them.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(try_from = "Value", into = "Value")]
-pub struct Filter(BTreeMap<Box<str>, Vec<Box<str>>>);
+pub struct Filter(Option<Arc<WantedTags>>);
+
+type WantedTags = BTreeMap<Box<str>, Vec<Box<str>>>;
 
 /// The most names in a filter, and the most values of one name.
 const NAMES_MAX: usize = 16;
@@ -27,7 +30,7 @@ fn short(name: &str) -> String {
 impl Filter {
     /// Whether a publication with these tags passes the filter.
     pub fn admits(&self, tags: Option<&Tags>) -> bool {
-        self.0.iter().all(|(name, wanted)| {
+        self.wanted().iter().all(|(name, wanted)| {
             let tag = tags.and_then(|tags| tags.get(&**name));
             tag.is_some_and(|tag| wanted.iter().any(|text| **text == **tag))
         })
@@ -35,12 +38,12 @@ impl Filter {
 
     /// Whether the filter is empty, so that everything passes.
     pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.0.is_none()
     }
 
     /// About how many bytes the filter takes in memory or as JSON, with its escapes.
     pub fn bytes(&self) -> usize {
-        let texts = self.0.keys().chain(self.0.values().flatten());
+        let texts = self.wanted().keys().chain(self.wanted().values().flatten());
         let escape = |byte| match byte {
             ..b' ' => 5,
             b'"' | b'\\' => 1,
@@ -48,6 +51,10 @@ impl Filter {
         };
         let escapes = |text: &str| text.bytes().map(escape).sum::<usize>();
         texts.map(|text| text.len() + escapes(text) + 2 * size_of::<Box<str>>()).sum()
+    }
+
+    fn wanted(&self) -> &WantedTags {
+        self.0.as_deref().unwrap_or(const { &BTreeMap::new() })
     }
 }
 
@@ -80,13 +87,14 @@ impl TryFrom<Value> for Filter {
             };
             Ok((name.into_boxed_str(), texts))
         };
-        members.into_iter().map(one).collect::<Result<_, _>>().map(Self)
+        let wanted: WantedTags = members.into_iter().map(one).collect::<Result<_, _>>()?;
+        Ok(Self((!wanted.is_empty()).then(|| Arc::new(wanted))))
     }
 }
 
 impl From<Filter> for Value {
     fn from(filter: Filter) -> Self {
-        serde_json::json!(filter.0)
+        serde_json::json!(filter.wanted())
     }
 }
 
